@@ -142,6 +142,16 @@ HANSA_MUTANT(owner_unchecked, "extensions_accounts_api_test --gtest_filter=KeyOw
              "A session or an API key works although the directory has given its owner's name to another entry.")
 HANSA_MUTANT(address_unchecked, "net_http_curl_test --gtest_filter=*ForbiddenAddress*", 1000,
              "A request goes to an internal address that another server has named.")
+HANSA_MUTANT(pending_tag_unseen, "catalog_test --gtest_filter=QueuedWrites.*", 1000,
+             "P3: A push does not see the tag of an earlier one in its commit, so both pass the same If-Match.")
+HANSA_MUTANT(shared_commit_ignores_compares, "catalog_test --gtest_filter=QueuedWrites.*", 1000,
+             "A plan shares a commit although it compares a key that an earlier one has written unseen.")
+HANSA_MUTANT(follower_ignores_leases, "catalog_test --gtest_filter=QueuedWrites.*", 1000,
+             "P3 (H18): A push in the commit of another is acknowledged before that commit is stable.")
+HANSA_MUTANT(shared_growth_uncounted, "sim --cluster --busy", 1000,
+             "A quota does not count the earlier pushes of a shared commit.")
+HANSA_MUTANT(near_quota_unguarded, "sim --cluster --busy", 1000,
+             "A push skips the conflict key of a quota that is nearly full, so concurrent pushes exceed it.")
 HANSA_MUTANT(attachment_expired, "combined_features_test", 1000,
              "Retention removes the signature tag of an image that it keeps.")
 HANSA_MUTANT(blob_route_unchecked, "combined_features_test", 1000,

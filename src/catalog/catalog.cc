@@ -5,21 +5,14 @@
 #include "base/io/backoff.h"
 #include "base/io/wait.h"
 #include "base/mutant.h"
-#include "catalog/plan/plan_history.h"
+#include "catalog/node_turns.h"
 #include "catalog/records/backup_records.h"
 #include "catalog/records/record_kinds.h"
+#include "catalog/submission.h"
 
 namespace hansa::catalog {
 
 namespace {
-
-constexpr std::size_t operation_id_bytes = 12;
-
-Error ambiguous() {
-  return make_error(
-      ErrorCode::ambiguous,
-      "the metadata store did not confirm whether the change was applied; check the current state before retrying");
-}
 
 // Returns true for keys that no request deletes without a trace. If such a key was absent at planning time and still
 // is, the commit never happened. If it exists now, it will exist for as long as a delayed proposal can arrive (H8).
@@ -67,7 +60,14 @@ Result<void> check_record_kinds(const meta::Commit& commit) {
 }  // namespace
 
 Catalog::Catalog(meta::MetadataStore& store, Read read, View& view, io::Clock& clock, io::Random& random, Logger& log)
-    : store_(store), read_(std::move(read)), view_(view), clock_(clock), random_(random), log_(log) {}
+    : store_(store),
+      read_(std::move(read)),
+      view_(view),
+      clock_(clock),
+      random_(random),
+      log_(log),
+      queue_(std::make_unique<WriteQueue>()),
+      turns_(std::make_unique<NodeTurns>()) {}
 
 Catalog::~Catalog() = default;
 
@@ -174,7 +174,7 @@ io::Task<Result<std::optional<Submitted>>> Catalog::speculate(const Planner& pla
   auto plan = speculation_.plan([&](Snapshot& guess) { return planner(Planning{guess, operation, clock_.wall()}); });
   if (plan) {
     HANSA_CO_TRY(const meta::CommitOutcome outcome, co_await commit(*std::move(plan), 0));
-    if (outcome.status == meta::CommitStatus::unknown) co_return ambiguous();
+    if (outcome.status == meta::CommitStatus::unknown) co_return unconfirmed_commit();
     if (outcome.status == meta::CommitStatus::committed) {
       co_return std::optional(Submitted{outcome.revision, true, std::move(operation)});
     }
@@ -189,53 +189,8 @@ io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight, std:
     HANSA_CO_TRY(auto done, co_await speculate(planner));
     if (done) co_return *std::move(done);
   }
-  bool barrier_passed = false;  // True once a barrier that started after the request arrived has succeeded.
-  for (int attempt = 0; attempt < max_plan_attempts;) {
-    const std::string operation = random_.hex(operation_id_bytes);
-    Revision planned_at = 0;
-    Result<Plan> plan = Plan{};
-    const HistoryRules* const history = history_;
-    std::optional<ActivityRecord> entry;
-    auto run_planner = [&]() -> Result<void> {
-      HANSA_TRY(Snapshot now, snapshot());
-      planned_at = now.revision();
-      const Planning planning{now, operation, clock_.wall()};
-      plan = planner(planning);
-      if (!plan || history == nullptr) return {};
-      auto added = add_tag_history(planning, *history, *plan);
-      if (added) entry = *std::move(added);
-      if (!added) plan = std::move(added).error();
-      return {};
-    };
-    if (weight == Weight::heavy) {
-      HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::commit, std::move(run_planner)));
-    } else {
-      HANSA_CO_RETURN_IF_ERROR(run_planner());
-    }
-    if (!plan && !barrier_passed && !mutant(Mutant::rejection_without_barrier)) {
-      HANSA_CO_RETURN_IF_ERROR(co_await barrier());
-      barrier_passed = true;
-      continue;
-    }
-    if (!plan || !plan->commit) HANSA_CO_RETURN_IF_ERROR(co_await await_stable(scope, planned_at));
-    if (!plan) co_return std::move(plan).error();
-    if (!plan->commit) co_return Submitted{planned_at, false, operation};
-    ReadLeases* const leases = leases_;
-    const bool must_wait = leases != nullptr && leases->affects_readers(*plan->commit);
-    HANSA_CO_TRY(const meta::CommitOutcome outcome, co_await commit(*std::move(plan), planned_at));
-    if (outcome.status == meta::CommitStatus::committed) {
-      if (entry && history->on_commit) history->on_commit(*entry);
-      if (must_wait && !co_await leases->await_commit(outcome.revision)) co_return ambiguous();
-      co_return Submitted{outcome.revision, true, operation};
-    }
-    if (outcome.status == meta::CommitStatus::unknown) co_return ambiguous();
-    // The next commit compares again. A commit log decides conflicts in the view, so the view already shows the cause.
-    if (attempt++ == 0 && changes_ == nullptr && revision().value_or(0) > planned_at) continue;
-    HANSA_CO_RETURN_IF_ERROR(co_await backoff(attempt - 1));
-    HANSA_CO_RETURN_IF_ERROR(co_await barrier());
-    barrier_passed = true;
-  }
-  co_return make_error(ErrorCode::unavailable, "too many concurrent changes to the same records; try again later");
+  Submission submission(*this, planner, weight, scope);
+  co_return co_await submission.run();
 }
 
 io::Task<Result<meta::CommitOutcome>> Catalog::commit(Plan plan, Revision planned_at) {

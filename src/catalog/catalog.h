@@ -68,7 +68,7 @@ class ReadLeases {
 };
 
 // Number of conflicts after which submit() gives up, which takes a few seconds. Each conflict means that another commit
-// succeeded, and a build matrix may finish with fifty pushes of the same tag.
+// succeeded.
 inline constexpr int max_plan_attempts = 60;
 // How long a commit with an unknown outcome is resubmitted before it is reported as ambiguous. This is long enough for
 // the store to elect a new leader and short enough for a client to wait.
@@ -94,6 +94,8 @@ struct Submitted {
 };
 
 class Catalog;
+class NodeTurns;
+class WriteQueue;
 
 // The implementation of Catalog::read_view() and read_current(). It compiles one small coroutine per type of answer.
 namespace detail {
@@ -182,6 +184,8 @@ class Catalog {
 
   // Runs `planner` and commits its plan.
   // - If the planner rejects the operation, it runs once more after a barrier (H9) before the error is returned.
+  // - A plan with Plan::queues waits behind this node's others that write one of its records, and may share their
+  //   commit. Fails with ErrorCode::unavailable after max_queue_wait (write_queue.h).
   // - After a conflict, waits for the view to catch up and plans again. Fails with ErrorCode::unavailable after
   //   max_plan_attempts.
   // - If the outcome is unknown, resubmits the identical commit (H8). Fails with ErrorCode::ambiguous if the outcome
@@ -199,6 +203,8 @@ class Catalog {
   TickNumber newest_tick();
 
  private:
+  friend class Submission;
+
   static constexpr std::int64_t never = -1;
   Catalog(meta::MetadataStore& store, Read read, View& view, io::Clock& clock, io::Random& random, Logger& log);
   Result<void> start();
@@ -222,6 +228,8 @@ class Catalog {
   io::Clock& clock_;
   io::Random& random_;
   Logger& log_;
+  const std::unique_ptr<WriteQueue> queue_;
+  const std::unique_ptr<NodeTurns> turns_;
   DecodeCaches decoded_;
   Speculation speculation_{read_, decoded_};
   std::atomic<TickNumber> newest_tick_ = 0;

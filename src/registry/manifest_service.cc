@@ -231,7 +231,9 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
     put.receipts = durability.receipts;
     put.object = durability.object;
     catalog::Planner planner = [put = std::move(put), author](const catalog::Planning& planning) {
-      return made_by(author, plan_put_manifest(planning, put));
+      auto plan = made_by(author, plan_put_manifest(planning, put));
+      if (plan) plan->queues = !put.from_history;  // A restore reads the history, which lacks pending writes.
+      return plan;
     };
     return amended(fenced(std::move(planner), change.repository, allowed), amendment);
   };

@@ -57,6 +57,10 @@ struct Plan {
   // the cause, which is one of the constants in activity_records.h.
   std::string_view cause = {};
   Author author = {};
+  // True if the operation waits behind others that write the same record, and may share their commit (shared_commit.h).
+  // Its planner and all amendments may then run on any thread, and must be right for a view with pending writes.
+  bool queues = false;
+  std::uint64_t growth = 0;  // The most bytes that it adds to what any of its quotas counts.
 };
 
 // ---- pushes -----------------------------------------------------------------------------------------------------

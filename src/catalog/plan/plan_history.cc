@@ -160,11 +160,17 @@ class ChangeFinder {
   // The clocks of nodes differ, and a restore depends on the order of a tag's changes. The time follows only a small
   // difference, or a single wrong time would pass from each change to the next.
   Result<void> follow_last_change(std::string_view tag) {
+    const auto follow = [this](std::int64_t order_ms, std::int64_t time_ms) {
+      order_ms_ = std::max(order_ms_, order_ms + 1);
+      if (time_ms + 1 <= wall_ms_ + max_clock_skew_ms) record_.time_ms = std::max(record_.time_ms, time_ms + 1);
+    };
+    const auto& pending = view_.pending().last_changes;
+    if (const auto found = pending.find({name_.text(), std::string(tag)}); found != pending.end()) {
+      follow(found->second.order_ms, found->second.time_ms);
+      return {};
+    }
     HANSA_TRY(const auto last, History(view_).changes_of(name_, tag, 1));
-    if (last.empty()) return {};
-    order_ms_ = std::max(order_ms_, last.front().order_ms() + 1);
-    const std::int64_t next_ms = last.front().time_ms + 1;
-    if (next_ms <= wall_ms_ + max_clock_skew_ms) record_.time_ms = std::max(record_.time_ms, next_ms);
+    if (!last.empty()) follow(last.front().order_ms(), last.front().time_ms);
     return {};
   }
 

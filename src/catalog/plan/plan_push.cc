@@ -24,6 +24,13 @@ Result<std::string> link_upstream(const Planning& planning, const oci::Repositor
   return link && !link->record.gone ? link->record.upstream : upstream;
 }
 
+// The link of a mirror depends on the one that it replaces, so it cannot share a commit with that one.
+Plan link_plan(Draft draft, const std::string& upstream) {
+  Plan plan = std::move(draft).plan();
+  plan.queues = upstream.empty();
+  return plan;
+}
+
 }  // namespace
 
 Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload) {
@@ -46,7 +53,7 @@ Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload) {
   }
   draft.replace(key, mod, record);
   HANSA_RETURN_IF_ERROR(create_repository_if_absent(planning, upload.repository, draft));
-  return std::move(draft).plan();
+  return link_plan(std::move(draft), upload.upstream);
 }
 
 namespace {
@@ -91,7 +98,7 @@ Result<Plan> plan_mount(const Planning& planning, const Mount& mount) {
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
   draft.replace(key, mod, record);
   HANSA_RETURN_IF_ERROR(create_repository_if_absent(planning, mount.repository, draft));
-  return std::move(draft).plan();
+  return link_plan(std::move(draft), mount.upstream);
 }
 
 Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {

@@ -32,7 +32,7 @@ static_assert(static_cast<int>(ReferenceKind::config) == 0 && static_cast<int>(R
 // ---- records ----------------------------------------------------------------------------------------------------
 
 Result<Revision> Snapshot::mod_of(std::string_view key) {
-  HANSA_TRY(const std::unique_ptr<meta::KeyValue> found, read_->get(key));
+  HANSA_TRY(const std::unique_ptr<meta::KeyValue> found, get(key));
   return found == nullptr ? Revision{0} : found->mod;
 }
 
@@ -155,9 +155,20 @@ ManifestState manifest_state(const meta::sqlite::Statement& row, const oci::Dige
   return state;
 }
 
+// Builds the key only if anything is pending, because every pull passes here.
+const meta::KeyValue* find_pending(const PendingWrites& pending, const auto& make_key) {
+  if (pending.records.empty()) return nullptr;
+  const auto found = pending.records.find(make_key());
+  return found != pending.records.end() ? &found->second : nullptr;
+}
+
 }  // namespace
 
 Result<std::optional<ManifestState>> Snapshot::manifest(const oci::RepositoryName& name, const oci::Digest& d) {
+  if (const auto* written = find_pending(pending_, [&] { return keys::manifest(name, d); })) {
+    HANSA_TRY(const ManifestRecord record, decode<ManifestRecord>(written->value));
+    return std::optional(ManifestState{d, record.kind, record.media_type, record.size, written->create, written->mod});
+  }
   const std::string blob = digest_blob(d);
   HANSA_TRY(auto find,
             read_->connection().prepare("SELECT m.name, h.size, h.is_index, h.manifest_create, h.manifest_mod "
@@ -171,6 +182,12 @@ Result<std::optional<ManifestState>> Snapshot::manifest(const oci::RepositoryNam
 }
 
 Result<std::optional<TagState>> Snapshot::tag(const oci::RepositoryName& name, const oci::Tag& tag) {
+  const auto* written = find_pending(pending_, [&] { return keys::tag(name, tag); });
+  if (written != nullptr && !mutant(Mutant::pending_tag_unseen)) {
+    HANSA_TRY(const TagRecord record, decode<TagRecord>(written->value));
+    HANSA_TRY(const auto target, manifest(name, record.digest));
+    return target ? std::optional(TagState{*target, written->mod}) : std::nullopt;
+  }
   std::string_view sql =
       "SELECT d.name, t.mod, m.name, h.size, h.is_index, h.manifest_create, h.manifest_mod "
       "FROM catalog_repo r CROSS JOIN catalog_tag t ON t.repo=r.id "

@@ -24,6 +24,7 @@
 
 #include "base/result.h"
 #include "catalog/query/decode_cache.h"
+#include "catalog/query/pending_writes.h"
 #include "catalog/query/record_reads.h"
 #include "catalog/records/member_records.h"
 #include "catalog/records/records.h"
@@ -179,12 +180,17 @@ class Snapshot final : public meta::Snapshot {
       : read_(std::move(read)), decoded_(&decoded) {}
 
   Revision revision() const override { return read_->revision(); }
-  Result<std::unique_ptr<meta::KeyValue>> get(std::string_view key) override { return read_->get(key); }
+  Result<std::unique_ptr<meta::KeyValue>> get(std::string_view key) override {
+    const auto found = pending_.records.find(key);
+    if (found == pending_.records.end()) return read_->get(key);
+    return std::make_unique<meta::KeyValue>(found->second);
+  }
   Result<std::vector<meta::KeyValue>> range(std::string_view prefix, std::string_view after,
                                             std::size_t limit) override {
     return read_->range(prefix, after, limit);
   }
   Result<Revision> mod_of(std::string_view key);  // Returns 0 if the key is absent.
+  PendingWrites& pending() { return pending_; }   // Empty except while a shared commit is planned.
 
   // Records.
   Result<std::optional<Stored<TickRecord>>> tick();
@@ -343,6 +349,7 @@ class Snapshot final : public meta::Snapshot {
 
   std::unique_ptr<meta::sqlite::ReadTransaction> read_;
   DecodeCaches* decoded_;
+  PendingWrites pending_;
   std::optional<Stored<TickRecord>> tick_;  // Cached on first use.
 };
 

@@ -62,6 +62,14 @@ class Races:
             self.assertEqual(collections.Counter(statuses), {201: 1, 403: RACERS - 1})
             self.assertEqual({node.tag('fixed', tag)[0] for node in self.deployment.clients()}, {digests[statuses.index(201)]})
 
+    def test_every_push_to_a_busy_tag_succeeds_and_can_be_pulled(self):
+        statuses, digests = self.race([('fixed', 'cache')] * 2 * RACERS)
+        self.assertEqual(set(statuses), {201})
+        for digest in digests:
+            self.node.expect(200, 'GET', f'/v2/fixed/manifests/{digest}')
+        (shown,) = {node.tag('fixed', 'cache')[0] for node in self.deployment.clients()}
+        self.assertIn(shown, digests)
+
     def test_different_policies_are_drift(self):
         def drift():
             return [entry['rule'] for entry in json.loads(self.node.expect(200, 'GET', '/v2/_hansa/cluster').body)['drift']]
