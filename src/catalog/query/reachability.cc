@@ -51,6 +51,12 @@ class Reachability::SizeWalk {
     return sum_reached(pushed);
   }
 
+  Result<std::uint64_t> run_over_push() {
+    HANSA_TRY(const Id pushed, id_of(push_->digest));
+    reach(pushed);
+    return sum_reached(pushed);
+  }
+
   Result<std::uint64_t> run_over_all() {
     HANSA_TRY(const Id pushed, push_ != nullptr ? id_of(push_->digest) : Result<Id>(Id{0}));
     if (pushed != 0) reach(pushed);
@@ -283,6 +289,11 @@ Result<std::uint64_t> Reachability::tagged_bytes(const oci::RepositoryName& name
 Result<std::uint64_t> Reachability::pushed_bytes(const oci::RepositoryName& name, const Push* push) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   return SizeWalk(view_, name, repo, push).run_over_all();
+}
+
+Result<std::uint64_t> Reachability::image_bytes(const oci::RepositoryName& name, const Push& push) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  return SizeWalk(view_, name, repo, &push).run_over_push();
 }
 
 Result<bool> Reachability::is_optional_part(const oci::RepositoryName& name, const oci::Digest& digest) {

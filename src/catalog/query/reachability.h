@@ -60,6 +60,9 @@ class Reachability {
   // Does the same for all manifests that clients have pushed, with or without a tag.
   Result<std::uint64_t> pushed_bytes(const oci::RepositoryName& name, const Push* push = nullptr);
 
+  // Does the same for the pushed manifest alone, with its children. The time does not depend on the other images.
+  Result<std::uint64_t> image_bytes(const oci::RepositoryName& name, const Push& push);
+
   // Returns true if a manifest or tombstone names the digest as a foreign layer or as a child. Both may be absent when
   // the manifest is pushed, and a client can upload them as blobs afterwards.
   Result<bool> is_optional_part(const oci::RepositoryName& name, const oci::Digest& digest);

@@ -45,6 +45,27 @@ Result<Space> Usage::space_of(std::string_view name) {
   return found.empty() ? Space{} : found.front().space;
 }
 
+Result<Space> Usage::space_in(const oci::RepositoryName& repository) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(repository));
+  HANSA_TRY(auto find, view_.read_->connection().prepare("SELECT 'repository', tagged, untagged, kept, mirrored, "
+                                                         "waiting, unattached FROM catalog_repo_usage WHERE id=?1"));
+  HANSA_TRY(const auto found, read_spaces(find.bind(1, -repo)));
+  return found.empty() ? Space{} : found.front().space;
+}
+
+Result<std::uint64_t> Usage::growth_of(const oci::RepositoryName& repository, const oci::Manifest& manifest) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(repository));
+  std::uint64_t growth = manifest.size;
+  for (const ReferenceItem& item : references_of(manifest)) {
+    const std::uint64_t size = std::min(item.descriptor.size, max_counted_size);
+    HANSA_TRY(const Snapshot::Id id, view_.digest_id(item.descriptor.digest));
+    HANSA_TRY(const BlobUses uses,
+              repo != 0 ? read_blob_uses(view_.read_->connection(), {id, -repo, signed_of(size)}) : BlobUses{});
+    if (uses.part() != BlobUse::tagged) growth += size;
+  }
+  return growth;
+}
+
 Result<std::vector<NamedSpace>> Usage::spaces_after(std::string_view after, std::size_t limit) {
   HANSA_TRY(auto list,
             view_.read_->connection().prepare(std::string(space_columns) + "WHERE name>?1 ORDER BY name LIMIT ?2"));

@@ -52,6 +52,11 @@ class Usage {
                                  Content* assumed = nullptr);
 
   Result<Space> space_of(std::string_view name);
+  // Returns the bytes of one repository, as if no other shared them.
+  Result<Space> space_in(const oci::RepositoryName& repository);
+  // Returns the most by which a push of `manifest` raises the tagged bytes of the repository, the bytes of its images
+  // or those of its namespace. It does not cover what the children of an index reference.
+  Result<std::uint64_t> growth_of(const oci::RepositoryName& repository, const oci::Manifest& manifest);
   Result<BlobUses> uses_of(std::string_view name, const oci::Digest& digest, std::uint64_t size);
   // Returns the bytes of the pushed blobs that no manifest or tombstone of their repository references.
   Result<std::uint64_t> unattached_in(const oci::RepositoryName& repository);

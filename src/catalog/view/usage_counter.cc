@@ -85,7 +85,7 @@ Result<void> UsageCounter::count_link(std::int64_t repo, std::int64_t digest, st
   if (!found) return {};
   const bool gone = find.column_int(1) != 0;
   const BlobUse use = gone ? BlobUse::deleted : find.column_int(2) != 0 ? BlobUse::mirrored : BlobUse::unattached;
-  count_use({digest, usage, find.column_int(0)}, use, !gone, step);
+  count_use({digest, usage, find.column_int(0)}, repo, use, !gone, step);
   links_.emplace(repo, digest);
   return {};
 }
@@ -99,6 +99,10 @@ Result<void> UsageCounter::finish() {
   HANSA_RETURN_IF_ERROR(write_blobs());
   for (const auto& [usage, change] : spaces_) {
     if (change == SpaceChange{}) continue;
+    if (usage < 0) {
+      HANSA_RETURN_IF_ERROR(write_repository_space(usage, change));
+      continue;
+    }
     HANSA_TRY(auto add, connection_.prepare("UPDATE catalog_usage SET unloaded=unloaded+?2, tagged=tagged+?3, "
                                             "untagged=untagged+?4, kept=kept+?5, mirrored=mirrored+?6, "
                                             "waiting=waiting+?7, unattached=unattached+?8 WHERE id=?1"));
@@ -107,6 +111,20 @@ Result<void> UsageCounter::finish() {
     HANSA_RETURN_IF_ERROR(add.run());
   }
   return {};
+}
+
+Result<void> UsageCounter::write_repository_space(std::int64_t usage, const SpaceChange& change) {
+  HANSA_TRY(auto add, connection_.prepare("INSERT INTO catalog_repo_usage VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7) "
+                                          "ON CONFLICT(id) DO UPDATE SET tagged=tagged+?2, untagged=untagged+?3, "
+                                          "kept=kept+?4, mirrored=mirrored+?5, waiting=waiting+?6, "
+                                          "unattached=unattached+?7"));
+  add.bind(1, usage);
+  for (int parameter = 2; const std::int64_t bytes : change.bytes) add.bind(parameter++, bytes);
+  HANSA_RETURN_IF_ERROR(add.run());
+  if (std::ranges::max(change.bytes) > 0) return {};
+  HANSA_TRY(auto remove, connection_.prepare("DELETE FROM catalog_repo_usage WHERE id=?1 AND "
+                                             "tagged+untagged+kept+mirrored+waiting+unattached=0"));
+  return remove.bind(1, usage).run();
 }
 
 Result<std::int64_t> UsageCounter::usage_of(std::int64_t repo) {
@@ -159,7 +177,7 @@ Result<void> UsageCounter::count_parent(const Parent& parent, std::int64_t count
   HANSA_TRY(const std::int64_t usage, usage_of(parent.repo));
   const auto use = static_cast<BlobUse>(counted % counted_with_references - 1);
   const auto count = [&](std::int64_t digest, std::int64_t size, bool proves) {
-    count_use({digest, usage, size}, use, proves, step);
+    count_use({digest, usage, size}, parent.repo, use, proves, step);
     if (parent.changes_links) links_.emplace(parent.repo, digest);
   };
   count(parent.digest, parent.size, true);
@@ -176,9 +194,9 @@ Result<void> UsageCounter::count_parent(const Parent& parent, std::int64_t count
   }
 }
 
-void UsageCounter::count_use(UsageKey key, BlobUse use, bool proves, std::int64_t step) {
+void UsageCounter::count_use(UsageKey key, std::int64_t repo, BlobUse use, bool proves, std::int64_t step) {
   const std::int64_t size = signed_of(std::min(unsigned_of(key.size), max_counted_size));
-  for (const std::int64_t usage : {key.usage, registry_usage}) {
+  for (const std::int64_t usage : {key.usage, registry_usage, -repo}) {
     BlobUses& change = uses_[{key.digest, usage, size}];
     change.by_use[std::to_underlying(use)] += step;
     if (proves) change.stored += step;

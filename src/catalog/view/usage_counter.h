@@ -23,9 +23,13 @@ namespace hansa::catalog {
 // their BlobUses. The size is part of its key, because a descriptor of absent content can declare any size for any
 // digest. catalog_unattached lists the pushed links that no parent in their repository references, and
 // catalog_untagged the loaded manifests that count as untagged. Both repeat the digest's name, to be listed by it.
+//
+// catalog_repo_usage has the Space of each repository that stores anything. Its id, which is also `usage` in
+// catalog_usage_blob, is the negated id of the repository.
 inline constexpr std::string_view usage_schema = R"sql(
 DROP TABLE IF EXISTS catalog_usage;
 DROP TABLE IF EXISTS catalog_usage_blob;
+DROP TABLE IF EXISTS catalog_repo_usage;
 DROP TABLE IF EXISTS catalog_unattached;
 DROP TABLE IF EXISTS catalog_untagged;
 CREATE TABLE catalog_usage(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, tagged INTEGER NOT NULL DEFAULT 0,
@@ -33,6 +37,8 @@ CREATE TABLE catalog_usage(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, ta
   waiting INTEGER NOT NULL DEFAULT 0, unattached INTEGER NOT NULL DEFAULT 0, unloaded INTEGER NOT NULL DEFAULT 0);
 CREATE INDEX catalog_usage_kept ON catalog_usage(kept) WHERE kept>0;
 INSERT INTO catalog_usage(id, name) VALUES(0, '');
+CREATE TABLE catalog_repo_usage(id INTEGER PRIMARY KEY, tagged INTEGER NOT NULL, untagged INTEGER NOT NULL,
+  kept INTEGER NOT NULL, mirrored INTEGER NOT NULL, waiting INTEGER NOT NULL, unattached INTEGER NOT NULL);
 CREATE TABLE catalog_usage_blob(digest INTEGER NOT NULL, usage INTEGER NOT NULL, size INTEGER NOT NULL,
   stored INTEGER NOT NULL, tagged INTEGER NOT NULL, untagged INTEGER NOT NULL, kept INTEGER NOT NULL,
   mirrored INTEGER NOT NULL, waiting INTEGER NOT NULL, unattached INTEGER NOT NULL, deleted INTEGER NOT NULL,
@@ -80,10 +86,11 @@ class UsageCounter {
   Result<std::int64_t> usage_of(std::int64_t repo);
   Result<void> recount(std::int64_t parent, bool is_removed);
   Result<void> count_parent(const Parent& parent, std::int64_t counted, std::int64_t step);
-  void count_use(UsageKey key, BlobUse use, bool proves, std::int64_t step);
+  void count_use(UsageKey key, std::int64_t repo, BlobUse use, bool proves, std::int64_t step);
   Result<void> write_uses(const UsageKey& key, const BlobUses& change);
   Result<void> write_unattached(std::int64_t repo, std::int64_t digest);
   Result<void> write_blobs();
+  Result<void> write_repository_space(std::int64_t usage, const SpaceChange& change);
 
   meta::sqlite::Connection& connection_;
   std::set<std::int64_t> parents_;

@@ -9,7 +9,10 @@
 #include <string_view>
 #include <utility>
 
+#include "base/mutant.h"
 #include "base/oci/attachment.h"
+#include "base/rendezvous.h"
+#include "catalog/plan/format_plan.h"
 #include "catalog/query/reachability.h"
 #include "catalog/query/usage.h"
 #include "extensions/policy/attachments.h"
@@ -21,21 +24,37 @@ namespace {
 // The conflict key of the pushes that put the first manifest into a repository.
 constexpr std::string_view repository_count_guard = "quota/repositories";
 
+// A larger growth counts as this, so that the sums of a shared commit cannot overflow.
+constexpr std::uint64_t max_counted_growth = std::uint64_t{1} << 57U;
+
+std::string repository_quota_guard(const oci::RepositoryName& name) {
+  return fmt::format("quota/bytes/{}", rendezvous::seed(name.text()) % repository_quota_guards);
+}
+
+// Makes the commit conflict with every other that does the same, so the snapshot has all the earlier ones.
+Result<void> take_guard(const catalog::Planning& planning, const std::string& guard, meta::Commit& commit) {
+  commit.puts.push_back({guard, catalog::encode_operation_id(planning.operation), 0});
+  return compare_unchanged(planning.view, guard, commit);
+}
+
 // The push compares the delete guard, so a repository that has a pushed manifest in the snapshot has one at the commit.
 // Mirrored content does not count, because any reader could use up the quota with it.
 Result<void> limit_repositories(const catalog::Planning& planning, const oci::RepositoryName& name, std::uint64_t limit,
                                 meta::Commit& commit) {
   HANSA_TRY(const auto state, planning.view.repository_state(name));
   if (state && state->manifests > state->mirrored) return {};
-  HANSA_TRY(const std::uint64_t count, catalog::Reachability(planning.view).repositories_with_manifests());
-  if (count >= limit) {
-    return registry::quota_refusal("the registry has no space for the new repository " + name.text() +
-                                       "; delete all manifests of another one, or ask to raise storage.maxRepos",
-                                   {.current = count, .projected = count + 1, .limit = limit});
+  const std::uint64_t pending = planning.view.pending().pushes;
+  // The view's total also has the repositories with only blobs or mirrored images, and often saves the count.
+  HANSA_TRY(const catalog::Totals totals, planning.view.totals());
+  if (totals.repositories + pending >= limit) {
+    HANSA_TRY(const std::uint64_t count, catalog::Reachability(planning.view).repositories_with_manifests());
+    if (count + pending >= limit) {
+      return registry::quota_refusal("the registry has no space for the new repository " + name.text() +
+                                         "; delete all manifests of another one, or ask to raise storage.maxRepos",
+                                     {.current = count, .projected = count + 1, .limit = limit});
+    }
   }
-  const std::string guard(repository_count_guard);
-  commit.puts.push_back({guard, catalog::encode_operation_id(planning.operation), 0});
-  return compare_unchanged(planning.view, guard, commit);
+  return take_guard(planning, std::string(repository_count_guard), commit);
 }
 
 // Returns false for the tags of signatures and of indexes of referrers, as they are after the write.
@@ -47,11 +66,8 @@ bool counts_towards_quota(catalog::Snapshot& view, const registry::ManifestWrite
   return !stored || !oci::subject_of(text, stored->manifest.digest);
 }
 
-Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite& write, std::uint64_t limit,
-                         meta::Commit& commit) {
+Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite& write, std::uint64_t limit) {
   const oci::RepositoryName& name = write.repository;
-  // Even a push by digest needs this, because an index that lists the manifest may be tagged at the same time.
-  HANSA_RETURN_IF_ERROR(compare_unchanged(view, catalog::keys::push_guard(name), commit));
   HANSA_TRY(const bool listed, view.is_child(name, write.digest));
   const auto counts = [&](const oci::Tag& tag) { return counts_towards_quota(view, write, tag.text()); };
   if (!listed && std::ranges::none_of(write.tags, counts)) return {};
@@ -83,12 +99,12 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
                                  {.current = current, .projected = projected, .limit = limit});
 }
 
-// Relies on the compare of limit_bytes(). A restore is exempt, because it stores no new byte.
+// A restore is exempt, because it stores no new byte.
 Result<void> limit_pushed_bytes(catalog::Snapshot& view, const registry::ManifestWrite& write, std::uint64_t quota) {
   if (write.is_restore || write.preview) return {};
   const std::uint64_t limit = pushed_limit(quota);
-  // The view has the sum of the namespace, which often saves reading the repository.
   const std::string_view name_space = catalog::namespace_of(write.repository.text());
+  // This sum also helps while the references of a tombstone are not loaded.
   HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(name_space));
   HANSA_TRY(const std::uint64_t added, catalog::Usage(view).added_by(name_space, write.digest, *write.manifest));
   if (usage.complete && usage.bytes + added <= limit) return {};
@@ -106,15 +122,47 @@ Result<void> limit_pushed_bytes(catalog::Snapshot& view, const registry::Manifes
       {.current = current, .projected = projected, .limit = limit});
 }
 
-// Every push that makes the namespace larger writes and compares one key, so the snapshot has all the earlier ones.
+// Reads the whole repository only if the sums of the view cannot show that the push fits.
+Result<void> limit_repository(const catalog::Planning& planning, const registry::ManifestWrite& write,
+                              std::uint64_t quota, catalog::Plan& plan) {
+  catalog::Snapshot& view = planning.view;
+  HANSA_TRY(const auto state, view.repository_state(write.repository));
+  const bool has_sums = !write.preview && (!state || state->unloaded == 0);
+  // An index may tag children of any size, even those that are pushed at the same time.
+  const bool has_optional_parts = !write.manifest->children.empty() || !write.manifest->foreign.empty();
+  if (has_sums && has_optional_parts) {
+    HANSA_TRY(const std::uint64_t whole,
+              catalog::Reachability(view).image_bytes(write.repository, {write.digest, *write.manifest, write.tags}));
+    plan.growth = std::clamp(whole, plan.growth, max_counted_growth);
+  }
+  HANSA_TRY(const catalog::Space space, catalog::Usage(view).space_in(write.repository));
+  const std::uint64_t tagged = space.tagged + space.mirrored + view.pending().growth;
+  const QuotaDistance of_tagged = has_sums ? quota_distance(tagged, plan.growth, quota) : QuotaDistance::beyond;
+  const QuotaDistance of_all =
+      has_sums ? quota_distance(tagged + space.untagged, plan.growth, pushed_limit(quota)) : QuotaDistance::beyond;
+  const QuotaDistance distance = std::min(of_tagged, of_all);
+  if (distance == QuotaDistance::far && !has_optional_parts) return {};
+  if (distance == QuotaDistance::beyond && view.pending().pushes > 0) {
+    // The exact count would lack the pending pushes. No client sees this, since the push is planned again after them.
+    return make_error(ErrorCode::unavailable, "the push must wait for the earlier ones");
+  }
+  if (of_tagged == QuotaDistance::beyond) HANSA_RETURN_IF_ERROR(limit_bytes(view, write, quota));
+  if (of_all == QuotaDistance::beyond) HANSA_RETURN_IF_ERROR(limit_pushed_bytes(view, write, quota));
+  // A node of the first format writes only the push guard.
+  HANSA_TRY(const std::uint32_t format, catalog::format_of(view));
+  if (format == catalog::first_format) {
+    HANSA_RETURN_IF_ERROR(compare_unchanged(view, catalog::keys::push_guard(write.repository), *plan.commit));
+  }
+  // Even a push by digest needs this, because an index that lists the manifest may be tagged at the same time.
+  return take_guard(planning, repository_quota_guard(write.repository), *plan.commit);
+}
+
 Result<void> limit_namespace(const catalog::Planning& planning, const registry::ManifestWrite& write,
-                             std::uint64_t limit, meta::Commit& commit) {
+                             std::uint64_t limit, catalog::Plan& plan) {
   const std::string name(catalog::namespace_of(write.repository.text()));
   catalog::Usage usage(planning.view);
   HANSA_TRY(const auto stored, planning.view.manifest_record(write.repository, write.digest));
   if (stored && stored->record.upstream.empty()) return {};  // The commit compares this record.
-  HANSA_TRY(const std::uint64_t added,
-            write.preview ? write.preview->added_bytes : usage.added_by(name, write.digest, *write.manifest));
   HANSA_TRY(catalog::NamespaceUsage current, usage.of(name));
   if (!current.complete) {
     return make_error(ErrorCode::unavailable, Subject::repository,
@@ -122,6 +170,10 @@ Result<void> limit_namespace(const catalog::Planning& planning, const registry::
                           " is unknown while the references of its manifests are loading; try again soon");
   }
   if (write.preview) current.bytes += write.preview->earlier_bytes;
+  current.bytes += planning.view.pending().growth;
+  if (!write.preview && quota_distance(current.bytes, plan.growth, limit) == QuotaDistance::far) return {};
+  HANSA_TRY(const std::uint64_t added,
+            write.preview ? write.preview->added_bytes : usage.added_by(name, write.digest, *write.manifest));
   if (added > 0 && current.bytes + added > limit) {
     HANSA_TRY(const auto account, registry::read_account(planning.view, name, 0));
     constexpr std::array counted{registry::SpacePart::tagged, registry::SpacePart::untagged};
@@ -131,9 +183,7 @@ Result<void> limit_namespace(const catalog::Planning& planning, const registry::
                                                name, advice),
                                    {.current = current.bytes, .projected = current.bytes + added, .limit = limit});
   }
-  const std::string guard = namespace_quota_guard(name);
-  commit.puts.push_back({guard, catalog::encode_operation_id(planning.operation), 0});
-  return compare_unchanged(planning.view, guard, commit);
+  return take_guard(planning, namespace_quota_guard(name), *plan.commit);
 }
 
 }  // namespace
@@ -141,6 +191,12 @@ Result<void> limit_namespace(const catalog::Planning& planning, const registry::
 std::uint64_t pushed_limit(std::uint64_t quota) {
   if (quota > UINT64_MAX / pushed_bytes_per_quota) return UINT64_MAX;
   return std::max(quota * pushed_bytes_per_quota, min_pushed_limit);
+}
+
+QuotaDistance quota_distance(std::uint64_t used, std::uint64_t growth, std::uint64_t limit) {
+  if (used > limit || growth > limit - used) return QuotaDistance::beyond;
+  if (mutant(Mutant::near_quota_unguarded)) return QuotaDistance::far;
+  return growth <= (limit - used) / distant_quota_ratio ? QuotaDistance::far : QuotaDistance::near;
 }
 
 io::Task<Result<registry::Amendment>> Quotas::before_push(registry::ManifestWrite write) {
@@ -156,9 +212,11 @@ io::Task<Result<registry::Amendment>> Quotas::before_push(registry::ManifestWrit
     if (!plan.commit) return {};
     if (repositories != 0)
       HANSA_RETURN_IF_ERROR(limit_repositories(planning, write.repository, repositories, *plan.commit));
-    if (bytes != 0) HANSA_RETURN_IF_ERROR(limit_bytes(planning.view, write, bytes, *plan.commit));
-    if (bytes != 0) HANSA_RETURN_IF_ERROR(limit_pushed_bytes(planning.view, write, bytes));
-    if (namespace_bytes != 0) HANSA_RETURN_IF_ERROR(limit_namespace(planning, write, namespace_bytes, *plan.commit));
+    if (bytes == 0 && namespace_bytes == 0) return {};
+    HANSA_TRY(const std::uint64_t growth, catalog::Usage(planning.view).growth_of(write.repository, *write.manifest));
+    plan.growth = std::min(growth, max_counted_growth);
+    if (bytes != 0) HANSA_RETURN_IF_ERROR(limit_repository(planning, write, bytes, plan));
+    if (namespace_bytes != 0) HANSA_RETURN_IF_ERROR(limit_namespace(planning, write, namespace_bytes, plan));
     return {};
   });
 }

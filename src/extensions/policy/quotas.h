@@ -2,7 +2,8 @@
 // (ADR 41).
 //
 // The usage is computed from the planner's snapshot and never stored. The commit compares a key that every competing
-// push writes, so two pushes on different nodes cannot both take the last of a quota.
+// push writes, so two pushes on different nodes cannot both take the last of a quota. A push that is far from its quota
+// skips that key (ADR 84).
 //
 // Thread safety: as for registry::WriteHook. The settings must outlive it.
 #pragma once
@@ -22,6 +23,16 @@ namespace hansa::policy {
 inline constexpr std::uint64_t pushed_bytes_per_quota = 10;
 inline constexpr std::uint64_t min_pushed_limit = 1 * MiB;
 std::uint64_t pushed_limit(std::uint64_t quota);
+
+// A push is far from a quota if the remaining space would hold it this many times. Concurrent pushes do not see such a
+// push, so each one can exceed the quota by its own size, for example by 25 MiB if 100 GiB were free.
+inline constexpr std::uint64_t distant_quota_ratio = 4096;
+enum class QuotaDistance : std::uint8_t { beyond, near, far };
+QuotaDistance quota_distance(std::uint64_t used, std::uint64_t growth, std::uint64_t limit);  // All are in bytes.
+
+// Repositories share this many conflict keys for maxRepoBytes, so that none has to be removed with its repository. All
+// nodes must agree on the number.
+inline constexpr std::uint64_t repository_quota_guards = 1024;
 
 // Returns the conflict key of the pushes that add manifests to a namespace with a quota.
 inline std::string namespace_quota_guard(std::string_view name) {

@@ -53,11 +53,13 @@ io::Task<Result<void>> check_late_part(catalog::Catalog& catalog, const registry
   if (quota == 0 || !growth.digest) co_return {};
   HANSA_CO_TRY(const bool is_late, catalog.read(is_late_part, growth));
   if (!is_late) co_return {};
-  auto measure = [&growth](catalog::Snapshot& view) {
+  const std::uint64_t limit = pushed_limit(quota);
+  auto measure = [&growth, limit](catalog::Snapshot& view) -> Result<std::uint64_t> {
+    HANSA_TRY(const catalog::Space space, catalog::Usage(view).space_in(growth.repository));
+    if (quota_distance(space.total(), growth.size, limit) != QuotaDistance::beyond) return space.total();
     return catalog::Reachability(view).bytes_with_optional_parts(growth.repository);
   };
   HANSA_CO_TRY(const std::uint64_t current, co_await catalog.read_current(io::Pool::query, std::move(measure)));
-  const std::uint64_t limit = pushed_limit(quota);
   if (current <= limit && growth.size <= limit - current) co_return {};
   co_return registry::quota_refusal(
       fmt::format("with this foreign layer or child of an index, repository {} would exceed {} times its "
