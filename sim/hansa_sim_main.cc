@@ -2,7 +2,7 @@
 // cluster whose responses are compared with a reference registry (--oracle), on a cluster that is checked for memory
 // growth (--memory), on a cluster with a number of replicas (--placement), or on stateless nodes with a bucket
 // (--bucket). --list runs the seeds listed in a file such as sim/regressions.txt. --scale measures a large cluster
-// instead (workloads/scale_report.h).
+// instead (workloads/scale_report.h). --busy adds writers that meet at one record (workloads/busy_writers.h).
 //
 // For each failing seed it prints the violations and the command that reproduces them. It also minimises the first
 // failure, or every failure with --minimise. tools/seeds.py and tools/mutants.py parse the summary and the "seed N:"
@@ -104,7 +104,8 @@ bool read_size(const char* text, std::size_t& out) {
 bool read_options(int argc, char** argv, Options& options) {
   for (int i = 1; i < argc; ++i) {
     const std::string option = argv[i];
-    if (option == "--trace" || option == "--minimise") {
+    if (option == "--trace" || option == "--minimise" || option == "--busy") {
+      options.run.busy = options.run.busy || option == "--busy";
       options.trace = options.trace || option == "--trace";
       options.minimise = options.minimise || option == "--minimise";
       continue;
@@ -138,7 +139,7 @@ bool read_options(int argc, char** argv, Options& options) {
 
 constexpr const char* usage =
     "usage: hansa_sim [--cluster | --oracle | --memory | --bucket | --placement] [--seeds N] [--from S]\n"
-    "                 [--trace] [--minimise] [--members N] [--clients N] [--operations N]\n"
+    "                 [--busy] [--trace] [--minimise] [--members N] [--clients N] [--operations N]\n"
     "                 [--without crashes|disks|corruption|churn|network|etcd|versions|restores|clones|bucket|\n"
     "                            leases]...\n"
     "       hansa_sim --list FILE [--trace] [--minimise]\n"

@@ -50,6 +50,7 @@ Outcome run_with(const SeedRun& run, World& world, const SimClusterOptions& opti
   {
     SimCluster cluster(world, options);
     cluster.set_read_leases(draw_read_leases(run, world));
+    cluster.set_busy(run.busy);
     auto workload = make_workload(cluster);
     workload.run_all();
     collect_workload_results(outcome, workload);
@@ -117,7 +118,7 @@ Outcome run_oracle(const SeedRun& run, bool verbose) {
   auto draw = world.random("cluster");
   OracleOptions work;
   if (run.operations != 0) work.operations = run.operations;
-  work.restores = !run.without.contains("restores");
+  work.restores = !run.without.contains("restores") && !run.busy;
   work.clones = !run.without.contains("clones");
   work.crashes = !run.without.contains("crashes");
   work.partitions = !run.without.contains("network");
@@ -179,6 +180,7 @@ Outcome run_bucket(const SeedRun& run, bool verbose) {
   {
     BucketCluster cluster(world, options);
     cluster.set_read_leases(draw_read_leases(run, world));
+    cluster.set_busy(run.busy);
     const auto run_workload = [&outcome](auto workload) {
       workload.run_all();
       collect_workload_results(outcome, workload);
@@ -268,6 +270,7 @@ Outcome run_seed(const SeedRun& run, bool verbose) {
 std::string command_of(const SeedRun& run) {
   std::string command = "./dev sim ";
   if (run.workload != Workload::node) command += "--" + std::string(to_string(run.workload)) + " ";
+  if (run.busy) command += "--busy ";
   command += "--seeds 1 --from " + std::to_string(run.seed);
   if (run.members != 0) command += " --members " + std::to_string(run.members);
   if (run.clients != 0) command += " --clients " + std::to_string(run.clients);

@@ -42,6 +42,7 @@ struct SeedRun {
   std::size_t clients = 0;        // 0 uses the workload's default.
   std::size_t operations = 0;     // Per client; 0 uses the workload's default.
   std::set<std::string> without;  // Disabled entries of fault_kinds.
+  bool busy = false;              // Adds the clients of busy_writers.h, except to the workloads `node` and `memory`.
 };
 
 struct Outcome {

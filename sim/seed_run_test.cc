@@ -1,4 +1,4 @@
-// Tests for the minimisation of failing runs.
+// Tests for the minimisation of failing runs, and of the option --busy.
 #include "sim/seed_run.h"
 
 #include <gtest/gtest.h>
@@ -23,6 +23,13 @@ TEST(SeedRunTest, MinimiseKeepsARunThatCannotBeReduced) {
   const SeedRun run{.workload = Workload::node, .seed = 7, .without = {}};
   const Fails fails = [&](const SeedRun& one) { return command_of(one) == command_of(run); };
   EXPECT_EQ(command_of(minimise(run, fails)), command_of(run));
+}
+
+TEST(SeedRunTest, BusyWritersBreakNoPromise) {
+  for (const Workload workload : {Workload::cluster, Workload::oracle, Workload::bucket}) {
+    const SeedRun run{.workload = workload, .seed = 1, .operations = 5, .without = {}, .busy = true};
+    EXPECT_EQ(run_seed(run, false).violations, std::vector<std::string>()) << command_of(run);
+  }
 }
 
 }  // namespace

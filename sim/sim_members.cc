@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "sim/ports/disk_tree.h"
+#include "sim/workloads/busy_writers.h"
 #include "sim/workloads/history_client.h"
 
 namespace hansa::sim {
@@ -39,6 +40,7 @@ io::Task<void> SimMembers::start_node(Machine* machine, std::shared_ptr<Process>
       if (&machines_[i] == machine) customise_(i, ports, options);
     }
     add_history(options);
+    if (busy_) add_quotas(options);
     options.root = data_root;
     options.cluster->read_lease = draw_read_lease();
     options.own_metadata_thread = false;

@@ -51,6 +51,10 @@ class SimMembers {
   using Customise = std::function<void(std::size_t i, node::Ports& ports, node::Options& options)>;
   void customise(Customise change) { customise_ = std::move(change); }
 
+  // Gives the members quotas, and makes the workloads add the clients of busy_writers.h. Call it before any start.
+  void set_busy(bool busy) { busy_ = busy; }
+  bool is_busy() const { return busy_; }
+
   // Starts the member's process. The member becomes ready once its node has started. REQUIRES: not running.
   void start(std::size_t i);
   void start_all();  // Skips members that are running.
@@ -180,6 +184,7 @@ class SimMembers {
   bool all_ready() const;
   read_lease::Settings draw_read_lease();
 
+  bool busy_ = false;
   ReadLeases leases_;
   SimRandom lease_random_ = world_.random("read leases of members");
   std::uint64_t earlier_leased_reads_ = 0;  // Of the processes that have ended.

@@ -5,6 +5,7 @@
 
 #include "bucket/object.h"
 #include "catalog/query/objects.h"
+#include "sim/workloads/busy_writers.h"
 #include "sim/workloads/fault_loop.h"
 
 namespace hansa::sim {
@@ -182,6 +183,8 @@ void BucketPushPull::run_all() {
   for (std::size_t i = 0; i < options_.clients; ++i) scope.spawn("client", client_loop(clients_[i]));
   scope.spawn("client", push_collected_blobs(clients_[options_.clients]));
   scope.spawn("history", history_.run());
+  const auto report = [this](const std::string& what) { violation(what); };
+  if (cluster_.is_busy()) scope.spawn("busy", run_busy_writers(world_, cluster_, grace_, report));
   run_with_faults(world_, scope, random_, [this] { faults_.inject(); });
   run(world_, executor_, auditing.close());
   check_all();

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "sim/workloads/busy_writers.h"
 #include "sim/workloads/fault_loop.h"
 
 namespace hansa::sim {
@@ -53,7 +54,14 @@ void ClusterPushPull::run_all() {
     operating.spawn("operator", operate(clients_.back()));
     for (std::size_t i = 0; i < options_.clients; ++i) scope.spawn("client", client_loop(clients_[i]));
     scope.spawn("history", history_.run());
-    run_with_faults(world_, scope, random_, [this] { inject_faults(); });
+    const auto report = [this](const std::string& what) { violation(what); };
+    if (cluster_.is_busy()) scope.spawn("busy", run_busy_writers(world_, cluster_, grace_, report));
+    SimRandom compactions = world_.random("early compactions");
+    run_with_faults(world_, scope, random_, [&] {
+      inject_faults();
+      const bool compacts = cluster_.is_busy() && options_.etcd_faults && compactions.one_in(4);
+      if (compacts) cluster_.etcd().compact(cluster_.etcd().state().revision);
+    });
     heal_all();
     wait_until_drained();
     working_ = false;

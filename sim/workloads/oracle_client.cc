@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "sim/workloads/busy_writers.h"
 #include "sim/workloads/fault_loop.h"
 #include "sim/workloads/read_blob.h"
 
@@ -358,13 +359,21 @@ io::Task<void> OracleClient::any_request() {
 }
 
 io::Task<void> OracleClient::work() {
+  io::TaskScope busy(executor_);
+  if (members_.is_busy()) {
+    // The reference must list the repositories of the other clients.
+    for (const std::string_view name : busy_repositories) co_await push_blob(*oci::RepositoryName::parse(name), "busy");
+    const auto report = [this](const std::string& what) { violation(what); };
+    busy.spawn("busy", run_busy_writers(world_, members_, io::Duration::max(), report));
+  }
   for (std::size_t i = 0; i < operations_; ++i) {
     co_await before_operation(i);
     co_await any_request();
     if (random_.one_in(2)) continue;  // No pause, so the next member may still be behind.
     auto slept = co_await io::sleep_for(std::chrono::milliseconds(random_.below(max_request_pause_ms)));
-    if (!slept) co_return;
+    if (!slept) break;
   }
+  if (members_.is_busy()) co_await busy.join();
 }
 
 // Reads all content through every running member.
