@@ -163,6 +163,9 @@ run_nightly_stage() { # stage, pattern
       python3 tools/seeds.py --bucket --seeds 2000 --from 1000 || die "a seed failed; its command is above"
       python3 tools/seeds.py --placement --seeds 2000 --from 1000 || die "a seed failed; its command is above"
       python3 tools/seeds.py --oracle --seeds 500 --from 1000 || die "a seed failed; its command is above"
+      for workload in --cluster --oracle --bucket; do
+        python3 tools/seeds.py "$workload" --busy --seeds 300 --from 1000 || die "a seed failed; its command is above"
+      done
       python3 tools/seeds.py --scale || die "100 disk nodes exceed a limit; it is named above"
       python3 tools/seeds.py --scale --bucket || die "100 stateless nodes exceed a limit; it is named above"
       ;;
