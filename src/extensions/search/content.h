@@ -47,7 +47,7 @@ struct Child {
   Platform platform;
 };
 
-// The part that is needed to summarize a repository. It is small, because all manifests of the repository are read.
+// The part that is needed to summarize a repository.
 struct Outline {
   bool is_index = false;
   Kind kind = Kind::other;  // Kind::index if that depends on the children.

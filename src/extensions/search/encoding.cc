@@ -42,6 +42,23 @@ auto members(Is<Summary> auto& v) {
 auto members(Is<Extras> auto& v) {
   return std::tie(v.annotations, v.labels, v.history, v.configuration);
 }
+auto members(Is<LeafEntry> auto& v) {
+  return std::tie(v.id, v.platform);
+}
+auto members(Is<Trait> auto& v) {
+  return std::tie(v.vendor, v.platform);
+}
+auto members(Is<PlatformEntry> auto& v) {
+  return std::tie(v.platform, v.configured);
+}
+auto members(Is<TagEntry> auto& v) {
+  return std::tie(v.name, v.id.manifest, v.id.number, v.updated, v.tagged, v.built, v.size, v.downloads, v.danger,
+                  v.kind, v.is_signed);
+}
+auto members(Is<RepositoryEntry> auto& v) {
+  return std::tie(v.truncated, v.tags, v.manifests, v.platforms, v.updated, v.tagged, v.size, v.downloads, v.newest,
+                  v.vendors, v.sums.attachments, v.sums.truncated_images, v.sums.upper_size, v.sums.lower_size);
+}
 
 // Numbers are in LEB128. Texts and lists start with their length.
 struct Encoder {
@@ -154,6 +171,15 @@ std::string encode(const Summary& summary) {
 std::string encode(const Extras& extras) {
   return encode_part(extras);
 }
+std::string encode(const RepositoryEntry& entry) {
+  return encode_part(entry);
+}
+std::string encode(const Trait& trait) {
+  return encode_part(trait);
+}
+std::string encode(const std::vector<LeafEntry>& leaves) {
+  return encode_part(leaves);
+}
 std::string encode(const std::vector<std::uint64_t>& numbers) {
   return encode_part(numbers);
 }
@@ -166,6 +192,15 @@ Result<void> decode(std::string_view bytes, Summary& summary) {
 }
 Result<void> decode(std::string_view bytes, Extras& extras) {
   return decode_part(bytes, extras);
+}
+Result<void> decode(std::string_view bytes, RepositoryEntry& entry) {
+  return decode_part(bytes, entry);
+}
+Result<void> decode(std::string_view bytes, Trait& trait) {
+  return decode_part(bytes, trait);
+}
+Result<void> decode(std::string_view bytes, std::vector<LeafEntry>& leaves) {
+  return decode_part(bytes, leaves);
 }
 Result<void> decode(std::string_view bytes, std::vector<std::uint64_t>& numbers) {
   return decode_part(bytes, numbers);

@@ -51,9 +51,9 @@ void add_signatures(const ManifestRow& row, SigningTool tool, std::vector<Signat
 
 Result<std::optional<ManifestRow>> ImageReader::resolve(const std::string& reference) {
   if (reference.contains(':')) return rows_.manifest(repository_.name, reference);
-  const TagEntry* tag = repository_.find_tag(reference);
-  if (tag == nullptr) return std::optional<ManifestRow>();
-  HANSA_TRY(auto row, rows_.manifest(tag->manifest));
+  HANSA_TRY(const auto tag, summary_.tag(repository_.name, reference));
+  if (!tag) return std::optional<ManifestRow>();
+  HANSA_TRY(auto row, rows_.manifest(tag->id.manifest));
   return std::optional(std::move(row));
 }
 
@@ -68,7 +68,7 @@ Result<ImageTree> ImageReader::tree(const ManifestRow& root) {
 }
 
 Result<Image> ImageReader::image(const TagEntry& tag, const ManifestSet* matching) {
-  HANSA_TRY(const ManifestRow root, rows_.manifest(tag.manifest));
+  HANSA_TRY(const ManifestRow root, rows_.manifest(tag.id.manifest));
   return image(root, &tag, matching);
 }
 
@@ -78,7 +78,7 @@ Result<Image> ImageReader::image(const ManifestRow& root, const TagEntry* tag, c
     std::erase_if(found.leaves, [matching](const Leaf& leaf) { return !matching->contains(leaf.row->id); });
   }
   const ImageFigures figures = figures_of(root, found.leaves);
-  const PullEntry pulls = repository_.pulls_of(root.digest);
+  HANSA_TRY(const ManifestState state, summary_.state(repository_.name, root.id));
   const bool with_extras = detail_.history || detail_.metadata;
   HANSA_TRY(Document own, document(root, with_extras));
   Image image;
@@ -92,14 +92,14 @@ Result<Image> ImageReader::image(const ManifestRow& root, const TagEntry* tag, c
   image.updated = to_timestamp(figures.updated);
   image.pushed = to_timestamp(root.push.time);
   image.tagged = tag != nullptr ? to_timestamp(tag->tagged) : image.pushed;
-  image.last_pull = to_timestamp(pulls.last);
+  image.last_pull = to_timestamp(state.pulls.last);
   image.pushed_by = root.push.user;
   if (tag != nullptr) {
     HANSA_TRY(auto row, rows_.tag(repository_.name, tag->name));
     if (row) image.tagged_by = std::move(row->user);
   }
   image.upstream = root.push.upstream;
-  image.downloads = pulls.count;
+  image.downloads = state.pulls.count;
   image.description = std::move(own.summary.description);
   image.truncated = found.truncated;
   image.absent_platforms = std::move(found.absent);
@@ -138,7 +138,8 @@ Result<Manifest> ImageReader::manifest(const Leaf& leaf, Document document) {
   manifest.size = figures.size;
   manifest.platform = leaf.platform;
   manifest.updated = to_timestamp(figures.updated);
-  manifest.downloads = repository_.pulls_of(row.digest).count;
+  HANSA_TRY(const ManifestState state, summary_.state(repository_.name, row.id));
+  manifest.downloads = state.pulls.count;
   manifest.layers = std::move(document.summary.layers);
   HANSA_TRY(manifest.signatures, signatures(row.digest));
   if (detail_.history) add_history(std::move(document.extras.history), manifest);
@@ -163,7 +164,7 @@ Result<ImageReader::Document> ImageReader::document(const ManifestRow& row, bool
 
 Result<std::vector<Signature>> ImageReader::signatures(std::string_view digest) {
   std::vector<Signature> signatures;
-  if (!repository_.has_attachments) return signatures;
+  if (!repository_.has_attachments()) return signatures;
   const std::string tag_name = cosign_tag_of(digest);
   HANSA_TRY(const auto tag, rows_.tag(repository_.name, tag_name));
   if (tag) {
@@ -183,7 +184,7 @@ Result<std::vector<Signature>> ImageReader::signatures(std::string_view digest) 
 
 Result<std::vector<Referrer>> ImageReader::referrers(std::string_view digest) {
   std::vector<Referrer> referrers;
-  if (!repository_.has_attachments) return referrers;
+  if (!repository_.has_attachments()) return referrers;
   HANSA_TRY(auto rows, rows_.referrers(repository_.name, digest, false, max_reported_referrers + 1));
   cut_list(rows, max_reported_referrers, "referrers", budget_);
   for (const std::string_view suffix : oci::cosign_suffixes) {
@@ -211,7 +212,7 @@ Result<Repository> ImageReader::repository() {
   result.name = repository_.name;
   result.updated = to_timestamp(repository_.updated);
   result.size = repository_.size;
-  result.tags = repository_.tags.size();
+  result.tags = repository_.tags;
   for (const auto& [platform, configured] : repository_.platforms) {
     if (configured) result.platforms.push_back(platform);
   }
@@ -221,8 +222,8 @@ Result<Repository> ImageReader::repository() {
   result.stars = repository_.stars;
   HANSA_RETURN_IF_ERROR(
       budget_.spend(result.platforms.size() * sizeof(Platform) + result.vendors.size() * max_name_bytes));
-  if (repository_.tags.empty()) return result;
-  const TagEntry& newest = repository_.tags[repository_.newest];
+  if (repository_.tags == 0) return result;
+  const TagEntry& newest = repository_.newest;
   result.kind = newest.kind;
   if (detail_.newest_image) {
     HANSA_TRY(result.newest, image(newest));

@@ -24,8 +24,9 @@ inline constexpr std::size_t max_reported_signatures = 100;
 
 class ImageReader {
  public:
-  ImageReader(RowReader& rows, const RepositoryEntry& repository, const Detail& detail, Budget& budget)
-      : rows_(rows), repository_(repository), detail_(detail), budget_(budget) {}
+  ImageReader(meta::sqlite::Connection& connection, const RepositoryEntry& repository, const Detail& detail,
+              Budget& budget)
+      : rows_(connection), summary_(connection), repository_(repository), detail_(detail), budget_(budget) {}
 
   // Returns the row to which a tag or a digest leads, or nullopt.
   Result<std::optional<ManifestRow>> resolve(const std::string& reference);
@@ -47,7 +48,8 @@ class ImageReader {
   Result<Manifest> manifest(const Leaf& leaf, Document document);
   Result<std::vector<Signature>> signatures(std::string_view digest);
 
-  RowReader& rows_;
+  RowReader rows_;
+  SummaryRows summary_;
   const RepositoryEntry& repository_;
   const Detail detail_;
   Budget& budget_;

@@ -6,6 +6,7 @@
 
 #include "extensions/search/report_rows.h"
 #include "extensions/search/rows.h"
+#include "extensions/search/summary_rows.h"
 #include "store/meta/sqlite/log_backlog.h"
 
 namespace hansa::search {
@@ -48,6 +49,7 @@ Result<void> IndexFile::create_or_check(const std::string& identity) {
     // ReaderPool expects the table `meta` with these columns.
     HANSA_RETURN_IF_ERROR(writer_->execute("BEGIN; CREATE TABLE meta(k TEXT PRIMARY KEY, v) WITHOUT ROWID"));
     HANSA_RETURN_IF_ERROR(RowWriter(*writer_).create_tables());
+    HANSA_RETURN_IF_ERROR(SummaryRows(*writer_).create_tables());
     HANSA_TRY(auto put, writer_->prepare("INSERT INTO meta VALUES('search index', ?1)"));
     HANSA_RETURN_IF_ERROR(put.bind(1, identity).run());
     return writer_->run("COMMIT");

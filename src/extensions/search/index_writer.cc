@@ -3,25 +3,20 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "base/io/backoff.h"
 #include "catalog/internal_repository.h"
-#include "catalog/query/pulls.h"
+#include "catalog/records/pull_records.h"
 #include "extensions/accounts/preferences.h"
 #include "extensions/scan/results/records.h"
+#include "extensions/search/repository_writer.h"
 #include "extensions/search/scan_table.h"
 
 namespace hansa::search {
 namespace {
-
-bool same_counts(const catalog::PullCounts& a, const catalog::PullCounts& b) {
-  return std::ranges::equal(a, b, [](const auto& x, const auto& y) {
-    return x.first == y.first && x.second.pulls == y.second.pulls && x.second.last_ms == y.second.last_ms;
-  });
-}
-
-constexpr std::string_view stats_keys = "stats/";  // The prefix of catalog::keys::stats().
 
 // A restored store can reuse revisions, but not the operation id in the value.
 Stamp stamp_of(const meta::KeyValue& record) {
@@ -59,12 +54,10 @@ class UpdateBuilder {
     const catalog::KeyParts parts = catalog::split_key(key);
     if (parts.kind == catalog::KeyKind::manifest) return add_manifest(key, 0);
     if (parts.kind == catalog::KeyKind::tag) return add_tag(key, parts);
-    if (const auto scanned = scan::keys::digest_of_result(key)) {
-      HANSA_TRY(const auto repositories, rows_.repositories_with(scanned->text()));
-      update_.repositories.insert(repositories.begin(), repositories.end());
-    }
-    for (const std::string_view prefix : {stats_keys, accounts::star_count_prefix}) {
-      if (key.starts_with(prefix)) update_.repositories.insert(key.substr(prefix.size()));
+    if (key.starts_with(accounts::star_count_prefix)) {
+      update_.starred.push_back(key.substr(accounts::star_count_prefix.size()));
+    } else {
+      update_.records.push_back(key);
     }
     return {};
   }
@@ -78,7 +71,6 @@ class UpdateBuilder {
     HANSA_TRY(const auto stored, from_catalog(view_.get(key)));
     HANSA_TRY(const auto row, rows_.manifest(parts.repository, parts.rest));
     if (stored && row && row->push.stamp == stamp_of(*stored) && attempts == 0) return {};
-    update_.repositories.emplace(parts.repository);
     ManifestChange& change = update_.manifests.emplace_back();
     change.repository = *std::move(repository);
     change.digest = *digest;
@@ -103,7 +95,6 @@ class UpdateBuilder {
  private:
   Result<void> add_tag(const std::string& key, const catalog::KeyParts& parts) {
     HANSA_TRY(const auto stored, from_catalog(view_.get(key)));
-    update_.repositories.emplace(parts.repository);
     auto& change = update_.tags.emplace_back(std::string(parts.repository), std::string(parts.rest), std::nullopt);
     if (!stored) return {};
     const auto record = catalog::decode<catalog::TagRecord>(stored->value);
@@ -147,46 +138,96 @@ IndexWriter::Step differences(const std::vector<meta::KeyValue>& records, const 
 
 }  // namespace
 
-Result<PullLedger> PullLedger::refreshed(catalog::Snapshot& view) const {
-  HANSA_TRY(const auto records, view.range(pull_batch_keys, "", max_unmerged_batches));
-  PullLedger ledger;
-  for (const meta::KeyValue& record : records) ledger.batches_ += fmt::format("{} {} ", record.key, record.mod);
-  if (ledger.batches_ == batches_) return *this;
-  Sums sums;
-  for (const meta::KeyValue& record : records) {
-    const auto batch = catalog::decode<catalog::PullBatchRecord>(record.value);
-    if (!batch) continue;  // A newer version wrote it.
-    for (const auto& [repository, counts] : batch->repositories) catalog::merge_pulls(sums[repository], counts);
-  }
-  ledger.unmerged_ = std::make_shared<Sums>(std::move(sums));
-  return ledger;
-}
+// The changes of one transaction. Pulls and scans come from one snapshot of the catalog.
+class IndexWriter::Transaction {
+ public:
+  Transaction(meta::sqlite::Connection& connection, catalog::Snapshot& view, PullLedger& pulls, io::WallTime now)
+      : sql_(connection), rows_(connection), view_(view), pulls_(pulls), now_(now) {}
 
-Result<catalog::PullCounts> PullLedger::pulls_of(catalog::Snapshot& view, const oci::RepositoryName& repository) const {
-  HANSA_TRY(catalog::PullCounts pulls, catalog::folded_pulls(view, repository));
-  if (const auto found = unmerged_->find(repository.text()); found != unmerged_->end())
-    catalog::merge_pulls(pulls, found->second);
-  return pulls;
-}
-
-void PullLedger::add_changed(const PullLedger& earlier, std::set<std::string>& repositories) const {
-  if (unmerged_ == earlier.unmerged_) return;
-  for (const auto& [repository, counts] : *unmerged_) {
-    const auto before = earlier.unmerged_->find(repository);
-    if (before == earlier.unmerged_->end() || !same_counts(before->second, counts)) repositories.insert(repository);
+  Result<void> write_tag(const Update::TagChange& change) {
+    HANSA_TRY(RepositoryWriter* const writer, writer_of(change.repository));
+    return writer->set_tag(change.name, change.row);
   }
-  for (const auto& [repository, counts] : *earlier.unmerged_) {
-    if (!unmerged_->contains(repository)) repositories.insert(repository);
-  }
-}
 
-bool has_row(std::string_view key) {
-  return key.starts_with(tag_keys) || key.starts_with(manifest_keys);
-}
+  Result<void> write_manifest(const ManifestChange& change) {
+    HANSA_TRY(RepositoryWriter* const writer, writer_of(change.repository.text()));
+    const std::string digest = change.digest.text();
+    if (change.action == ManifestChange::Action::remove) return writer->remove_manifest(digest);
+    pulled_.emplace(change.repository.text(), catalog::pull_id(digest));
+    if (change.action == ManifestChange::Action::update_push) return writer->update_push(digest, change.push);
+    std::optional<Retry> retry;
+    if (!change.is_complete()) retry = next_retry(now_, change.attempts);
+    HANSA_TRY(const ManifestRow row,
+              change.content ? writer->put_manifest(digest, change.push, *change.content, retry)
+                             : writer->put_manifest(digest, change.push, describe_manifest(change.fields), retry));
+    return refresh_scan(change.repository.text(), row);
+  }
+
+  // The file keeps the value of a record of pulls only to tell which manifests its next change affects.
+  Result<void> write_record(const std::string& key) {
+    HANSA_TRY(const auto stored, from_catalog(view_.get(key)));
+    std::string value;
+    if (!key.starts_with(scan::keys::result_prefix)) {
+      if (stored) value = stored->value;
+      HANSA_TRY(const auto before, sql_.texts("SELECT value FROM record WHERE key=?1", key));
+      pulled_.merge(changed_pulls(key, before.empty() ? std::string() : before.front(), value));
+    } else if (const auto scanned = scan::keys::digest_of_result(key)) {
+      HANSA_TRY(const auto repositories, rows_.repositories_with(scanned->text()));
+      for (const std::string& repository : repositories) {
+        HANSA_TRY(const auto row, rows_.manifest(repository, scanned->text()));
+        if (row) HANSA_RETURN_IF_ERROR(refresh_scan(repository, *row));
+      }
+    }
+    if (!stored) return sql_.run("DELETE FROM record WHERE key=?1", key);
+    return sql_.run("INSERT OR REPLACE INTO record VALUES(?1, ?2, ?3)", key, stamp_of(*stored), as_bytes(value));
+  }
+
+  // Returns the entries of the changed repositories.
+  Result<std::vector<RepositoryEntry>> finish() {
+    if (!pulled_.empty()) HANSA_RETURN_IF_ERROR(from_catalog(pulls_.refresh(view_)));
+    for (const auto& [repository, id] : pulled_) HANSA_RETURN_IF_ERROR(refresh_pulls(repository, id));
+    std::vector<RepositoryEntry> entries;
+    for (auto& [repository, writer] : writers_) {
+      HANSA_TRY(entries.emplace_back(), writer.finish());
+    }
+    return entries;
+  }
+
+ private:
+  Result<RepositoryWriter*> writer_of(const std::string& repository) {
+    if (const auto found = writers_.find(repository); found != writers_.end()) return &found->second;
+    HANSA_TRY(RepositoryEntry entry, SummaryRows(sql_.connection()).repository(repository));
+    return &writers_.try_emplace(repository, sql_.connection(), std::move(entry)).first->second;
+  }
+
+  Result<void> refresh_scan(const std::string& repository, const ManifestRow& row) {
+    HANSA_TRY(const ScanEntry scan, read_scan(row, view_, ReportRows(sql_.connection())));
+    HANSA_TRY(RepositoryWriter* const writer, writer_of(repository));
+    return writer->set_scan(row, scan);
+  }
+
+  Result<void> refresh_pulls(const std::string& repository, const std::string& id) {
+    const auto name = oci::RepositoryName::parse(repository);
+    HANSA_TRY(const auto manifests, rows_.manifests(repository, id));
+    if (!name || manifests.empty()) return {};
+    HANSA_TRY(const PullEntry pulls, from_catalog(pulls_.pulls_of(view_, *name, id)));
+    HANSA_TRY(RepositoryWriter* const writer, writer_of(repository));
+    for (const ManifestRow& row : manifests) HANSA_RETURN_IF_ERROR(writer->set_pulls(row.id, pulls));
+    return {};
+  }
+
+  Sql sql_;
+  RowReader rows_;
+  catalog::Snapshot& view_;
+  PullLedger& pulls_;
+  const io::WallTime now_;
+  std::map<std::string, RepositoryWriter> writers_;
+  std::set<PulledManifest> pulled_;  // Those whose pulls must be read again.
+};
 
 bool affects_index(std::string_view key) {
-  return has_row(key) || key.starts_with(stats_keys) || key.starts_with(pull_batch_keys) ||
-         key.starts_with(accounts::star_count_prefix) || key.starts_with(scan::keys::result_prefix);
+  return key.starts_with(accounts::star_count_prefix) ||
+         std::ranges::any_of(compared_prefixes, [key](std::string_view prefix) { return key.starts_with(prefix); });
 }
 
 Retry next_retry(io::WallTime now, std::int64_t attempts) {
@@ -203,12 +244,10 @@ Result<Update> IndexWriter::prepare(const std::vector<std::string>& keys) {
 }
 
 Result<void> IndexWriter::apply(const Update& update, const std::optional<jobs::FeedCursor>& cursor) {
-  return write(update.repositories, [&](IndexFile& file) -> Result<void> {
-    RowWriter rows(file.writer());
-    for (const auto& [repository, name, row] : update.tags) {
-      HANSA_RETURN_IF_ERROR(row ? rows.put_tag(repository, *row) : rows.remove_tag(repository, name));
-    }
-    for (const ManifestChange& change : update.manifests) HANSA_RETURN_IF_ERROR(write_manifest(rows, change));
+  return write(update.starred, [&](Transaction& transaction, IndexFile& file) -> Result<void> {
+    for (const Update::TagChange& change : update.tags) HANSA_RETURN_IF_ERROR(transaction.write_tag(change));
+    for (const ManifestChange& change : update.manifests) HANSA_RETURN_IF_ERROR(transaction.write_manifest(change));
+    for (const std::string& key : update.records) HANSA_RETURN_IF_ERROR(transaction.write_record(key));
     return file.set_cursor(cursor);
   });
 }
@@ -218,8 +257,11 @@ Result<std::optional<jobs::FeedCursor>> IndexWriter::cursor() {
   return index.file->cursor();
 }
 
-Result<void> IndexWriter::store_cursor(const jobs::FeedCursor& cursor) {
-  return index_.write([&cursor](IndexFile& file) -> Result<Table::Changes> {
+Result<void> IndexWriter::store_cursor(const jobs::FeedCursor& cursor, const std::vector<std::string>& pending) {
+  return index_.write([&](IndexFile& file) -> Result<Table::Changes> {
+    for (const std::string& key : pending) {
+      HANSA_RETURN_IF_ERROR(Sql(file.writer()).run("INSERT OR IGNORE INTO pending VALUES(?1)", key));
+    }
     HANSA_RETURN_IF_ERROR(file.set_cursor(cursor));
     return Table::Changes();
   });
@@ -243,39 +285,35 @@ Result<Update> IndexWriter::prepare_retries() {
 }
 
 Result<void> IndexWriter::apply_retries(const Update& update) {
-  return write(update.repositories, [&](IndexFile& file) -> Result<void> {
-    RowWriter rows(file.writer());
+  return write({}, [&](Transaction& transaction, IndexFile& file) -> Result<void> {
     for (const ManifestChange& change : update.manifests) {
       HANSA_TRY(const auto row, RowReader(file.writer()).manifest(change.repository.text(), change.digest.text()));
-      if (row && row->push.stamp == change.push.stamp) HANSA_RETURN_IF_ERROR(write_manifest(rows, change));
+      if (row && row->push.stamp == change.push.stamp) HANSA_RETURN_IF_ERROR(transaction.write_manifest(change));
     }
     return {};
   });
 }
 
-Result<void> IndexWriter::write_manifest(RowWriter& rows, const ManifestChange& change) {
-  const std::string& repository = change.repository.text();
-  const std::string digest = change.digest.text();
-  if (change.action == ManifestChange::Action::remove) return rows.remove_manifest(repository, digest);
-  if (change.action == ManifestChange::Action::update_push) return rows.update_push(repository, digest, change.push);
-  std::optional<Retry> retry;
-  if (!change.is_complete()) retry = next_retry(catalog_.wall_time(), change.attempts);
-  if (change.content) return rows.put_manifest(repository, digest, change.push, *change.content, retry);
-  return rows.put_manifest(repository, digest, change.push, describe_manifest(change.fields), retry);
+Result<IndexWriter::Step> IndexWriter::load_entries(const std::string& position) {
+  HANSA_TRY(const IndexView index, index_.view());
+  HANSA_TRY(const auto names,
+            SummaryRows(index.read->connection()).repositories_after(position, max_loaded_repositories));
+  HANSA_RETURN_IF_ERROR(write(names, [](Transaction&, IndexFile&) { return Result<void>{}; }));
+  Step step;
+  if (names.size() == max_loaded_repositories) step.next = names.back();
+  return step;
 }
 
-Result<IndexWriter::Step> IndexWriter::load_entries(const std::string& position) {
-  Step step{.next = position, .keys = {}};
-  std::set<std::string> repositories;
-  {
-    HANSA_TRY(const IndexView index, index_.view());
-    RowReader rows(index.read->connection());
-    while (step.next && repositories.size() < max_loaded_repositories) {
-      HANSA_TRY(step.next, rows.next_repository(*step.next));
-      if (step.next) repositories.insert(*step.next);
-    }
-  }
-  HANSA_RETURN_IF_ERROR(write(std::move(repositories), [](IndexFile&) { return Result<void>{}; }));
+Result<IndexWriter::Step> IndexWriter::list_pending(const std::string& position) {
+  Step step;
+  HANSA_RETURN_IF_ERROR(index_.write([&](IndexFile& file) -> Result<Table::Changes> {
+    Sql sql(file.writer());
+    HANSA_TRY(step.keys,
+              sql.texts("SELECT key FROM pending WHERE key>?1 ORDER BY key LIMIT ?2", position, max_step_keys));
+    if (step.keys.empty() && !position.empty()) HANSA_RETURN_IF_ERROR(sql.run("DELETE FROM pending"));
+    return Table::Changes();
+  }));
+  if (!step.keys.empty()) step.next = step.keys.back();
   return step;
 }
 
@@ -287,42 +325,33 @@ Result<IndexWriter::Step> IndexWriter::compare(std::string_view prefix, const st
   return differences(records, rows);
 }
 
-Result<void> IndexWriter::write(std::set<std::string> repositories,
-                                const std::function<Result<void>(IndexFile&)>& change) {
-  PullLedger pulls;
-  HANSA_RETURN_IF_ERROR(index_.write([&](IndexFile& file) -> Result<Table::Changes> {
-    HANSA_RETURN_IF_ERROR(change(file));
+Result<void> IndexWriter::write(const std::vector<std::string>& reloaded,
+                                const std::function<Result<void>(Transaction&, IndexFile&)>& change) {
+  return index_.write([&](IndexFile& file) -> Result<Table::Changes> {
     HANSA_TRY(auto view, from_catalog(catalog_.snapshot()));
-    HANSA_TRY(pulls, from_catalog(pulls_.refreshed(view)));
-    pulls.add_changed(pulls_, repositories);
+    Transaction transaction(file.writer(), view, pulls_, catalog_.wall_time());
+    HANSA_RETURN_IF_ERROR(change(transaction, file));
+    HANSA_TRY(auto entries, transaction.finish());
+    for (const std::string& name : reloaded) {
+      HANSA_TRY(entries.emplace_back(), SummaryRows(file.writer()).repository(name));
+    }
     Table::Changes changes;
-    for (const std::string& repository : repositories) {
-      HANSA_TRY(changes[repository], entry_of(repository, file, view, pulls));
+    for (RepositoryEntry& entry : entries) {
+      Table::Entry& published = changes[entry.name];
+      HANSA_TRY(published, table_entry(std::move(entry), view));
     }
     return changes;
-  }));
-  pulls_ = std::move(pulls);
-  return {};
+  });
 }
 
-Result<Table::Entry> IndexWriter::entry_of(const std::string& repository, IndexFile& file, catalog::Snapshot& view,
-                                           const PullLedger& pulls) {
-  RowReader rows(file.writer());
-  const auto name = oci::RepositoryName::parse(repository);
-  HANSA_TRY(const auto manifests, rows.manifests(repository));
-  if (!name || manifests.empty()) return Table::Entry();
-  HANSA_TRY(const auto tags, rows.tags(repository));
-  HANSA_TRY(const auto counts, from_catalog(pulls.pulls_of(view, *name)));
-  HANSA_TRY(const auto stars, from_catalog(view.get(std::string(accounts::star_count_prefix) + repository)));
-  auto entry = std::make_shared<RepositoryEntry>(summarize(tags, manifests, counts));
+Result<Table::Entry> IndexWriter::table_entry(RepositoryEntry entry, catalog::Snapshot& view) {
+  if (entry.manifests == 0) return Table::Entry();
+  HANSA_TRY(const auto stars, from_catalog(view.get(std::string(accounts::star_count_prefix) + entry.name)));
   const auto table = index_.table();
-  const RepositoryEntry* previous = table->find(repository);
-  entry->name = std::string(repository);
-  entry->id = previous != nullptr ? previous->id : next_repository_id_++;
-  entry->stars = stars ? accounts::decode_star_count(stars->value) : 0;
-  ReportRows reports(file.writer());
-  if (with_scans_) HANSA_RETURN_IF_ERROR(add_scans(*entry, previous, manifests, view, reports));
-  return Table::Entry(std::move(entry));
+  const RepositoryEntry* previous = table->find(entry.name);
+  entry.id = previous != nullptr ? previous->id : next_repository_id_++;
+  entry.stars = stars ? accounts::decode_star_count(stars->value) : 0;
+  return std::make_shared<const RepositoryEntry>(std::move(entry));
 }
 
 }  // namespace hansa::search

@@ -6,46 +6,23 @@
 // Thread safety: one thread at a time may use it. The arguments of the constructor must outlive it.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
-#include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "catalog/catalog.h"
 #include "catalog/query/snapshot.h"
+#include "extensions/scan/results/records.h"
 #include "extensions/search/index.h"
+#include "extensions/search/pull_ledger.h"
 
 namespace hansa::search {
-
-inline constexpr std::string_view pull_batch_keys = "pulls/";  // The prefix of catalog::keys::pulls().
-inline constexpr std::size_t max_unmerged_batches = 256;  // Further batches are counted once they have been merged.
-
-// PullLedger computes current pull counts. Nodes commit their counts in batches, which are merged into the stored
-// statistics only minutes later (catalog/plan/counter_plan.h), so the ledger adds the unmerged batches to them.
-//
-// Thread safety: not thread-safe.
-class PullLedger {
- public:
-  // Returns the ledger of `view`. It decodes the batches only if they differ from those of this ledger.
-  Result<PullLedger> refreshed(catalog::Snapshot& view) const;
-
-  // Returns the pulls of a repository. `view` must be the snapshot of refreshed(), or a pull may count twice.
-  Result<catalog::PullCounts> pulls_of(catalog::Snapshot& view, const oci::RepositoryName& repository) const;
-  // Adds the repositories whose unmerged counts differ from those in `earlier`.
-  void add_changed(const PullLedger& earlier, std::set<std::string>& repositories) const;
-
- private:
-  using Sums = std::map<std::string, catalog::PullCounts>;  // By repository.
-  std::string batches_;                                     // Their keys and revisions.
-  std::shared_ptr<const Sums> unmerged_ = std::make_shared<Sums>();
-};
 
 // These limits keep a step short, because queries wait for the changes that are queued behind it.
 inline constexpr std::size_t max_step_keys = 128;
@@ -55,9 +32,11 @@ inline constexpr std::size_t max_loaded_repositories = 512;
 inline constexpr io::Duration min_retry_delay = std::chrono::seconds(1);
 inline constexpr io::Duration max_retry_delay = std::chrono::minutes(15);
 
-// Returns true for the keys of tags and manifests, which have rows in the index file.
-bool has_row(std::string_view key);
-// Also returns true for the keys of stars, pull counts and scan results, which only the table reflects.
+// The prefixes of the records that have rows in the index file, in the order in which a build compares them. Tags come
+// first, because each brings its manifest along and so makes an image searchable.
+inline constexpr std::array compared_prefixes = {tag_keys,   manifest_keys,  scan::keys::result_prefix,
+                                                 stats_keys, pull_page_keys, pull_batch_keys};
+// Returns true for the keys of those records, and for the keys of stars, which only the table reflects.
 bool affects_index(std::string_view key);
 
 // Turns every error of the catalog into ErrorCode::unavailable, so that a damaged view is not taken for a damaged
@@ -95,19 +74,20 @@ struct Update {
   };
   std::vector<TagChange> tags;
   std::vector<ManifestChange> manifests;
-  std::set<std::string> repositories;  // Those whose entries must be computed again.
+  std::vector<std::string> records;  // The keys of pulls and of scan results.
+  std::vector<std::string> starred;  // The repositories whose stars have changed.
 };
 
 class IndexWriter {
  public:
-  IndexWriter(catalog::Catalog& catalog, Index& index, bool with_scans)
-      : catalog_(catalog), index_(index), with_scans_(with_scans) {}
+  IndexWriter(catalog::Catalog& catalog, Index& index) : catalog_(catalog), index_(index) {}
 
   Result<Update> prepare(const std::vector<std::string>& keys);
   // Writes the update and the cursor in one transaction.
   Result<void> apply(const Update& update, const std::optional<jobs::FeedCursor>& cursor);
   Result<std::optional<jobs::FeedCursor>> cursor();
-  Result<void> store_cursor(const jobs::FeedCursor& cursor);  // Does not use the catalog.
+  // Stores a cursor with the keys before it that are still to be processed. Does not use the catalog.
+  Result<void> store_cursor(const jobs::FeedCursor& cursor, const std::vector<std::string>& pending = {});
 
   Result<std::uint64_t> count_incomplete();
   // Returns the manifests whose content is due for another attempt.
@@ -115,27 +95,28 @@ class IndexWriter {
   // Writes the content of the manifests whose rows have not changed meanwhile.
   Result<void> apply_retries(const Update& update);
 
-  // The next two continue after `position`, which is empty at first, and return the next one, or nullopt at the end.
+  // The next three continue after `position`, which is empty at first, and return the next one, or nullopt at the end.
   struct Step {
     std::optional<std::string> next;
     std::vector<std::string> keys;  // Those that differ.
   };
-  // Computes the entries of some repositories from the rows.
+  // Loads the entries of some repositories into the table.
   Result<Step> load_entries(const std::string& position);
-  // Compares some rows with the records whose keys start with `prefix`, which is tag_keys or manifest_keys.
+  // Lists some of the pending keys of store_cursor(), and forgets all of them at the end.
+  Result<Step> list_pending(const std::string& position);
+  // Compares some rows with the records whose keys start with `prefix`, which is one of compared_prefixes.
   Result<Step> compare(std::string_view prefix, const std::string& position);
 
  private:
-  Result<void> write_manifest(RowWriter& rows, const ManifestChange& change);
-  // Runs `change`, and computes the entries of `repositories` in the same transaction.
-  Result<void> write(std::set<std::string> repositories, const std::function<Result<void>(IndexFile&)>& change);
-  Result<Table::Entry> entry_of(const std::string& repository, IndexFile& file, catalog::Snapshot& view,
-                                const PullLedger& pulls);
+  class Transaction;
+  // Runs `change`, and publishes the entries of the repositories that it has changed and of those in `reloaded`.
+  Result<void> write(const std::vector<std::string>& reloaded,
+                     const std::function<Result<void>(Transaction&, IndexFile&)>& change);
+  Result<Table::Entry> table_entry(RepositoryEntry entry, catalog::Snapshot& view);
 
   catalog::Catalog& catalog_;
   Index& index_;
-  const bool with_scans_;
-  PullLedger pulls_;  // What the table reflects.
+  PullLedger pulls_;
   std::uint32_t next_repository_id_ = 0;
 };
 

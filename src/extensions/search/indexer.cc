@@ -34,7 +34,7 @@ Indexer::Indexer(const Ports& ports, Index& index, const Options& options)
     : ports_(ports),
       index_(index),
       thread_(options.own_threads),
-      writer_(ports.catalog, index, options.scans),
+      writer_(ports.catalog, index),
       loader_(ports.plane, thread_, ports.log),
       feed_(ports.store, affects_index),
       build_began_(ports.clock.monotonic()) {
@@ -78,20 +78,18 @@ io::Task<Result<void>> Indexer::step() {
   HANSA_CO_RETURN_IF_ERROR(co_await on_thread(std::move(open)));
   const jobs::FeedBatch batch = feed_.peek(max_step_keys);
   if (batch.rescan) begin_build("the index had missed changes of the catalog", true);
-  if (!batch.keys.empty()) {
-    HANSA_CO_RETURN_IF_ERROR(co_await update(batch.keys, must_compare_ ? std::nullopt : std::optional(batch.cursor)));
-  }
+  const auto cursor = must_compare_ ? std::nullopt : std::optional(batch.cursor);
+  if (!batch.keys.empty()) HANSA_CO_RETURN_IF_ERROR(co_await update(batch.keys, cursor));
   // A query that has waited for the result of a scan must also find what its report lists.
   HANSA_CO_TRY(const bool read_reports, co_await read_new_reports());
   feed_.acknowledge(batch);
-  if (phase_ != Phase::done) co_return co_await build_step();
+  if (phase_ != Phase::done) co_return co_await build_step(cursor);
   if (must_compare_) {
     auto store = [&] { return writer_.store_cursor(batch.cursor); };
     HANSA_CO_RETURN_IF_ERROR(co_await on_thread(std::move(store)));
     must_compare_ = false;
   }
   finish_build();
-  if (reports_) HANSA_CO_RETURN_IF_ERROR(co_await reports_->prune());
   if (batch.keys.size() >= max_step_keys || read_reports) co_return {};
   if (!batch.keys.empty()) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(batching_delay));
   co_return co_await feed_.wait(check_interval);
@@ -120,6 +118,7 @@ Result<void> Indexer::ensure_open() {
 // A rescan keeps the reason of a comparison that is already under way.
 void Indexer::begin_build(std::string reason, bool compare) {
   phase_ = Phase::load_entries;
+  compared_ = 0;
   position_.clear();
   if (std::exchange(must_compare_, compare)) return;
   if (compare) ports_.log.info("building the search index", {{"path", index_.path()}, {"reason", reason}});
@@ -129,20 +128,22 @@ void Indexer::begin_build(std::string reason, bool compare) {
   build_began_ = ports_.clock.monotonic();
 }
 
-io::Task<Result<void>> Indexer::build_step() {
+io::Task<Result<void>> Indexer::build_step(std::optional<jobs::FeedCursor> cursor) {
   auto advance = [this] {
     if (phase_ == Phase::load_entries) return writer_.load_entries(position_);
-    return writer_.compare(phase_ == Phase::compare_tags ? tag_keys : manifest_keys, position_);
+    if (phase_ == Phase::pending_keys) return writer_.list_pending(position_);
+    return writer_.compare(compared_prefixes.at(compared_), position_);
   };
   HANSA_CO_TRY(auto found, co_await on_thread(std::move(advance)));
-  if (!found.keys.empty()) HANSA_CO_RETURN_IF_ERROR(co_await update(std::move(found.keys), std::nullopt));
+  if (!found.keys.empty()) HANSA_CO_RETURN_IF_ERROR(co_await update(std::move(found.keys), std::move(cursor)));
   position_ = found.next.value_or("");
   if (found.next) co_return {};
-  // Tags come first, because each brings its manifest along and so makes an image searchable.
-  if (phase_ == Phase::load_entries && must_compare_) {
-    phase_ = Phase::compare_tags;
-  } else {
-    phase_ = phase_ == Phase::compare_tags ? Phase::compare_manifests : Phase::done;
+  if (phase_ == Phase::load_entries) {
+    phase_ = Phase::pending_keys;
+  } else if (phase_ == Phase::pending_keys) {
+    phase_ = must_compare_ ? Phase::compare : Phase::done;
+  } else if (++compared_ == compared_prefixes.size()) {
+    phase_ = Phase::done;
   }
   co_return {};
 }
@@ -202,9 +203,9 @@ io::Task<Result<bool>> Indexer::retry() {
 io::Task<void> Indexer::close() {
   auto close = [this] {
     const jobs::FeedBatch rest = feed_.peek(std::numeric_limits<std::size_t>::max());
-    const bool current = following_ && !must_compare_ && !rest.rescan && std::ranges::none_of(rest.keys, has_row);
+    const bool current = following_ && !must_compare_ && !rest.rescan;
     // If this fails, the next start compares the index with the catalog.
-    const bool stored = current && writer_.store_cursor(rest.cursor);
+    const bool stored = current && writer_.store_cursor(rest.cursor, rest.keys);
     index_.close();
     return stored;
   };

@@ -47,7 +47,7 @@ class Indexer {
   std::uint64_t incomplete_manifests() const { return incomplete_; }
 
  private:
-  enum class Phase : std::uint8_t { load_entries, compare_tags, compare_manifests, done };
+  enum class Phase : std::uint8_t { load_entries, pending_keys, compare, done };
 
   template <class Work>  // Result<T> work()
   io::Task<std::invoke_result_t<Work&>> on_thread(Work work);
@@ -55,7 +55,7 @@ class Indexer {
   io::Task<Result<void>> step();
   Result<void> ensure_open();
   void begin_build(std::string reason, bool compare);
-  io::Task<Result<void>> build_step();
+  io::Task<Result<void>> build_step(std::optional<jobs::FeedCursor> cursor);
   void finish_build();
   io::Task<Result<bool>> read_new_reports();
   io::Task<Result<void>> update(std::vector<std::string> keys, std::optional<jobs::FeedCursor> cursor);
@@ -75,7 +75,8 @@ class Indexer {
   // Only follow_loop() uses these, and then close().
   bool following_ = false;
   Phase phase_ = Phase::load_entries;
-  std::string position_;       // Within the phase.
+  std::size_t compared_ = 0;   // An index into compared_prefixes.
+  std::string position_;       // Within the phase or the prefix.
   bool must_compare_ = false;  // The rows may differ from the catalog in ways that the feed will not report.
 
   mutable Mutex mutex_;

@@ -55,7 +55,7 @@ Result<const RepositoryEntry*> QueryRunner::find_readable(const std::string& nam
 }
 
 Result<Repository> QueryRunner::read_repository(const RepositoryEntry& entry, const Detail& detail) {
-  HANSA_TRY(Repository repository, ImageReader(rows_, entry, detail, budget_).repository());
+  HANSA_TRY(Repository repository, ImageReader(connection_, entry, detail, budget_).repository());
   if (repository.newest) HANSA_RETURN_IF_ERROR(add_scans(*repository.newest, detail));
   repository.starred = std::ranges::binary_search(caller_.marks.stars, entry.name);
   repository.bookmarked = std::ranges::binary_search(caller_.marks.bookmarks, entry.name);
@@ -77,7 +77,9 @@ void QueryRunner::note_truncated_entries(ReadSet& read_set, const std::string& o
     if (entry.truncated && read_set.contains(entry)) budget_.note_omission("summary");
   };
   if (only.empty()) {
-    table_.for_each(note);
+    for (const auto& chunk : table_.chunks()) {
+      if (chunk->summary().greatest.truncated) chunk->for_each(note);
+    }
   } else if (const RepositoryEntry* entry = table_.find(only)) {
     note(*entry);
   }
@@ -117,11 +119,12 @@ Result<Page<Image>> QueryRunner::read_images(const ImageQuery& query, const Mani
   HANSA_RETURN_IF_ERROR(check_sort(query.page.sort));
   ReadSet read_set = readable();
   if (manifests != nullptr || query.filter.names_platforms()) note_truncated_entries(read_set, query.repository);
-  HANSA_TRY(const auto matches, select_images(table_, read_set, query, manifests));
+  HANSA_TRY(const auto matches, select_images(table_, summary_, read_set, budget_, query, manifests));
   Page<Image> page{.items = {}, .total = matches.total};
   page.items.reserve(matches.items.size());
   for (const Match& match : matches.items) {
-    HANSA_TRY(Image image, ImageReader(rows_, *match.repository, query.detail, budget_).image(*match.tag, manifests));
+    HANSA_TRY(const TagEntry tag, summary_.tag(match.tag));
+    HANSA_TRY(Image image, ImageReader(connection_, *match.repository, query.detail, budget_).image(tag, manifests));
     HANSA_RETURN_IF_ERROR(add_scans(image, query.detail));
     page.items.push_back(std::move(image));
   }
@@ -152,16 +155,17 @@ Result<Repository> QueryRunner::repository(const std::string& name, const Detail
 
 Result<Image> QueryRunner::image(const std::string& repository, const std::string& reference, const Detail& detail) {
   HANSA_TRY(const RepositoryEntry* entry, find_readable(repository));
-  ImageReader reader(rows_, *entry, detail, budget_);
+  ImageReader reader(connection_, *entry, detail, budget_);
   HANSA_TRY(const ManifestRow root, resolve_existing(reader, reference));
-  HANSA_TRY(Image image, reader.image(root, entry->find_tag(reference)));
+  HANSA_TRY(const auto tag, summary_.tag(repository, reference));
+  HANSA_TRY(Image image, reader.image(root, tag ? &*tag : nullptr));
   HANSA_RETURN_IF_ERROR(add_scans(image, detail));
   return image;
 }
 
 Result<Page<Image>> QueryRunner::related(const RelatedQuery& query) {
   HANSA_TRY(const RepositoryEntry* entry, find_readable(query.repository));
-  ImageReader reader(rows_, *entry, query.detail, budget_);
+  ImageReader reader(connection_, *entry, query.detail, budget_);
   HANSA_TRY(ManifestRow root, resolve_existing(reader, query.reference));
   if (!query.manifest.empty()) {
     HANSA_TRY(root, resolve_existing(reader, query.manifest));
@@ -182,7 +186,7 @@ Result<std::vector<Referrer>> QueryRunner::referrers(const std::string& reposito
   const auto entry = find_readable(repository);
   if (!entry && entry.error().code == ErrorCode::not_found) return std::vector<Referrer>();
   if (!entry) return entry.error();
-  return ImageReader(rows_, **entry, {}, budget_).referrers(digest);
+  return ImageReader(connection_, **entry, {}, budget_).referrers(digest);
 }
 
 }  // namespace hansa::search

@@ -32,8 +32,10 @@ class QueryRunner {
   QueryRunner(const IndexView& index, catalog::Catalog& catalog, bool has_scans, const Caller& caller,
               ReadSetCache& read_sets, Budget& budget)
       : table_(*index.table),
-        rows_(index.read->connection()),
-        reports_(index.read->connection()),
+        connection_(index.read->connection()),
+        rows_(connection_),
+        summary_(connection_),
+        reports_(connection_),
         catalog_(catalog),
         scans_(has_scans ? &catalog : nullptr),
         caller_(caller),
@@ -64,7 +66,9 @@ class QueryRunner {
   Result<void> add_scans(Image& image, const Detail& detail);
 
   const Table& table_;
+  meta::sqlite::Connection& connection_;
   RowReader rows_;
+  SummaryRows summary_;
   ReportRows reports_;
   catalog::Catalog& catalog_;
   catalog::Catalog* const scans_;  // Null if scanning is off.

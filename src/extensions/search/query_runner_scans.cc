@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -131,6 +132,19 @@ Result<std::vector<scan::Content>> ScanReader::reports_of(const std::string& rep
   return make_error(ErrorCode::unavailable, "the image has no complete scan result: " + found.reason);
 }
 
+// Returns when the first tagged image with the vulnerability was built, or unknown_time if there is none.
+Result<Instant> first_affected(SummaryRows& rows, std::string_view repository, const ReportMatches& reports,
+                               Budget& budget) {
+  std::optional<Instant> first;
+  HANSA_RETURN_IF_ERROR(rows.for_each_state(repository, [&](std::string_view, const ManifestState& state) {
+    if (state.uses > 0 && exposure_of(state.scan, reports) == Exposure::affected) {
+      first = std::min(first.value_or(state.scan.built), state.scan.built);
+    }
+    return budget.spend();
+  }));
+  return first.value_or(unknown_time);
+}
+
 // A few reports are unread whenever scans have just ended. With more, a list would be too incomplete to be shown by a
 // client that does not know AffectedImages::unchecked.
 constexpr std::size_t max_unindexed_manifests = max_step_keys;
@@ -151,40 +165,43 @@ Result<std::vector<scan::Content>> QueryRunner::reports(const ManifestName& name
 Result<AffectedImages> QueryRunner::affected(const AffectedQuery& query) {
   HANSA_RETURN_IF_ERROR(check_texts({query.id}));
   HANSA_RETURN_IF_ERROR(check_filter(query.images.filter));
-  const RepositoryEntry* only = nullptr;
+  const RepositoryEntry* repository = nullptr;  // Of the manifest that is being classified.
   if (query.fixed) {
-    HANSA_TRY(only, find_readable(query.images.repository));
+    HANSA_TRY(repository, find_readable(query.images.repository));
   }
+  const std::string only = query.fixed ? query.images.repository : std::string();
   HANSA_TRY(const ReportMatches reports, reports_.find(query.id, budget_));
+  Instant fixed_since = unknown_time;
+  if (query.fixed) {
+    HANSA_TRY(fixed_since, first_affected(summary_, only, reports, budget_));
+  }
   ManifestSet listed;
-  if (only != nullptr) add_fixed(*only, reports, listed);
-  ManifestSet listed_or_unchecked = listed;
-  std::size_t unindexed = 0;
+  ManifestSet listed_or_unchecked;
+  std::uint64_t unindexed = 0;
   std::uint64_t untagged = 0;
   ReadSet read_set = readable();
-  const auto classify = [&](const RepositoryEntry& repository) {
-    for (const ScanEntry& scan : repository.untagged_scans) {
-      if (!query.fixed && exposure_of(scan, reports) != Exposure::unaffected && read_set.contains(repository))
-        ++untagged;
-    }
-    for (std::size_t i = 0; i < repository.scans.size(); ++i) {
-      const Exposure exposure = exposure_of(repository.scans[i], reports);
-      const bool is_listed = exposure == Exposure::affected && !query.fixed;
-      if (is_listed) listed.insert(repository.leaves[i].id);
-      if (is_listed || exposure == Exposure::not_scanned || exposure == Exposure::not_indexed) {
-        listed_or_unchecked.insert(repository.leaves[i].id);
-      }
-      if (exposure == Exposure::not_indexed && read_set.contains(repository)) ++unindexed;
-    }
-  };
-  if (only != nullptr) {
-    classify(*only);
-  } else {
-    table_.for_each(classify);
-  }
+  HANSA_RETURN_IF_ERROR(
+      summary_.for_each_state(only, [&](std::string_view name, const ManifestState& state) -> Result<void> {
+        HANSA_RETURN_IF_ERROR(budget_.spend());
+        if (repository == nullptr || repository->name != name) repository = table_.find(name);
+        if (repository == nullptr || !read_set.contains(*repository)) return {};
+        const Exposure exposure = exposure_of(state.scan, reports);
+        if (state.uses == 0) {
+          if (!query.fixed && state.is_image && exposure != Exposure::unaffected) ++untagged;
+          return {};
+        }
+        const bool is_fixed = exposure == Exposure::unaffected && state.scan.built >= fixed_since;
+        const bool is_listed = query.fixed ? is_fixed : exposure == Exposure::affected;
+        if (is_listed) listed.insert(state.id);
+        if (is_listed || exposure == Exposure::not_scanned || exposure == Exposure::not_indexed) {
+          listed_or_unchecked.insert(state.id);
+        }
+        if (exposure == Exposure::not_indexed) unindexed += state.uses;
+        return {};
+      }));
   ImageQuery counting = query.images;
   counting.page = {.limit = 0};
-  HANSA_TRY(const auto candidates, select_images(table_, read_set, counting, &listed_or_unchecked));
+  HANSA_TRY(const auto candidates, select_images(table_, summary_, read_set, budget_, counting, &listed_or_unchecked));
   if (unindexed > max_unindexed_manifests) {
     return make_error(ErrorCode::unavailable, "this node has not read all scan reports yet; try again soon");
   }

@@ -40,6 +40,15 @@ bool ReadSet::look_up(const RepositoryEntry& repository) {
   return answer == Answer::allowed;
 }
 
+ReadSetCache::Answer ReadSet::common_answer(const std::vector<std::uint32_t>& ids) const {
+  using Answer = ReadSetCache::Answer;
+  if (ids.empty()) return Answer::denied;
+  if (everything_) return Answer::allowed;
+  const auto answer_of = [this](std::uint32_t id) { return id < answers_.size() ? answers_[id] : Answer::unknown; };
+  const Answer first = answer_of(ids.front());
+  return std::ranges::all_of(ids, [&](std::uint32_t id) { return answer_of(id) == first; }) ? first : Answer::unknown;
+}
+
 Result<void> ReadSet::finish() {
   if (std::exchange(changed_, false) && !key_.empty()) cache_.put(key_, answers_);
   return outcome_;

@@ -41,6 +41,8 @@ class ReadSet {
 
   // Returns false for every new entry once the budget is used up.
   bool contains(const RepositoryEntry& repository) { return everything_ || look_up(repository); }
+  // Returns the answer that is already known for all the entries with these ids, or `unknown` if there is none.
+  ReadSetCache::Answer common_answer(const std::vector<std::uint32_t>& ids) const;
   // Caches the new answers. Fails if the budget was used up, in which case the query must discard its result.
   Result<void> finish();
 

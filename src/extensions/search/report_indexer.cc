@@ -8,7 +8,6 @@
 #include "catalog/jobs/parallel.h"
 #include "extensions/search/content_loader.h"
 #include "extensions/search/index_writer.h"
-#include "extensions/search/scan_table.h"
 
 namespace hansa::search {
 namespace {
@@ -80,15 +79,6 @@ io::Task<Result<ReportIndexer::Outcome>> ReportIndexer::read_batch(Listing listi
   };
   HANSA_CO_RETURN_IF_ERROR(co_await write(std::move(store)));
   co_return outcome;
-}
-
-io::Task<Result<void>> ReportIndexer::prune() {
-  if (ports_.clock.monotonic() < next_pruning_) co_return {};
-  next_pruning_ = ports_.clock.monotonic() + report_pruning_interval;
-  std::function<Result<void>(ReportRows&)> remove = [this](ReportRows& rows) {
-    return rows.remove_all_except(reports_in(*index_.table()));
-  };
-  co_return co_await write(std::move(remove));
 }
 
 io::Task<Result<void>> ReportIndexer::write(std::function<Result<void>(ReportRows&)> change) {

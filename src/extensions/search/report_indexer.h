@@ -1,10 +1,9 @@
-// ReportIndexer reads the scan reports that the index file has queued, stores which vulnerabilities they list, and
-// removes the rows of reports that are no longer in use. The methods fail like Index::write().
+// ReportIndexer reads the scan reports that the index file has queued, and stores which vulnerabilities they list.
+// The methods fail like Index::write().
 //
 // Thread safety: use it on one executor. The arguments of the constructor must outlive it.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <vector>
@@ -17,8 +16,6 @@
 
 namespace hansa::search {
 
-inline constexpr io::Duration report_pruning_interval = std::chrono::hours(1);
-
 class ReportIndexer {
  public:
   // `thread` is the one that writes the index.
@@ -29,8 +26,6 @@ class ReportIndexer {
   io::Task<Result<bool>> read_new(io::Duration timeout);
   // Makes another attempt for a batch of those that could not be read. Returns true if one has succeeded.
   io::Task<Result<bool>> retry(io::Duration timeout);
-  // Does nothing unless report_pruning_interval has passed. REQUIRES: the table has an entry for every repository.
-  io::Task<Result<void>> prune();
 
  private:
   using Listing = std::function<Result<std::vector<UnreadReport>>(ReportRows&)>;
@@ -46,7 +41,6 @@ class ReportIndexer {
   Index& index_;
   meta::FeedThread& thread_;
   scan::ReportReader reader_;
-  io::MonotonicTime next_pruning_{};
 };
 
 }  // namespace hansa::search

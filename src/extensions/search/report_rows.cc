@@ -100,16 +100,9 @@ Result<void> ReportRows::postpone(const scan::Content& content, const Retry& ret
   return update.bind(1, report_key(content)).bind(2, retry.due).bind(3, retry.attempts).run();
 }
 
-Result<void> ReportRows::remove_all_except(const std::unordered_set<Fingerprint>& kept) {
-  std::vector<std::int64_t> unused;
-  HANSA_TRY(auto read, connection_.prepare("SELECT fingerprint FROM report"));
-  HANSA_RETURN_IF_ERROR(for_each_row(read, [&](const meta::sqlite::Statement& row) -> Result<void> {
-    if (!kept.contains(static_cast<Fingerprint>(row.column_int(0)))) unused.push_back(row.column_int(0));
-    return {};
-  }));
-  HANSA_TRY(auto remove, connection_.prepare("DELETE FROM report WHERE fingerprint=?1"));
-  for (const std::int64_t key : unused) HANSA_RETURN_IF_ERROR(remove.bind(1, key).run());
-  return {};
+Result<void> ReportRows::remove(Fingerprint report) {
+  HANSA_TRY(auto erase, connection_.prepare("DELETE FROM report WHERE fingerprint=?1"));
+  return erase.bind(1, static_cast<std::int64_t>(report)).run();
 }
 
 Result<ReportMatches> ReportRows::find(std::string_view id, Budget& budget) {

@@ -45,7 +45,7 @@ class ReportRows {
   // These two do nothing for a report that is not queued.
   Result<void> put(const scan::Content& content, const scan::Report& report);
   Result<void> postpone(const scan::Content& content, const Retry& retry);
-  Result<void> remove_all_except(const std::unordered_set<Fingerprint>& kept);
+  Result<void> remove(Fingerprint report);
 
   // Reads the rows of all reports, unless none has ever listed `id`. Case is ignored. Also fails like `budget`.
   Result<ReportMatches> find(std::string_view id, Budget& budget);

@@ -6,6 +6,8 @@
 
 #include "catalog/records/records.h"
 #include "extensions/search/encoding.h"
+#include "extensions/search/sql.h"
+#include "store/meta/sqlite/database_impl.h"
 
 namespace hansa::search {
 namespace {
@@ -14,9 +16,14 @@ using meta::sqlite::Statement;
 
 // `chain` is the fingerprints of a manifest's layers in their order, so images with a common base have a common prefix.
 // `fingerprint` finds the manifests that have or reference a digest, and `document.digests` has those digests in full.
+// `record` has the records of pulls and scans that the index reflects, and `pending` the keys that were queued when the
+// node stopped.
 constexpr std::string_view tables = R"sql(
 CREATE TABLE tag(key TEXT PRIMARY KEY, stamp INTEGER NOT NULL, mod INTEGER NOT NULL, tagged INTEGER NOT NULL,
   digest TEXT NOT NULL, user TEXT NOT NULL) WITHOUT ROWID;
+CREATE INDEX tag_digest ON tag(digest, key);
+CREATE TABLE record(key TEXT NOT NULL UNIQUE, stamp INTEGER NOT NULL, value BLOB NOT NULL);
+CREATE TABLE pending(key TEXT PRIMARY KEY) WITHOUT ROWID;
 CREATE TABLE manifest(id INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, stamp INTEGER NOT NULL,
   created INTEGER NOT NULL, pushed INTEGER NOT NULL, pushed_by TEXT NOT NULL, upstream TEXT NOT NULL,
   media_type TEXT NOT NULL, outline BLOB NOT NULL, fingerprint INTEGER NOT NULL, signs INTEGER NOT NULL, subject TEXT,
@@ -31,10 +38,6 @@ CREATE TABLE fingerprint(value INTEGER NOT NULL, manifest INTEGER NOT NULL, PRIM
 
 std::string tag_key(std::string_view repository, std::string_view name) {
   return std::string(tag_keys).append(repository).append(":").append(name);
-}
-
-std::string manifest_key(std::string_view repository, std::string_view digest) {
-  return std::string(manifest_keys).append(repository).append("@").append(digest);
 }
 
 // Sorts after every tag and digest, and so ends the keys of a repository.
@@ -115,10 +118,6 @@ Result<std::optional<Row>> first_row(Statement& statement, Result<Row> (*read)(c
   return std::optional(std::move(row));
 }
 
-Error missing_row() {
-  return make_error(ErrorCode::corrupt, "the search index refers to a row that it lacks");
-}
-
 // Returns how many leading digits of a hash `text` is known to contain.
 std::size_t leading_digits(std::string_view text) {
   constexpr std::size_t sha256_digits = 64;
@@ -128,6 +127,14 @@ std::size_t leading_digits(std::string_view text) {
 }
 
 }  // namespace
+
+std::string manifest_key(std::string_view repository, std::string_view digest) {
+  return std::string(manifest_keys).append(repository).append("@").append(digest);
+}
+
+Error missing_row() {
+  return make_error(ErrorCode::corrupt, "the search index refers to a row that it lacks");
+}
 
 Result<std::optional<TagRow>> RowReader::tag(std::string_view repository, std::string_view name) {
   const std::string key = tag_key(repository, name);
@@ -158,16 +165,16 @@ Result<std::size_t> RowReader::document(ManifestId id, Summary& summary, Extras*
   return read.column_blob(0).size() + read.column_blob(1).size();
 }
 
-Result<std::vector<TagRow>> RowReader::tags(std::string_view repository) {
+Result<std::vector<std::string>> RowReader::tags_of(std::string_view repository, std::string_view digest) {
   const std::string first = tag_key(repository, "");
   const std::string last = tag_key(repository, after_all_references);
-  HANSA_TRY(auto read, connection_.prepare(select_tags("key>?1 AND key<?2 ORDER BY key")));
-  return all_rows(read.bind(1, first).bind(2, last), tag_row);
+  return Sql(connection_)
+      .texts("SELECT substr(key, length(?2)+1) FROM tag WHERE digest=?1 AND key>?2 AND key<?3", digest, first, last);
 }
 
-Result<std::vector<ManifestRow>> RowReader::manifests(std::string_view repository) {
-  const std::string first = manifest_key(repository, "");
-  const std::string last = manifest_key(repository, after_all_references);
+Result<std::vector<ManifestRow>> RowReader::manifests(std::string_view repository, std::string_view prefix) {
+  const std::string first = manifest_key(repository, prefix);
+  const std::string last = first + std::string(after_all_references);
   HANSA_TRY(auto read, connection_.prepare(select_manifests("key>?1 AND key<?2 ORDER BY key")));
   return all_rows(read.bind(1, first).bind(2, last), manifest_row);
 }
@@ -186,16 +193,14 @@ Result<std::vector<std::string>> RowReader::repositories_with(std::string_view d
   return all_rows<std::string>(read.bind(1, signed_of(fingerprint_of(digest))), repository_row);
 }
 
-Result<std::optional<std::string>> RowReader::next_repository(std::string_view after) {
-  const std::string from = after.empty() ? std::string() : manifest_key(after, after_all_references);
-  HANSA_TRY(auto read, connection_.prepare("SELECT key FROM manifest WHERE key>?1 ORDER BY key LIMIT 1"));
-  return first_row<std::string>(read.bind(1, from), repository_row);
-}
-
 Result<std::vector<KeyStamp>> RowReader::stamps(std::string_view prefix, std::string_view after, std::size_t limit) {
-  const std::string table = prefix == tag_keys ? "tag" : "manifest";
-  HANSA_TRY(auto read, connection_.prepare("SELECT key, stamp FROM " + table + " WHERE key>?1 ORDER BY key LIMIT ?2"));
-  return all_rows<KeyStamp>(read.bind(1, after).bind(2, signed_of(limit)),
+  std::string table = "record";
+  if (prefix == tag_keys) table = "tag";
+  if (prefix == manifest_keys) table = "manifest";
+  const std::string end = meta::sqlite::end_of_prefix(prefix);
+  HANSA_TRY(auto read,
+            connection_.prepare("SELECT key, stamp FROM " + table + " WHERE key>?1 AND key<?3 ORDER BY key LIMIT ?2"));
+  return all_rows<KeyStamp>(read.bind(1, after.empty() ? prefix : after).bind(2, signed_of(limit)).bind(3, end),
                             [](const Statement& row) -> Result<KeyStamp> {
                               return KeyStamp{std::string(row.column_text(0)), row.column_int(1)};
                             });
@@ -278,9 +283,8 @@ Result<void> RowWriter::remove_tag(std::string_view repository, std::string_view
   return remove.bind(1, key).run();
 }
 
-Result<void> RowWriter::put_manifest(std::string_view repository, std::string_view digest, const Push& push,
-                                     const Content& content, const std::optional<Retry>& retry) {
-  HANSA_RETURN_IF_ERROR(remove_manifest(repository, digest));
+Result<ManifestId> RowWriter::insert_manifest(std::string_view repository, std::string_view digest, const Push& push,
+                                              const Content& content, const std::optional<Retry>& retry) {
   const Outline& outline = content.outline;
   const std::string key = manifest_key(repository, digest);
   const std::string subject = manifest_key(repository, outline.subject);
@@ -305,7 +309,8 @@ Result<void> RowWriter::put_manifest(std::string_view repository, std::string_vi
   HANSA_TRY(auto document, connection_.prepare("INSERT INTO document VALUES(?1, ?2, ?3, ?4, ?5)"));
   document.bind(1, id).bind(2, std::int64_t{outline.is_index}).bind(3, digests);
   HANSA_RETURN_IF_ERROR(document.bind(4, as_bytes(summary)).bind(5, as_bytes(extras)).run());
-  return write_fingerprints("INSERT OR IGNORE INTO fingerprint VALUES(?1, ?2)", id, digest, outline);
+  HANSA_RETURN_IF_ERROR(write_fingerprints("INSERT OR IGNORE INTO fingerprint VALUES(?1, ?2)", id, digest, outline));
+  return id;
 }
 
 Result<void> RowWriter::update_push(std::string_view repository, std::string_view digest, const Push& push) {
@@ -316,14 +321,12 @@ Result<void> RowWriter::update_push(std::string_view repository, std::string_vie
   return update.run();
 }
 
-Result<void> RowWriter::remove_manifest(std::string_view repository, std::string_view digest) {
-  HANSA_TRY(const auto row, RowReader(connection_).manifest(repository, digest));
-  if (!row) return {};
+Result<void> RowWriter::remove_manifest(const ManifestRow& row) {
   for (const std::string_view sql : {"DELETE FROM manifest WHERE id=?1", "DELETE FROM document WHERE id=?1"}) {
     HANSA_TRY(auto remove, connection_.prepare(sql));
-    HANSA_RETURN_IF_ERROR(remove.bind(1, row->id).run());
+    HANSA_RETURN_IF_ERROR(remove.bind(1, row.id).run());
   }
-  return write_fingerprints("DELETE FROM fingerprint WHERE value=?1 AND manifest=?2", row->id, digest, row->outline);
+  return write_fingerprints("DELETE FROM fingerprint WHERE value=?1 AND manifest=?2", row.id, row.digest, row.outline);
 }
 
 Result<void> RowWriter::write_fingerprints(std::string_view sql, ManifestId id, std::string_view digest,

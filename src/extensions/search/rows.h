@@ -1,4 +1,4 @@
-// The rows of the index file, and all SQL that reads and writes them. Tags and manifests are stored under the keys of
+// The rows of the index file that stand for records of the catalog. Tags and manifests are stored under the keys of
 // their catalog records, so that the two can be compared in one pass.
 //
 // The functions fail with the errors of SQLite. ErrorCode::corrupt means that the file is damaged.
@@ -67,6 +67,9 @@ struct KeyStamp {
   Stamp stamp = 0;
 };
 
+std::string manifest_key(std::string_view repository, std::string_view digest);
+Error missing_row();  // Returns the ErrorCode::corrupt for a row that another one refers to.
+
 // Calls `visit` with `statement` at each of its rows, until that fails.
 template <class Visit>
 Result<void> for_each_row(meta::sqlite::Statement& statement, Visit visit) {
@@ -86,16 +89,15 @@ class RowReader {
   Result<ManifestRow> manifest(ManifestId id);
   // Reads the summary and, unless `extras` is null, the extras. Returns the number of stored bytes that it read.
   Result<std::size_t> document(ManifestId id, Summary& summary, Extras* extras);
-  Result<std::vector<TagRow>> tags(std::string_view repository);            // In the order of their names.
-  Result<std::vector<ManifestRow>> manifests(std::string_view repository);  // In the order of their digests.
+  Result<std::vector<std::string>> tags_of(std::string_view repository, std::string_view digest);  // Also hidden ones.
+  // Lists the manifests whose digests start with `prefix`.
+  Result<std::vector<ManifestRow>> manifests(std::string_view repository, std::string_view prefix);
   // Lists the manifests whose subject is `digest`, or only the signatures among them, in the order of their creation.
   Result<std::vector<ManifestRow>> referrers(std::string_view repository, std::string_view digest, bool only_signatures,
                                              std::size_t limit);
   Result<std::vector<std::string>> repositories_with(std::string_view digest);  // Those that have this manifest.
 
-  // Returns the repository whose manifests follow those of `after`, or the first one if that is empty.
-  Result<std::optional<std::string>> next_repository(std::string_view after);
-  // Lists the rows that follow the key `after`. `prefix` is tag_keys or manifest_keys.
+  // Lists the rows whose keys start with `prefix` and follow the key `after`.
   Result<std::vector<KeyStamp>> stamps(std::string_view prefix, std::string_view after, std::size_t limit);
   struct Incomplete {
     std::string key;
@@ -122,6 +124,7 @@ class RowReader {
   meta::sqlite::Connection& connection_;
 };
 
+// Does not update the summary of the repository. RepositoryWriter does both.
 class RowWriter {
  public:
   explicit RowWriter(meta::sqlite::Connection& connection) : connection_(connection) {}
@@ -129,10 +132,11 @@ class RowWriter {
   Result<void> create_tables();
   Result<void> put_tag(std::string_view repository, const TagRow& tag);
   Result<void> remove_tag(std::string_view repository, std::string_view name);
-  Result<void> put_manifest(std::string_view repository, std::string_view digest, const Push& push,
-                            const Content& content, const std::optional<Retry>& retry);
+  // REQUIRES: the manifest has no row.
+  Result<ManifestId> insert_manifest(std::string_view repository, std::string_view digest, const Push& push,
+                                     const Content& content, const std::optional<Retry>& retry);
   Result<void> update_push(std::string_view repository, std::string_view digest, const Push& push);
-  Result<void> remove_manifest(std::string_view repository, std::string_view digest);
+  Result<void> remove_manifest(const ManifestRow& row);
 
  private:
   Result<void> write_fingerprints(std::string_view sql, ManifestId id, std::string_view digest, const Outline& outline);

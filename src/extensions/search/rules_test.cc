@@ -87,7 +87,7 @@ class LargeTable : public ::testing::Test {
       entry->name = "r" + std::to_string(i);
       entry->id = static_cast<std::uint32_t>(i);
       entry->size = i * 7919 % count;  // A permutation.
-      entry->tags.resize(1);
+      entry->tags = 1;
       changes[entry->name] = entry;
     }
     table = Table().with(changes);
@@ -118,6 +118,19 @@ TEST_F(LargeTable, PagesAreExactAndBounded) {
   EXPECT_EQ(changed.find("r5000"), nullptr);
   EXPECT_EQ(changed.repositories(), count - 1);
   EXPECT_EQ(table.find("r5000")->id, 5000U);
+}
+
+TEST_F(LargeTable, SkippingChunksChangesNoPage) {
+  for (const Sort sort : {Sort::size, Sort::downloads, Sort::name, Sort::name_descending}) {
+    const PageRequest request{.offset = 5, .limit = 20, .sort = sort};
+    ReadSet readable(caller, cache, budget);
+    const auto scanned = select_repositories(table, readable, {.text = "r", .page = request}, {}).value();
+    const auto page = select(request).value();
+    EXPECT_EQ(page.total, count);
+    ASSERT_EQ(page.items.size(), scanned.items.size());
+    for (std::size_t i = 0; i < page.items.size(); ++i)
+      EXPECT_EQ(page.items[i].repository, scanned.items[i].repository);
+  }
 }
 
 class EveryName final : public auth::AccessPolicy {

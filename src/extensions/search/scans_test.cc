@@ -181,7 +181,7 @@ TEST_F(Scans, ResultAppliesToEveryRepositoryAndIsReplacedByTheNextScan) {
   EXPECT_EQ(affected("C").page.total, 3U);
   restart();
   run_for(std::chrono::seconds(3));
-  EXPECT_EQ(affected("C").page.total, 3U) << "the pruning after a start must keep the reports in use";
+  EXPECT_EQ(affected("C").page.total, 3U) << "a start must keep the reports in use";
 }
 
 TEST_F(Scans, UnreadableRepositoryAffectsNoListAndNoCount) {

@@ -6,10 +6,10 @@
 #include <cstdint>
 #include <limits>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "extensions/search/image_tree.h"
-#include "extensions/search/scan_table.h"
 
 #include <absl/strings/ascii.h>
 
@@ -17,6 +17,13 @@
 
 namespace hansa::search {
 namespace {
+
+Result<void> check_page_size(std::size_t items) {
+  if (items <= max_page_items) return {};
+  return make_error(
+      ErrorCode::too_large,
+      fmt::format("a page of search results may have at most {} items; set a lower limit", max_page_items));
+}
 
 // Collects the requested page from matches that arrive in the order of their names. It keeps only the best of them, so
 // its memory does not grow with the table.
@@ -36,16 +43,17 @@ class PageCollector {
     if (items_.size() > 2 * keep_ + min_batch) drop_surplus();
   }
 
+  // Counts matches that cannot be on the page.
+  void skip(std::size_t count) { total_ += static_cast<std::int64_t>(count); }
+  // Returns the number of matches up to the end of the page.
+  std::size_t needed() const { return keep_; }
+
   Result<Page<Match>> finish(ReadSet& readable) && {
     HANSA_RETURN_IF_ERROR(readable.finish());
     drop_surplus();
     Page<Match> page{.items = {}, .total = static_cast<std::uint64_t>(total_)};
     if (items_.size() <= offset_) return page;
-    if (items_.size() - offset_ > max_page_items) {
-      return make_error(
-          ErrorCode::too_large,
-          fmt::format("a page of search results may have at most {} items; set a lower limit", max_page_items));
-    }
+    HANSA_RETURN_IF_ERROR(check_page_size(items_.size() - offset_));
     const auto first = items_.begin() + static_cast<std::ptrdiff_t>(offset_);
     std::ranges::nth_element(items_, first, {}, &Item::order);
     std::ranges::sort(first, items_.end(), {}, &Item::order);
@@ -94,6 +102,47 @@ std::int64_t sort_key(Sort sort, const Entry& entry) {
   }
 }
 
+std::int64_t repository_key(Sort sort, const RepositoryEntry& repository) {
+  if (sort == Sort::stars) return descending(repository.stars);
+  return sort == Sort::severity ? descending(repository.newest.danger) : sort_key(sort, repository);
+}
+
+bool accepts_all_images(const Filter& filter) {
+  return !filter.names_platforms() && filter.kinds.empty() && !filter.signed_only;
+}
+
+// For a list of all repositories, returns the number of matches of each chunk that has none among the first `needed`,
+// and nullopt for the chunks that must be visited. A chunk has none if `needed` others each have a better repository.
+std::vector<std::optional<std::size_t>> skipped_chunks(const Table& table, const ReadSet& readable, Sort sort,
+                                                       std::size_t needed) {
+  const auto& chunks = table.chunks();
+  std::vector<std::optional<std::size_t>> skipped(chunks.size());
+  std::vector<std::tuple<std::int64_t, std::size_t, std::size_t>> ranked;  // The best key, the tie-break and the chunk.
+  for (std::size_t i = 0; i < chunks.size(); ++i) {
+    const ChunkSummary& summary = chunks[i]->summary();
+    const ReadSetCache::Answer answer = readable.common_answer(summary.ids);
+    if (answer == ReadSetCache::Answer::denied) skipped[i] = 0;
+    if (answer != ReadSetCache::Answer::allowed) continue;
+    ranked.emplace_back(repository_key(sort, summary.greatest), sort == Sort::name_descending ? ~i : i, i);
+  }
+  std::ranges::sort(ranked);
+  for (std::size_t rank = needed; rank < ranked.size(); ++rank) {
+    const std::size_t chunk = std::get<2>(ranked[rank]);
+    skipped[chunk] = chunks[chunk]->summary().ids.size();
+  }
+  return skipped;
+}
+
+Result<Page<Match>> page_of_all_tags(const RepositoryEntry& repository, SummaryRows& rows, const PageRequest& request) {
+  Page<Match> page{.items = {}, .total = repository.tags};
+  if (request.offset >= page.total) return page;
+  const auto count = std::min<std::size_t>(page.total - request.offset, request.limit.value_or(page.total));
+  HANSA_RETURN_IF_ERROR(check_page_size(count));
+  HANSA_TRY(const auto tags, rows.sorted_tags(repository.name, request.sort, request.offset, count));
+  for (const TagId& tag : tags) page.items.push_back({.repository = &repository, .tag = tag});
+  return page;
+}
+
 bool same_letter(char a, char b) {
   return absl::ascii_tolower(static_cast<unsigned char>(a)) == absl::ascii_tolower(static_cast<unsigned char>(b));
 }
@@ -123,22 +172,19 @@ bool accepts_repository(const Filter& filter, const RepositoryEntry& repository,
   if ((filter.needs_platform || filter.names_platforms()) && std::ranges::none_of(repository.platforms, has_platform)) {
     return false;
   }
-  return accepts_content(filter, repository.tags[repository.newest]) &&
-         accepts_mark(filter.starred, marks.stars, repository.name) &&
+  return accepts_content(filter, repository.newest) && accepts_mark(filter.starred, marks.stars, repository.name) &&
          accepts_mark(filter.bookmarked, marks.bookmarks, repository.name);
 }
 
-bool accepts_image(const ImageQuery& query, const ManifestSet* manifests, const RepositoryEntry& repository,
-                   const TagEntry& tag) {
+bool accepts_image(const ImageQuery& query, const ManifestSet* manifests, const TagEntry& tag) {
   if (!tag.name.starts_with(query.tag_prefix) || !accepts_content(query.filter, tag)) return false;
   if (!contains_ignoring_case(tag.name, query.tag_contains)) return false;
-  const bool any_manifest = manifests == nullptr || manifests->contains(tag.manifest);
+  const bool any_manifest = manifests == nullptr || manifests->contains(tag.id.manifest);
   const bool any_platform = !query.filter.names_platforms();
   if (any_manifest && any_platform) return true;
-  return std::ranges::any_of(repository.leaves_of(tag), [&](const LeafEntry& leaf) {
+  return std::ranges::any_of(tag.leaves, [&](const LeafEntry& leaf) {
     if (!any_manifest && !manifests->contains(leaf.id)) return false;
-    return any_platform || (leaf.platform != LeafEntry::no_platform &&
-                            accepts(query.filter, repository.platforms[leaf.platform].platform));
+    return any_platform || (!leaf.platform.empty() && accepts(query.filter, leaf.platform));
   });
 }
 
@@ -177,52 +223,91 @@ Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, c
                                         const accounts::Marks& marks, const std::vector<std::string>& described) {
   PageCollector page(query.page);
   const Sort sort = query.page.sort;
-  table.for_each([&](const RepositoryEntry& repository) {
-    if (repository.tags.empty()) return;
+  const auto add = [&](const RepositoryEntry& repository) {
+    if (repository.tags == 0) return;
     auto rank = rank_of(query.text, repository.name);
     if (!rank && std::ranges::binary_search(described, repository.name)) rank = rank_of_description;
     if (!rank || !accepts_repository(query.filter, repository, marks) || !readable.contains(repository)) return;
-    std::int64_t key = sort_key(sort, repository);
-    if (sort == Sort::relevance) key = *rank;
-    if (sort == Sort::stars) key = descending(repository.stars);
-    if (sort == Sort::severity) key = descending(danger_of(repository, repository.tags[repository.newest]));
-    page.add(key, {.repository = &repository});
-  });
+    page.add(sort == Sort::relevance ? *rank : repository_key(sort, repository), {.repository = &repository});
+  };
+  const Filter& filter = query.filter;
+  if (filter.starred == true || filter.bookmarked == true) {
+    for (const std::string& name : filter.starred == true ? marks.stars : marks.bookmarks) {
+      if (const RepositoryEntry* repository = table.find(name)) add(*repository);
+    }
+    return std::move(page).finish(readable);
+  }
+  std::vector<std::optional<std::size_t>> skipped(table.chunks().size());
+  const bool names_marks = filter.starred.has_value() || filter.bookmarked.has_value();
+  if (query.text.empty() && accepts_all_images(filter) && !filter.needs_platform && !names_marks) {
+    skipped = skipped_chunks(table, readable, sort, page.needed());
+  }
+  for (std::size_t i = 0; i < skipped.size(); ++i) {
+    if (skipped[i]) {
+      page.skip(*skipped[i]);
+    } else {
+      table.chunks()[i]->for_each(add);
+    }
+  }
   return std::move(page).finish(readable);
 }
 
-Result<Page<Match>> select_images(const Table& table, ReadSet& readable, const ImageQuery& query,
-                                  const ManifestSet* manifests) {
+Result<Page<Match>> select_images(const Table& table, SummaryRows& rows, ReadSet& readable, Budget& budget,
+                                  const ImageQuery& query, const ManifestSet* manifests) {
   PageCollector page(query.page);
-  const auto add_images = [&](const RepositoryEntry& repository) {
-    for (const TagEntry& tag : repository.tags) {
-      if (!accepts_image(query, manifests, repository, tag)) continue;
-      if (!readable.contains(repository)) return;
-      const Sort sort = query.page.sort;
-      page.add(sort == Sort::severity ? descending(danger_of(repository, tag)) : sort_key(sort, tag),
-               {.repository = &repository, .tag = &tag});
+  const RepositoryEntry* repository = nullptr;
+  if (!query.repository.empty()) {
+    repository = table.find(query.repository);
+    if (repository == nullptr || !readable.contains(*repository)) return std::move(page).finish(readable);
+    if (manifests == nullptr && query.tag_prefix.empty() && query.tag_contains.empty() &&
+        accepts_all_images(query.filter)) {
+      HANSA_RETURN_IF_ERROR(readable.finish());
+      return page_of_all_tags(*repository, rows, query.page);
     }
-  };
-  if (query.repository.empty()) {
-    table.for_each(add_images);
-  } else if (const RepositoryEntry* repository = table.find(query.repository)) {
-    add_images(*repository);
   }
+  const TagRange range{.repository = query.repository,
+                       .prefix = query.tag_prefix,
+                       .part = query.tag_contains,
+                       .manifests = manifests != nullptr ? manifests->few() : nullptr,
+                       .with_leaves = manifests != nullptr || query.filter.names_platforms()};
+  const Sort sort = query.page.sort;
+  HANSA_RETURN_IF_ERROR(rows.for_each_tag(range, [&](std::string_view name, const TagEntry& tag) -> Result<void> {
+    HANSA_RETURN_IF_ERROR(budget.spend());
+    if ((!query.repository.empty() && name != query.repository) || !accepts_image(query, manifests, tag)) return {};
+    if (repository == nullptr || repository->name != name) repository = table.find(name);
+    if (repository == nullptr || !readable.contains(*repository)) return {};  // A starting node lacks some entries.
+    page.add(sort == Sort::severity ? descending(tag.danger) : sort_key(sort, tag),
+             {.repository = repository, .tag = tag.id});
+    return {};
+  }));
   return std::move(page).finish(readable);
 }
 
 Result<Totals> count_totals(const Table& table, ReadSet& readable) {
   Totals totals;
   std::set<Platform> platforms;
-  table.for_each([&](const RepositoryEntry& repository) {
-    if (repository.tags.empty() || !readable.contains(repository)) return;
+  const auto add_platform = [&platforms](const Platform& platform) {
+    if (platforms.size() < max_listed_platforms) platforms.insert(platform);
+  };
+  const auto add = [&](const RepositoryEntry& repository) {
+    if (repository.tags == 0 || !readable.contains(repository)) return;
     ++totals.repositories;
-    totals.tags += repository.tags.size();
+    totals.tags += repository.tags;
     totals.size = add_sizes(totals.size, repository.size);
     for (const auto& [platform, configured] : repository.platforms) {
-      if (configured && platforms.size() < max_listed_platforms) platforms.insert(platform);
+      if (configured) add_platform(platform);
     }
-  });
+  };
+  for (const auto& chunk : table.chunks()) {
+    const ChunkSummary& summary = chunk->summary();
+    const ReadSetCache::Answer answer = readable.common_answer(summary.ids);
+    if (answer == ReadSetCache::Answer::unknown) chunk->for_each(add);
+    if (answer != ReadSetCache::Answer::allowed) continue;
+    totals.repositories += summary.ids.size();
+    totals.tags += summary.tags;
+    totals.size = add_sizes(totals.size, summary.size);
+    for (const Platform* platform : summary.platforms) add_platform(*platform);
+  }
   HANSA_RETURN_IF_ERROR(readable.finish());
   totals.platforms.assign(platforms.begin(), platforms.end());
   return totals;

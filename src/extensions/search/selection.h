@@ -1,6 +1,6 @@
-// Selects, counts and sorts the entries of a table that match a query and that the caller may read. The results point
-// into the table. The functions fail with ErrorCode::too_large if a page exceeds max_page_items, and with the error of
-// ReadSet::finish().
+// Selects, counts and sorts the repositories and tags that match a query and that the caller may read. The results
+// point into the table. The functions fail with ErrorCode::too_large if a page exceeds max_page_items, and with the
+// error of ReadSet::finish().
 #pragma once
 
 #include <cstddef>
@@ -11,6 +11,7 @@
 #include "extensions/accounts/preferences.h"
 #include "extensions/search/read_set.h"
 #include "extensions/search/search.h"
+#include "extensions/search/summary_rows.h"
 #include "extensions/search/table.h"
 
 namespace hansa::search {
@@ -24,34 +25,42 @@ inline constexpr std::size_t min_text_in_descriptions = 3;  // Shorter texts are
 
 bool contains_ignoring_case(std::string_view text, std::string_view part);  // Returns true if `part` is empty.
 
+// The tags of this many manifests are looked up. For more, a query reads all tags in order, which needs no sorting.
+inline constexpr std::size_t max_looked_up_manifests = 16'384;
+
 // The manifests that match a query by digest, by layers or by a vulnerability.
 class ManifestSet {
  public:
   void insert(ManifestId id) {
     const auto index = static_cast<std::size_t>(id);
     if (index >= members_.size()) members_.resize(2 * index + 1);
+    if (!members_[index] && first_.size() <= max_looked_up_manifests) first_.push_back(id);
     members_[index] = true;
   }
   bool contains(ManifestId id) const {
     const auto index = static_cast<std::size_t>(id);
     return index < members_.size() && members_[index];
   }
+  // Returns the members, or null if there are more than max_looked_up_manifests.
+  const std::vector<ManifestId>* few() const { return first_.size() <= max_looked_up_manifests ? &first_ : nullptr; }
 
  private:
   std::vector<bool> members_;
+  std::vector<ManifestId> first_;
 };
 
 struct Match {
   const RepositoryEntry* repository = nullptr;
-  const TagEntry* tag = nullptr;  // Set only for images.
+  TagId tag = {};  // Set only for images.
 };
 
 // `described` has the sorted names of the repositories whose descriptions match.
 Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, const RepositoryQuery& query,
                                         const accounts::Marks& marks, const std::vector<std::string>& described = {});
 // Ignores ImageQuery::digest. If `manifests` is not null, a tag must lead to one of them.
-Result<Page<Match>> select_images(const Table& table, ReadSet& readable, const ImageQuery& query,
-                                  const ManifestSet* manifests);
+// Also fails like `rows` and `budget`.
+Result<Page<Match>> select_images(const Table& table, SummaryRows& rows, ReadSet& readable, Budget& budget,
+                                  const ImageQuery& query, const ManifestSet* manifests);
 Result<Totals> count_totals(const Table& table, ReadSet& readable);
 
 }  // namespace hansa::search

@@ -1,7 +1,11 @@
 #include "extensions/search/table.h"
 
 #include <algorithm>
+#include <limits>
+#include <set>
 #include <utility>
+
+#include "extensions/search/image_tree.h"
 
 namespace hansa::search {
 namespace {
@@ -10,48 +14,58 @@ std::string_view name_of(const Table::Entry& entry) {
   return entry->name;
 }
 
+ChunkSummary summary_of_chunk(const std::vector<Table::Entry>& entries) {
+  ChunkSummary summary;
+  RepositoryEntry& greatest = summary.greatest;
+  greatest.newest.danger = std::numeric_limits<std::int64_t>::min();
+  std::set<Platform> seen;
+  for (const Table::Entry& entry : entries) {
+    if (entry->tags == 0) continue;
+    summary.ids.push_back(entry->id);
+    summary.tags += entry->tags;
+    summary.size = add_sizes(summary.size, entry->size);
+    for (const auto& [platform, configured] : entry->platforms) {
+      if (configured && seen.insert(platform).second) summary.platforms.push_back(&platform);
+    }
+    greatest.truncated = greatest.truncated || entry->truncated;
+    greatest.updated = std::max(greatest.updated, entry->updated);
+    greatest.tagged = std::max(greatest.tagged, entry->tagged);
+    greatest.size = std::max(greatest.size, entry->size);
+    greatest.downloads = std::max(greatest.downloads, entry->downloads);
+    greatest.stars = std::max(greatest.stars, entry->stars);
+    greatest.newest.danger = std::max(greatest.newest.danger, entry->newest.danger);
+  }
+  return summary;
+}
+
 }  // namespace
 
-const TagEntry* RepositoryEntry::find_tag(std::string_view tag) const {
-  const auto found = std::ranges::lower_bound(tags, tag, {}, &TagEntry::name);
-  return found != tags.end() && found->name == tag ? &*found : nullptr;
-}
-
-PullEntry RepositoryEntry::pulls_of(std::string_view digest) const {
-  const Fingerprint manifest = fingerprint_of(digest);
-  const auto found = std::ranges::lower_bound(pulls, manifest, {}, &PullEntry::manifest);
-  return found != pulls.end() && found->manifest == manifest ? *found : PullEntry{};
-}
-
 std::size_t Table::chunk_of(std::string_view name) const {
-  const auto first_name = [](const auto& chunk) { return name_of(chunk->front()); };
+  const auto first_name = [](const auto& chunk) { return name_of(chunk->entries.front()); };
   const auto next = std::ranges::upper_bound(chunks_.begin() + 1, chunks_.end(), name, {}, first_name);
   return static_cast<std::size_t>(next - chunks_.begin()) - 1;
 }
 
 const RepositoryEntry* Table::find(std::string_view name) const {
   if (chunks_.empty()) return nullptr;
-  const Chunk& chunk = *chunks_[chunk_of(name)];
+  const std::vector<Entry>& chunk = chunks_[chunk_of(name)]->entries;
   const auto found = std::ranges::lower_bound(chunk, name, {}, name_of);
   return found != chunk.end() && name_of(*found) == name ? found->get() : nullptr;
 }
 
 // The entries are scattered over the heap, so a scan would spend most of its time waiting for one cache line after
 // another. Requesting those of a whole chunk first lets the waits overlap.
-void Table::prefetch(std::size_t chunk) const {
-  for (const Entry& entry : *chunks_[chunk]) {
+void Table::Chunk::prefetch() const {
+  for (const Entry& entry : entries) {
     __builtin_prefetch(&entry->name);
-    __builtin_prefetch(&entry->platforms);
-    __builtin_prefetch(&entry->leaves);
+    __builtin_prefetch(&entry->updated);
   }
-  for (const Entry& entry : *chunks_[chunk]) {
-    __builtin_prefetch(entry->name.data());
-    __builtin_prefetch(entry->platforms.data());
-    __builtin_prefetch(entry->leaves.data());
-    if (entry->tags.empty()) continue;
-    __builtin_prefetch(&entry->tags.front().name);
-    __builtin_prefetch(&entry->tags.front().kind);
-  }
+  for (const Entry& entry : entries) __builtin_prefetch(entry->name.data());
+}
+
+const ChunkSummary& Table::Chunk::summary() const {
+  std::call_once(summarized_, [this] { summary_ = summary_of_chunk(entries); });
+  return summary_;
 }
 
 Table Table::with(const Changes& changes) const {
@@ -61,11 +75,11 @@ Table Table::with(const Changes& changes) const {
 }
 
 void Table::set(const std::string& name, const Entry& entry) {
-  Chunk chunk;
+  std::vector<Entry> chunk;
   auto position = chunks_.begin();
   if (!chunks_.empty()) {
     position += static_cast<std::ptrdiff_t>(chunk_of(name));
-    chunk = **position;
+    chunk = (*position)->entries;
     position = chunks_.erase(position);
   }
   auto place = std::ranges::lower_bound(chunk, std::string_view(name), {}, name_of);
@@ -81,7 +95,7 @@ void Table::set(const std::string& name, const Entry& entry) {
   }
   if (chunk.size() > max_chunk_size) {
     const auto middle = chunk.begin() + max_chunk_size / 2;
-    position = chunks_.insert(position, std::make_shared<const Chunk>(middle, chunk.end()));
+    position = chunks_.insert(position, std::make_shared<const Chunk>(std::vector<Entry>(middle, chunk.end())));
     chunk.erase(middle, chunk.end());
   }
   chunk.shrink_to_fit();

@@ -1,5 +1,5 @@
-// The table of all repositories and their tags, which is kept in memory. Queries filter, count and sort by scanning it,
-// and read only the items of the requested page from the index file.
+// The table of all repositories, which is kept in memory, and the figures of tags and manifests, which are kept in the
+// index file (summary_rows.h).
 //
 // Thread safety: a table and its entries are immutable once they are shared.
 #pragma once
@@ -8,48 +8,55 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <span>
+#include <mutex>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include "catalog/records/member_records.h"
 #include "extensions/search/rows.h"
 
 namespace hansa::search {
 
-inline constexpr std::size_t max_repository_platforms = 256;  // Further platforms count as empty.
+inline constexpr std::size_t max_repository_platforms = 256;
 inline constexpr std::size_t max_repository_vendors = 64;
 
 // An image manifest below a tag.
 struct LeafEntry {
-  static constexpr std::uint32_t no_platform = max_repository_platforms;
   ManifestId id = 0;
-  std::uint32_t platform = no_platform;  // An index into RepositoryEntry::platforms.
+  Platform platform;
 };
 
 // The scan of an image manifest (scan_table.h).
 struct ScanEntry {
-  Stamp stamp = 0;          // Of the result record.
   Fingerprint report = 0;   // 0 without a result.
   std::int64_t danger = 0;  // The sort key of Sort::severity. See danger_of().
   Instant built = unknown_time;
   bool incomplete = false;  // The result has a scan::Summary::warning.
 
   bool has_result() const { return report != 0; }
+  bool operator==(const ScanEntry&) const = default;
 };
 
+// Identifies a tag within one state of the index.
+struct TagId {
+  ManifestId manifest = 0;
+  std::int64_t number = 0;  // Tells the tags of one manifest apart.
+};
+
+// A tag that is not hidden.
 struct TagEntry {
   std::string name;
-  ManifestId manifest = 0;
+  TagId id;
   Instant updated = unknown_time;
   Instant tagged = unknown_time;
+  Instant built = unknown_time;
   std::uint64_t size = 0;
   std::uint64_t downloads = 0;
-  std::uint32_t first_leaf = 0;  // With `leaf_count`, a range of RepositoryEntry::leaves.
-  std::uint16_t leaf_count = 0;
+  std::int64_t danger = 0;  // That of the worst platform.
   Kind kind = Kind::other;
   bool is_signed = false;
+  std::vector<LeafEntry> leaves;
 };
 
 struct PlatformEntry {
@@ -57,68 +64,87 @@ struct PlatformEntry {
   bool configured = false;  // A configuration names it. zot's summary of a repository has only these.
 };
 
+// A vendor of an image or, if that is empty, a platform.
+struct Trait {
+  std::string vendor;
+  PlatformEntry platform;
+};
+
 struct PullEntry {
-  Fingerprint manifest = 0;
   std::uint64_t count = 0;
   Instant last = unknown_time;
+  bool operator==(const PullEntry&) const = default;
 };
 
 struct RepositoryEntry {
   std::string name;
-  std::uint32_t id = 0;      // A small number that is never used for another name in this process.
-  std::uint32_t newest = 0;  // An index into `tags`, if there are any.
-  std::uint32_t manifests = 0;
-  bool has_attachments = false;  // A manifest has a subject, or a tag names a cosign signature.
-  bool truncated = false;        // A limit has cut the leaves, the platforms or the vendors.
-  std::vector<TagEntry> tags;    // Those that are not hidden, in the order of their names.
+  std::uint32_t id = 0;    // A small number that is never used for another name in this process.
+  bool truncated = false;  // A limit has cut the leaves, the platforms or the vendors.
+  std::uint64_t tags = 0;  // Those that are not hidden.
+  std::uint64_t manifests = 0;
   std::vector<PlatformEntry> platforms;
   Instant updated = unknown_time;
   Instant tagged = unknown_time;
   std::uint64_t size = 0;
   std::uint64_t downloads = 0;
   std::uint64_t stars = 0;
-  std::vector<LeafEntry> leaves;
-  std::vector<ScanEntry> scans;           // One for each of `leaves`. Empty if scanning is off.
-  std::vector<ScanEntry> untagged_scans;  // Of the container images that no tag leads to.
+  TagEntry newest;  // Without its leaves. Blank if there are no tags.
   std::vector<std::string> vendors;
-  std::vector<PullEntry> pulls;  // In the order of their fingerprints.
+  // What RepositoryWriter needs to update the fields above.
+  struct Sums {
+    std::uint64_t attachments = 0;  // The manifests with a subject, and the tags of cosign's attachments.
+    std::uint64_t truncated_images = 0;
+    std::uint64_t upper_size = 0;
+    std::uint64_t lower_size = 0;
+  } sums;
 
-  const TagEntry* find_tag(std::string_view tag) const;  // Returns null if there is none.
-  std::span<const LeafEntry> leaves_of(const TagEntry& tag) const {
-    return std::span(leaves).subspan(tag.first_leaf, tag.leaf_count);
-  }
-  PullEntry pulls_of(std::string_view digest) const;
+  bool has_attachments() const { return sums.attachments > 0; }
 };
 
-// Computes an entry from all rows of a repository, in the order in which RowReader lists them. Leaves the name, the id
-// and the stars to the caller.
-RepositoryEntry summarize(const std::vector<TagRow>& tags, const std::vector<ManifestRow>& manifests,
-                          const catalog::PullCounts& pulls);
+// Describes the repositories of a chunk that have tags, so that a list or a count need not visit each of them.
+struct ChunkSummary {
+  std::vector<std::uint32_t> ids;
+  std::uint64_t tags = 0;
+  std::uint64_t size = 0;
+  std::vector<const Platform*> platforms;  // The distinct configured ones, in the order of their first occurrence.
+  // Has the greatest value of each figure by which repositories are sorted, and is truncated if any of them is.
+  RepositoryEntry greatest;
+};
 
 class Table {
  public:
   using Entry = std::shared_ptr<const RepositoryEntry>;
   using Changes = std::map<std::string, Entry>;  // By name. Null removes the repository.
 
+  // Some entries with consecutive names.
+  class Chunk {
+   public:
+    explicit Chunk(std::vector<Entry> sorted) : entries(std::move(sorted)) {}
+    template <class Visit>
+    void for_each(Visit visit) const {
+      prefetch();
+      for (const Entry& entry : entries) visit(*entry);
+    }
+    const ChunkSummary& summary() const;  // The first query computes it, so that a push does not.
+
+    const std::vector<Entry> entries;
+
+   private:
+    void prefetch() const;
+    mutable std::once_flag summarized_;
+    mutable ChunkSummary summary_;
+  };
+
   // Returns a changed copy, which shares most of its memory with this table.
   Table with(const Changes& changes) const;
-  const RepositoryEntry* find(std::string_view name) const;  // Returns null if there is none.
-  // Calls `visit` with each entry, in the order of their names.
-  template <class Visit>
-  void for_each(Visit visit) const {
-    for (std::size_t i = 0; i < chunks_.size(); ++i) {
-      prefetch(i);
-      for (const Entry& entry : *chunks_[i]) visit(*entry);
-    }
-  }
+  const RepositoryEntry* find(std::string_view name) const;                            // Returns null if there is none.
+  const std::vector<std::shared_ptr<const Chunk>>& chunks() const { return chunks_; }  // In the order of the names.
   std::uint64_t repositories() const { return repositories_; }
   std::uint64_t manifests() const { return manifests_; }
 
  private:
-  using Chunk = std::vector<Entry>;
   static constexpr std::size_t max_chunk_size = 128;
   std::size_t chunk_of(std::string_view name) const;  // REQUIRES: there is a chunk.
-  void prefetch(std::size_t chunk) const;
   void set(const std::string& name, const Entry& entry);
 
   std::vector<std::shared_ptr<const Chunk>> chunks_;  // None is empty.

@@ -1,0 +1,170 @@
+#include "extensions/search/summary_rows.h"
+
+#include <utility>
+
+#include "extensions/search/encoding.h"
+
+namespace hansa::search {
+namespace {
+
+// `image` has the tags that are shown, with an index for each order. `reach` has the key of each child that a tagged
+// index lists, also of an absent one. `blob` counts the tagged manifests that use a blob, and `trait` has the platforms
+// and vendors of each tag.
+constexpr std::string_view summary_tables = R"sql(
+CREATE TABLE repository(name TEXT PRIMARY KEY, entry BLOB) WITHOUT ROWID;
+CREATE TABLE image(repository TEXT, name TEXT, manifest INTEGER, number INTEGER, updated INTEGER, tagged INTEGER,
+  built INTEGER, size INTEGER, downloads INTEGER, danger INTEGER, kind INTEGER, signed INTEGER, leaves BLOB,
+  precedence INTEGER, PRIMARY KEY(repository, name)) WITHOUT ROWID;
+CREATE INDEX image_manifest ON image(manifest, number);
+CREATE INDEX image_newest ON image(repository, built DESC, precedence, name);
+CREATE INDEX image_updated ON image(repository, updated DESC, name);
+CREATE INDEX image_tagged ON image(repository, tagged DESC, name);
+CREATE INDEX image_size ON image(repository, size DESC, name);
+CREATE INDEX image_downloads ON image(repository, downloads DESC, name);
+CREATE INDEX image_danger ON image(repository, danger DESC, name);
+CREATE TABLE state(repository TEXT, id INTEGER, pulls INTEGER, last_pull INTEGER, report INTEGER, danger INTEGER,
+  built INTEGER, incomplete INTEGER, is_image INTEGER, uses INTEGER, PRIMARY KEY(repository, id)) WITHOUT ROWID;
+CREATE INDEX state_report ON state(report) WHERE report<>0;
+CREATE TABLE reach(child TEXT, root INTEGER, PRIMARY KEY(child, root)) WITHOUT ROWID;
+CREATE TABLE blob(repository TEXT, digest INTEGER, size INTEGER, uses INTEGER,
+  PRIMARY KEY(repository, digest, size)) WITHOUT ROWID;
+CREATE TABLE trait(repository TEXT, value BLOB, tag TEXT, position INTEGER,
+  PRIMARY KEY(repository, value, tag)) WITHOUT ROWID;
+)sql";
+
+// Overwrites an entry, so that a scan allocates no name for each row.
+void read_tag_entry(const Sql::Row& row, TagEntry& tag) {
+  tag.name = row.column_text(1);
+  tag.id = {row.column_int(2), row.column_int(3)};
+  tag.updated = row.column_int(4);
+  tag.tagged = row.column_int(5);
+  tag.built = row.column_int(6);
+  tag.size = static_cast<std::uint64_t>(row.column_int(7));
+  tag.downloads = static_cast<std::uint64_t>(row.column_int(8));
+  tag.danger = row.column_int(9);
+  tag.kind = static_cast<Kind>(row.column_int(10));
+  tag.is_signed = row.column_int(11) != 0;
+}
+
+Result<std::optional<TagEntry>> one_tag_entry(Sql& sql, std::string_view statement, const auto&... values) {
+  std::optional<TagEntry> tag;
+  const auto read = [&tag](const Sql::Row& row) -> Result<void> {
+    read_tag_entry(row, tag.emplace());
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(sql.each(statement, read, values...));
+  return tag;
+}
+
+ManifestState state_row(const Sql::Row& row) {
+  return {.id = row.column_int(1),
+          .pulls = {.count = static_cast<std::uint64_t>(row.column_int(2)), .last = row.column_int(3)},
+          .scan = {.report = static_cast<Fingerprint>(row.column_int(4)),
+                   .danger = row.column_int(5),
+                   .built = row.column_int(6),
+                   .incomplete = row.column_int(7) != 0},
+          .is_image = row.column_int(8) != 0,
+          .uses = static_cast<std::uint64_t>(row.column_int(9))};
+}
+
+std::string order_clause(Sort sort) {
+  switch (sort) {
+    case Sort::updated: return "updated DESC, name";
+    case Sort::pushed: return "tagged DESC, name";
+    case Sort::size: return "size DESC, name";
+    case Sort::downloads: return "downloads DESC, name";
+    case Sort::severity: return "danger DESC, name";
+    case Sort::name_descending: return "name DESC";
+    default: return "name";
+  }
+}
+
+}  // namespace
+
+Result<void> SummaryRows::create_tables() {
+  return sql_.connection().execute(summary_tables);
+}
+
+Result<RepositoryEntry> SummaryRows::repository(const std::string& name) {
+  HANSA_TRY(const auto stored, sql_.texts("SELECT entry FROM repository WHERE name=?1", name));
+  RepositoryEntry entry;
+  if (!stored.empty()) HANSA_RETURN_IF_ERROR(decode(stored.front(), entry));
+  entry.name = name;
+  return entry;
+}
+
+Result<std::vector<std::string>> SummaryRows::repositories_after(std::string_view name, std::size_t limit) {
+  return sql_.texts("SELECT name FROM repository WHERE name>?1 ORDER BY name LIMIT ?2", name, limit);
+}
+
+Result<std::optional<TagEntry>> SummaryRows::tag(std::string_view repository, std::string_view name) {
+  return one_tag_entry(sql_, "SELECT * FROM image WHERE repository=?1 AND name=?2", repository, name);
+}
+
+Result<TagEntry> SummaryRows::tag(const TagId& id) {
+  HANSA_TRY(auto found,
+            one_tag_entry(sql_, "SELECT * FROM image WHERE manifest=?1 AND number=?2", id.manifest, id.number));
+  if (!found) return missing_row();
+  return *std::move(found);
+}
+
+Result<std::optional<TagEntry>> SummaryRows::newest_tag(std::string_view repository) {
+  return one_tag_entry(sql_, "SELECT * FROM image WHERE repository=?1 ORDER BY built DESC, precedence, name LIMIT 1",
+                       repository);
+}
+
+Result<std::vector<TagId>> SummaryRows::sorted_tags(std::string_view repository, Sort sort, std::size_t offset,
+                                                    std::size_t limit) {
+  // The indexes have the names, so SQLite reads no row of the table for the tags that it skips.
+  const std::string select = "SELECT name FROM image WHERE repository=?1 ORDER BY " + order_clause(sort);
+  HANSA_TRY(const auto names, sql_.texts(select + " LIMIT ?2 OFFSET ?3", repository, limit, offset));
+  std::vector<TagId> ids;
+  for (const std::string& name : names) {
+    HANSA_TRY(const auto found, tag(repository, name));
+    if (!found) return missing_row();
+    ids.push_back(found->id);
+  }
+  return ids;
+}
+
+Result<void> SummaryRows::for_each_tag(const TagRange& range, const VisitTag& visit) {
+  if (range.part.contains('%')) return {};  // No tag has this character, and LIKE would take it for a wildcard.
+  TagEntry entry;
+  const auto read = [&](const Sql::Row& row) -> Result<void> {
+    read_tag_entry(row, entry);
+    entry.leaves.clear();
+    if (range.with_leaves) HANSA_RETURN_IF_ERROR(decode(as_text(row.column_blob(12)), entry.leaves));
+    return visit(row.column_text(0), entry);
+  };
+  if (range.manifests != nullptr) {
+    std::string ids = "[0";  // No manifest has this id.
+    for (const ManifestId id : *range.manifests) ids.append(",").append(std::to_string(id));
+    return sql_.each(
+        "SELECT * FROM image INDEXED BY image_manifest WHERE manifest IN (SELECT value FROM json_each(?1) "
+        "UNION ALL SELECT r.root FROM json_each(?1) j CROSS JOIN manifest m ON m.id=j.value "
+        "CROSS JOIN reach r ON r.child=m.key) ORDER BY repository, name",
+        read, ids + "]");
+  }
+  if (range.repository.empty()) {
+    return sql_.each("SELECT * FROM image WHERE name LIKE '%'||?1||'%' ORDER BY repository, name", read, range.part);
+  }
+  return sql_.each(
+      "SELECT * FROM image WHERE repository=?1 AND name>=?2 AND name<?2||'~' AND name LIKE '%'||?3||'%' "
+      "ORDER BY name",
+      read, range.repository, range.prefix, range.part);
+}
+
+Result<ManifestState> SummaryRows::state(std::string_view repository, ManifestId id) {
+  HANSA_TRY(auto read, sql_.connection().prepare("SELECT * FROM state WHERE repository=?1 AND id=?2"));
+  HANSA_TRY(const bool found, read.bind(1, repository).bind(2, id).step());
+  if (!found) return missing_row();
+  return state_row(read);
+}
+
+Result<void> SummaryRows::for_each_state(std::string_view repository, const VisitState& visit) {
+  const auto read = [&visit](const Sql::Row& row) { return visit(row.column_text(0), state_row(row)); };
+  if (repository.empty()) return sql_.each("SELECT * FROM state", read);
+  return sql_.each("SELECT * FROM state WHERE repository=?1", read, repository);
+}
+
+}  // namespace hansa::search

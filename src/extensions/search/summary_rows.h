@@ -1,0 +1,67 @@
+// SummaryRows reads the tables of the index file that RepositoryWriter derives from tags and manifests. The methods
+// fail like those of RowReader.
+//
+// Thread safety: each object uses one connection, within a transaction of the caller.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "extensions/search/search.h"
+#include "extensions/search/sql.h"
+#include "extensions/search/table.h"
+
+namespace hansa::search {
+
+// Narrows the tags that SummaryRows::for_each_tag() reads. It may read others too, so the caller checks each one.
+struct TagRange {
+  std::string_view repository;  // Empty for all repositories.
+  std::string_view prefix;
+  std::string_view part;                               // Of the name, in any case.
+  const std::vector<ManifestId>* manifests = nullptr;  // The tag leads to one of these.
+  bool with_leaves = false;                            // Otherwise TagEntry::leaves stays empty.
+};
+
+// What the catalog says about a manifest besides its record.
+struct ManifestState {
+  ManifestId id = 0;
+  PullEntry pulls;
+  ScanEntry scan;
+  bool is_image = false;   // It is a container image and not an index.
+  std::uint64_t uses = 0;  // How often it is a leaf of a tagged manifest, which may be itself.
+};
+
+class SummaryRows {
+ public:
+  explicit SummaryRows(meta::sqlite::Connection& connection) : sql_(connection) {}
+  Result<void> create_tables();
+
+  // Returns the entry without its id and its stars. That of an unknown repository has no manifests.
+  Result<RepositoryEntry> repository(const std::string& name);
+  Result<std::vector<std::string>> repositories_after(std::string_view name, std::size_t limit);
+
+  // These concern only the tags that are not hidden, and leave TagEntry::leaves empty.
+  Result<std::optional<TagEntry>> tag(std::string_view repository, std::string_view name);
+  Result<TagEntry> tag(const TagId& id);
+  Result<std::optional<TagEntry>> newest_tag(std::string_view repository);
+  // Reads only `offset + limit` rows. REQUIRES: `sort` is not Sort::stars.
+  Result<std::vector<TagId>> sorted_tags(std::string_view repository, Sort sort, std::size_t offset, std::size_t limit);
+  // Visits tags in the order of their repositories and names.
+  using VisitTag = std::function<Result<void>(std::string_view repository, const TagEntry&)>;
+  Result<void> for_each_tag(const TagRange& range, const VisitTag& visit);
+
+  Result<ManifestState> state(std::string_view repository, ManifestId id);
+  // Visits the manifests of one repository, or of all if `repository` is empty.
+  using VisitState = std::function<Result<void>(std::string_view repository, const ManifestState&)>;
+  Result<void> for_each_state(std::string_view repository, const VisitState& visit);
+
+ private:
+  Sql sql_;
+};
+
+}  // namespace hansa::search
