@@ -22,6 +22,10 @@ Result<std::optional<std::string>> first_text(meta::sqlite::Connection& connecti
   return found ? std::optional(std::string(read.column_text(0))) : std::nullopt;
 }
 
+std::string identity_of(const std::string& owner) {
+  return fmt::format("{} {}", index_format, owner);
+}
+
 Error not_open() {
   return make_error(ErrorCode::unavailable, "the search index of this node is not open yet; try again soon");
 }
@@ -38,7 +42,7 @@ Result<std::shared_ptr<IndexFile>> IndexFile::open(io::Disk& disk, io::Clock& cl
   HANSA_RETURN_IF_ERROR(file->vfs_.rewrite_wal(path));
   HANSA_TRY(file->writer_,
             meta::sqlite::RealConnection::open(file->vfs_, options, meta::sqlite::RealConnection::Role::writer));
-  HANSA_RETURN_IF_ERROR(file->create_or_check(fmt::format("{} {}", index_format, owner)));
+  HANSA_RETURN_IF_ERROR(file->create_or_check(identity_of(owner)));
   HANSA_RETURN_IF_ERROR(ReportRows(*file->writer_).create_tables());
   return file;
 }
@@ -121,15 +125,49 @@ Result<std::optional<Index::Fault>> Index::ensure_open() {
   retiring_.reset();
   if (fault_ == Fault::none && is_missing()) fault_ = Fault::absent;
   if (fault_ != Fault::none) HANSA_RETURN_IF_ERROR(IndexFile::remove(disk_, path_));
+  if (fault_ == Fault::copied && !install_copy()) fault_ = Fault::absent;
+  static_cast<void>(disk_.remove(copy_path()));  // A crash may have left a part of a copy.
   auto opened = IndexFile::open(disk_, clock_, path_, owner_);
   if (!opened) {
     const ErrorCode code = opened.error().code;
-    if (fault_ != Fault::none || (code != ErrorCode::corrupt && code != ErrorCode::unsupported)) return opened.error();
+    const bool is_empty = fault_ != Fault::none && fault_ != Fault::copied;
+    if (is_empty || (code != ErrorCode::corrupt && code != ErrorCode::unsupported)) return opened.error();
     fault_ = code == ErrorCode::corrupt ? Fault::damaged : Fault::foreign;
     return ensure_open();
   }
   publish(*std::move(opened));
   return std::optional(std::exchange(fault_, Fault::none));
+}
+
+std::string Index::identity() const {
+  return identity_of(owner_);
+}
+
+void Index::adopt_copy() {
+  fault_ = Fault::copied;
+  if (auto current = file()) retiring_ = std::move(current);
+  publish(nullptr);
+}
+
+// The removal of the old WAL must be durable first, or SQLite could apply it to the copy after a power failure.
+Result<void> Index::install_copy() {
+  HANSA_RETURN_IF_ERROR(disk_.sync_directory(path_.substr(0, path_.rfind('/'))));
+  return disk_.rename(copy_path(), path_);
+}
+
+// A checkpoint never writes a page that is newer than a reader's state (https://sqlite.org/wal.html, "Concurrency").
+Result<IndexView> Index::freeze() {
+  const auto current = file();
+  if (!current) return not_open();
+  {
+    // The columns say whether it was blocked, how many pages the WAL has, and how many of them the file now has.
+    HANSA_TRY(auto checkpoint, current->writer().prepare("PRAGMA wal_checkpoint(PASSIVE)"));
+    HANSA_TRY(const bool row, checkpoint.step());
+    if (!row || checkpoint.column_int(0) != 0 || checkpoint.column_int(1) != checkpoint.column_int(2)) {
+      return make_error(ErrorCode::unavailable, "the search index is in use by a long query; try again soon");
+    }
+  }
+  return view();
 }
 
 void Index::close() {

@@ -65,8 +65,8 @@ class Index {
   Index(io::Disk& disk, io::Clock& clock, std::string path, std::string owner)
       : disk_(disk), clock_(clock), path_(std::move(path)), owner_(std::move(owner)) {}
 
-  // Why a file is replaced by an empty one.
-  enum class Fault : std::uint8_t { none, absent, deleted, damaged, foreign };
+  // Why a file is replaced. The new one is empty unless the reason is `copied`.
+  enum class Fault : std::uint8_t { none, absent, deleted, damaged, foreign, copied };
   // Opens the file unless it is open and intact, and replaces it if necessary. Returns nullopt if nothing was done.
   // Otherwise the table is empty now. Fails with ErrorCode::unavailable while queries still read a faulty file.
   Result<std::optional<Fault>> ensure_open();
@@ -81,11 +81,20 @@ class Index {
   // Makes ensure_open() replace the current file.
   void note_damage();
 
+  // Makes ensure_open() replace the current file with the one at copy_path().
+  void adopt_copy();
+  // Moves all commits from the WAL into the file, and returns a view during whose life the file does not change. Later
+  // commits stay in the WAL. Fails with ErrorCode::unavailable while a query reads an older state.
+  Result<IndexView> freeze();
+
   const std::string& path() const { return path_; }
+  std::string copy_path() const { return path_ + ".copy"; }
+  std::string identity() const;  // Is equal on the nodes that can use each other's files.
 
  private:
   std::shared_ptr<IndexFile> file() const;
   void publish(std::shared_ptr<IndexFile> file);
+  Result<void> install_copy();
   bool is_missing() const;
 
   io::Disk& disk_;

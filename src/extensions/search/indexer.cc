@@ -23,6 +23,7 @@ std::string reason_for(Index::Fault fault) {
     case Index::Fault::deleted: return "the index file was deleted";
     case Index::Fault::damaged: return "the index file was damaged";
     case Index::Fault::foreign: return "the index file belonged to another registry or version";
+    case Index::Fault::copied: return "the index file was copied from another node";
     case Index::Fault::none: break;
   }
   return "the node started";
@@ -96,10 +97,13 @@ io::Task<Result<void>> Indexer::step() {
 }
 
 Result<void> Indexer::ensure_open() {
-  HANSA_TRY(const auto fault, index_.ensure_open());
+  copies_.end_if_idle();
+  auto opened = index_.ensure_open();
+  if (!opened) copies_.end();  // A copy keeps a faulty file open.
+  HANSA_TRY(const auto fault, std::move(opened));
   if (fault) {
     following_ = false;
-    if (*fault != Index::Fault::none && *fault != Index::Fault::absent) {
+    if (*fault != Index::Fault::none && *fault != Index::Fault::absent && *fault != Index::Fault::copied) {
       ports_.log.warn("discarded the search index; rebuilding it",
                       {{"path", index_.path()}, {"reason", reason_for(*fault)}});
       const MutexLock lock(mutex_);
@@ -140,12 +144,45 @@ io::Task<Result<void>> Indexer::build_step(std::optional<jobs::FeedCursor> curso
   if (found.next) co_return {};
   if (phase_ == Phase::load_entries) {
     phase_ = Phase::pending_keys;
+    HANSA_CO_RETURN_IF_ERROR(co_await copy_from_peer());
   } else if (phase_ == Phase::pending_keys) {
     phase_ = must_compare_ ? Phase::compare : Phase::done;
   } else if (++compared_ == compared_prefixes.size()) {
     phase_ = Phase::done;
   }
   co_return {};
+}
+
+// Takes the file of a peer if the own one lacks most manifests. The next step opens it and begins a new comparison. A
+// process tries this only once, because the file of the peer may turn out to be damaged.
+io::Task<Result<void>> Indexer::copy_from_peer() {
+  if (ports_.peers == nullptr || tried_copy_ || !must_compare_) co_return {};
+  auto lacks_most = [this]() -> Result<bool> {
+    HANSA_TRY(auto view, from_catalog(ports_.catalog.snapshot()));
+    HANSA_TRY(const auto totals, from_catalog(view.totals()));
+    const std::uint64_t indexed = index_.table()->manifests();
+    return totals.manifests >= min_copied_manifests && indexed < totals.manifests / 4;
+  };
+  HANSA_CO_TRY(tried_copy_, co_await on_thread(std::move(lacks_most)));
+  if (!tried_copy_) co_return {};
+  HANSA_CO_TRY(const bool fetched, co_await fetch_index(ports_, index_, thread_));
+  if (!fetched) co_return {};
+  auto adopt = [this] {
+    index_.adopt_copy();
+    return Result<void>{};
+  };
+  co_return co_await on_thread(std::move(adopt));
+}
+
+io::Task<Result<io::PeerResponse>> Indexer::serve_copy(std::string arguments) {
+  auto answer = [&]() -> Result<io::PeerResponse> {
+    MutexLock lock(mutex_);
+    const bool ready = status_.state == Status::State::ready && !failure_;
+    lock.unlock();
+    if (!ready) return make_error(ErrorCode::unavailable, "the search index of the peer is not ready");
+    return copies_.answer(arguments);
+  };
+  co_return co_await on_thread(std::move(answer));
 }
 
 void Indexer::finish_build() {
@@ -206,6 +243,7 @@ io::Task<void> Indexer::close() {
     const bool current = following_ && !must_compare_ && !rest.rescan;
     // If this fails, the next start compares the index with the catalog.
     const bool stored = current && writer_.store_cursor(rest.cursor, rest.keys);
+    copies_.end();
     index_.close();
     return stored;
   };

@@ -17,6 +17,7 @@
 #include "base/mutex.h"
 #include "catalog/jobs/feed_consumer.h"
 #include "extensions/search/content_loader.h"
+#include "extensions/search/index_copy.h"
 #include "extensions/search/index_writer.h"
 #include "extensions/search/report_indexer.h"
 #include "extensions/search/service.h"
@@ -43,6 +44,7 @@ class Indexer {
   // Waits briefly for the index to reflect the commit at `revision`, and returns whether it does. Fails only with
   // ErrorCode::cancelled.
   io::Task<Result<bool>> await(meta::Revision revision) const;
+  io::Task<Result<io::PeerResponse>> serve_copy(std::string arguments);  // See Service.
   Status status() const;
   std::uint64_t incomplete_manifests() const { return incomplete_; }
 
@@ -56,6 +58,7 @@ class Indexer {
   Result<void> ensure_open();
   void begin_build(std::string reason, bool compare);
   io::Task<Result<void>> build_step(std::optional<jobs::FeedCursor> cursor);
+  io::Task<Result<void>> copy_from_peer();
   void finish_build();
   io::Task<Result<bool>> read_new_reports();
   io::Task<Result<void>> update(std::vector<std::string> keys, std::optional<jobs::FeedCursor> cursor);
@@ -68,12 +71,14 @@ class Indexer {
   meta::FeedThread thread_;
   IndexWriter writer_;
   ContentLoader loader_;
+  CopySource copies_{ports_, index_};     // Used on `thread_`.
   std::optional<ReportIndexer> reports_;  // Only if scanning is on.
   jobs::FeedConsumer feed_;
   std::atomic<std::uint64_t> incomplete_ = 0;
 
   // Only follow_loop() uses these, and then close().
   bool following_ = false;
+  bool tried_copy_ = false;
   Phase phase_ = Phase::load_entries;
   std::size_t compared_ = 0;   // An index into compared_prefixes.
   std::string position_;       // Within the phase or the prefix.

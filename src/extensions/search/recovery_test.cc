@@ -5,8 +5,11 @@
 #include <span>
 #include <string>
 
+#include "base/json.h"
+#include "extensions/search/index_copy.h"
 #include "extensions/search/index_writer.h"
 #include "extensions/search/testing/fixture.h"
+#include "host/node/components.h"
 
 namespace hansa::search::testing::recovery_test {
 namespace {
@@ -171,6 +174,37 @@ TEST_F(Recovery, IndexThatCannotBeOpenedDoesNotStopPushes) {
   ASSERT_TRUE(disk.remove(index_path));
   run_for(seconds(15));
   EXPECT_EQ(names_of(images()), Names{"app:v1"});
+}
+
+TEST_F(Recovery, OfferedFileStaysUnchangedUntilItsCopyEnds) {
+  const Ports ports{node->metadata(), node->catalog(), node->components().plane, disk, clock, log};
+  Index offered(disk, clock, "/data/offered.db", "owner");
+  ASSERT_TRUE(offered.ensure_open());
+  CopySource source(ports, offered);
+  const auto request = [&](const std::string& copy, int offset) {
+    return source.answer(Json{{"identity", offered.identity()}, {"copy", copy}, {"offset", offset}}.dump());
+  };
+  EXPECT_TRUE(fails_with(source.answer(R"({"identity":"other"})"), ErrorCode::unsupported));
+  const std::string first = request("", 0).value().result;
+  const std::string copy = find_json_string(parse_json(first), "copy").value();
+  ASSERT_TRUE(IndexWriter(node->catalog(), offered).store_cursor({.revision = 7, .operation = "later"}));
+  EXPECT_TRUE(fails_with(offered.freeze(), ErrorCode::unavailable)) << "a checkpoint must not pass the copy";
+  EXPECT_EQ(request("", 0).value().result, first);
+  run_for(max_copy_join_time + seconds(1));
+  EXPECT_TRUE(fails_with(request("", 0), ErrorCode::unavailable));
+  EXPECT_TRUE(request(copy, 1));
+  run_for(max_copy_part_time + seconds(1));
+  source.end_if_idle();
+  EXPECT_TRUE(request("", 0));
+  EXPECT_TRUE(fails_with(request(copy, 1), ErrorCode::unavailable));
+}
+
+TEST_F(Recovery, DamagedCopyIsReplacedByAnEmptyFile) {
+  Index receiver(disk, clock, "/data/received.db", "owner");
+  ASSERT_TRUE(receiver.ensure_open());
+  write_file(receiver.copy_path(), std::string(meta::sqlite::page_size, 'x'));
+  receiver.adopt_copy();
+  EXPECT_EQ(receiver.ensure_open().value(), Index::Fault::damaged);
 }
 
 TEST(BucketSearch, FindsPushesAndSurvivesARestart) {

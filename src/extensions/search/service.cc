@@ -235,6 +235,9 @@ class IndexService final : public Service {
   void start(io::TaskScope& scope) override { indexer_.run(scope); }
   io::Task<void> stop() override { return indexer_.close(); }
   Status status() const override { return indexer_.status(); }
+  io::Task<Result<io::PeerResponse>> serve_copy(std::string arguments) override {
+    return indexer_.serve_copy(std::move(arguments));
+  }
   bool has_scans() const override { return shared_.scans != nullptr; }
   io::Task<Result<io::Semaphore::Permit>> take_turn() override { return shared_.pool.take_turn(); }
   io::Task<Result<void>> compute(std::function<void()> work) override { return shared_.pool.run(std::move(work)); }

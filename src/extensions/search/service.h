@@ -8,9 +8,11 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/io/clock.h"
 #include "base/io/disk.h"
+#include "base/io/peer_network.h"
 #include "base/io/scope.h"
 #include "base/log.h"
 #include "catalog/catalog.h"
@@ -28,6 +30,8 @@ struct Ports {
   io::Disk& disk;
   io::Clock& clock;
   Logger& log;
+  io::PeerNetwork* peers = nullptr;  // Null without other nodes. Like the next, it is used only within that scope.
+  std::function<std::vector<io::NodeId>()> list_peers = nullptr;  // Those to ask for their index, the best first.
 };
 
 struct Options {
@@ -57,6 +61,8 @@ class Service : public Search {
   virtual void start(io::TaskScope& scope) = 0;
   // Closes the index. Call it after the scope was closed and all queries have ended.
   virtual io::Task<void> stop() = 0;
+  // Answers a peer that copies the index (index_copy.h). Fails with ErrorCode::unavailable unless the index is ready.
+  virtual io::Task<Result<io::PeerResponse>> serve_copy(std::string arguments) = 0;
   virtual Statistics statistics() const = 0;
 };
 

@@ -1,4 +1,5 @@
 """Checks the search index of each node: on three nodes, on disks and on a bucket, and across a restart."""
+import concurrent.futures
 import json
 import os
 import re
@@ -8,6 +9,8 @@ import cluster_testing as ct
 import hansa_testing as ht
 import search_catalog
 
+INDEX = 'application/vnd.oci.image.index.v1+json'
+MIN_COPIED_MANIFESTS = 200
 REBUILDING = 'discarded the search index; rebuilding it'
 
 
@@ -76,6 +79,29 @@ class Checks:
         documented = re.findall(r'`(hansa_search_\w+)`', (ht.ROOT / 'docs/reference/metrics.md').read_text())
         self.assertEqual({name for name in metrics if name.startswith('hansa_search_')}, set(documented))
 
+    def check_copy(self, cluster, other):
+        def push(number):
+            notes = {'number': str(number), 'padding': 'x' * 3000}  # The file takes several parts.
+            body = json.dumps({'schemaVersion': 2, 'mediaType': INDEX, 'manifests': [], 'annotations': notes})
+            pusher = ct.Node(cluster.nodes[1].url, 60.0)
+            pusher.expect(201, 'PUT', f'/v2/many{number % 8}/manifests/n{number}', body.encode(), {'Content-Type': INDEX})
+            pusher.close()
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(push, range(MIN_COPIED_MANIFESTS)))
+        node = cluster.nodes[0]
+        client = ct.Node(node.url, 60.0)
+        totals = 'Catalog {TagCount Size IndexState}'
+        cluster.wait(lambda: (ask(client, totals) or {}).get('TagCount') == MIN_COPIED_MANIFESTS + 2, 120,
+                     'the node knows all images')
+        [index] = node.data.rglob('search.db')
+        index.unlink()
+        copied = {'IndexReason': 'the index file was copied from another node', 'IndexPercent': 100}
+        cluster.wait(lambda: ask(client, 'Catalog {IndexReason IndexPercent}') == copied, 120, 'the index is copied')
+        other.expect(202, 'DELETE', '/v2/app1/manifests/v1')
+        cluster.wait(lambda: tags(client) == ['app0:v1'] and ask(client, totals) == ask(other, totals), 120,
+                     'the copy follows the catalog')
+        self.assertEqual(downloads(client), 4)
+
 
 class OnDisks(Checks, ct.TestCase):
     def test_every_node_finds_pushes_counts_pulls_and_rebuilds_its_index(self):
@@ -84,7 +110,9 @@ class OnDisks(Checks, ct.TestCase):
 
 class OnBucket(Checks, bt.TestCase):
     def test_every_node_finds_pushes_counts_pulls_and_rebuilds_its_index(self):
-        self.check_search(self.cluster(self.store.config() | search_catalog.ENABLED))
+        cluster = self.cluster(self.store.config() | search_catalog.ENABLED)
+        self.check_search(cluster)
+        self.check_copy(cluster, cluster.clients(60.0)[1])
 
 
 class Restart(ht.TestCase):
