@@ -165,10 +165,7 @@ Result<std::vector<scan::Content>> QueryRunner::reports(const ManifestName& name
 Result<AffectedImages> QueryRunner::affected(const AffectedQuery& query) {
   HANSA_RETURN_IF_ERROR(check_texts({query.id}));
   HANSA_RETURN_IF_ERROR(check_filter(query.images.filter));
-  const RepositoryEntry* repository = nullptr;  // Of the manifest that is being classified.
-  if (query.fixed) {
-    HANSA_TRY(repository, find_readable(query.images.repository));
-  }
+  if (query.fixed) HANSA_RETURN_IF_ERROR(find_readable(query.images.repository));
   const std::string only = query.fixed ? query.images.repository : std::string();
   HANSA_TRY(const ReportMatches reports, reports_.find(query.id, budget_));
   Instant fixed_since = unknown_time;
@@ -179,11 +176,12 @@ Result<AffectedImages> QueryRunner::affected(const AffectedQuery& query) {
   ManifestSet listed_or_unchecked;
   std::uint64_t unindexed = 0;
   std::uint64_t untagged = 0;
+  TableCursor entries(table_);
   ReadSet read_set = readable();
   HANSA_RETURN_IF_ERROR(
       summary_.for_each_state(only, [&](std::string_view name, const ManifestState& state) -> Result<void> {
         HANSA_RETURN_IF_ERROR(budget_.spend());
-        if (repository == nullptr || repository->name != name) repository = table_.find(name);
+        const RepositoryEntry* repository = entries.find(name);
         if (repository == nullptr || !read_set.contains(*repository)) return {};
         const Exposure exposure = exposure_of(state.scan, reports);
         if (state.uses == 0) {

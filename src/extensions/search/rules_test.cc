@@ -133,6 +133,13 @@ TEST_F(LargeTable, SkippingChunksChangesNoPage) {
   }
 }
 
+TEST_F(LargeTable, CursorFindsWhatASearchFinds) {
+  TableCursor cursor(table);
+  for (const char* name : {"a", "r0", "r0", "r1", "r1x", "r2", "r5000", "r9999", "z"}) {
+    EXPECT_EQ(cursor.find(name), table.find(name)) << name;
+  }
+}
+
 class EveryName final : public auth::AccessPolicy {
   bool allows(const auth::Identity&, auth::Action, const oci::RepositoryName&) const override { return true; }
   bool is_admin(const auth::Identity&) const override { return false; }

@@ -255,9 +255,8 @@ Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, c
 Result<Page<Match>> select_images(const Table& table, SummaryRows& rows, ReadSet& readable, Budget& budget,
                                   const ImageQuery& query, const ManifestSet* manifests) {
   PageCollector page(query.page);
-  const RepositoryEntry* repository = nullptr;
   if (!query.repository.empty()) {
-    repository = table.find(query.repository);
+    const RepositoryEntry* repository = table.find(query.repository);
     if (repository == nullptr || !readable.contains(*repository)) return std::move(page).finish(readable);
     if (manifests == nullptr && query.tag_prefix.empty() && query.tag_contains.empty() &&
         accepts_all_images(query.filter)) {
@@ -271,10 +270,11 @@ Result<Page<Match>> select_images(const Table& table, SummaryRows& rows, ReadSet
                        .manifests = manifests != nullptr ? manifests->few() : nullptr,
                        .with_leaves = manifests != nullptr || query.filter.names_platforms()};
   const Sort sort = query.page.sort;
+  TableCursor entries(table);
   HANSA_RETURN_IF_ERROR(rows.for_each_tag(range, [&](std::string_view name, const TagEntry& tag) -> Result<void> {
     HANSA_RETURN_IF_ERROR(budget.spend());
     if ((!query.repository.empty() && name != query.repository) || !accepts_image(query, manifests, tag)) return {};
-    if (repository == nullptr || repository->name != name) repository = table.find(name);
+    const RepositoryEntry* repository = entries.find(name);
     if (repository == nullptr || !readable.contains(*repository)) return {};  // A starting node lacks some entries.
     page.add(sort == Sort::severity ? descending(tag.danger) : sort_key(sort, tag),
              {.repository = repository, .tag = tag.id});

@@ -163,7 +163,7 @@ Result<ManifestState> SummaryRows::state(std::string_view repository, ManifestId
 
 Result<void> SummaryRows::for_each_state(std::string_view repository, const VisitState& visit) {
   const auto read = [&visit](const Sql::Row& row) { return visit(row.column_text(0), state_row(row)); };
-  if (repository.empty()) return sql_.each("SELECT * FROM state", read);
+  if (repository.empty()) return sql_.each("SELECT * FROM state ORDER BY repository", read);
   return sql_.each("SELECT * FROM state WHERE repository=?1", read, repository);
 }
 

@@ -56,7 +56,7 @@ class SummaryRows {
   Result<void> for_each_tag(const TagRange& range, const VisitTag& visit);
 
   Result<ManifestState> state(std::string_view repository, ManifestId id);
-  // Visits the manifests of one repository, or of all if `repository` is empty.
+  // Visits the manifests of one repository, or of all in the order of their names if `repository` is empty.
   using VisitState = std::function<Result<void>(std::string_view repository, const ManifestState&)>;
   Result<void> for_each_state(std::string_view repository, const VisitState& visit);
 

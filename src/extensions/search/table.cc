@@ -58,9 +58,13 @@ const RepositoryEntry* Table::find(std::string_view name) const {
 void Table::Chunk::prefetch() const {
   for (const Entry& entry : entries) {
     __builtin_prefetch(&entry->name);
+    __builtin_prefetch(&entry->platforms);
     __builtin_prefetch(&entry->updated);
   }
-  for (const Entry& entry : entries) __builtin_prefetch(entry->name.data());
+  for (const Entry& entry : entries) {
+    __builtin_prefetch(entry->name.data());
+    __builtin_prefetch(entry->platforms.data());
+  }
 }
 
 const ChunkSummary& Table::Chunk::summary() const {
@@ -100,6 +104,18 @@ void Table::set(const std::string& name, const Entry& entry) {
   }
   chunk.shrink_to_fit();
   if (!chunk.empty()) chunks_.insert(position, std::make_shared<const Chunk>(std::move(chunk)));
+}
+
+const RepositoryEntry* TableCursor::find(std::string_view name) {
+  const auto& chunks = table_.chunks();
+  if (chunks.empty()) return nullptr;
+  if (name_of(chunks[chunk_]->entries.back()) < name) {
+    chunk_ = table_.chunk_of(name);
+    entry_ = 0;
+  }
+  const std::vector<Table::Entry>& entries = chunks[chunk_]->entries;
+  while (entry_ + 1 < entries.size() && name_of(entries[entry_]) < name) ++entry_;
+  return name_of(entries[entry_]) == name ? entries[entry_].get() : nullptr;
 }
 
 }  // namespace hansa::search

@@ -143,6 +143,7 @@ class Table {
   std::uint64_t manifests() const { return manifests_; }
 
  private:
+  friend class TableCursor;
   static constexpr std::size_t max_chunk_size = 128;
   std::size_t chunk_of(std::string_view name) const;  // REQUIRES: there is a chunk.
   void set(const std::string& name, const Entry& entry);
@@ -150,6 +151,19 @@ class Table {
   std::vector<std::shared_ptr<const Chunk>> chunks_;  // None is empty.
   std::uint64_t repositories_ = 0;
   std::uint64_t manifests_ = 0;
+};
+
+// TableCursor finds entries by names that never decrease. That takes no search if a name is the last one or the next.
+// The table must outlive it.
+class TableCursor {
+ public:
+  explicit TableCursor(const Table& table) : table_(table) {}
+  const RepositoryEntry* find(std::string_view name);  // Returns null if there is none.
+
+ private:
+  const Table& table_;
+  std::size_t chunk_ = 0;
+  std::size_t entry_ = 0;
 };
 
 }  // namespace hansa::search
