@@ -38,8 +38,8 @@ std::optional<CacheEntry> CacheEntry::parse(std::string_view file_name) {
 
 std::uint64_t cached_file_size(std::uint64_t blob_size) {
   const std::uint64_t bytes = blob_size + disk::sidecar_size(blob_size);
-  constexpr std::uint64_t block = 4096;  // The usual block size of a file system.
-  return (bytes + block - 1) / block * block;
+  constexpr std::uint64_t block_size = 4096;  // The usual block size of a file system.
+  return (bytes + block_size - 1) / block_size * block_size;
 }
 
 std::vector<CacheEntry> CacheIndex::load(std::vector<CacheEntry> entries) {
