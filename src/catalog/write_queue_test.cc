@@ -10,7 +10,7 @@
 #include "catalog/query/history.h"
 #include "catalog/testing/fixture.h"
 
-namespace hansa::catalog {
+namespace hansa::catalog::write_queue_test {
 namespace {
 
 // A catalog whose commits take `latency` to reach the store that it shares with the other nodes.
@@ -183,4 +183,4 @@ TEST_F(QueuedWrites, TheSlowestNodeGetsItsShareOfABusyTag) {
 }
 
 }  // namespace
-}  // namespace hansa::catalog
+}  // namespace hansa::catalog::write_queue_test

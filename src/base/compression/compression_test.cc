@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace hansa::compression {
+namespace hansa::compression::compression_test {
 namespace {
 
 TEST(Compression, RestoresInputUpToTheLimit) {
@@ -29,4 +29,4 @@ TEST(Compression, RejectsTruncatedExtendedAndChangedFrames) {
 }
 
 }  // namespace
-}  // namespace hansa::compression
+}  // namespace hansa::compression::compression_test

@@ -5,7 +5,7 @@
 
 #include "catalog/testing/fixture.h"
 
-namespace hansa::policy {
+namespace hansa::policy::quotas_test {
 namespace {
 
 struct CountedQueries final : meta::sqlite::ReadTransaction {
@@ -72,4 +72,4 @@ TEST(QuotaOfRepository, CostsTheSameAtAnySizeAndIsExactAtTheLimit) {
 }
 
 }  // namespace
-}  // namespace hansa::policy
+}  // namespace hansa::policy::quotas_test

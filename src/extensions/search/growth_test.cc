@@ -13,7 +13,7 @@
 #include "extensions/search/selection.h"
 #include "extensions/search/testing/fixture.h"
 
-namespace hansa::search::testing {
+namespace hansa::search::testing::growth_test {
 namespace {
 
 class RandomChanges : public ::testing::Test, public SearchFixture {
@@ -202,4 +202,4 @@ TEST(SearchManifestSet, IsNotListedBeyondItsLimit) {
 }
 
 }  // namespace
-}  // namespace hansa::search::testing
+}  // namespace hansa::search::testing::growth_test

@@ -5,7 +5,7 @@
 #include "catalog/records/format_record.h"
 #include "host/node/testing/fixture.h"
 
-namespace hansa::node::testing {
+namespace hansa::node::testing::redundant_records_test {
 namespace {
 
 class RedundantRecords : public ::testing::Test {
@@ -236,4 +236,4 @@ TEST_F(RedundantRecords, UploadThatOverlapsTheRemovalOfItsRepositoryIsKeptAndLat
 }
 
 }  // namespace
-}  // namespace hansa::node::testing
+}  // namespace hansa::node::testing::redundant_records_test
