@@ -101,6 +101,44 @@ TEST_P(LogRescueTest, NodesRepairTheLossOfTheOldestEntriesAndTrimPoint) {
   EXPECT_EQ(fresh.store->health().alarm, "");
 }
 
+TEST_P(LogRescueTest, RoutineInspectionsCoverALongLogInPartsAndThenStartOver) {
+  const std::uint64_t window = GetParam() ? 5000 : 256;
+  a.options.timings.checkpoint_entries = 2 * window;
+  b.stop();
+  ASSERT_TRUE(a.start());
+  const std::uint64_t early = last_entry(a) + 10;
+  while (last_entry(a) < early + window) ASSERT_NO_FATAL_FAILURE(a.put("k", "x"));
+  push(a);
+  const std::uint64_t end = last_entry(a);
+  a.items.listed_ranges.clear();
+  world.run_for(190s);
+  if (GetParam()) {
+    for (const auto& [first, last] : a.items.listed_ranges) EXPECT_LT(last - first, window);
+    EXPECT_TRUE(std::ranges::any_of(a.items.listed_ranges, [end](const auto& range) { return range.second >= end; }));
+  }
+  ASSERT_EQ(count("log/trim/"), 1U);
+  lose(early);
+  world.run_for(130s);
+  EXPECT_EQ(count("log/trim/"), 2U);
+  kill(a);
+  expect_a_new_node_has_all_tags();
+}
+
+TEST_P(LogRescueTest, ARestoreSearchesFurtherBehindAGapAfterALargeCheckpoint) {
+  push(a);
+  const std::string filler = test_prefix + "checkpoints/" + a.checkpoint() + "/filler";
+  const std::uint64_t end = last_entry(a);
+  kill(a);
+  kill(b);
+  bucket.objects[key_of(Series::entry, end + 2000)] = io::share_bytes("behind the gap");
+  bucket.objects[filler] = io::share_bytes(std::string(16 * MiB, 'x'));  // The search then spans 2,048 slots.
+  const auto refused = restore_log();
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().message, HasSubstr("would discard acknowledged data"));
+  bucket.objects.erase(filler);
+  EXPECT_EQ(restore_log().has_value(), !GetParam()) << "only a list reaches that far after a small checkpoint";
+}
+
 TEST_P(LogRescueTest, TheCheckpointCommandRepairsAtOnce) {
   push(a, 70);
   lose(15);

@@ -141,7 +141,8 @@ void Rescuer::select_part(std::uint64_t& first, std::uint64_t& last, std::uint64
 // The entries that the newest checkpoint covers are not needed.
 io::Task<Result<std::string>> Rescuer::find_lost_entry(Extent extent) {
   std::uint64_t first = parts_.client.trim_point().checkpoint.entry + 1;
-  std::uint64_t last = parts_.view.entry();
+  const std::uint64_t end = parts_.view.entry();
+  std::uint64_t last = end;
   if (first > last) co_return std::string();
   if (extent == Extent::part) select_part(first, last, max_listed_entries);
   auto found = co_await parts_.client.list_entries(first, last);
@@ -153,7 +154,8 @@ io::Task<Result<std::string>> Rescuer::find_lost_entry(Extent extent) {
   }
   if (!found) co_return std::move(found).error();
   if (found->size() == last - first + 1) {
-    probed_ = last;
+    // The log grows between any two inspections, so they would otherwise follow its end and never start over.
+    probed_ = last == end ? 0 : last;
     co_return std::string();
   }
   HANSA_CO_RETURN_IF_ERROR(co_await parts_.client.refresh_trim_point());

@@ -61,7 +61,7 @@ class Rescuer {
   const Parts parts_;
   io::Semaphore inspecting_{"inspections of the commit log", 1};
   io::Wakeup wakeup_;
-  std::uint64_t probed_ = 0;  // The last entry that the previous inspection has found.
+  std::uint64_t probed_ = 0;  // The last entry that the previous inspection has found, or 0 to start over.
   bool woken_ = false;
   bool found_loss_ = false;  // And it is not repaired yet.
 };

@@ -46,6 +46,8 @@ class FaultyLog final : public CommitLog {
   io::Duration credential_fetch{};  // Requests wait this long, until one of them is not cancelled meanwhile.
   int entry_reads_per_failure = 0;  // 0 means that none fails.
 
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> listed_ranges;  // The first and last slot of each list.
+
   std::string location() const override { return real.location(); }
   io::Task<Result<std::optional<std::string>>> get(ItemName name) override {
     HANSA_CO_RETURN_IF_ERROR(co_await travel());
@@ -72,6 +74,7 @@ class FaultyLog final : public CommitLog {
   io::Task<Result<std::vector<std::uint64_t>>> list_entries(std::uint64_t first, std::uint64_t last) override {
     if (!can_list) co_return co_await CommitLog::list_entries(first, last);
     HANSA_CO_RETURN_IF_ERROR(co_await travel());
+    listed_ranges.emplace_back(first, last);
     co_return co_await real.list_entries(first, last);
   }
   io::Task<Result<bool>> is_public(ItemName name) override { return real.is_public(name); }
