@@ -166,6 +166,27 @@ TEST_F(StatelessNodes, NewNodeCopiesAPeersViewAndReadsACheckpointOnlyWithoutAPee
   EXPECT_GT(*parts, 0);
 }
 
+TEST_F(StatelessNodes, NodeRefusesToCopyItsViewWhileItsDiskLacksSpaceForTwoCopies) {
+  Pod& first = start("a");
+  Pod& second = start("b");
+  push(first);
+  const auto ask = [&](const char* verb) {
+    return run(second.peer.call(io::NodeId(first.id), {.verb = verb, .arguments = "{}", .body = nullptr}));
+  };
+  const auto bytes = nlohmann::json::parse(ask("view.size").value().result).at("bytes").get<std::uint64_t>();
+  const io::DiskSpace space = first.disk.space("/data").value();
+  first.disk.set_capacity(space.total - space.available + bytes * 3 / 2);
+  for (int i = 0; i < 3; ++i) {  // More than the concurrent copies, so each refusal must release its slot.
+    const auto refused = ask("view.copy");
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().message, HasSubstr("too little disk space"));
+  }
+  first.disk.set_capacity(std::nullopt);
+  const auto copy = ask("view.copy");
+  ASSERT_TRUE(copy);
+  EXPECT_GE(run(io::read_to_end(copy->body, 16 * MiB)).value().size(), bytes);
+}
+
 TEST_F(StatelessNodes, IdleNodesMakeAtMostThreeWritesAMinuteEach) {
   Pod& a = start("a");
   start("b");
