@@ -6,6 +6,7 @@
 #include "base/io/wait.h"
 #include "base/mutant.h"
 #include "catalog/node_turns.h"
+#include "catalog/plan/shared_commit.h"
 #include "catalog/records/backup_records.h"
 #include "catalog/records/record_kinds.h"
 #include "catalog/submission.h"
@@ -238,7 +239,7 @@ Result<meta::CommitOutcome> Catalog::resolve_outcome(const meta::Commit& commit,
   HANSA_TRY(Snapshot now, snapshot());
   const auto wrote = [&](std::string_view key) -> Result<bool> {
     HANSA_TRY(const auto value, now.get(key));
-    return value != nullptr && written_by(value->value, commit.operation);
+    return value != nullptr && written_in_commit(value->value, commit.operation);
   };
   HANSA_TRY(const Revision last_commit, now.mod_of(meta::head_key));
   const meta::CommitOutcome committed{meta::CommitStatus::committed, last_commit};

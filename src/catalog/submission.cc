@@ -20,6 +20,19 @@ bool ended_as(const CommitShare& share, meta::CommitStatus status) {
   return share.outcome && share.outcome->status == status;
 }
 
+// The whole line fails with its leader in an outage. Otherwise each next leader would wait for the store again.
+bool shows_store_outage(const Error& error) {
+  return error.code == ErrorCode::unavailable || error.code == ErrorCode::timeout;
+}
+
+// Returns the error for the rest of the line if a commit that `took` this long shows an outage. An outcome that is
+// unknown before settle_within comes from a store that answers.
+std::optional<Error> outage_after(const CommitShare& share, io::Duration took) {
+  if (!share.outcome && shows_store_outage(share.outcome.error())) return share.outcome.error();
+  if (!ended_as(share, meta::CommitStatus::unknown) || took < settle_within) return std::nullopt;
+  return make_error(ErrorCode::unavailable, "the metadata store does not confirm changes; try again later");
+}
+
 }  // namespace
 
 Error unconfirmed_commit() {
@@ -169,6 +182,8 @@ io::Task<CommitShare> Submission::commit(Attempt attempt) {
     if (is_open && context.cancelled()) share->unsettled = sent;
   }
   place_.hand_out(std::move(attempt.followers));
+  const std::optional<Error> outage = outage_after(own, catalog_.clock_.monotonic() - began);
+  if (outage && !context.cancelled()) place_.fail_followers(*outage);
   co_return std::move(own);
 }
 
@@ -194,7 +209,9 @@ io::Task<Result<void>> Submission::catch_up(Revision planned_at) {
   if (conflicts_++ == 0 && is_cluster() && catalog_.revision().value_or(0) > planned_at) co_return {};
   if (place_.leads() && is_cluster() && std::ranges::any_of(contested_, has_changed)) co_return {};
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.backoff(conflicts_ - 1));
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
+  const auto passed = co_await catalog_.barrier();
+  if (!passed && place_.leads() && shows_store_outage(passed.error())) place_.fail_followers(passed.error());
+  if (!passed) co_return passed.error();
   barrier_passed_ = true;
   co_return {};
 }

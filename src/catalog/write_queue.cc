@@ -119,6 +119,16 @@ void WriteQueue::Place::hand_out(CommitShares shares) {
   }
 }
 
+void WriteQueue::Place::fail_followers(const Error& error) {
+  const MutexLock guard(queue_.mutex_);
+  for (const auto& writer : line_->followers) {
+    writer->state = Writer::State::served;
+    writer->share.emplace().outcome = error;
+    writer->wakeup.notify();
+  }
+  line_->followers.clear();
+}
+
 bool WriteQueue::Place::has_followers() const {
   const MutexLock guard(queue_.mutex_);
   return !line_->followers.empty();

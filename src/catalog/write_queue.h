@@ -68,6 +68,8 @@ class WriteQueue {
     void claim(const std::vector<std::string>& contested);
     // Ends the wait of the included operations. With no shares, as after a conflict, they keep their places.
     void hand_out(CommitShares shares);
+    // Ends the wait of all followers with `error`. REQUIRES: none is borrowed or in a commit.
+    void fail_followers(const Error& error);
     bool has_followers() const;
 
    private:

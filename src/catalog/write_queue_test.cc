@@ -25,7 +25,10 @@ struct DistantNode final : meta::MetadataStore, ReadLeases {
   io::Task<Result<meta::CommitOutcome>> commit(meta::Commit commit) override {
     ++commits;
     if (!co_await io::sleep_for(latency)) co_return meta::CommitOutcome{};
-    co_return co_await store.commit(std::move(commit));
+    if (failure) co_return *failure;
+    auto outcome = co_await store.commit(std::move(commit));
+    if (commits == unanswered_commit) co_return meta::CommitOutcome{};
+    co_return outcome;
   }
   Result<std::unique_ptr<meta::Snapshot>> snapshot() override { return store.snapshot(); }
   io::Task<Result<meta::BarrierResult>> barrier() override { return store.barrier(); }
@@ -48,6 +51,8 @@ struct DistantNode final : meta::MetadataStore, ReadLeases {
   const HistoryRules rules{.keeps_content = [](Snapshot&, const oci::RepositoryName&) { return Result<bool>(true); }};
   std::unique_ptr<Catalog> catalog;
   io::Duration latency = std::chrono::milliseconds(100);
+  std::optional<Result<meta::CommitOutcome>> failure;  // If set, no commit reaches the store.
+  int unanswered_commit = 0;  // The number of a commit that is applied although its outcome is unknown.
   int commits = 0;
   int waits_for_readers = 0;
 };
@@ -165,6 +170,33 @@ TEST_F(QueuedWrites, TheWaitBehindAHangingCommitIsLimited) {
   ASSERT_FALSE(results[1]);
   EXPECT_EQ(results[1].error().code, ErrorCode::unavailable);
   EXPECT_EQ(tagged(), testing::digest("a"));
+}
+
+TEST_F(QueuedWrites, InAnOutageTheWholeLineFailsWithItsLeader) {
+  node.failure.emplace(make_error(ErrorCode::unavailable, "unreachable"));
+  for (std::size_t i = 0; i < 2 * max_shared_operations; ++i) start(moving(std::to_string(i)));
+  finish();
+  EXPECT_EQ(successes(), 0);
+  EXPECT_EQ(node.commits, 1);
+}
+
+TEST_F(QueuedWrites, NoPushIsSentBehindACommitThatTheStoreNeverConfirms) {
+  node.failure.emplace(meta::CommitOutcome{});
+  start(moving("a"));
+  start(moving("b"));
+  finish();
+  ASSERT_TRUE(!results[0] && !results[1]);
+  EXPECT_EQ(results[0].error().code, ErrorCode::ambiguous);
+  EXPECT_EQ(results[1].error().code, ErrorCode::unavailable);
+}
+
+TEST_F(QueuedWrites, AnUnansweredCommitIsRecognizedByTheRecordsOfAFollower) {
+  node.unanswered_commit = 2;
+  for (int i = 0; i < 3; ++i) start(moving("same"));
+  fixture.world.run_until([this] { return node.commits == 3; }, std::chrono::seconds(10));
+  fixture.put("other", "later", testing::image({}), {"v1"});  // The commit is then no longer the last one.
+  finish();
+  EXPECT_EQ(successes(), 3);
 }
 
 TEST_F(QueuedWrites, TheSlowestNodeGetsItsShareOfABusyTag) {

@@ -69,6 +69,13 @@ std::string operation_at(std::string id, std::size_t position) {
   return id;
 }
 
+bool written_in_commit(std::string_view value, std::string_view operation) {
+  if (written_by(value, operation)) return true;
+  if (!operation.ends_with("00")) return false;
+  const std::size_t found = value.find(operation.substr(0, operation.size() - 2));
+  return found != std::string_view::npos && written_by(value, value.substr(found, operation.size()));
+}
+
 Result<bool> SharedCommit::add(const Plan& plan, const std::optional<ActivityRecord>& entry) {
   if (!plan.queues || !plan.commit || plan.supply || !plan.commit->deletes.empty()) return false;
   const Revision pending = view_.revision() + 1;

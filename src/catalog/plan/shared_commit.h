@@ -9,6 +9,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "catalog/plan/plan.h"
@@ -21,6 +22,10 @@ std::vector<std::string> contested_keys(const meta::Commit& commit);
 // Returns `id` with `position`, which must be below 256, in its last two digits. Events of one revision are delivered
 // in the order of their operation ids.
 std::string operation_at(std::string id, std::size_t position);
+
+// Returns true if an operation of the commit with the id `operation` has written the record `value`. The first one may
+// leave no trace, for example if a later one pushes the same manifest to the same tag.
+bool written_in_commit(std::string_view value, std::string_view operation);
 
 class SharedCommit {
  public:
