@@ -224,7 +224,8 @@ Result<bool> Store::move_to_trash(const oci::Digest& digest,
     // The tick goes backwards when the metadata is restored from a backup.
     started_at_ = std::min(started_at_, tick);
     if (started_at_ + 2 > tick) return false;
-    if (receipts_.latest(digest, tick) + 2 > tick) return false;
+    // The clock is read again, because another blob of the same slot may just have got a receipt of the next tick.
+    if (receipts_.latest(digest, std::max(tick, options_.current_tick())) + 2 > tick) return false;
   }
   // Drop the cache entry first, so that any stat() served from the cache precedes the reference check.
   open_blobs_.drop(digest);

@@ -30,6 +30,7 @@ class RecentReceipts {
 
   // Returns a tick that is not before the blob's latest receipt, or 0 if it has none. A tick after `now` becomes `now`
   // from here on, because the clock goes backwards when the metadata is restored from a backup.
+  // REQUIRES: `now` was read after the last note() of any blob. An older value would make that receipt look older.
   TickNumber latest(const oci::Digest& digest, TickNumber now) {
     const auto lowered = [now](TickNumber& tick) { return tick = std::min(tick, now); };
     const auto found = exact_.find(digest);
