@@ -361,5 +361,19 @@ TEST_F(PushMirrorBacklog, RepositoriesBeyondTheLimitAreCountedAndListedWhenThere
   EXPECT_EQ(listed().front().repository.text(), "b");
 }
 
+TEST_F(PushMirrorBacklog, TheWorkerLearnsOfARepositoryOnlyWhenAllItsPagesAreRead) {
+  add_images("a", 2);
+  add_images("b", 201);
+  start();
+  std::size_t announced = 0;
+  backlog_->listen([&announced](const ItemId& id, const Backlog::Entry&, bool) {
+    if (id.repository.text() == "b") ++announced;
+  });
+  must(deleting_tag("a", "0"));
+  EXPECT_TRUE(world.run_until([&announced] { return announced > 0; }, std::chrono::seconds(5)));
+  EXPECT_EQ(announced, 201U);
+  backlog_->listen(nullptr);
+}
+
 }  // namespace
 }  // namespace hansa::push_mirror::push_mirror_test

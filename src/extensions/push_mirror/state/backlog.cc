@@ -145,7 +145,9 @@ io::Task<Result<void>> Backlog::process_changes() {
   }
   HANSA_CO_RETURN_IF_ERROR(
       co_await read_items(rule_, changes.items, [this](std::vector<Item> items) -> io::Task<Result<void>> {
-        for (const Item& item : items) update(item, true);
+        for (const Item& item : items) {
+          if (update(item)) announce(item.id, true);
+        }
         co_return {};
       }));
 
@@ -153,20 +155,21 @@ io::Task<Result<void>> Backlog::process_changes() {
   epoch_.create = epoch.create;
   {
     const MutexLock lock(mutex_);
-    unscanned_.merge(changes.repositories);
+    for (const oci::RepositoryName& name : changes.repositories) {
+      if (unscanned_.insert(name).second) scan_queue_.push_back(name);
+    }
+    if (!first_scan_end_) first_scan_end_ = scan_queue_.size();
   }
   feed_.acknowledge(batch);
   // The feed is read between two repositories. It would otherwise overflow during a long scan and ask for another one.
   const std::optional<oci::RepositoryName> next = next_to_scan();
   if (next && batch.keys.size() < keys_per_batch) HANSA_CO_RETURN_IF_ERROR(co_await scan(*next));
-  const MutexLock lock(mutex_);
-  scanned_ = scanned_ || unscanned_.empty();
   co_return {};
 }
 
 std::optional<oci::RepositoryName> Backlog::next_to_scan() const {
   const MutexLock lock(mutex_);
-  if (!unscanned_.empty()) return *unscanned_.begin();
+  if (!scan_queue_.empty()) return scan_queue_.front();
   if (deferred_.empty() || pending_ >= max_pending_) return std::nullopt;
   return deferred_.begin()->first;
 }
@@ -186,24 +189,31 @@ io::Task<Result<void>> Backlog::scan(const oci::RepositoryName& repository) {
     const MutexLock lock(mutex_);
     return entries_.contains(id);
   };
-  HANSA_CO_RETURN_IF_ERROR(co_await read_items(rule_, ids, [&](std::vector<Item> items) -> io::Task<Result<void>> {
+  std::vector<const ItemId*> work;
+  const auto read = co_await read_items(rule_, ids, [&](std::vector<Item> items) -> io::Task<Result<void>> {
     for (const Item& item : items) {
       if (defers && item.state == State::pending && !has_entry(item.id)) {
         deferred.hashes.insert(hash_of(item.id));
         deferred.since_ms = std::min(deferred.since_ms, entry_of(item).since_ms);
         continue;
       }
-      update(item, false);
+      if (update(item)) work.push_back(&*ids.find(item.id));
       if (item.state == State::replicated) replicated.insert(hash_of(item.id));
     }
     co_return {};
-  }));
+  });
+  // The pages are in the order of names. A worker that got them one by one would send new tags before older ones.
+  for (const ItemId* id : work) announce(*id, false);
+  if (!read) co_return read;
   const MutexLock lock(mutex_);
   replicated_.erase(repository);
   if (!replicated.empty()) replicated_.emplace(repository, std::move(replicated));
   deferred_.erase(repository);
   if (!deferred.hashes.empty()) deferred_.emplace(repository, std::move(deferred));
-  unscanned_.erase(repository);
+  if (unscanned_.erase(repository) != 0) {
+    scan_queue_.pop_front();
+    ++finished_scans_;
+  }
   co_return {};
 }
 
@@ -240,34 +250,38 @@ void Backlog::uncount(const ItemId& id) {
   if (deferred->second.hashes.empty()) deferred_.erase(deferred);
 }
 
-void Backlog::update(const Item& item, bool is_fresh) {
+bool Backlog::update(const Item& item) {
   Entry entry = entry_of(item);
   bool needs_work = true;
-  {
-    const MutexLock lock(mutex_);
-    track_deleted_referrer(item);
-    uncount(item.id);
-    if (item.state == State::pending) ++pending_;
-    if (item.state == State::replicated) {
-      replicated_[item.id.repository].insert(hash_of(item.id));
-    } else if (const auto hashes = replicated_.find(item.id.repository); hashes != replicated_.end()) {
-      hashes->second.erase(hash_of(item.id));
-    }
-    if (item.state == State::replicated || item.state == State::kept || item.state == State::ignored) {
-      entries_.erase(item.id);
-      return;
-    }
-    if (const auto found = entries_.find(item.id); found != entries_.end()) {
-      const Entry& old = found->second;
-      // A tag that is pushed again and again has been waiting since the first of these pushes.
-      if (old.last_synced == entry.last_synced) entry.since_ms = std::min(entry.since_ms, old.since_ms);
-      const bool is_outcome = entry.state == State::failed || entry.state == State::conflict;
-      needs_work =
-          old.pushed != entry.pushed || old.manifests != entry.manifests || (old.state != entry.state && !is_outcome);
-    }
-    entries_[item.id] = entry;
+  const MutexLock lock(mutex_);
+  track_deleted_referrer(item);
+  uncount(item.id);
+  if (item.state == State::pending) ++pending_;
+  if (item.state == State::replicated) {
+    replicated_[item.id.repository].insert(hash_of(item.id));
+  } else if (const auto hashes = replicated_.find(item.id.repository); hashes != replicated_.end()) {
+    hashes->second.erase(hash_of(item.id));
   }
-  if (needs_work && listener_) listener_(item.id, entry, is_fresh);
+  if (item.state == State::replicated || item.state == State::kept || item.state == State::ignored) {
+    entries_.erase(item.id);
+    return false;
+  }
+  if (const auto found = entries_.find(item.id); found != entries_.end()) {
+    const Entry& old = found->second;
+    // A tag that is pushed again and again has been waiting since the first of these pushes.
+    if (old.last_synced == entry.last_synced) entry.since_ms = std::min(entry.since_ms, old.since_ms);
+    const bool is_outcome = entry.state == State::failed || entry.state == State::conflict;
+    needs_work =
+        old.pushed != entry.pushed || old.manifests != entry.manifests || (old.state != entry.state && !is_outcome);
+  }
+  entries_[item.id] = entry;
+  return needs_work;
+}
+
+void Backlog::announce(const ItemId& id, bool is_fresh) {
+  const MutexLock lock(mutex_);
+  const auto found = entries_.find(id);
+  if (listener_ && found != entries_.end()) listener_(id, found->second, is_fresh);
 }
 
 void Backlog::listen(Listener listener) {
@@ -281,7 +295,7 @@ void Backlog::listen(Listener listener) {
 // newer change, and follow() reads the item again.
 Result<State> Backlog::reread(const ItemId& id) {
   HANSA_TRY(const Item item, read_item(rule_, id));
-  update(item, true);
+  if (update(item)) announce(id, true);
   return item.state;
 }
 
@@ -289,9 +303,12 @@ io::Task<Result<void>> Backlog::catch_up() {
   HANSA_CO_RETURN_IF_ERROR(co_await rule_.ports.catalog.barrier());
   HANSA_CO_TRY(const catalog::Revision newest, rule_.ports.catalog.read(&catalog::Snapshot::mod_of, meta::head_key));
   const io::MonotonicTime deadline = rule_.ports.clock.monotonic() + catch_up_timeout;
-  const auto is_scanned = [this] {
+  std::optional<std::uint64_t> needed_scans;  // Scans that are requested later do not prolong the wait.
+  const auto is_scanned = [this, &needed_scans] {
     const MutexLock lock(mutex_);
-    return scanned_ && unscanned_.empty();
+    if (!first_scan_end_) return false;
+    if (!needed_scans) needed_scans = finished_scans_ + scan_queue_.size();
+    return finished_scans_ >= *needed_scans;
   };
   // The feed is asked first, because a change that it has processed may have left a repository to scan.
   while (!feed_.has_processed(newest) || !is_scanned()) {
@@ -307,7 +324,7 @@ io::Task<Result<void>> Backlog::catch_up() {
 std::optional<Summary> Backlog::summary() const {
   const std::int64_t now_ms = rule_.now_ms();
   const MutexLock lock(mutex_);
-  if (!scanned_) return std::nullopt;
+  if (!first_scan_end_ || finished_scans_ < *first_scan_end_) return std::nullopt;
   Summary summary;
   for (const auto& [name, hashes] : replicated_) summary.local_items += hashes.size();
   summary.counts[State::replicated] = summary.local_items;

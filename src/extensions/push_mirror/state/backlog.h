@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <set>
@@ -79,7 +80,8 @@ class Backlog {
   std::optional<oci::RepositoryName> next_to_scan() const;
   Entry entry_of(const Item& item) const;
   void uncount(const ItemId& id) HANSA_REQUIRES(mutex_);
-  void update(const Item& item, bool is_fresh);
+  bool update(const Item& item);  // Returns true if the item needs new work.
+  void announce(const ItemId& id, bool is_fresh);
   void track_deleted_referrer(const Item& item) HANSA_REQUIRES(mutex_);
 
   const Rule& rule_;
@@ -88,11 +90,14 @@ class Backlog {
   Listener listener_;
   catalog::Stored<RuleRecord> epoch_;  // As of the last scan of everything.
   mutable Mutex mutex_;
-  bool scanned_ HANSA_GUARDED_BY(mutex_) = false;
+  std::optional<std::uint64_t> first_scan_end_ HANSA_GUARDED_BY(mutex_);  // A value of finished_scans_.
   std::map<ItemId, Entry> entries_ HANSA_GUARDED_BY(mutex_);
   std::size_t pending_ HANSA_GUARDED_BY(mutex_) = 0;  // The number of entries in that state.
   std::map<oci::RepositoryName, Deferred> deferred_ HANSA_GUARDED_BY(mutex_);
   std::set<oci::RepositoryName> unscanned_ HANSA_GUARDED_BY(mutex_);  // Any of their items may have changed.
+  // The same repositories, the oldest request first, so that a busy repository cannot keep another one waiting.
+  std::deque<oci::RepositoryName> scan_queue_ HANSA_GUARDED_BY(mutex_);
+  std::uint64_t finished_scans_ HANSA_GUARDED_BY(mutex_) = 0;  // The number of requests that have left the queue.
   // The replicated items are only counted, so a hash of each reference suffices and saves memory.
   std::map<oci::RepositoryName, std::unordered_set<std::size_t>> replicated_ HANSA_GUARDED_BY(mutex_);
   // The deleted referrers that still have a record, by their subject and the reverse. The deletion of the subject makes
