@@ -30,6 +30,20 @@ Result<std::vector<std::string>> entries_older_than(Snapshot& view, std::string_
   return keys;
 }
 
+// Returns a repository of the namespace with unpurged tombstones, or empty text if there is none. The search begins at
+// `current`, so that finished repositories are not read again for each commit, and then wraps around.
+Result<std::string> next_to_purge(Snapshot& view, std::string_view name_space, const std::string& current) {
+  catalog::History history(view);
+  if (!current.empty()) {
+    HANSA_TRY(const auto name, oci::RepositoryName::parse(current));
+    HANSA_TRY(const auto left, history.unpurged_tombstones(name, 1));
+    if (!left.empty()) return current;
+    HANSA_TRY(std::string next, history.unpurged_repository(name_space, current));
+    if (!next.empty()) return next;
+  }
+  return history.unpurged_repository(name_space);
+}
+
 }  // namespace
 
 Manager::Manager(catalog::Catalog& catalog, const Settings& settings)
@@ -246,8 +260,9 @@ io::Task<Result<void>> Manager::forget(std::string name_space, Fence fence) {
   };
   HANSA_CO_RETURN_IF_ERROR(co_await commit_until_none_selected(std::move(all), std::move(drop)));
   // All tombstones are marked as purged too, so that a later namespace of this name cannot restore the content.
-  Select unpurged = [&name_space](Snapshot& view) -> Result<std::vector<std::string>> {
-    HANSA_TRY(const std::string repository, catalog::History(view).unpurged_repository(name_space));
+  std::string repository;
+  Select unpurged = [&name_space, &repository](Snapshot& view) -> Result<std::vector<std::string>> {
+    HANSA_TRY(repository, next_to_purge(view, name_space, repository));
     return std::vector<std::string>(repository.empty() ? 0 : 1, repository);
   };
   PlanFor purge = [&](const catalog::Planning& planning, std::span<const std::string> names) -> Result<catalog::Plan> {

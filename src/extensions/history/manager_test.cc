@@ -368,5 +368,20 @@ TEST_F(HistoryLimitsTest, TrimsOfALongLogCostNoMoreOnAverage) {
   EXPECT_LT(steps_after(96), 2 * few);
 }
 
+TEST_F(HistoryLimitsTest, ForgettingANamespaceCostsTheSameForEachRepository) {
+  start();
+  const auto steps_for_each = [this](const std::string& group, int repositories) {
+    for (int i = 0; i < repositories; ++i) churn((group + "/app" + std::to_string(i)).c_str(), 1);
+    const auto no_fence = [](catalog::Snapshot&, meta::Commit&) { return Result<void>(); };
+    const auto steps = catalog::testing::query_steps(
+        *this, [&] { EXPECT_TRUE(sim::run(world, executor, manager_->forget(group, no_fence))); });
+    catalog::Snapshot snapshot = now();
+    EXPECT_EQ(catalog::History(snapshot).unpurged_repository(group).value(), "");
+    return steps / repositories;
+  };
+  const auto few = steps_for_each("small", 4);
+  EXPECT_LT(steps_for_each("large", 80), few * 3 / 2);
+}
+
 }  // namespace
 }  // namespace hansa::history::manager_test
