@@ -11,6 +11,7 @@
 #include "extensions/search/index.h"
 #include "extensions/search/repository_writer.h"
 #include "extensions/search/selection.h"
+#include "extensions/search/tag_cache.h"
 #include "extensions/search/testing/fixture.h"
 
 namespace hansa::search::testing::growth_test {
@@ -191,6 +192,33 @@ TEST_F(SummaryCost, FiguresBeyondTheirLimitsRecover) {
   EXPECT_FALSE(rest.truncated);
   EXPECT_EQ(rest.vendors, Names{"Acme"});
   EXPECT_EQ(rest.size, 101U);
+}
+
+TEST_F(SummaryCost, TagsAreCachedOnlyWithinTheLimits) {
+  RepositoryWriter filling = writer();
+  const std::string expected = fmt::format("one {} ", add(filling, "one"));
+  ASSERT_TRUE(filling.finish());
+  const auto usage = std::make_shared<TagCache::Usage>(max_cached_tag_bytes);
+  auto cache = std::make_unique<TagCache>(usage);
+  const auto list = [&](std::uint64_t count) {
+    std::string found;
+    const auto note = [&found](std::string_view, const TagEntry& tag) -> Result<void> {
+      found += fmt::format("{} {} ", tag.name, tag.leaves.at(0).id);
+      return {};
+    };
+    SummaryRows summary = rows();
+    EXPECT_TRUE(cache->for_each(summary, {"app", "", "", nullptr, true}, count, note));
+    return found;
+  };
+  EXPECT_EQ(list(1), expected);
+  EXPECT_EQ(usage->exchange(0), max_cached_tag_bytes);
+  EXPECT_EQ(list(max_cached_repository_tags + 1), expected);
+  EXPECT_EQ(usage->load(), 0U);
+  EXPECT_EQ(list(1), expected);
+  ASSERT_TRUE(file->writer().execute("DELETE FROM image"));
+  EXPECT_EQ(list(1), expected) << "a filled cache must read no row";
+  cache.reset();
+  EXPECT_EQ(usage->load(), 0U);
 }
 
 TEST(SearchManifestSet, IsNotListedBeyondItsLimit) {

@@ -350,6 +350,7 @@ Result<Table::Entry> IndexWriter::table_entry(RepositoryEntry entry, catalog::Sn
   const auto table = index_.table();
   const RepositoryEntry* previous = table->find(entry.name);
   entry.id = previous != nullptr ? previous->id : next_repository_id_++;
+  entry.tag_cache = std::make_shared<TagCache>(cached_tag_bytes_);
   entry.stars = stars ? accounts::decode_star_count(stars->value) : 0;
   return std::make_shared<const RepositoryEntry>(std::move(entry));
 }

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,6 +22,7 @@
 #include "extensions/scan/results/records.h"
 #include "extensions/search/index.h"
 #include "extensions/search/pull_ledger.h"
+#include "extensions/search/tag_cache.h"
 
 namespace hansa::search {
 
@@ -117,6 +119,7 @@ class IndexWriter {
   catalog::Catalog& catalog_;
   Index& index_;
   PullLedger pulls_;
+  std::shared_ptr<TagCache::Usage> cached_tag_bytes_ = std::make_shared<TagCache::Usage>(0);
   std::uint32_t next_repository_id_ = 0;
 };
 

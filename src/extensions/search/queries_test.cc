@@ -100,6 +100,20 @@ TEST_F(Queries, RepositoriesAreRankedFilteredSortedAndPaged) {
   EXPECT_TRUE(fails_with(ask(&Session::repositories, too_long), ErrorCode::invalid));
 }
 
+TEST_F(Queries, PartOfATagIsLiteralAndFollowsChanges) {
+  push("app", "a_b");
+  push("app", "axb");
+  for (const char* name : {"", "app"}) {
+    EXPECT_EQ(names_of(images({.repository = name, .tag_contains = "A_"})), Names{"app:a_b"});
+    for (const std::string& part : Names{"%", "!a", std::string("b\0", 2)}) {
+      EXPECT_EQ(images({.repository = name, .tag_contains = part}).total, 0U);
+    }
+  }
+  ASSERT_TRUE(remove("app", "a_b"));
+  push("app", "a_c");
+  EXPECT_EQ(names_of(images({.tag_contains = "A_"})), Names{"app:a_c"});
+}
+
 TEST_F(Queries, ImagesAreFoundByTagAndByDigest) {
   const std::string amd = push("app", "", config("amd64"), {"amd"});
   const std::string arm = push("app", "1.0-RC", config("arm64"), {"arm"});

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "extensions/search/image_tree.h"
+#include "extensions/search/tag_cache.h"
 
 #include <absl/strings/ascii.h>
 
@@ -133,14 +134,33 @@ std::vector<std::optional<std::size_t>> skipped_chunks(const Table& table, const
   return skipped;
 }
 
-Result<Page<Match>> page_of_all_tags(const RepositoryEntry& repository, SummaryRows& rows, const PageRequest& request) {
+Result<Page<Match>> page_of_tags(const RepositoryEntry& repository, SummaryRows& rows, std::string_view part,
+                                 const PageRequest& request) {
   Page<Match> page{.items = {}, .total = repository.tags};
+  if (!part.empty()) {
+    HANSA_TRY(page.total, rows.count_tags(repository.name, part));
+  }
   if (request.offset >= page.total) return page;
   const auto count = std::min<std::size_t>(page.total - request.offset, request.limit.value_or(page.total));
   HANSA_RETURN_IF_ERROR(check_page_size(count));
-  HANSA_TRY(const auto tags, rows.sorted_tags(repository.name, request.sort, request.offset, count));
+  HANSA_TRY(const auto tags, rows.sorted_tags(repository.name, request.sort, request.offset, count, part));
   for (const TagId& tag : tags) page.items.push_back({.repository = &repository, .tag = tag});
   return page;
+}
+
+// Visits the tags of the repositories that the caller may read, in the order of their names.
+Result<void> for_each_readable_tag(const Table& table, SummaryRows& rows, ReadSet& readable, Budget& budget,
+                                   TagRange range, bool with_platforms, const SummaryRows::VisitTag& visit) {
+  for (const auto& chunk : table.chunks()) {
+    for (const Table::Entry& entry : chunk->entries) {
+      if (entry->tags == 0 || !readable.contains(*entry)) continue;
+      HANSA_RETURN_IF_ERROR(budget.spend());
+      range.repository = entry->name;
+      HANSA_RETURN_IF_ERROR(with_platforms ? rows.for_each_tag(range, visit)
+                                           : entry->tag_cache->for_each(rows, range, entry->tags, visit));
+    }
+  }
+  return {};
 }
 
 bool same_letter(char a, char b) {
@@ -258,10 +278,9 @@ Result<Page<Match>> select_images(const Table& table, SummaryRows& rows, ReadSet
   if (!query.repository.empty()) {
     const RepositoryEntry* repository = table.find(query.repository);
     if (repository == nullptr || !readable.contains(*repository)) return std::move(page).finish(readable);
-    if (manifests == nullptr && query.tag_prefix.empty() && query.tag_contains.empty() &&
-        accepts_all_images(query.filter)) {
+    if (manifests == nullptr && query.tag_prefix.empty() && accepts_all_images(query.filter)) {
       HANSA_RETURN_IF_ERROR(readable.finish());
-      return page_of_all_tags(*repository, rows, query.page);
+      return page_of_tags(*repository, rows, query.tag_contains, query.page);
     }
   }
   const TagRange range{.repository = query.repository,
@@ -271,7 +290,7 @@ Result<Page<Match>> select_images(const Table& table, SummaryRows& rows, ReadSet
                        .with_leaves = manifests != nullptr || query.filter.names_platforms()};
   const Sort sort = query.page.sort;
   TableCursor entries(table);
-  HANSA_RETURN_IF_ERROR(rows.for_each_tag(range, [&](std::string_view name, const TagEntry& tag) -> Result<void> {
+  const SummaryRows::VisitTag add = [&](std::string_view name, const TagEntry& tag) -> Result<void> {
     HANSA_RETURN_IF_ERROR(budget.spend());
     if ((!query.repository.empty() && name != query.repository) || !accepts_image(query, manifests, tag)) return {};
     const RepositoryEntry* repository = entries.find(name);
@@ -279,7 +298,13 @@ Result<Page<Match>> select_images(const Table& table, SummaryRows& rows, ReadSet
     page.add(sort == Sort::severity ? descending(tag.danger) : sort_key(sort, tag),
              {.repository = repository, .tag = tag.id});
     return {};
-  }));
+  };
+  const auto visited =
+      range.repository.empty() && range.manifests == nullptr
+          ? for_each_readable_tag(table, rows, readable, budget, range, query.filter.names_platforms(), add)
+          : rows.for_each_tag(range, add);
+  HANSA_RETURN_IF_ERROR(readable.finish());  // Keeps the answers of the policy for the next try after a timeout.
+  if (!visited) return visited.error();
   return std::move(page).finish(readable);
 }
 

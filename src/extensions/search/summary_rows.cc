@@ -79,6 +79,16 @@ std::string order_clause(Sort sort) {
   }
 }
 
+// Makes `part` literal for LIKE with ESCAPE '!'. No tag has a space, so one replaces the other special characters.
+std::string like_literal(std::string_view part) {
+  std::string literal;
+  for (const char c : part) {
+    if (c == '_') literal += '!';
+    literal += c == '%' || c == '!' || c == '\0' ? ' ' : c;
+  }
+  return literal;
+}
+
 }  // namespace
 
 Result<void> SummaryRows::create_tables() {
@@ -113,11 +123,20 @@ Result<std::optional<TagEntry>> SummaryRows::newest_tag(std::string_view reposit
                        repository);
 }
 
+Result<std::uint64_t> SummaryRows::count_tags(std::string_view repository, std::string_view part) {
+  HANSA_TRY(const auto count,
+            sql_.number("SELECT count(*) FROM image WHERE repository=?1 AND name LIKE '%'||?2||'%' ESCAPE '!'",
+                        repository, like_literal(part)));
+  return static_cast<std::uint64_t>(count.value_or(0));
+}
+
 Result<std::vector<TagId>> SummaryRows::sorted_tags(std::string_view repository, Sort sort, std::size_t offset,
-                                                    std::size_t limit) {
+                                                    std::size_t limit, std::string_view part) {
   // The indexes have the names, so SQLite reads no row of the table for the tags that it skips.
-  const std::string select = "SELECT name FROM image WHERE repository=?1 ORDER BY " + order_clause(sort);
-  HANSA_TRY(const auto names, sql_.texts(select + " LIMIT ?2 OFFSET ?3", repository, limit, offset));
+  const std::string select =
+      "SELECT name FROM image WHERE repository=?1 AND name LIKE '%'||?4||'%' ESCAPE '!' ORDER BY " + order_clause(sort);
+  HANSA_TRY(const auto names,
+            sql_.texts(select + " LIMIT ?2 OFFSET ?3", repository, limit, offset, like_literal(part)));
   std::vector<TagId> ids;
   for (const std::string& name : names) {
     HANSA_TRY(const auto found, tag(repository, name));
@@ -128,7 +147,6 @@ Result<std::vector<TagId>> SummaryRows::sorted_tags(std::string_view repository,
 }
 
 Result<void> SummaryRows::for_each_tag(const TagRange& range, const VisitTag& visit) {
-  if (range.part.contains('%')) return {};  // No tag has this character, and LIKE would take it for a wildcard.
   TagEntry entry;
   const auto read = [&](const Sql::Row& row) -> Result<void> {
     read_tag_entry(row, entry);
@@ -145,13 +163,10 @@ Result<void> SummaryRows::for_each_tag(const TagRange& range, const VisitTag& vi
         "CROSS JOIN reach r ON r.child=m.key) ORDER BY repository, name",
         read, ids + "]");
   }
-  if (range.repository.empty()) {
-    return sql_.each("SELECT * FROM image WHERE name LIKE '%'||?1||'%' ORDER BY repository, name", read, range.part);
-  }
   return sql_.each(
       "SELECT * FROM image WHERE repository=?1 AND name>=?2 AND name<?2||'~' AND name LIKE '%'||?3||'%' "
-      "ORDER BY name",
-      read, range.repository, range.prefix, range.part);
+      "ESCAPE '!' ORDER BY name",
+      read, range.repository, range.prefix, like_literal(range.part));
 }
 
 Result<ManifestState> SummaryRows::state(std::string_view repository, ManifestId id) {

@@ -20,7 +20,7 @@ namespace hansa::search {
 
 // Narrows the tags that SummaryRows::for_each_tag() reads. It may read others too, so the caller checks each one.
 struct TagRange {
-  std::string_view repository;  // Empty for all repositories.
+  std::string_view repository;  // Empty for all repositories, which requires `manifests`.
   std::string_view prefix;
   std::string_view part;                               // Of the name, in any case.
   const std::vector<ManifestId>* manifests = nullptr;  // The tag leads to one of these.
@@ -49,8 +49,11 @@ class SummaryRows {
   Result<std::optional<TagEntry>> tag(std::string_view repository, std::string_view name);
   Result<TagEntry> tag(const TagId& id);
   Result<std::optional<TagEntry>> newest_tag(std::string_view repository);
-  // Reads only `offset + limit` rows. REQUIRES: `sort` is not Sort::stars.
-  Result<std::vector<TagId>> sorted_tags(std::string_view repository, Sort sort, std::size_t offset, std::size_t limit);
+  // The next two concern the tags whose names contain `part`, in any case.
+  Result<std::uint64_t> count_tags(std::string_view repository, std::string_view part);
+  // Stops after `offset + limit` matches. REQUIRES: `sort` is not Sort::stars.
+  Result<std::vector<TagId>> sorted_tags(std::string_view repository, Sort sort, std::size_t offset, std::size_t limit,
+                                         std::string_view part = {});
   // Visits tags in the order of their repositories and names.
   using VisitTag = std::function<Result<void>(std::string_view repository, const TagEntry&)>;
   Result<void> for_each_tag(const TagRange& range, const VisitTag& visit);

@@ -76,6 +76,8 @@ struct PullEntry {
   bool operator==(const PullEntry&) const = default;
 };
 
+class TagCache;
+
 struct RepositoryEntry {
   std::string name;
   std::uint32_t id = 0;    // A small number that is never used for another name in this process.
@@ -97,6 +99,7 @@ struct RepositoryEntry {
     std::uint64_t upper_size = 0;
     std::uint64_t lower_size = 0;
   } sums;
+  std::shared_ptr<TagCache> tag_cache = nullptr;  // IndexWriter sets it when it publishes the entry.
 
   bool has_attachments() const { return sums.attachments > 0; }
 };
