@@ -45,6 +45,22 @@ bool replaces_record(const Commit& commit, const Put& put) {
                              [&put](const Compare& one) { return one.key == put.key && one.equals != 0; });
 }
 
+bool is_link_key(std::string_view key) {
+  return key.starts_with("link/");
+}
+
+// The DELETE of a blob without a link creates one. Unlike an upload, it also rewrites the delete guard.
+bool deletes_unlinked_blob(const Commit& commit) {
+  const auto creates_link = [&](const Put& put) { return is_link_key(put.key) && !replaces_record(commit, put); };
+  const auto guards = [&](const Put& put) { return put.key.starts_with("repo/") && replaces_record(commit, put); };
+  return std::ranges::count_if(commit.puts, creates_link) == 1 && std::ranges::any_of(commit.puts, guards);
+}
+
+// Until a compaction, millions of these deletions would use the space that is reserved for the deletion of images.
+bool removes_covered_links(const Commit& commit) {
+  return commit.puts.empty() && !commit.deletes.empty() && std::ranges::all_of(commit.deletes, is_link_key);
+}
+
 std::string way_out(const SpaceState& state) {
   constexpr std::string_view removal =
       "delete images (`hansa space` lists the namespaces), run `hansa history purge --namespace NAME`, and run "
@@ -91,7 +107,8 @@ Purpose purpose_of(const Commit& commit) {
       ++added;
     }
   }
-  if (added > commit.deletes.size()) return Purpose::addition;
+  if (added == 1 && deletes_unlinked_blob(commit)) return Purpose::deletion;
+  if (added > commit.deletes.size() || removes_covered_links(commit)) return Purpose::addition;
   // Garbage collection, which a task's leader runs, may log a manifest in a commit that also frees tombstones.
   const bool by_task =
       std::ranges::any_of(commit.compares, [](const Compare& one) { return one.key.starts_with("task/"); });

@@ -28,6 +28,10 @@ SpaceState filled_to(std::uint64_t percent, bool managed = true) {
 
 TEST(EtcdSpace, PurposeFollowsFromTheKeys) {
   EXPECT_EQ(purpose_of(commit_that({"link/a"}, {})), Purpose::addition);
+  EXPECT_EQ(purpose_of(commit_that({"link/a", "repo/a"}, {})), Purpose::addition);
+  EXPECT_EQ(purpose_of(commit_that({"link/a"}, {"repo/a"})), Purpose::deletion);
+  EXPECT_EQ(purpose_of(commit_that({}, {}, {"link/a"})), Purpose::addition);
+  EXPECT_EQ(purpose_of(commit_that({}, {"repo/a"}, {"link/a"})), Purpose::cleanup);
   EXPECT_EQ(purpose_of(commit_that({"activity/1"}, {"manifest/a", "tag/a", "in/a"})), Purpose::addition);
   EXPECT_EQ(purpose_of(commit_that({"grave/a", "activity/1"}, {"repo/a"}, {"manifest/a"})), Purpose::deletion);
   EXPECT_EQ(purpose_of(commit_that({"expired/a", "activity/1"}, {}, {"tag/a"})), Purpose::deletion);
