@@ -171,14 +171,18 @@ io::Task<Result<void>> GarbageCollector::sweep_store(Cycle cycle) {
   if (leader && *leader) {
     records = co_await for_each_repository_of(
         cycle.store, [this](oci::RepositoryName name) { return sweep_or_skip_repository(std::move(name)); });
-    if (records) records = co_await sweep_redundant_records(deps_.catalog, deps_.remover, options_, cycle.store);
   }
   // Periodic collection is off here, so this was a manual run. Let another node take over.
   if (options_.collected_stores().empty()) deps_.remover.release_leadership();
   // A full disk rejects commits. Sweep blob files anyway, because that frees space for the next commit.
   if (!records && records.error().code != ErrorCode::out_of_space) co_return records;
   if (deps_.sweeper.is_shared() && !(leader && *leader)) co_return records;
-  HANSA_CO_RETURN_IF_ERROR(co_await deps_.sweeper.sweep(std::move(cycle)));
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.sweeper.sweep(cycle));
+  if (!records || !*leader) co_return records;
+  // This comes last because it frees no file, and takes long in a registry that has never done it.
+  const std::size_t limit = redundant_removal_limit(cycle.manual, options_.of_store(cycle.store).interval);
+  records = co_await sweep_redundant_records(deps_.catalog, deps_.remover, options_, cycle.store, limit);
+  if (options_.collected_stores().empty()) deps_.remover.release_leadership();
   co_return records;
 }
 

@@ -1,6 +1,7 @@
 #include "registry/maintenance/gc/redundant_records.h"
 
 #include <algorithm>
+#include <limits>
 #include <span>
 #include <utility>
 #include <vector>
@@ -24,12 +25,14 @@ class RedundantSweep {
         grace_{catalog::sweep_age, io::milliseconds_in(options.of_store(store).grace)},
         scan_(kind.prefix, redundant_scan_page) {}
 
-  io::Task<Result<void>> run(catalog::Catalog& catalog, RecordRemover& remover) {
-    while (!scan_.done()) {
+  io::Task<Result<void>> run(catalog::Catalog& catalog, RecordRemover& remover, std::size_t limit) {
+    while (!scan_.done() && limit > 0) {
       io::TaskContext& context = co_await io::current_context();
       if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "garbage collection was cancelled");
       auto query = [this](catalog::Snapshot& view) { return next_candidates(view); };
-      HANSA_CO_TRY(const auto found, co_await catalog.read_view(io::Pool::metadata, std::move(query)));
+      HANSA_CO_TRY(auto found, co_await catalog.read_view(io::Pool::metadata, std::move(query)));
+      found.resize(std::min(found.size(), limit));
+      limit -= found.size();
       for (std::size_t at = 0; at < found.size(); at += kind_.per_commit) {
         HANSA_CO_TRY(const auto leader, co_await remover.hold_leadership());
         if (!leader) co_return {};
@@ -66,16 +69,20 @@ class RedundantSweep {
 
 }  // namespace
 
+std::size_t redundant_removal_limit(bool manual, io::Duration interval) {
+  if (manual) return std::numeric_limits<std::size_t>::max();
+  const auto hours = static_cast<std::size_t>(interval / std::chrono::hours(1));
+  return std::max<std::size_t>(hours, 1) * redundant_removals_per_hour;
+}
+
 io::Task<Result<void>> sweep_redundant_records(catalog::Catalog& catalog, RecordRemover& remover,
-                                               const Options& options, std::string store) {
+                                               const Options& options, std::string store, std::size_t limit) {
   HANSA_CO_TRY(const std::uint32_t format, catalog.read(catalog::format_of));
   if (format < catalog::redundant_records_format) co_return {};
   for (const catalog::RedundantKind& kind : catalog::redundant_kinds()) {
     RedundantSweep sweep(kind, options, store);
-    auto swept = co_await sweep.run(catalog, remover);
-    if (swept) continue;
-    if (swept.error().code == ErrorCode::out_of_space) break;
-    co_return swept;
+    auto swept = co_await sweep.run(catalog, remover, limit);
+    if (!swept && swept.error().code != ErrorCode::out_of_space) co_return swept;
   }
   co_return {};
 }
