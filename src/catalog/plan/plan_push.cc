@@ -80,15 +80,20 @@ Result<Plan> plan_mount(const Planning& planning, const Mount& mount) {
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
   const std::string key = keys::link(mount.repository, mount.digest);
-  // The link or manifest that makes the blob present in the source must be unchanged at commit time.
-  if (source->linked) {
+  // The record that makes the blob present in the source must be unchanged at commit time. If that is a tombstone, the
+  // link must stay absent too, because a DELETE of the blob creates it.
+  if (source->linked || !source->referenced) {
     const std::string source_key = keys::link(mount.from, mount.digest);
     HANSA_TRY(const Revision mod, planning.view.mod_of(source_key));
     if (source_key != key) draft.same(source_key, mod);
-  } else {
-    HANSA_TRY(const auto parent, planning.view.parent_of(mount.from, mount.digest));
+  }
+  if (!source->linked) {
+    HANSA_TRY(const auto parent, source->referenced
+                                     ? planning.view.parent_of(mount.from, mount.digest)
+                                     : CoveredLinks(planning.view).deleted_cover_of(mount.from, mount.digest));
     if (!parent) return no_blob(mount.from, mount.digest);
-    const std::string parent_key = keys::manifest(mount.from, *parent);
+    const std::string parent_key =
+        source->referenced ? keys::manifest(mount.from, *parent) : keys::tombstone(mount.from, *parent);
     HANSA_TRY(const Revision mod, planning.view.mod_of(parent_key));
     draft.same(parent_key, mod);
   }

@@ -97,7 +97,7 @@ Result<Plan> plan_delete_manifest(const Planning& planning, const oci::Repositor
 
 Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto blob, planning.view.blob(name, digest));
-  // A blob without a link is absent once its manifest is deleted, but a push could still bring it back (H14).
+  // A blob without a link is absent once its manifest is collected, but a push could still bring it back (H14).
   HANSA_TRY(const bool usable, planning.view.satisfies_push(name, digest));
   if (!usable) {
     HANSA_RETURN_IF_ERROR(CoveredLinks(planning.view).require_known_absence(name, digest));

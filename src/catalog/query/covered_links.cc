@@ -15,6 +15,10 @@ constexpr std::string_view oldest_cover_query =
 constexpr std::string_view reference_needs_link_query =
     "SELECT 1 FROM catalog_link l CROSS JOIN catalog_ref r ON r.digest=l.digest AND r.repo=l.repo "
     "WHERE l.digest=?1 AND l.repo=?2 AND (r.kind>=2 OR r.size<>l.size) LIMIT 1";
+constexpr std::string_view deleted_cover_query =
+    "SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder WHERE r.digest=?1 AND r.repo=?2 "
+    "AND r.kind<2 AND h.shows_blobs=1 AND NOT EXISTS(SELECT 1 FROM catalog_link l WHERE l.digest=?1 AND l.repo=?2) "
+    "AND NOT EXISTS(SELECT 1 FROM catalog_holder o WHERE o.digest=?1 AND o.repo=?2) ORDER BY r.holder DESC LIMIT 1";
 
 }  // namespace
 
@@ -40,6 +44,17 @@ Result<std::optional<ManifestState>> CoveredLinks::cover_of(const oci::Repositor
   HANSA_TRY(const Snapshot::Id needed, view_.lookup(reference_needs_link_query, digest, repo));
   if (needed != 0) return none;
   return view_.manifest(name, cover);
+}
+
+Result<std::optional<oci::Digest>> CoveredLinks::deleted_cover_of(const oci::RepositoryName& name,
+                                                                  const oci::Digest& blob) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  HANSA_TRY(const Snapshot::Id digest, view_.digest_id(blob));
+  if (repo == 0 || digest == 0) return std::optional<oci::Digest>();
+  HANSA_TRY(const Snapshot::Id parent, view_.lookup(deleted_cover_query, digest, repo));
+  if (parent == 0) return std::optional<oci::Digest>();
+  HANSA_TRY(const oci::Digest cover, view_.digest_name(parent));
+  return std::optional(cover);
 }
 
 Result<bool> CoveredLinks::is_layer(const oci::RepositoryName& name, const oci::Digest& blob) {

@@ -17,6 +17,11 @@ class CoveredLinks {
   Result<std::optional<ManifestState>> cover_of(const oci::RepositoryName& name, const oci::Digest& blob,
                                                 const SweepAge& age);
 
+  // Returns a manifest that a client has recently deleted, and whose tombstone keeps the blob present in place of a
+  // link. A pull in progress can then finish, and a HEAD keeps its promise (P7). Returns nullopt if the blob has a link
+  // or is a manifest, even a deleted one, because that record then decides (P8).
+  Result<std::optional<oci::Digest>> deleted_cover_of(const oci::RepositoryName& name, const oci::Digest& blob);
+
   // Returns true if a manifest or tombstone of the repository has the blob as its config or as a layer.
   Result<bool> is_layer(const oci::RepositoryName& name, const oci::Digest& blob);
 

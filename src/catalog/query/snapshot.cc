@@ -1,6 +1,7 @@
 #include "catalog/query/snapshot.h"
 
 #include "base/mutant.h"
+#include "catalog/query/covered_links.h"
 #include "catalog/query/reachability.h"
 #include "catalog/view/interning.h"
 #include "catalog/view/release.h"
@@ -236,7 +237,13 @@ Result<std::optional<BlobState>> Snapshot::blob(const oci::RepositoryName& name,
     state.size = as_manifest->size;
     state.media_type = as_manifest->media_type;
   }
-  if (!state.linked && !state.referenced && !state.manifest) return std::optional<BlobState>();
+  if (state.linked || state.referenced || state.manifest) return std::optional(std::move(state));
+  HANSA_TRY(const auto cover, CoveredLinks(*this).deleted_cover_of(name, d));
+  if (!cover) return std::optional<BlobState>();
+  HANSA_TRY(const Id size, lookup("SELECT size FROM catalog_ref r WHERE digest=?1 AND repo=?2 AND kind<2 "
+                                  "ORDER BY r.holder DESC LIMIT 1",
+                                  digest, repo));
+  state.size = unsigned_of(size);
   return std::optional(std::move(state));
 }
 

@@ -59,6 +59,7 @@ struct TagState {
 };
 
 // A blob is present in a repository if at least one of the three flags is set (H14).
+// If no flag is set, a tombstone keeps the blob present (CoveredLinks::deleted_cover_of()).
 struct BlobState {
   std::uint64_t size = 0;
   std::string media_type;  // As declared by a manifest in the repository, or application/octet-stream.

@@ -157,7 +157,7 @@ Result<std::vector<oci::RepositoryName>> Snapshot::repositories_with_blob(const 
     last = next.column_int(0);
     HANSA_TRY(oci::RepositoryName name, oci::RepositoryName::parse(next.column_text(1)));
     HANSA_TRY(const auto state, blob(name, d));
-    if (state && state->referenced && !state->linked) names.push_back(std::move(name));
+    if (state && !state->linked && (state->referenced || !state->manifest)) names.push_back(std::move(name));
   }
   return names;
 }

@@ -79,6 +79,7 @@ class Model {
     if (!at(r).manifests.contains(id)) return false;
     if (is_child(r, id)) return false;
     replace_with_tombstone(r, id, tick_);
+    at(r).tombstones[id].by_client = true;
     return true;
   }
   bool delete_blob(const std::string& r, const std::string& b) {
@@ -122,6 +123,10 @@ class Model {
   bool has_manifest(const std::string& r, const std::string& id) const { return at(r).manifests.contains(id); }
   bool present(const std::string& r, const std::string& d) const {
     const auto link = at(r).links.find(d);
+    const auto shows = [&d](const auto& entry) {
+      return entry.second.by_client && std::ranges::count(layers(entry.first), d) > 0;
+    };
+    if (link == at(r).links.end() && std::ranges::any_of(at(r).tombstones, shows)) return true;
     return (link != at(r).links.end() && !link->second.gone) || referenced(r, d) || has_manifest(r, d);
   }
   std::vector<std::string> tags(const std::string& r) const {
@@ -146,6 +151,7 @@ class Model {
     std::uint64_t time = 0;
     std::uint64_t tick = 0;
     std::uint64_t released = 0;  // The tick at which the age of its content starts.
+    bool by_client = false;
   };
   struct Repository {
     std::map<std::string, Link> links;

@@ -137,6 +137,7 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
   Revision deleted_revision = 0;
   Revision released = 0;  // See release.h. The manifest's record is removed after this, in the same commit.
   TombstoneState state = TombstoneState::recent;
+  bool shows_blobs = false;  // See CoveredLinks::deleted_cover_of().
   if (change.deleted) {
     HANSA_TRY(const std::int64_t id, find_digest(digest));
     HANSA_TRY(parent, find_parent(repository, id));
@@ -152,6 +153,7 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest));
     if (parent.tombstone_mod == 0) deltas_[repository].tombstones += 1;
     state = record.state;
+    shows_blobs = state == TombstoneState::recent && !record.swept && record.manifest.upstream.empty();
     if (parent.manifest_create == 0 && !record.manifest.upstream.empty()) {  // This view may never have seen it.
       HANSA_TRY(auto origin, connection_.prepare("UPDATE catalog_holder SET origin=?2 WHERE id=?1"));
       HANSA_RETURN_IF_ERROR(origin.bind(1, parent.id).bind(2, static_cast<std::int64_t>(Origin::mirrored)).run());
@@ -163,10 +165,10 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     }
   }
   usage_.note_parent(parent.id);
-  HANSA_TRY(auto update,
-            connection_.prepare("UPDATE catalog_holder SET grave_mod=?2, lost=max(lost, ?3), state=?4 WHERE id=?1"));
+  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET grave_mod=?2, lost=max(lost, ?3), state=?4, "
+                                             "shows_blobs=?5 WHERE id=?1"));
   update.bind(1, parent.id).bind(2, signed_of(deleted_revision)).bind(3, signed_of(released));
-  return update.bind(4, std::int64_t{std::to_underlying(state)}).run();
+  return update.bind(4, std::int64_t{std::to_underlying(state)}).bind(5, std::int64_t{shows_blobs}).run();
 }
 
 Result<Applier::ParentRow> Applier::find_parent(std::int64_t repository, std::int64_t digest) {

@@ -33,7 +33,7 @@ CREATE TABLE catalog_holder(id INTEGER PRIMARY KEY, repo INTEGER NOT NULL, diges
   loaded INTEGER NOT NULL, subject INTEGER NOT NULL, is_index INTEGER NOT NULL, media INTEGER NOT NULL,
   size INTEGER NOT NULL, origin INTEGER NOT NULL DEFAULT 0, counted INTEGER NOT NULL DEFAULT 0,
   state INTEGER NOT NULL DEFAULT 0, tagged INTEGER NOT NULL DEFAULT 0, held INTEGER NOT NULL DEFAULT 0,
-  UNIQUE(digest, repo));
+  shows_blobs INTEGER NOT NULL DEFAULT 0, UNIQUE(digest, repo));
 CREATE INDEX catalog_holder_repo ON catalog_holder(repo);
 CREATE INDEX catalog_holder_subject ON catalog_holder(subject, repo, manifest_create) WHERE subject>0;
 CREATE INDEX catalog_holder_unloaded ON catalog_holder(id) WHERE loaded=0;

@@ -69,7 +69,8 @@ class EntryEncoder {
       const auto found = unlinked_.find(catalog::keys::manifest(name, manifest));
       if (found == unlinked_.end()) return {};
       for (const BlobEntry& blob : found->second) {
-        HANSA_TRY(const auto listed_elsewhere, view_.blob(name, blob.digest));
+        HANSA_TRY(const auto state, view_.blob(name, blob.digest));
+        const bool listed_elsewhere = state && (state->linked || state->referenced || state->manifest);
         if (!listed_elsewhere) add_blob(blob);
       }
       return {};

@@ -101,6 +101,23 @@ TEST_F(RedundantRecords, BlobOfADeletedImageServesAPushUnlessItIsDeletedToo) {
   EXPECT_EQ(fixture.pull_blob("app", digest("one")), "one");
 }
 
+TEST_F(RedundantRecords, BlobsOfADeletedImageStayForAGracePeriodUnlessTheyAreDeletedToo) {
+  const std::string body = fixture.push_image("source", "v1", {"one", "two"});
+  collect_after(12);
+  ASSERT_EQ(count("link/"), 0U);
+  ASSERT_TRUE(fixture.remove("source", digest(body).text()));
+  collect_after(7);
+  EXPECT_EQ(fixture.pull_blob("source", digest("one")), "one");
+  const meta::Commit late_mount = mount_of("two");
+  ASSERT_TRUE(fixture.run(fixture.registry().delete_blob(fixture.alice(), name("source"), digest("two"))));
+  EXPECT_EQ(fixture.pull_blob("source", digest("two")), "not_found");
+  EXPECT_FALSE(applies(late_mount));
+  EXPECT_TRUE(fixture.run(fixture.registry().head_blob(fixture.alice(), name("source"), digest("{}"))));
+  collect_after(5);
+  EXPECT_EQ(fixture.pull_blob("source", digest("one")), "not_found");
+  EXPECT_EQ(fixture.pull_blob("source", digest("{}")), "{}");
+}
+
 TEST_F(RedundantRecords, RemovalOfALinkConflictsWithItsRenewalAndWithTheDeleteOfItsManifestButNotWithAPush) {
   const std::string body = fixture.push_image("app", "v1", {"one", "two", "three"});
   fixture.ticks(12);
