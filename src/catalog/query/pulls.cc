@@ -35,17 +35,4 @@ Result<PullCounts> committed_pulls(Snapshot& view, const oci::RepositoryName& na
   return with_unfolded_pulls(view, name, std::move(pulls));
 }
 
-Result<PullCount> committed_pulls_of(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
-  const std::string id = pull_id(digest.text());
-  HANSA_TRY(PullCounts pulls, with_unfolded_pulls(view, name, {}));
-  HANSA_TRY(const auto stats, view.stats(name));
-  if (stats) merge_pulls(pulls, stats->record.entries);
-  HANSA_TRY(const auto rows, view.range(pull_pages_of(name), pull_pages_of(name) + id, 1));
-  if (!rows.empty()) {
-    HANSA_TRY(const PullPageRecord page, decode<PullPageRecord>(rows.front().value));
-    merge_pulls(pulls, page.entries);
-  }
-  return pulls[id];
-}
-
 }  // namespace hansa::catalog

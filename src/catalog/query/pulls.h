@@ -11,7 +11,5 @@ namespace hansa::catalog {
 Result<PullCounts> folded_pulls(Snapshot& view, const oci::RepositoryName& name);
 // Also includes the batches that wait to be folded.
 Result<PullCounts> committed_pulls(Snapshot& view, const oci::RepositoryName& name);
-// Returns the entry of committed_pulls() for one manifest, which is blank without a pull. It reads only one page.
-Result<PullCount> committed_pulls_of(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);
 
 }  // namespace hansa::catalog

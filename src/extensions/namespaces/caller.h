@@ -19,6 +19,7 @@
 #include "registry/hooks.h"
 #include "registry/maintenance/options.h"
 #include "registry/permissions.h"
+#include "registry/maintenance/stats/counters.h"
 
 namespace hansa::namespaces {
 
@@ -48,6 +49,7 @@ struct Ports {
   const SpaceReport& space;
   const registry::Hooks& hooks;
   catalog::RecentPulls& recent_pulls;
+  const maintenance::Counters& pulls;
 };
 
 // The sender of a request: an admitted client, or auth::local_operator() on the admin socket.

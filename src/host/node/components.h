@@ -12,6 +12,7 @@
 #include "cluster/peer_dispatch.h"
 #include "host/node/node.h"
 #include "registry/hooks.h"
+#include "registry/maintenance/stats/counters.h"
 #include "registry/service.h"
 
 namespace hansa::node {
@@ -41,7 +42,7 @@ struct Components {
   registry::BlobPlane& plane;
   registry::Hooks& hooks;
   const registry::RegistryService& service;
-  catalog::PullCounter& pulls;
+  maintenance::Counters& pulls;
   catalog::RecentPulls& recent_pulls;
   std::optional<registry::ClusterDependencies> cluster;  // Absent without other nodes.
   const std::vector<std::unique_ptr<Part>>& parts;

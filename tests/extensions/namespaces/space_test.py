@@ -170,7 +170,6 @@ class OneNode(AnyDeployment, ht.TestCase):
         client.expect(200, 'GET', '/v2/deployed/app/manifests/latest')
         client.push_image('deployed/app', 'latest', seed=2, layers=1, layer_size=100)
         prune = ('space', 'prune', '--untagged', '--namespace', 'deployed')
-        ht.wait_for(lambda: 'spared' in self.hansa(*prune, '--dry-run'), 60, 'the pull is recorded')
         self.assertIn(f'spared deployed/app@{first}: it was pulled recently', self.hansa(*prune))
         self.assertIn(f'deleted deployed/app@{first}', self.hansa(*prune, '--force'))
 

@@ -88,7 +88,8 @@ class NamespaceService final : public Extension {
                .previews = previews_,
                .space = space_.report(),
                .hooks = host.node.components().hooks,
-               .recent_pulls = host.node.components().recent_pulls} {
+               .recent_pulls = host.node.components().recent_pulls,
+               .pulls = host.node.components().pulls} {
     node::part_of<RestrictionsPart>(host.node).restrictions->follow(directory_);
     if (ports_.history != nullptr) ports_.history->set_owners(owners_);
     host.services.set<auth::Namespaces*>(&directory_);

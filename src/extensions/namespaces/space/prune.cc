@@ -5,11 +5,10 @@
 #include <utility>
 
 #include "catalog/internal_repository.h"
-#include "catalog/query/pulls.h"
 #include "catalog/query/usage.h"
 #include "extensions/namespaces/space/report.h"
 #include "registry/hooks.h"
-#include "registry/maintenance/stats/counters.h"
+#include "registry/maintenance/retention/last_pulls.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -22,6 +21,9 @@ struct Pruning {
   bool dry_run = false;
   bool force = false;
   std::optional<LooseItem> after = std::nullopt;
+  maintenance::LastPulls pulls = {};  // Of the current item's repository, if depends_on_pulls().
+
+  bool depends_on_pulls() const { return kind == Loose::manifest && !force; }
 };
 
 Result<Pruning> parse_pruning(RequestFields& body) {
@@ -45,19 +47,34 @@ Error spared_because(std::string reason) {
   return make_error(ErrorCode::referenced, Subject::manifest, std::move(reason));
 }
 
-// Returns true if the manifest may have been pulled within `grace`. A pull from before it lost its tag counts too,
-// because a node reports further pulls up to max_report_delay late. For example, a deployment pins the digest of
-// `latest`, a build moves that tag, and the deployment goes on pulling the digest.
-Result<bool> may_be_pulled_within(catalog::Snapshot& view, const LooseItem& item, io::Duration grace) {
-  HANSA_TRY(const catalog::PullCount last, catalog::committed_pulls_of(view, item.first, item.second));
-  if (last.last_ms == 0) return false;
-  HANSA_TRY(const std::int64_t now_ms, view.measured_now());
-  return now_ms - last.measured_ms - io::milliseconds_in(maintenance::max_report_delay) <= io::milliseconds_in(grace);
+// Only the first page waits for the pulls, because that takes several seconds in a cluster. A later page checks that
+// this node still commits them.
+io::Task<Result<void>> require_recorded_pulls(const maintenance::Counters& counters, bool is_first_page) {
+  auto wait = is_first_page ? counters.await_first_pulls() : counters.await_committed({});
+  HANSA_CO_TRY(const bool recorded, co_await std::move(wait));
+  if (recorded) co_return {};
+  co_return make_error(ErrorCode::wrong_state, Subject::request,
+                       "this node cannot record the latest pulls, so any image may be in use; see `hansa cluster "
+                       "status`, or add --force to delete regardless");
+}
+
+// Fails with ErrorCode::referenced if the manifest may have been pulled within `grace`. A pull from before it lost its
+// tag counts too, because a node reports further pulls up to max_report_delay late. For example, a deployment pins the
+// digest of `latest`, a build moves that tag, and the deployment goes on pulling the digest.
+Result<void> require_not_pulled(catalog::Snapshot& view, const maintenance::LastPulls& pulls, const oci::Digest& digest,
+                                catalog::Revision pushed, io::Duration grace) {
+  HANSA_TRY(const std::int64_t age_ms, view.measured_age(pushed));
+  maintenance::Candidate image{
+      .name = digest.text(), .pushed_ago = std::chrono::milliseconds(age_ms), .pulled_ago = {}, .mod = pushed};
+  HANSA_RETURN_IF_ERROR(pulls.describe(view, digest, nullptr, image));
+  if (image.pulled_ago && *image.pulled_ago <= grace) return spared_because("it was pulled recently");
+  if (image.maybe_pulled_ago <= grace) return spared_because("some recent pulls of its repository are unknown");
+  return {};
 }
 
 // Fails with ErrorCode::referenced if an untagged manifest shows signs of use. For example, the platforms of an image
 // have no tag until their index arrives, and a pull by digest renews the record.
-Result<void> require_unused(catalog::Snapshot& view, const LooseItem& item, const Ports& ports) {
+Result<void> require_unused(catalog::Snapshot& view, const Pruning& pruning, const LooseItem& item, const Ports& ports) {
   const maintenance::StoreOptions& store = ports.maintenance.of(item.first);
   const io::Duration grace = std::max(store.grace, store.untagged_grace);
   HANSA_TRY(const auto stored, view.manifest_record(item.first, item.second));
@@ -68,8 +85,9 @@ Result<void> require_unused(catalog::Snapshot& view, const LooseItem& item, cons
     HANSA_TRY(const bool deleted, view.subject_deleted_since(item.first, *stored));
     if (present || (stored->record.alone && !deleted)) return spared_because("it belongs to " + subject->text());
   } else {
-    HANSA_TRY(const bool pulled, may_be_pulled_within(view, item, grace));
-    if (pulled || ports.recent_pulls.contains(item.first, item.second)) return spared_because("it was pulled recently");
+    if (ports.recent_pulls.contains(item.first, item.second)) return spared_because("it was pulled recently");
+    const catalog::Revision pushed = stored->record.pushed_at(stored->mod);
+    HANSA_RETURN_IF_ERROR(require_not_pulled(view, pruning.pulls, item.second, pushed, grace));
   }
   HANSA_TRY(const std::int64_t age_ms, view.measured_age(stored->mod));
   const bool renewed = stored->record.pushed_mod != 0;
@@ -84,7 +102,7 @@ Result<catalog::Plan> plan_prune(const catalog::Planning& planning, const Prunin
   HANSA_TRY(catalog::Plan plan, plan_delete_manifest(planning, item.first, item.second));
   HANSA_TRY(const bool untagged, catalog::Usage(planning.view).is_untagged(item));
   if (!untagged) return spared_because("it has just been tagged");
-  if (!pruning.force) HANSA_RETURN_IF_ERROR(require_unused(planning.view, item, ports));
+  if (!pruning.force) HANSA_RETURN_IF_ERROR(require_unused(planning.view, pruning, item, ports));
   return plan;
 }
 
@@ -116,18 +134,25 @@ io::Task<Result<void>> prune_item(const Request& request, const Pruning& pruning
 }  // namespace
 
 Answer prune_space(const Request& request) {
-  HANSA_CO_TRY(const Pruning pruning, parse_pruning(request.body));
+  HANSA_CO_TRY(Pruning pruning, parse_pruning(request.body));
   HANSA_CO_RETURN_IF_ERROR(check_space_role(request, auth::Role::maintainer));
   const std::string& name = request.name;
   auto list = [&](catalog::Snapshot& view) {
     return catalog::Usage(view).loose_items(pruning.kind, name, pruning.after, max_pruned_per_request);
   };
   HANSA_CO_TRY(const auto items, co_await request.ports.catalog.read_current(io::Pool::query, std::move(list)));
+  if (pruning.depends_on_pulls() && !items.empty())
+    HANSA_CO_RETURN_IF_ERROR(co_await require_recorded_pulls(request.ports.pulls, !pruning.after));
   if (!pruning.dry_run && !items.empty())
     audit(request, name, {.action = "space_pruned", .object = json_string(request.body.json(), "part")});
   Json answer = {{"items", Json::array()}};
+  std::string repository;
   for (const LooseItem& item : items) {
     if (catalog::is_internal(item.first)) continue;
+    if (pruning.depends_on_pulls() && std::exchange(repository, item.first.text()) != item.first.text()) {
+      auto read = [&item](catalog::Snapshot& view) { return maintenance::LastPulls::read(view, item.first); };
+      HANSA_CO_TRY(pruning.pulls, co_await request.ports.catalog.read_current(io::Pool::query, std::move(read)));
+    }
     const auto pruned = co_await prune_item(request, pruning, item);
     Json entry = {
         {"repository", item.first.text()}, {"digest", item.second.text()}, {"deleted", static_cast<bool>(pruned)}};

@@ -101,17 +101,6 @@ TEST_F(RetentionScanTest, BothPullRulesWorkForHundredsOfPulledImages) {
   EXPECT_THAT(expiring(pulled_in_a_week), AllOf(SizeIs(100), Each(StartsWith("idle"))));
 }
 
-TEST_F(RetentionScanTest, PullOfOneManifestIsFoundInItsPage) {
-  set_format(catalog::pull_pages_format);
-  push("v", 101);
-  pull("v", 100);
-  auto view = fixture.now();
-  for (int i = 0; i <= 100; ++i) {
-    const auto found = catalog::committed_pulls_of(view, name("app"), digest("v" + std::to_string(i)));
-    EXPECT_EQ(found.value().pulls, i < 100 ? 1U : 0U) << i;
-  }
-}
-
 TEST_F(RetentionScanTest, RestoreOfABackupKeepsTheOrderAndWhatMayHaveBeenPulledSince) {
   set_format(catalog::pull_pages_format);
   for (const char* prefix : {"b", "c", "a"}) {

@@ -68,6 +68,7 @@ void Counters::add(const oci::RepositoryName& repository, const oci::Digest& dig
   const MutexLock guard(shard.mutex);
   auto found = shard.counts.find(key);
   if (found == shard.counts.end()) {
+    shard.first_pull_at = ports_.clock.monotonic();
     if (shard.counts.size() >= cache_size_within_limit(max_counted)) {
       not_counted_ += pulls;
       const bool is_first = shard.overflow.insert_or_assign(repository.text(), now).second;
@@ -263,6 +264,13 @@ io::Task<Result<bool>> Counters::await_committed(io::MonotonicTime time) const {
   co_return true;
 }
 
+io::Task<Result<bool>> Counters::await_first_pulls() const {
+  if (count_members(ports_.catalog) > 1) return await_committed(ports_.clock.monotonic());
+  io::MonotonicTime latest{};
+  for (const Shard& shard : shards_) latest = std::max(latest, shard.first_pull_at.load());
+  return await_committed(latest);
+}
+
 io::Task<Result<bool>> Counters::fold() {
   HANSA_CO_TRY(const auto first, ports_.catalog.read(&catalog::Snapshot::pull_batches, 1));
   if (first.empty()) co_return false;
@@ -278,6 +286,7 @@ io::Task<Result<bool>> Counters::fold() {
 
 void Counters::run(io::TaskScope& scope) {
   committed_until_ = gathered_at_ = ports_.clock.monotonic();
+  shards_.front().first_pull_at = gathered_at_;  // The previous process may have left pulls.
   scope.spawn("put pulls", flush_loop());
   scope.spawn("fold pulls", fold_loop());
   if (!journal_) return;

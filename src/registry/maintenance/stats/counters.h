@@ -91,6 +91,8 @@ class Counters final : public catalog::PullCounter {
   // Waits until has_committed(time) is true. Returns false if it is still false five flush pauses after `time`. Fails
   // only if it is cancelled.
   io::Task<Result<bool>> await_committed(io::MonotonicTime time) const;
+  // Waits like await_committed() for all pulls so far. A single node returns at once if no first pull is uncommitted.
+  io::Task<Result<bool>> await_first_pulls() const;
   // Returns how many pulls this process has not counted because of `max_counted`.
   std::uint64_t not_counted() const { return not_counted_; }
 
@@ -131,6 +133,7 @@ class Counters final : public catalog::PullCounter {
   };
   struct alignas(64) Shard {
     Mutex mutex;
+    std::atomic<io::MonotonicTime> first_pull_at;  // Of the latest first pull. add() sets it under `mutex`.
     std::unordered_map<PullKey, PullEntry, Hash, Equal> counts HANSA_GUARDED_BY(mutex);
     // The wall-clock time of the last pull beyond `max_counted`, by repository.
     std::unordered_map<std::string, std::int64_t> overflow HANSA_GUARDED_BY(mutex);
