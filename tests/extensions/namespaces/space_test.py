@@ -125,6 +125,11 @@ class OneNode(AnyDeployment, ht.TestCase):
         for words in (['space'], ['space', 'prune', '--untagged']):
             self.assertIn('add --namespace NAME', self.remote('owner', *words).stderr)
 
+    def test_a_misspelt_namespace_is_refused_but_a_prefix_with_content_is_shown(self):
+        self.assertIn('there is no namespace "prefix"', self.remote('root', 'space', '--namespace', 'prefix').stderr)
+        self.client('root').push_blob('prefix/app', os.urandom(LAYER))
+        self.assertEqual(self.layers_in('prefix'), {'unattached': 1})
+
     def test_revoking_a_robot_as_a_user_fails_and_names_the_command_that_ends_its_secret(self):
         self.team('leak')
         self.hansa('robots', 'create', 'leak/ci', '--role', 'reader')

@@ -113,6 +113,14 @@ Answer get_space(const Request& request) {
     return name.empty() ? report.overview(view, uploads) : report.json_of(view, name, uploads);
   };
   HANSA_CO_TRY(Json answer, co_await request.ports.catalog.read_view(io::Pool::query, std::move(read)));
+  // An administrator may also ask for a prefix that is no namespace. If it stores nothing, it is probably misspelt.
+  if (current && !name.empty() && json_number(answer, "total") == 0) {
+    const auto known = co_await request.ports.directory.current(std::nullopt);
+    if (known && (!known->table || known->table->find(name) == nullptr)) {
+      co_return make_error(ErrorCode::not_found, Subject::request,
+                           "there is no namespace \"" + name + "\", and nothing is stored under that name; see `hansa space`");
+    }
+  }
   answer["stale"] = !current;
   co_return answer;
 }
