@@ -158,6 +158,17 @@ Result<std::string> Call::selected_registry() const {
   return default_registry();
 }
 
+Result<void> Call::check_no_host(const std::string& name) const {
+  const std::string image = text(name);
+  const std::size_t slash = image.find('/', image.contains("://") ? image.find("://") + 3 : 0);
+  if (slash == std::string::npos) return {};
+  const std::string host = image.substr(0, slash);
+  const std::string advice = fmt::format("if {} is the registry, write only {}", host, image.substr(slash + 1));
+  if (host.contains(':')) return make_error(ErrorCode::invalid, image + " is not a name within a registry; " + advice);
+  if (host.contains('.') || host == "localhost") print_note("The whole name counts as the repository; " + advice);
+  return {};
+}
+
 Result<config::Config> Call::config() const {
   HANSA_TRY(const std::string registry, selected_registry());
   if (registry.empty()) return has("--root") ? config_of_root(text("--root")) : load_or_default(text("CONFIG"));

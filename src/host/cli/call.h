@@ -48,6 +48,9 @@ class Call {
   // a time is RFC 3339 text, a duration is text such as "36h", a repeated option is a list, and or_word() is null.
   Json fields() const;
   bool json() const { return has("--json"); }
+  // Fails if the image in the argument `name` begins with HOST:PORT/. A host without a port only gets a note, because
+  // "docker.io/library/alpine" is also a valid repository.
+  Result<void> check_no_host(const std::string& name) const;
 
   // Returns the client of the registry that CONFIG, --root or --registry selects. Without them, it is the default
   // registry (host/cli/target.h), or else the server on the default data directory. It lives as long as this call.

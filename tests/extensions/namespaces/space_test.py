@@ -137,6 +137,11 @@ class OneNode(AnyDeployment, ht.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn('secret:', self.hansa(*re.search('`hansa (robots rotate .*?)`', done.stderr)[1].split()))
 
+    def test_an_image_with_a_host_is_answered_with_the_name_to_write(self):
+        for words in (['history', 'restore'], ['can-i', 'pull']):
+            for host in ('localhost:5000', 'registry.example.org'):
+                self.assertIn('write only web/app:v1', self.remote('root', *words, f'{host}/web/app:v1').stderr)
+
     def test_apply_accepts_a_quota_and_a_date_as_the_options_do(self):
         file = self.directory / 'teams.yaml'
         file.write_text('namespaces: [{name: plain, quota: 1.5 MiB, robots: [{name: ci, role: reader, expiresAt: 2090-01-31}]}]')

@@ -120,6 +120,7 @@ void print_restore_item(const Json& item) {
 }
 
 Result<void> run_history_restore(Call& call) {
+  HANSA_RETURN_IF_ERROR(call.check_no_host("NAME"));
   std::map<std::string, std::uint64_t> counts;
   Json all = {{"items", Json::array()}};
   const Request request{.method = "POST", .path = history::restores_path, .body = history_body(call)};
@@ -179,6 +180,7 @@ void print_remaining_copies(const Json& answer) {
 }
 
 Result<void> run_history_purge(Call& call) {
+  HANSA_RETURN_IF_ERROR(call.check_no_host("NAME"));
   const Json body = history_body(call);
   HANSA_TRY(const Json answer, call.send({.method = "POST", .path = history::purges_path, .body = body}));
   const bool purged = json_number(answer, "purgedManifests") > 0;

@@ -157,6 +157,7 @@ Result<void> describe_repository(Call& call) {
 }
 
 Result<void> run_can_i(Call& call) {
+  HANSA_RETURN_IF_ERROR(call.check_no_host("REPOSITORY"));
   HANSA_TRY(const Json answer, call.send({.path = namespaces::can_i_path, .query = call.fields()}));
   const bool allowed = json_flag(answer, "allowed");
   call.print(answer, (allowed ? "yes: " : "no: ") + json_string(answer, "explanation"));
