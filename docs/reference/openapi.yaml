@@ -2170,6 +2170,7 @@ components:
         self: {type: string, description: The id of the responding node.}
         health: {type: string, enum: [healthy, degraded, down]}
         degraded: {type: array, items: {type: string}, description: The current problems.}
+        access_suspended: {type: boolean, description: Present while access that a restore has suspended awaits its review.}
         drift:
           type: array
           description: The settings that differ between members.

@@ -96,7 +96,10 @@ class WholeBackup(Scenario, ht.TestCase):
                           for name in ('u299user', 'u7user')], [200, 401])
 
     def test_what_is_revoked_during_the_review_is_not_resumed(self):
+        def warns():
+            return 'has suspended access' in ht.run(ht.BINARY, 'cluster', 'status', self.config, check=False).stdout
         self.restore()
+        ht.wait_for(lambda: warns() and 'has suspended access' in self.node.log(), 60, 'the status and the log warn')
         self.assertEqual(self.admitted(), set())
         for words in ('users delete root', 'users disable ann', 'namespaces remove-member team --user fay',
                       'robots delete team/ci', f'trust remove --id {self.trusted}'):
@@ -104,6 +107,7 @@ class WholeBackup(Scenario, ht.TestCase):
         ok(self.url, 'PATCH', f'{NAMESPACES}/open', {'visibility': 'private'}, nt.password_of('ops'))
         self.suspended('resume', '--all')
         self.assertEqual(self.admitted(), set())
+        ht.wait_for(lambda: not warns(), 60, 'the warning ends')
 
 
 class OnDisks(Scenario, ct.TestCase):

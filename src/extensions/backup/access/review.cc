@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/io/wait.h"
 #include "base/json.h"
 #include "extensions/backup/access/grants.h"
 #include "host/api/admin/route.h"
@@ -97,6 +98,27 @@ io::Task<Result<void>> end_restored_access(accounts::Accounts& accounts, bool su
   HANSA_CO_RETURN_IF_ERROR(co_await end_all_sessions(accounts.sessions()));
   HANSA_CO_RETURN_IF_ERROR(co_await accounts.signing_keys().rotate(accounts::Rotation::revoke_old));
   co_return {};
+}
+
+io::Task<void> watch_suspension(catalog::Catalog& catalog, Logger& log, std::atomic<bool>& is_suspended) {
+  while (!co_await catalog.barrier()) {
+    if (!co_await io::sleep_for(suspension_check_interval)) co_return;
+  }
+  std::string after;
+  io::Duration pause{};
+  while (co_await io::sleep_for(pause)) {
+    const auto page = co_await list_page(catalog, after, &Grant::suspended);
+    pause = suspension_check_interval;
+    if (!page) continue;
+    if (page->grants.empty()) {
+      after = page->next;
+      if (after.empty()) break;
+      pause = {};
+    } else if (!is_suspended.exchange(true)) {
+      log.warn("a restore has suspended access; review it with `hansa suspended list CONFIG`");
+    }
+  }
+  is_suspended = false;
 }
 
 void add_review_routes(std::vector<api::Route>& routes, catalog::Catalog& catalog) {

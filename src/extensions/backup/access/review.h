@@ -4,8 +4,10 @@
 // catalog::Catalog::submit(), and can be repeated after an error.
 #pragma once
 
+#include <atomic>
 #include <vector>
 
+#include "base/log.h"
 #include "catalog/catalog.h"
 #include "extensions/accounts/accounts.h"
 #include "host/api/route.h"
@@ -18,6 +20,12 @@ io::Task<Result<void>> suspend_grants(catalog::Catalog& catalog);
 
 // Ends all sessions and tokens of metadata that has gone back in time. With `suspend`, it also suspends all grants.
 io::Task<Result<void>> end_restored_access(accounts::Accounts& accounts, bool suspend);
+
+inline constexpr io::Duration suspension_check_interval = std::chrono::seconds(2);
+
+// Keeps `is_suspended` true while some grant is suspended, and logs one warning. It ends once there is none, because
+// grants are suspended only before a node serves. For the same reason it never returns to a page that had none.
+io::Task<void> watch_suspension(catalog::Catalog& catalog, Logger& log, std::atomic<bool>& is_suspended);
 
 inline constexpr const char* suspended_path = "/v2/_hansa/admin/suspended";
 inline constexpr const char* resume_path = "/v2/_hansa/local/suspended/resume";

@@ -5,6 +5,7 @@
 #include "extensions/backup/setup/commands.h"
 #include "extensions/backup/setup/served_source.h"
 #include "host/bootstrap/metadata_restore.h"
+#include "host/cli/commands.h"
 #include "host/server/data_directory.h"
 #include "host/server/main_thread.h"
 
@@ -28,13 +29,33 @@ class BackupExtension final : public Extension {
     source_ = backup::make_node_source(host_.node, host_.disk, host_.random, node_directory(config));
     backup::add_source_routes(endpoints.routes, {*source_, host_.node, host_.random});
     backup::add_review_routes(endpoints.routes, host_.node.catalog());
+    inner_status_ = std::exchange(endpoints.status, [this] { return status(); });
+    call_and_wait(tasks_.executor(), [this] {
+      tasks_.spawn("watch suspended access", backup::watch_suspension(host_.node.catalog(), host_.log, is_suspended_));
+    });
     return {};
   }
 
+  void stop() override { close_and_wait(tasks_.executor(), tasks_); }
+
  private:
+  io::Task<Result<std::string>> status() const {
+    HANSA_CO_TRY(std::string text, co_await inner_status_());
+    if (is_suspended_) text.insert(text.rfind('}'), R"(,"access_suspended":true)");
+    co_return text;
+  }
+
   Host& host_;
   std::unique_ptr<backup::Source> source_;
+  std::function<io::Task<Result<std::string>>()> inner_status_;
+  std::atomic<bool> is_suspended_ = false;
+  io::TaskScope tasks_{host_.loops.executor(0)};
 };
+
+void print_suspension(const Json& status) {
+  if (!json_flag(status, "access_suspended")) return;
+  cli::print_line("warning: a restore has suspended access; review it with `hansa suspended list CONFIG` on a node");
+}
 
 void add_backup_commands(cli::Commands& commands) {
   cli::add_backup_command(commands);
@@ -42,6 +63,7 @@ void add_backup_commands(cli::Commands& commands) {
   cli::add_restore_command(commands);
   cli::add_metadata_command(commands);
   cli::add_suspended_command(commands);
+  commands.status_printers.push_back(print_suspension);
 }
 
 }  // namespace
