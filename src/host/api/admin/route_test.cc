@@ -229,6 +229,22 @@ TEST_F(AdminRoutes, OperationOutlastsAnOutageButEndsWithItsLoginWhileUnread) {
   }
 }
 
+TEST_F(AdminRoutes, OperationOutlastsTheTokenOfAWorkload) {
+  serve_stream([](Progress&) -> JsonAnswer {
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(3 * stream_login_interval));
+    co_return Json("finished");
+  });
+  auth::Identity job{.user = "alice", .groups = {}};
+  job.method = auth::Method::workload;
+  job.claims = std::make_shared<const std::string>(R"({"exp":0})");
+  fixture.users.answer.emplace(auth::Admission{.access = auth::Access(job, fixture.users.rights),
+                                               .login = {.identity = job},
+                                               .privileges = {.account = true, .admin = true}});
+  const auto source = source_of(send());
+  fixture.users.answer.emplace(make_error(ErrorCode::unauthenticated, "expired"));
+  EXPECT_TRUE(await(io::read_to_end(source, MiB)).value().contains("finished"));
+}
+
 TEST_F(AdminRoutes, LongOperationsAreLimitedOnlyOnTheNetwork) {
   serve_stream([](Progress&) -> JsonAnswer { co_return Json(0); });
   std::vector<http::Response> open;

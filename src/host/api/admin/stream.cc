@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include <memory>
+#include <cmath>
 #include <optional>
 #include <utility>
 
@@ -84,7 +85,12 @@ auth::RequestFacts facts_at(auth::RequestFacts facts, io::WallTime now) {
 class StreamLogin {
  public:
   explicit StreamLogin(const Call& call)
-      : authenticator_(call.services.authenticator), credentials_(call.credentials), granted_(call.caller.privileges) {
+      : authenticator_(call.services.authenticator), clock_(call.services.clock), credentials_(call.credentials), granted_(call.caller.privileges) {
+    const auth::Identity& caller = call.caller.login.identity;
+    if (caller.method == auth::Method::workload && caller.claims) {
+      const Json expiry = json_member(parse_json(*caller.claims), "exp");
+      if (expiry.is_number()) token_expiry_ = std::floor(expiry.get<double>());
+    }
     if (!credentials_.facts) return;
     credentials_.facts = [facts = call.credentials.facts(), &clock = call.services.clock] {
       return facts_at(facts, clock.wall());
@@ -92,11 +98,14 @@ class StreamLogin {
   }
 
   // Cancels `operation` when the login ends. A check without an answer ends nothing, because a short outage of the
-  // metadata store or of LDAP would otherwise discard hours of work.
+  // metadata store or of LDAP would otherwise discard hours of work. Nor does the expiry of a workload's token, which
+  // may last only minutes and cannot be renewed during a request.
   io::Task<void> watch(io::TaskContext& operation) {
     while (!has_ended_) {
       if (!co_await io::sleep_for(stream_login_interval)) co_return;
       const auto now = co_await authenticator_.authenticate(credentials_);
+      const std::chrono::duration<double> time = clock_.wall().time_since_epoch();
+      if (!now && token_expiry_ && time.count() >= *token_expiry_) co_return;
       has_ended_ = now ? has_lost_rights(granted_, now->privileges) : now.error().code == ErrorCode::unauthenticated;
     }
     operation.cancel();
@@ -105,6 +114,8 @@ class StreamLogin {
 
  private:
   auth::Authenticator& authenticator_;
+  io::Clock& clock_;
+  std::optional<double> token_expiry_;  // In seconds since 1970.
   auth::Credentials credentials_;
   auth::Privileges granted_;
   bool has_ended_ = false;
