@@ -18,8 +18,8 @@
 #include "registry/auth/settings.h"
 #include "registry/hooks.h"
 #include "registry/maintenance/options.h"
-#include "registry/permissions.h"
 #include "registry/maintenance/stats/counters.h"
+#include "registry/permissions.h"
 
 namespace hansa::namespaces {
 

@@ -74,7 +74,8 @@ Result<void> require_not_pulled(catalog::Snapshot& view, const maintenance::Last
 
 // Fails with ErrorCode::referenced if an untagged manifest shows signs of use. For example, the platforms of an image
 // have no tag until their index arrives, and a pull by digest renews the record.
-Result<void> require_unused(catalog::Snapshot& view, const Pruning& pruning, const LooseItem& item, const Ports& ports) {
+Result<void> require_unused(catalog::Snapshot& view, const Pruning& pruning, const LooseItem& item,
+                            const Ports& ports) {
   const maintenance::StoreOptions& store = ports.maintenance.of(item.first);
   const io::Duration grace = std::max(store.grace, store.untagged_grace);
   HANSA_TRY(const auto stored, view.manifest_record(item.first, item.second));

@@ -117,8 +117,9 @@ Answer get_space(const Request& request) {
   if (current && !name.empty() && json_number(answer, "total") == 0) {
     const auto known = co_await request.ports.directory.current(std::nullopt);
     if (known && (!known->table || known->table->find(name) == nullptr)) {
-      co_return make_error(ErrorCode::not_found, Subject::request,
-                           "there is no namespace \"" + name + "\", and nothing is stored under that name; see `hansa space`");
+      co_return make_error(
+          ErrorCode::not_found, Subject::request,
+          "there is no namespace \"" + name + "\", and nothing is stored under that name; see `hansa space`");
     }
   }
   answer["stale"] = !current;

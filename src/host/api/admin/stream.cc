@@ -1,9 +1,9 @@
 #include "host/api/admin/stream.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstring>
 #include <memory>
-#include <cmath>
 #include <optional>
 #include <utility>
 
@@ -85,7 +85,10 @@ auth::RequestFacts facts_at(auth::RequestFacts facts, io::WallTime now) {
 class StreamLogin {
  public:
   explicit StreamLogin(const Call& call)
-      : authenticator_(call.services.authenticator), clock_(call.services.clock), credentials_(call.credentials), granted_(call.caller.privileges) {
+      : authenticator_(call.services.authenticator),
+        clock_(call.services.clock),
+        credentials_(call.credentials),
+        granted_(call.caller.privileges) {
     const auth::Identity& caller = call.caller.login.identity;
     if (caller.method == auth::Method::workload && caller.claims) {
       const Json expiry = json_member(parse_json(*caller.claims), "exp");
