@@ -157,7 +157,7 @@ io::Task<Answer<void>> HistoryClient::read_all(const SignedIndex& one) {
     Answer<void> answer = co_await send(std::move(action));
     if (!succeeded(answer)) co_return answer;
   }
-  co_return {};
+  co_return Result<void>{};  // An empty answer would mean that the node did not respond.
 }
 
 io::Task<void> HistoryClient::remove(SignedIndex& one, oci::Reference reference) {
