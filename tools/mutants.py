@@ -10,6 +10,7 @@ import os
 import pathlib
 import re
 import shlex
+import signal
 import subprocess
 import sys
 import typing
@@ -44,6 +45,12 @@ def read_mutants():
     return [Mutant(name, command, int(seeds)) for name, command, seeds in entries if not command.startswith('nemesis')]
 
 
+def require_own_exit(command, status):
+    """A program that was stopped from outside, for example for lack of memory, has detected nothing."""
+    if -status in (signal.SIGTERM, signal.SIGKILL):
+        sys.exit(f'{command[0]} was killed, so the run has no result')
+
+
 def run_seeds(command, environment):
     with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           errors='replace') as process:
@@ -52,6 +59,7 @@ def run_seeds(command, environment):
             if match := re.match(r'seed (\d+): (.*)', line):
                 process.kill()
                 return Failure(int(match[1]), match[2])
+    require_own_exit(command, process.returncode)
     return Failure(None, line.strip() or f'exit status {process.returncode}') if process.returncode != 0 else None
 
 
@@ -60,6 +68,7 @@ def run_test(command, environment):
         done = subprocess.run(command, env=environment, cwd=ROOT, capture_output=True, text=True, timeout=TEST_TIMEOUT)
     except subprocess.TimeoutExpired:
         return Failure(None, f'the test did not end within {TEST_TIMEOUT} s')
+    require_own_exit(command, done.returncode)
     if done.returncode == 0:
         return None
     failed = re.search(r'^\[  FAILED  \] (\S+)', done.stdout, re.MULTILINE)
