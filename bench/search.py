@@ -12,9 +12,9 @@ import time
 
 import hansa_testing as ht
 import loads
+import many_tags
 import peers
 import report
-import scale
 import search_catalog
 
 HEADING = '## Search'
@@ -135,7 +135,7 @@ def run_hansa(directory, root, **config):
 def load_hansa(directory, count):
     """Returns a data directory that has the catalog, but no search index yet."""
     root = directory / f'data-{count}'
-    with scale.unsynced(directory / f'load-{count}', root=root) as server:
+    with many_tags.unsynced(directory / f'load-{count}', root=root) as server:
         fill(peers.Peer('hansa', server.port, None, server=server), count)
     return root
 

@@ -31,7 +31,7 @@ PUSHES = 300
 SET_SECONDS = 3600  # The timeout for building a data set.
 ORPHANS = (10_000, 100_000)
 ORPHAN_SECONDS = 900  # The timeout for collecting the unreferenced blobs.
-HEADING = '## Scaling with registry size'
+HEADING = '## One node with a million tags'
 IDLE = {'storage': {'gc': False}}
 COLLECTING = {'storage': {'gc': True, 'gcDelay': '4s', 'gcInterval': '1s'}}
 
@@ -210,7 +210,7 @@ def table(directory, counts):
     rows += more + collection(directory)
     text = f'''{HEADING}
 
-`./dev bench scale` compares one node with itself at different sizes. Results are medians of {ROUNDS} rounds.
+`./dev bench many-tags` compares one node with itself at different sizes. Results are medians of {ROUNDS} rounds.
 
 | measurement | result | target |
 |---|---|---|
