@@ -7,11 +7,11 @@ another etcd program.
 """
 import json
 import os
-import pathlib
 import re
 import statistics
 import subprocess
 import threading
+import time
 
 import cluster_testing as ct
 import hansa_testing as ht
@@ -24,11 +24,8 @@ HEADING = '## Cost of a three-node cluster'
 
 def cpu_seconds(pids):
     """Returns the CPU seconds of these processes without their children, which excludes a managed etcd."""
-    total = 0
-    for pid in pids:
-        for thread in pathlib.Path(f'/proc/{pid}/task').iterdir():
-            total += int((thread / 'schedstat').read_text().split()[0])
-    return total / 1e9
+    # This is the id that clock_getcpuclockid() returns. The clock includes the threads that have exited.
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
 
 def load(url, path, pids, headers=None, seconds=SECONDS, connections=CONNECTIONS):

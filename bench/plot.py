@@ -108,3 +108,33 @@ def advantages(file, rows, tie):
     out.append(f'<line x1="{x(0):.1f}" x2="{x(0):.1f}" y1="{top - 22}" y2="{height - 34}" stroke="#444"/>')
     out.append(f'<text x="16" y="{height - 12}" font-size="12" fill="#666">The scale is logarithmic.</text>')
     pathlib.Path(file).write_text('\n'.join([*out, '</svg>', '']))
+
+
+def costs_by_size(file, panels, names, format_figure):
+    """Draws one small chart for each entry of `panels`, which is {title: {one of up to four names: {images: cost}}}."""
+    columns, width, height, inner_width, inner_height = 4, 230, 120, 150, 66
+    colours = dict(zip(names, ('#2f6f9f', '#c07020', '#2f8f4f', '#8f4f9f')))
+    sizes = sorted({size for lines in panels.values() for points in lines.values() for size in points})
+    span = math.log(sizes[-1] / sizes[0]) or 1
+    whole = columns * width, TOP + height * math.ceil(len(panels) / columns)
+    title = 'Cost against the number of images, which is on a logarithmic scale'
+    legend = ' '.join(f'<tspan fill="{colour}">&#9679; {name}</tspan>' for name, colour in colours.items())
+    out = [f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {whole[0]} {whole[1]}" font-family="sans-serif" font-size="11" role="img">',
+           f'<title>{title}</title>', f'<rect width="{whole[0]}" height="{whole[1]}" fill="#fff"/>',
+           f'<text x="12" y="22" font-size="14" fill="#222">{title}: {legend}</text>']
+    for index, (name, lines) in enumerate(panels.items()):
+        top = max(cost for points in lines.values() for cost in points.values()) or 1
+        out += [f'<g transform="translate({index % columns * width + 50} {TOP + index // columns * height + 26})" fill="#444">',
+                f'<text x="-38" y="-12" font-size="12" fill="#222">{html.escape(name)}</text>',
+                f'<path d="M0 0V{inner_height}H{inner_width}" fill="none" stroke="#bbb"/>',
+                f'<text x="-6" y="4" text-anchor="end">{format_figure(top)}</text>',
+                f'<text x="-6" y="{inner_height + 2}" text-anchor="end">0</text>',
+                f'<text y="{inner_height + 14}">{sizes[0]:,}</text>',
+                f'<text x="{inner_width}" y="{inner_height + 14}" text-anchor="end">{sizes[-1]:,}</text>']
+        for line, costs in lines.items():
+            points = [(round(math.log(size / sizes[0]) / span * inner_width), round((1 - cost / top) * inner_height))
+                      for size, cost in sorted(costs.items())]
+            out.append(f'<polyline points="{" ".join(f"{x},{y}" for x, y in points)}" fill="none" stroke="{colours[line]}"/>')
+            out += [f'<circle cx="{x}" cy="{y}" r="2.5" fill="{colours[line]}"/>' for x, y in points]
+        out.append('</g>')
+    pathlib.Path(file).write_text('\n'.join([*out, '</svg>', '']))

@@ -17,7 +17,7 @@ import hansa_testing as ht
 DOCS = ht.ROOT / 'docs'
 PAGE, RESULTS, README = DOCS / 'benchmarks.md', DOCS / 'benchmarks.json', ht.ROOT / 'README.md'
 OVERVIEW, METHOD = '## Overview', '## How the results were measured'
-CHARTS = ('overview.svg', 'one-node.svg', 'hot-image.svg')
+CHARTS = ('overview.svg', 'one-node.svg', 'hot-image.svg', 'scale.svg')
 README_TABLE = r'(<!-- {} -->\n)(?:\|.*\n)*'
 
 

@@ -1,0 +1,80 @@
+"""The lists that `./dev bench scale` times, and the requests of each page of the web interface that shows content.
+
+A request is a path or a GraphQL selection. The selections follow ui/src/api/search.ts.
+"""
+import json
+
+import search_catalog
+from bulk_load import LARGE, NAMESPACES, SMALL
+
+PAGE = 20  # A registry with 1,000 images fills a page of this size in every list.
+STATE = ('SignatureInfo {Status KeyName Reason} '
+         'Vulnerabilities {Status Count CriticalCount HighCount MediumCount LowCount UnknownCount}')
+REPOSITORY = ('Name Description LastUpdated Size TagCount DownloadCount StarCount Platforms {Os Arch} '
+              f'NewestImage {{Tag Kind ArtifactType Description {STATE}}}')
+IMAGE = (f'RepoName Tag Digest Kind ArtifactType Size DownloadCount TaggedTimestamp TaggedBy {STATE} '
+         'Manifests {Digest Size Platform {Os Arch}}')
+TOTALS = 'Catalog {RepoCount TagCount Size Platforms {Os Arch} IndexState}'
+
+
+def paged(field, arguments, order, results=f'Results {{{IMAGE}}}'):
+    return f'{field}({arguments}, requestedPage: {{limit: {PAGE}, sortBy: {order}}}) {{Page {{TotalCount}} {results}}}'
+
+
+def search(text, order, condition=''):
+    return paged('GlobalSearch', f'query: "{text}", filter: {{{condition}}}', order,
+                 f'Repos {{{REPOSITORY}}} Images {{{IMAGE}}}')
+
+
+def tags(repository, order='PUSH_TIME', text=''):
+    return paged('Tags', f'repo: "{repository}", query: "{text}"', order)
+
+
+def repository_page(name):
+    return [f'Repository(name: "{name}") {{{REPOSITORY} IsStarred IsBookmarked Permissions {{Delete}}}}', tags(name)]
+
+
+def groups(image, other):
+    """Returns {row: requests}, given two images of the repository LARGE."""
+    named, namespace = f'image: "{LARGE}:{image.tag}"', f'/v2/_hansa/namespaces/{NAMESPACES[0]}'
+    referrers, activity = f'/v2/{LARGE}/referrers/{image.manifest.digest}', f'/v2/_hansa/activity?n={PAGE}'
+    return {
+        'list: tags': [f'/v2/{LARGE}/tags/list?n={PAGE}&last=8'],
+        'list: repositories': [f'/v2/_catalog?n={PAGE}&last={SMALL}'],
+        'list: referrers': [referrers],
+        'page: home': [TOTALS, search('', 'UPDATE_TIME'), search('', 'DOWNLOADS'), search('', 'DOWNLOADS', 'IsBookmarked: true')],
+        'page: explore': [search('', 'ALPHABETIC_ASC')],
+        'page: explore by name': [search('app-00001', 'RELEVANCE')],
+        'page: explore by platform': [search('', 'UPDATE_TIME', 'Os: ["linux"], Arch: ["amd64"]')],
+        'page: explore by tag': [search(f':{image.tag[:12]}', 'RELEVANCE')],
+        'page: explore by digest': [search(image.manifest.digest, 'RELEVANCE')],
+        'page: small repository': repository_page(SMALL),
+        'page: large repository': repository_page(LARGE),
+        'page: tags in other orders': [tags(LARGE, order) for order in ('ALPHABETIC_ASC', 'DOWNLOADS', 'SIZE')],
+        'page: filtered tags': [tags(LARGE, text=image.tag[:12])],
+        'page: untagged images': [f'/v2/_hansa/untagged?n={PAGE}&repository={LARGE}'],
+        'page: image': [f'Image({named}) {{{IMAGE} Description PushedBy PushTimestamp LastPullTimestamp IsDeletable}}',
+                        referrers, f'/v2/{LARGE}/blobs/{image.blobs[0].digest}'],
+        'page: base images': [paged('BaseImageList', named, 'UPDATE_TIME')],
+        'page: derived images': [paged('DerivedImageList', named, 'UPDATE_TIME')],
+        'page: compare': [f'Image(image: "{LARGE}:{one.tag}") {{Manifests {{Digest ConfigDigest Layers {{Digest Size}}}}}}'
+                          for one in (image, other)],
+        'page: history of a tag': [f'{activity}&repository={LARGE}&tag={image.tag}'],
+        'page: activity': [activity],
+        'page: namespaces': ['/v2/_hansa/namespaces'],
+        'page: namespace': [namespace, f'{namespace}/repositories?n={PAGE}'],
+        'page: space': [f'{namespace}/space'],
+        'page: cluster': ['/v2/_hansa/cluster'],
+        'page: storage': ['/v2/_hansa/gc', search('', 'SIZE')],
+        'page: push mirrors': ['/v2/_hansa/admin/push-mirrors'],
+    }
+
+
+def send(client, requests):
+    for request in requests:
+        if request.startswith('/'):
+            client.expect(200, 'GET', request)
+            continue
+        body = json.dumps({'query': f'{{result: {request}}}'}).encode()
+        answer = json.loads(client.expect(200, 'POST', search_catalog.PATH, body, {'Content-Type': 'application/json'}).body)
+        assert not answer.get('errors') and answer['data']['result'], answer
