@@ -142,7 +142,7 @@ std::string bounded_json(const JsonValue& value) {
 }
 
 // The result refers to `parser`.
-JsonValue parse_json(simdjson::dom::parser& parser, std::string_view text) {
+JsonValue parse_document(simdjson::dom::parser& parser, std::string_view text) {
   if (const auto error = parser.allocate(text.size(), oci::max_json_depth)) return error;
   return parser.parse(simdjson::padded_string(text).data(), text.size(), /*realloc_if_needed=*/false);
 }
@@ -238,7 +238,7 @@ Fingerprint fingerprint_of(std::string_view digest) {
 
 void read_manifest_body(std::string_view body, ManifestFields& fields) {
   simdjson::dom::parser parser;
-  const JsonValue root = parse_json(parser, body);
+  const JsonValue root = parse_document(parser, body);
   if (!root.is_object()) return;
   fields.annotations = text_map_of(root["annotations"]);
   fields.layers.clear();
@@ -284,7 +284,7 @@ Content describe_manifest(ManifestFields fields) {
 
 void add_config(std::string_view blob, Content& content) {
   simdjson::dom::parser parser;
-  const JsonValue root = parse_json(parser, blob);
+  const JsonValue root = parse_document(parser, blob);
   content.summary.config_state = root.is_object() ? ConfigState::read : ConfigState::invalid;
   if (!root.is_object()) return;
   if (content.summary.config.media_type == helm_config_type) {
