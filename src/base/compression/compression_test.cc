@@ -14,7 +14,8 @@ TEST(Compression, RestoresInputUpToTheLimit) {
 
 TEST(Compression, DictionaryShortensFrameAndIsNeededToReadIt) {
   const std::string text = "application/vnd.oci.image.layer.v1.tar+gzip";
-  const auto frame = compress(text, text);
+  const std::string dictionary = text;  // zstd ignores a dictionary that shares its memory with the input.
+  const auto frame = compress(text, dictionary);
   EXPECT_LT(frame.size(), compress(text).size());
   EXPECT_EQ(decompress(frame, 100, text).value(), text);
   EXPECT_FALSE(decompress(frame, 100));
