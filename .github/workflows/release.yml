@@ -52,8 +52,8 @@ jobs:
         run: test "$GITHUB_REF_NAME" = "v$(build/release/hansa version | cut -d' ' -f2)"
       - name: Test
         run: |
-          ./dev test --fast
-          ./dev test packages_test
+          ./dev test --release --fast
+          ./dev test --release packages_test
       - name: Package
         if: matrix.debian == 12
         run: ./dev package

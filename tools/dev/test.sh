@@ -5,7 +5,7 @@
 PYTEST_WORKERS=${HANSA_PYTEST_WORKERS:-$((JOBS * 2 + 1))}
 # The C++ tests of --integration: those that need more than the distribution's packages, or root, and the long ones.
 INTEGRATION_CTESTS='/(v36|Current|CurrentEtcd|SeaweedFS|dynalite|azure|gcs)( |$)|S3Server|LogStoreOnServers|TableLogTest'
-INTEGRATION_CTESTS+='|^sim: ([0-9]|traffic|memory)|PowerCutBetweenAnyTwo|NoBitFlip|ResponseTimeoutIsAmbiguous'
+INTEGRATION_CTESTS+='|^sim: ([0-9]|traffic)|PowerCutBetweenAnyTwo|NoBitFlip|ResponseTimeoutIsAmbiguous'
 INTEGRATION_CTESTS+='|^year: |^inprocess: Cluster|ThousandConcurrentBarriers|RootMayNotWrite'
 PYTEST_NO_TESTS=5  # The exit status of pytest when it selected no test.
 
@@ -91,7 +91,7 @@ run_tests() {
     case $1 in
       --fast) tier=fast ;;
       --integration) tier=integration ;;
-      --dev) preset=dev ;;
+      --dev | --release) preset=${1#--} ;;
       --nightly) tier=nightly ;;
       --nightly=?*) tier=nightly stages=${1#--nightly=} ;;
       -*) die "unknown option $1; see ./dev help" ;;
@@ -100,7 +100,7 @@ run_tests() {
     shift
   done
   [ $tier != fast ] || [ -z "$pattern" ] || die "--fast takes no pattern; use ./dev test PATTERN"
-  [ $tier != nightly ] || [ $preset != dev ] || die "--nightly chooses its own builds; leave out --dev"
+  [ $tier != nightly ] || [ $preset = quick ] || die "--nightly chooses its own builds; leave out --$preset"
   for stage in ${stages//,/ }; do
     [[ ",$NIGHTLY_STAGES," == *",$stage,"* ]] || die "--nightly has no stage $stage; its stages are $NIGHTLY_STAGES"
   done
@@ -166,6 +166,7 @@ run_nightly_stage() { # stage, pattern
       for workload in --cluster --oracle --bucket; do
         python3 tools/seeds.py "$workload" --busy --seeds 300 --from 1000 || die "a seed failed; its command is above"
       done
+      build/quick/hansa_sim --memory --seeds 1 || die "the memory use of a node grew"
       python3 tools/seeds.py --scale || die "100 disk nodes exceed a limit; it is named above"
       python3 tools/seeds.py --scale --bucket || die "100 stateless nodes exceed a limit; it is named above"
       ;;
