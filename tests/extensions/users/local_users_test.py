@@ -204,7 +204,9 @@ class OneNode(ht.TestCase):
         file = self.node.directory / 'htpasswd'
         (self.directory / 'next').write_text(file.read_text() + '\nann:!\n')
         (self.directory / 'next').replace(file)
-        ht.wait_for(lambda: reads(url, ANN) == [401], 60, 'the file is reloaded')
+        # The lock refuses logins a moment before the reload has ended.
+        ht.wait_for(lambda: call(url, 'GET', f'{USERS}/ann').json['inHtpasswd'], 60, 'the file is reloaded')
+        self.assertEqual(reads(url, ANN), [401])
         self.assertEqual(reads(url, *earlier), [401] * len(earlier))
         self.assertEqual(refusal(call(url, 'DELETE', f'{USERS}/root')), (409, 'name'))
         self.assertEqual(call(url, 'DELETE', f'{USERS}/ann').status, 200)
