@@ -69,6 +69,7 @@ class Throttling(bt.TestCase):
         self.assertTrue(ends, name)
         node.blob('app', ht.sha256(blob))
 
+    @pytest.mark.nightly
     def test_every_step_of_an_upload_outlasts_it(self):
         self.starting = threading.Lock()
         steps = {'small': (1000, lambda handler: True),

@@ -120,6 +120,7 @@ class LogInTable(LogInBucket):
 
 @pytest.mark.slow
 class IdleNodes(bt.TestCase):
+    @pytest.mark.nightly
     def test_gap_is_repaired_without_any_command(self):
         """Lasts as long as the interval between two inspections, which is a minute."""
         server = self.server(config=self.store.config())

@@ -50,6 +50,7 @@ class TlsNode(ct.tool.Node):
 
 @pytest.mark.slow
 class WrongUrls(ct.TestCase):
+    @pytest.mark.nightly
     def test_only_members_that_answer_at_their_url_get_redirects_and_the_others_are_reported(self):
         files = ht.Certificates(self.directory / 'certs')
         cluster = ct.DisposableCluster(self.directory / 'cluster')

@@ -20,5 +20,6 @@ class Conformance(ct.SharedCluster):
     def test_profile_1_1(self):
         self.run_profile('1.1')
 
+    @pytest.mark.nightly
     def test_development_profile(self):
         self.run_profile('dev')

@@ -18,6 +18,7 @@ LOSSES = int(os.environ.get('HANSA_DISK_LOSSES') or (2 if ht.FULL else 1))
 
 @pytest.mark.slow
 class DiskLoss(ct.TestCase):
+    @pytest.mark.nightly
     def test_no_acknowledged_image_is_lost_after_consecutive_disk_losses(self):
         cluster, rng = self.cluster(), random.Random(8)
         for turn in range(LOSSES):

@@ -114,6 +114,7 @@ class ClusterFullOfImages(OfImages, ClusterDisks, ct.TestCase):
     pass
 
 
+@pytest.mark.nightly
 class ClusterFullOfKeptContent(OfKeptContent, ClusterDisks, ct.TestCase):
     pass
 
@@ -123,6 +124,7 @@ class ClusterFullOfOneUpload(OfOneUpload, ClusterDisks, ct.TestCase):
 
 
 @pytest.mark.slow
+@pytest.mark.nightly
 class ClusterFilledByAnotherProgram(ClusterDisks, ct.TestCase):
     def take_all_space(self):
         for disk in self.disks:
@@ -219,6 +221,7 @@ class HistoryChanges(HistoryBytes):
 # --- etcd ---
 
 @pytest.mark.slow
+@pytest.mark.nightly
 class ManagedEtcd(full_etcd.Row, ct.TestCase):
     def while_full(self):
         self.restart_all(lambda: self.exhaust(b'other/replaced'))

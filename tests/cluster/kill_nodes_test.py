@@ -19,6 +19,7 @@ MAX_DELAY = 2.0  # seconds before each kill and each restart
 
 
 @pytest.mark.slow
+@pytest.mark.nightly
 class KillLoop(ct.TestCase):
     def test_acknowledged_images_survive_repeated_kills(self):
         cluster = self.cluster()

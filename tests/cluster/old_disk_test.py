@@ -42,6 +42,7 @@ class OldCopy(ct.TestCase):
     def test_disk_restored_from_an_offline_copy_gets_a_new_id_and_is_repaired(self):
         self.restores(self.copy_at_rest)
 
+    @pytest.mark.nightly
     def test_disk_restored_from_a_live_snapshot_gets_a_new_id_and_is_repaired(self):
         self.restores(self.copy_frozen)
 
@@ -153,6 +154,7 @@ class RollbackOfTheQuorum(ct.TestCase):
     """A restored voter elects one that was down, while the only voter with the newest commits is away. No node can know
     of the loss until that one returns."""
 
+    @pytest.mark.nightly
     def test_a_voter_that_stalls_on_lost_entries_raises_the_alarm_and_is_replaced(self):
         self.lose_commits(reuse_term=False)
 

@@ -61,6 +61,7 @@ class PageCase(ct.TestCase):
 
 @pytest.mark.slow
 class ClusterPage(PageCase):
+    @pytest.mark.nightly
     def test_every_node_shows_members_traffic_and_a_failure_without_a_reload(self):
         cluster = self.cluster()
         one, two, three = cluster.nodes

@@ -100,6 +100,7 @@ class FirstReadiness(ct.TestCase):
         digest, _ = client.push_image('app', 'v2')
         self.assertEqual((ct.Node(cluster.urls[2], 60.0).tag('app', 'v2'), one.pid), ((digest, False), pid))
 
+    @pytest.mark.nightly
     def test_volumes_that_are_replaced_as_fast_as_readiness_allows_lose_no_blob(self):
         cluster = self.cluster(kind=rt.ReplicaCluster, own=[{}] * 3, extra={'cluster': {'replicas': 2}})
         client = ct.Node(cluster.urls[0], 60.0)

@@ -119,6 +119,7 @@ class RollingRestart(ct.SharedCluster):
     def test_conformance_1_1(self):
         self.run_profile('1.1')
 
+    @pytest.mark.nightly
     def test_conformance_of_the_development_profile(self):
         self.run_profile('dev')
 

@@ -12,6 +12,7 @@ BLOBS, SIZE = 1100, 2000
 
 @pytest.mark.slow
 class Zones(ct.TestCase):
+    @pytest.mark.nightly
     def test_shares_are_even_a_join_moves_little_and_a_lost_zone_loses_nothing(self):
         self.zones = list('aabbcc')
         self.nodes = self.cluster(kind=rt.ReplicaCluster, own=[{'node': {'zone': zone}} for zone in self.zones],

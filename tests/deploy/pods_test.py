@@ -89,6 +89,7 @@ class OnDisks(ChartCase):
         self.assertEqual([self.probe(pod, kind) for kind in ('startup', 'liveness', 'readiness')], [True, True, False])
         self.assertIsNone(self.cluster_id(pod))
 
+    @pytest.mark.nightly
     def test_the_pods_form_one_cluster_and_keep_it(self):
         values = chart.guide_values('disk') | {'clusterSecret': {'acceptedKey': 'next'}}
         self.install(values)

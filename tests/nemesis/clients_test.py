@@ -101,6 +101,7 @@ class SoakCluster(ct.DisposableCluster):
 
 
 @pytest.mark.slow
+@pytest.mark.nightly
 class RealClients(ct.TestCase):
     def test_no_pull_fails_after_a_fault_and_no_push_fails_in_a_drain(self):
         real_clients.require()

@@ -784,6 +784,7 @@ class Clusters(ht.TestCase):
         self.assertEqual({key: mt.pull(pm.url_of(west), *key) for key in expected}, expected)
         self.assertIn(f'{len(expected)} equal, 0 different', pm.command(survivors[1], 'compare', 'west'))
 
+    @pytest.mark.nightly
     def test_sites_end_equal_after_an_outage_and_a_kill_on_disks(self):
         self.check_outage_and_kill('disks')
 

@@ -55,6 +55,7 @@ class Forms(ht.TestCase):
 @pytest.mark.slow
 @pytest.mark.release_only
 class TeamOnThreeNodes(ht.TestCase):
+    @pytest.mark.nightly
     def test_on_disks(self):
         self.check('disks')
 
