@@ -157,6 +157,26 @@ class Targets(Case):
         self.assertEqual(self.settle(), {'app:stays': 'failed'})
         self.assertEqual([tag for tag in signatures if value(self.west, 'app', tag)], signatures[:1])
 
+    def test_a_signature_is_deleted_although_the_delete_of_its_image_is_late(self):
+        self.start(deletes=True)
+        signature = pm.signature_tag(push(self.east, 'app', 'late'))
+        for tag in (signature, 'a', 'b'):
+            push(self.east, 'app', tag)
+        self.arrive()
+        examined = []
+
+        def is_early_delete(request):
+            if request.path.endswith('/tags/list'):  # Only the decision on the signature needs the list.
+                examined.append(request)
+            return request.method == 'DELETE' and request.path.endswith('/late') and not examined
+
+        # The target claims success and keeps the tag, so the delete is repeated.
+        with self.proxy.failing(store_proxy.only(is_early_delete, store_proxy.error(202, 'accepted'))):
+            for tag in ('late', signature):
+                pm.delete(self.east, 'app', tag)
+            self.assertEqual(self.settle(), {})
+        self.assertEqual([tag for tag in ('late', signature) if value(self.west, 'app', tag)], [])
+
     def test_lost_children_and_blobs_are_compared_and_repaired_by_a_check_or_a_reset(self):
         self.start_kind('distribution')
         children = [push(self.east, 'app', None) for _ in range(2)]

@@ -119,7 +119,8 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
   co_return co_await writer_.save(item, std::nullopt);
 }
 
-// Returns true if a tag at the target leads to the subject of an attachment, or may do so.
+// Returns true if a tag at the target leads to the subject of an attachment, or may do so. Fails with
+// ErrorCode::precondition, which causes another attempt, while the delete of that tag is pending.
 io::Task<Result<bool>> Remover::is_subject_tagged(const Item& item, std::optional<Uses>& uses) {
   HANSA_CO_RETURN_IF_ERROR(co_await refresh_uses(item.destination, uses));
   HANSA_CO_TRY(const auto subjects, subjects_above(rule_, item));
@@ -130,7 +131,11 @@ io::Task<Result<bool>> Remover::is_subject_tagged(const Item& item, std::optiona
       const auto& [tag, value] = entry->second;
       if (oci::subject_of(tag.text(), value)) continue;  // It names an attachment.
       HANSA_CO_TRY(const auto left, co_await rule_.target->find_manifest(item.destination, tag));
-      if (left) co_return true;  // The tag is read again, because this run may have deleted it.
+      if (!left) continue;  // The tag is read again, because this run may have deleted it.
+      // Keeping is final, so it must not rest on a tag whose own delete is only late.
+      HANSA_CO_TRY(const Item image, read_item(rule_, {item.id.repository, tag}));
+      if (image.state != State::held && image.state != State::deleting) co_return true;
+      co_return make_error(ErrorCode::precondition, "the tag " + tag.text() + " must be deleted first");
     }
   }
   co_return uses->denial.has_value();
