@@ -63,7 +63,8 @@ class RollingUpgrade(ct.TestCase):
             self.assertIn('format', cluster.hansa('cluster', 'raise-format', cluster.nodes[0].config).stdout)
 
     def replace(self, cluster, node, program):
-        cluster.wait(lambda: cluster.hansa('cluster', 'may-stop', node.config, check=False).returncode == 0, 90,
+        installed = pathlib.Path(f'/proc/{node.pid}/exe').resolve()  # The guide asks before it installs a version.
+        cluster.wait(lambda: ht.run(installed, 'cluster', 'may-stop', node.config, check=False).returncode == 0, 90,
                      f'node {node.number} may stop', pause=0.25)
         cluster.terminate(node.number)
         cluster.tool.program = program
@@ -80,7 +81,7 @@ class RollingUpgrade(ct.TestCase):
 
     def check_status(self, cluster, program):
         def is_finished():
-            status = json.loads(cluster.hansa('cluster', 'status', '--json', cluster.nodes[0].config).stdout)
+            status = json.loads(ht.run(program, 'cluster', 'status', '--json', cluster.nodes[0].config).stdout)
             return [member['version'] for member in status['members']] == [version_of(program)] * len(cluster.nodes)
         cluster.wait(is_finished, 120, 'the cluster is healthy, and all members have the version', pause=0.25)
 
