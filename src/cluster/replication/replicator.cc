@@ -81,11 +81,6 @@ io::Task<bool> no_live_peer_has(const Replicator::Ports* ports, oci::Digest dige
 
 }  // namespace
 
-void Replicator::run(io::TaskScope& scope) {
-  scope_ = &scope;
-  scope.spawn("replicator", loop());
-}
-
 void Replicator::note_lost(const oci::Digest& digest) {
   if (mutant(Mutant::corruption_keeps_watermark)) return;
   const MutexLock lock(mutex_);
@@ -123,7 +118,8 @@ void Replicator::update_progress() {
   progress_.time_left = scanned_ ? throughput_.time_for(missing_.bytes()) : std::nullopt;
 }
 
-io::Task<void> Replicator::loop() {
+void Replicator::run(io::TaskScope& scope) {
+  scope_ = &scope;
   const auto step = [this]() -> io::Task<Result<void>> {
     auto done = co_await round();
     if (!done && done.error().code == ErrorCode::cancelled) co_return done;
@@ -131,9 +127,9 @@ io::Task<void> Replicator::loop() {
     update_progress();
     co_return done;
   };
-  return io::every(
-      io::now_and_after(round_interval), step,
-      {ports_.log, LogLevel::warn, "failed to advance the replication watermark; retrying", publish_interval});
+  scope.spawn("replicator", io::every(io::now_and_after(round_interval), step,
+                                      {ports_.log, LogLevel::warn,
+                                       "failed to advance the replication watermark; retrying", publish_interval}));
 }
 
 io::Task<Result<void>> Replicator::round() {

@@ -123,7 +123,6 @@ class Replicator {
     std::string key;
     std::string value;
   };
-  io::Task<void> loop();
   io::Task<Result<void>> round();
   Result<void> follow();
   bool must_reload() const;
