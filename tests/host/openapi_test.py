@@ -2,6 +2,7 @@
 import contextlib
 import json
 import pathlib
+import os
 import re
 import subprocess
 import urllib.parse
@@ -128,7 +129,8 @@ class OpenApi(ht.TestCase):
         url = self.start_node()
         subprocess.run([program, '--config-file', ht.ROOT / 'tests/schemathesis/schemathesis.toml', 'run',
                         ht.ROOT / 'docs/reference/openapi.yaml', '--url', url, '--auth', 'alice:secret'],
-                       cwd=self.directory, check=True)
+                       cwd=self.directory, check=True,
+                       env=os.environ | {'SCHEMATHESIS_HOOKS': str(ht.ROOT / 'tests/schemathesis/hooks.py')})
         Administrator(url, mt.SECONDS).expect(200, 'GET', '/v2/_hansa/admin/users')  # The login still works.
 
     def test_the_examples_work_and_responses_have_exactly_the_described_fields(self):
