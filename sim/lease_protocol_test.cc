@@ -4,9 +4,9 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <type_traits>
 #include <vector>
 
+#include "catalog/records/format_record.h"
 #include "extensions/accounts/node_part.h"
 #include "sim/bucket_cluster.h"
 #include "sim/sim_cluster.h"
@@ -18,6 +18,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr io::Duration span = 2s;
+constexpr io::Duration tick = 1min;     // Of garbage collection.
 constexpr io::Duration prompt = 500ms;  // Longer than any operation that waits for no silent reader.
 
 template <class Cluster>
@@ -25,7 +26,10 @@ class LeaseProtocol : public ::testing::Test {
  protected:
   explicit LeaseProtocol(std::size_t nodes = 3) : cluster(world, {.nodes = nodes}) {
     cluster.set_read_leases({.settings = {.span = span, .idle_limit = 10s}});
-    cluster.customise([](std::size_t, node::Ports&, node::Options& options) { accounts::add_to(options); });
+    cluster.customise([](std::size_t, node::Ports&, node::Options& options) {
+      accounts::add_to(options);
+      options.gc.grace = 8 * tick;
+    });
     cluster.start_all();
     EXPECT_TRUE(cluster.wait_until_joined(1min));
     EXPECT_TRUE(push(0, "app", "old"));
@@ -66,6 +70,23 @@ class LeaseProtocol : public ::testing::Test {
         i, [=](node::Node& node) { return node.registry().head_manifest(alice(), name(repository), latest()); });
     if (!head) return std::string(to_string(head.error().code));
     return std::string(head->stale ? "stale " : "") + (head->digest == sha256(index("old")) ? "old" : "new");
+  }
+  bool upload(std::size_t i, const std::string& content) {
+    io::MemorySource source(as_bytes(content));
+    const auto push = [&](node::Node& node) {
+      return node.registry().push_blob(alice(), name("fresh"), sha256(content), source);
+    };
+    return call<void>(i, push).has_value();
+  }
+  Result<registry::BlobHead> head_blob(std::size_t i, const std::string& content) {
+    return call<registry::BlobHead>(
+        i, [&](node::Node& node) { return node.registry().head_blob(alice(), name("fresh"), sha256(content)); });
+  }
+  // Returns true if the node answers a pusher's HEAD without a barrier or a commit, both of which take time.
+  bool answers_at_once(std::size_t i, const std::string& content, bool present) {
+    const std::uint64_t barriers = cluster.node(i)->status().metadata->barriers;
+    EXPECT_EQ(head_blob(i, content).has_value(), present);
+    return cluster.node(i)->status().metadata->barriers == barriers;
   }
   read_lease::Statistics statistics(std::size_t i) { return cluster.node(i)->status().read_leases.value(); }
   void read_for(io::Duration time) {
@@ -183,17 +204,12 @@ TYPED_TEST(LeaseProtocol, RevokedSessionIsRefusedOnlyOnceNoLeaseAcceptsIt) {
   EXPECT_FALSE(this->statistics(2).held);
 }
 
-TYPED_TEST(LeaseProtocol, NewBlobWaitsForReadersOnlyOnACommitLogAndIsNeverReportedAbsent) {
+TYPED_TEST(LeaseProtocol, NewBlobWaitsForReadersAndIsNeverReportedAbsent) {
   this->take_leases();
   this->isolate(2);
   const std::string content = "layer";
-  io::MemorySource source(as_bytes(content));
-  const auto upload = [&](node::Node& node) {
-    return node.registry().push_blob(this->alice(), this->name("fresh"), sha256(content), source);
-  };
-  const bool waits = std::is_same_v<TypeParam, BucketCluster>;
-  EXPECT_EQ(this->time_of([&] { EXPECT_TRUE(this->template call<void>(0, upload)); }) >= prompt, waits);
-  ASSERT_EQ(this->statistics(2).held, !waits);
+  EXPECT_GE(this->time_of([&] { EXPECT_TRUE(this->upload(0, content)); }), prompt);
+  ASSERT_FALSE(this->statistics(2).held);
   const auto pulled = this->template call<registry::BlobContent>(2, [&](node::Node& node) {
     return node.registry().get_blob(this->alice(), this->name("fresh"), sha256(content));
   });
@@ -249,26 +265,33 @@ TEST_F(LoneStatelessNode, TakesALeaseAndWaitsForNoReader) {
   EXPECT_EQ(statistics(0).waits, 0U);
 }
 
-using LeasesOnALog = LeaseProtocol<BucketCluster>;
+TYPED_TEST(LeaseProtocol, HeadOfAPusherPassesABarrierOnlyIfTheBlobMayNeedARenewal) {
+  this->take_leases();
+  EXPECT_TRUE(this->answers_at_once(1, "layer", false));
+  ASSERT_TRUE(this->upload(1, "layer"));
+  EXPECT_TRUE(this->answers_at_once(1, "layer", true));
+  this->read_for(tick + span);
+  EXPECT_FALSE(this->answers_at_once(1, "layer", true)) << "the lease may hide a second tick";
+}
 
-TEST_F(LeasesOnALog, PusherLearnsOfAnAbsentBlobAtOnceButPassesABarrierForAPresentOne) {
-  take_leases();
-  const std::string content = "layer";
-  const auto head = [&](std::size_t i) {
-    return call<registry::BlobHead>(
-        i, [&](node::Node& node) { return node.registry().head_blob(alice(), name("fresh"), sha256(content)); });
-  };
-  EXPECT_EQ(time_of([&] { EXPECT_EQ(head(1).error().code, ErrorCode::not_found); }), 0s);
-  cluster.cut_from_metadata(2);
-  io::MemorySource source(as_bytes(content));
-  ASSERT_TRUE(call<void>(
-      0, [&](node::Node& node) { return node.registry().push_blob(alice(), name("fresh"), sha256(content), source); }));
-  EXPECT_GT(time_of([&] { EXPECT_TRUE(head(1)); }), 0s);
-  const auto cut_off = head(2);
+TYPED_TEST(LeaseProtocol, ReaderThatLacksAnUploadDoesNotReportItAsAbsent) {
+  this->take_leases();
+  this->cluster.cut_from_metadata(2);
+  ASSERT_TRUE(this->upload(0, "layer"));
+  const auto cut_off = this->head_blob(2, "layer");
   EXPECT_TRUE(cut_off || cut_off.error().code == ErrorCode::unavailable);
 }
 
 using LeasesOnEtcd = LeaseProtocol<SimCluster>;
+
+TEST_F(LeasesOnEtcd, LeaseProvesNoAbsenceWhileOlderVersionsMayBeMembers) {
+  take_leases();
+  const meta::Commit lower{
+      "lower", {}, {{std::string(catalog::format_key), catalog::encode(catalog::FormatRecord{})}}, {}};
+  ASSERT_TRUE(call<meta::CommitOutcome>(1, [&](node::Node& node) { return node.metadata().commit(lower); }));
+  read_for(prompt);
+  EXPECT_FALSE(answers_at_once(1, "layer", false));
+}
 
 TEST_F(LeasesOnEtcd, CachedAnswersAndPromisesFromBeforeARestoreAreDropped) {
   take_leases();

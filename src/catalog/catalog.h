@@ -154,8 +154,8 @@ class Catalog {
   // Waits for the view to catch up. A snapshot taken afterwards includes every commit acknowledged before the call.
   io::Task<Result<meta::BarrierResult>> barrier();
   // Like barrier(), but returns at once if this node has a read lease. The view may then lack what no client has seen
-  // yet, and also new blobs, new repositories and the records of background work (records/record_kinds.cc). It is
-  // meant for answers about the content or the credential that `scope` names, and for nothing else. See ReadLeases.
+  // yet, the records of background work (records/record_kinds.cc) and, without complete_round, new blobs. It is meant
+  // for answers about the content or the credential that `scope` names, and for nothing else. See ReadLeases.
   io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) {
     ReadLeases* const leases = leases_;
     return leases != nullptr ? leases->begin_read(scope) : barrier();

@@ -23,29 +23,46 @@ struct FoundBlob {
   catalog::BlobState state;
   catalog::Revision revision = 0;
   bool stale = false;
+  bool leased = false;
+  bool may_need_renewal = false;  // Only find_blob_for_push() sets it.
 };
 
-// What a client does about a blob that is reported as absent. A wrong report harms only a client that fails.
-enum class IfBlobAbsent : std::uint8_t { fails, uploads };
-
-io::Task<Result<FoundBlob>> find_blob(ConsistentReader& reader, const auth::Access& who,
-                                      const oci::RepositoryName& repository, const oci::Digest& digest,
-                                      Freshness freshness, IfBlobAbsent client = IfBlobAbsent::fails) {
-  const auto query = [&repository, &digest, client](ReadView& view) -> Result<FoundBlob> {
-    HANSA_TRY(auto state, view.snapshot.blob(repository, digest));
-    if (!state && client == IfBlobAbsent::fails) {
-      HANSA_RETURN_IF_ERROR(catalog::CoveredLinks(view.snapshot).require_known_absence(repository, digest));
-    }
-    if (!state) return not_found_error(view, repository, no_blob(repository, digest));
-    return FoundBlob{
-        .state = *std::move(state), .revision = view.snapshot.revision(), .stale = view.outage.has_value()};
-  };
-  return reader.read(repository.text(), freshness, query, who.barrier());
+Result<FoundBlob> look_up_blob(ReadView& view, const oci::RepositoryName& repository, const oci::Digest& digest) {
+  HANSA_TRY(auto state, view.snapshot.blob(repository, digest));
+  if (!state) return not_found_error(view, repository, no_blob(repository, digest));
+  return FoundBlob{.state = *std::move(state),
+                   .revision = view.snapshot.revision(),
+                   .stale = view.outage.has_value(),
+                   .leased = view.leased};
 }
 
-bool view_lacks_blob(catalog::Catalog& catalog, const oci::RepositoryName& repository, const oci::Digest& digest) {
-  const auto blob = catalog.read(&catalog::Snapshot::blob, repository, digest);
-  return blob && !*blob;
+// A client that pulls fails if the blob is reported as absent, so the absence must be certain.
+io::Task<Result<FoundBlob>> find_blob(ConsistentReader& reader, const auth::Access& who,
+                                      const oci::RepositoryName& repository, const oci::Digest& digest) {
+  const auto query = [&repository, &digest](ReadView& view) -> Result<FoundBlob> {
+    auto found = look_up_blob(view, repository, digest);
+    if (found) return found;
+    HANSA_RETURN_IF_ERROR(catalog::CoveredLinks(view.snapshot).require_known_absence(repository, digest));
+    return found;
+  };
+  return reader.read(repository.text(), Freshness::lease, query, who.barrier());
+}
+
+// A renewal depends on the GC clock, of which a lease may hide `ticks_per_lease` ticks. So the lease is enough only
+// for a blob that is absent, or that would need no renewal even after those ticks.
+io::Task<Result<FoundBlob>> find_blob_for_push(ConsistentReader& reader, const auth::Access& who,
+                                               const oci::RepositoryName& repository, const oci::Digest& digest,
+                                               std::uint64_t ticks_per_lease) {
+  const auto query = [&](ReadView& view) -> Result<FoundBlob> {
+    HANSA_TRY(FoundBlob found, look_up_blob(view, repository, digest));
+    if (found.stale) return found;
+    const std::uint64_t missed_ticks = found.leased ? ticks_per_lease : 0;
+    HANSA_TRY(found.may_need_renewal, may_need_renewal(view.snapshot, repository, digest, found.state, missed_ticks));
+    return found;
+  };
+  HANSA_CO_TRY(FoundBlob found, co_await reader.read(repository.text(), Freshness::lease, query, who.barrier()));
+  if (!found.leased || !found.may_need_renewal) co_return found;
+  co_return co_await reader.read(repository.text(), Freshness::barrier_or_stale, query);
 }
 
 // Returns 0 if the repository lacks the blob.
@@ -79,14 +96,10 @@ std::shared_ptr<blob::BlobReader> attach_handle(std::shared_ptr<blob::BlobReader
 io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryName repository, oci::Digest digest) {
   HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::read, repository));
   const bool may_push = who.may_push(repository);
-  const IfBlobAbsent client = may_push ? IfBlobAbsent::uploads : IfBlobAbsent::fails;
-  // A push to a bucket asks for each new blob, and a lease may prove that it is absent.
-  if (may_push && is_on_bucket() && view_lacks_blob(deps_.catalog, repository, digest)) {
-    HANSA_CO_RETURN_IF_ERROR(co_await find_blob(deps_.reader, who, repository, digest, Freshness::lease, client));
-  }
-  // A renewal depends on the GC clock, which a lease does not keep current.
-  const Freshness freshness = may_push ? Freshness::barrier_or_stale : Freshness::lease;
-  HANSA_CO_TRY(const FoundBlob found, co_await find_blob(deps_.reader, who, repository, digest, freshness, client));
+  const catalog::TickNumber tick = deps_.catalog.newest_tick();
+  auto lookup = may_push ? find_blob_for_push(deps_.reader, who, repository, digest, deps_.ticks_per_lease)
+                         : find_blob(deps_.reader, who, repository, digest);
+  HANSA_CO_TRY(const FoundBlob found, co_await std::move(lookup));
   const bool stale = found.stale;
   if (PullHook* hook = pull_hook(repository, found.state); hook != nullptr && !may_push) {
     HANSA_CO_RETURN_IF_ERROR(
@@ -103,7 +116,7 @@ io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryNa
       co_return no_blob(repository, digest);
     }
   }
-  if (!stale && may_push) {
+  if (!stale && may_push && (found.may_need_renewal || deps_.catalog.newest_tick() != tick)) {
     catalog::Planner plan = [repository, digest](const catalog::Planning& planning) {
       return plan_renew_blob(planning, repository, digest);
     };
@@ -153,7 +166,7 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
     state = lookups_.find(barrier, repository, digest);
   }
   if (!state) {
-    HANSA_CO_TRY(FoundBlob found, co_await find_blob(deps_.reader, who, repository, digest, Freshness::lease));
+    HANSA_CO_TRY(FoundBlob found, co_await find_blob(deps_.reader, who, repository, digest));
     state = std::make_shared<const catalog::BlobState>(std::move(found.state));
     stale = found.stale;
     if (caches_lookups()) lookups_.put({}, found.revision, repository, digest, state);

@@ -24,6 +24,7 @@ class BlobService {
     io::Random& random;
     Logger& log;
     const Hooks* hooks = nullptr;
+    std::uint64_t ticks_per_lease = catalog::renew_age;  // See RegistryOptions.
   };
   // `secret` is the key that signs redirect tickets.
   BlobService(Dependencies deps, KeyRing secret)

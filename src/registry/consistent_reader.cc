@@ -11,7 +11,8 @@ bool needs_barrier(const meta::BarrierResult& begun, const Error& error) {
 
 Result<ReadView> ConsistentReader::view_after(const Result<meta::BarrierResult>& begun, Freshness freshness) {
   auto fresh = begun ? catalog_.snapshot() : Result<catalog::Snapshot>(begun.error());
-  if (fresh) return ReadView{.snapshot = *std::move(fresh), .outage = std::nullopt};
+  if (fresh)
+    return ReadView{.snapshot = *std::move(fresh), .outage = std::nullopt, .leased = catalog::is_leased(*begun)};
   if (freshness == Freshness::barrier || !is_outage(fresh.error())) return std::move(fresh).error();
   return stale_view(std::move(fresh).error());
 }

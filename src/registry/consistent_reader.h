@@ -24,6 +24,7 @@ namespace hansa::registry {
 struct ReadView {
   catalog::Snapshot snapshot;
   std::optional<Error> outage;  // The error that prevented a barrier. Set if and only if the snapshot is stale.
+  bool leased = false;          // A read lease took the place of the barrier, so the snapshot may lack recent ticks.
 };
 
 // What a read requires before it takes a snapshot.
@@ -34,8 +35,8 @@ enum class Freshness : std::uint8_t {
 };
 
 // Returns true if a read that began as `begun` must be repeated after a barrier before it reports `error`. That is the
-// case if it ran under a read lease and did not find a blob or a repository: an upload does not wait for nodes with
-// leases, so their views may lack it. Returns false if uploads do wait (catalog::complete_round).
+// case if it ran under a read lease and did not find a blob or a repository: the uploads of earlier versions do not
+// wait for nodes with leases, so their views may lack it. Returns false if all do wait (catalog::complete_round).
 bool needs_barrier(const meta::BarrierResult& begun, const Error& error);
 
 class ConsistentReader {

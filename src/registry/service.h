@@ -55,6 +55,9 @@ struct RegistryOptions {
   // How long after its last successful barrier the node may still serve stale reads (P6). Leave it unset if the
   // metadata store is local.
   std::optional<io::Duration> max_staleness = std::nullopt;
+  // The most GC ticks that can begin during one read lease. With catalog::renew_age or more, a HEAD that tells a client
+  // to skip an upload always passes a barrier.
+  std::uint64_t ticks_per_lease = catalog::renew_age;
   catalog::PullCounter* pulls = nullptr;         // Counts manifest pulls. May be null.
   catalog::RecentPulls* recent_pulls = nullptr;  // Receives the pulls by digest. May be null.
   const Hooks* hooks = nullptr;                  // See hooks.h. May be null.

@@ -106,6 +106,10 @@ Result<Plan> plan_mount(const Planning& planning, const Mount& mount);
 // manifest is absent.
 Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest);
 Result<Plan> plan_renew_manifest(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest);
+// Returns false if plan_renew_blob() has nothing to do for `blob`, even if `view` lacks up to `missed_ticks` ticks and
+// the changes between them. A tag that the view shows may have gone meanwhile, but then the blob is at most that old.
+Result<bool> may_need_renewal(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
+                              const BlobState& blob, std::uint64_t missed_ticks);
 
 // Stores a manifest and its tags. Fails with
 // - ErrorCode::missing_reference for the first config or layer that is absent (the children of an index may be),

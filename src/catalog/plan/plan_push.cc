@@ -106,23 +106,31 @@ Result<Plan> plan_mount(const Planning& planning, const Mount& mount) {
   return link_plan(std::move(draft), mount.upstream);
 }
 
+Result<bool> may_need_renewal(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
+                              const BlobState& blob, std::uint64_t missed_ticks) {
+  if (missed_ticks >= renew_age || (!blob.linked && blob.manifest)) return true;
+  if (blob.referenced) {
+    HANSA_TRY(const bool kept, Reachability(view).tag_keeps_blob(name, digest));
+    if (kept) return false;
+  }
+  if (!blob.linked) return true;
+  HANSA_TRY(const Revision mod, view.mod_of(keys::link(name, digest)));
+  HANSA_TRY(const std::uint64_t age, view.age(mod));
+  return age + missed_ticks >= renew_age;
+}
+
 Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto blob, planning.view.blob(name, digest));
   if (!blob) return no_blob(name, digest);
   if (!blob->linked && blob->manifest) return plan_renew_manifest(planning, name, digest);
-  if (blob->referenced) {
-    HANSA_TRY(const bool kept, Reachability(planning.view).tag_keeps_blob(name, digest));
-    if (kept) return Plan{};
-  }
-  if (mutant(Mutant::head_without_renewal)) return Plan{};
+  HANSA_TRY(const bool needed, may_need_renewal(planning.view, name, digest, *blob, 0));
+  if (!needed || mutant(Mutant::head_without_renewal)) return Plan{};
   if (!blob->linked) {  // The link was covered, or was collected with a manifest that has since returned.
     HANSA_TRY(Plan linking, plan_mount(planning, {.repository = name, .from = name, .digest = digest}));
     return repeatable(std::move(linking));
   }
   HANSA_TRY(auto link, planning.view.link(name, digest));
   if (!link) return no_blob(name, digest);
-  HANSA_TRY(const std::uint64_t age, planning.view.age(link->mod));
-  if (age < renew_age) return Plan{};
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
   draft.replace(keys::link(name, digest), link->mod, link->record);

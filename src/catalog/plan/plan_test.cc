@@ -365,6 +365,23 @@ TEST(Plans, MountRequiresBlobInSourceRepository) {
   EXPECT_EQ(fixture.refusal(fixture.mounting("copy", "app", "other")), ErrorCode::not_found);
 }
 
+TEST(Plans, ViewThatMayLackTicksRulesOutARenewalOnlyWithAMargin) {
+  Fixture fixture;
+  common(fixture);
+  const auto may_need = [&fixture](const char* blob, std::uint64_t missed_ticks) {
+    Snapshot view = fixture.now();
+    const BlobState state = view.blob(name("app"), digest(blob)).value().value();
+    return may_need_renewal(view, name("app"), digest(blob), state, missed_ticks).value();
+  };
+  EXPECT_FALSE(may_need("other", 1));
+  fixture.tick(1);
+  EXPECT_FALSE(may_need("other", 0));
+  EXPECT_TRUE(may_need("other", 1));
+  fixture.tick(5);
+  EXPECT_FALSE(may_need("layer", 1));
+  EXPECT_TRUE(may_need("layer", 2)) << "its tag may have gone two ticks ago";
+}
+
 TEST(Plans, HeadRenewsOnlyUnreferencedRecordsAfterTwoTicks) {
   Fixture fixture;
   common(fixture);

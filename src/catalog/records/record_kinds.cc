@@ -5,14 +5,12 @@
 namespace hansa::catalog {
 namespace {
 
-constexpr bool created_by_uploads = true;
-
 constexpr RecordKind record_kinds[] = {
     // Repositories and their content.
-    {"link/", InBackup::data, LeaseScope::repository, KeyKind::link, created_by_uploads},
+    {"link/", InBackup::data, LeaseScope::repository, KeyKind::link},
     {"manifest/", InBackup::data, LeaseScope::repository, KeyKind::manifest},
     {"tag/", InBackup::data, LeaseScope::repository, KeyKind::tag},
-    {"repo/", InBackup::data, LeaseScope::repository, KeyKind::delete_guard, created_by_uploads},
+    {"repo/", InBackup::data, LeaseScope::repository, KeyKind::delete_guard},
     {"format", InBackup::data, LeaseScope::none},
     // The activity log, whose readers pass a barrier, and the history of tags.
     {"activity/", InBackup::data, LeaseScope::none},
@@ -53,7 +51,7 @@ constexpr RecordKind record_kinds[] = {
     {"seat/", InBackup::omitted, LeaseScope::none},
     {"reader/", InBackup::omitted, LeaseScope::none},
     // Where the blobs are in a bucket.
-    {"object/", InBackup::omitted, LeaseScope::key, KeyKind::other, created_by_uploads},
+    {"object/", InBackup::omitted, LeaseScope::key},
     {"trash/", InBackup::omitted, LeaseScope::none},
     {"horizon", InBackup::omitted, LeaseScope::none},
     {"scrubbed", InBackup::omitted, LeaseScope::none},

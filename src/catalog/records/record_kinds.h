@@ -34,9 +34,6 @@ struct RecordKind {
   InBackup backup;
   LeaseScope lease;
   KeyKind parsed_as = KeyKind::other;  // See split_key().
-  // True if the upload of a new blob creates the record. Its creation then need not wait for readers, because a node
-  // passes a barrier before it reports that a blob or a repository is absent.
-  bool from_upload = false;
 };
 
 // Returns null if this version knows no such kind of record.

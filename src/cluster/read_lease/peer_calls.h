@@ -31,11 +31,8 @@ struct Ports {
   io::PeerNetwork* peers = nullptr;
   const cluster::Membership* members = nullptr;
   std::string node;
-  std::string boot;  // Identifies this run of the node, and is never used again.
-  // If true, the upload of a new blob waits for the readers like any other write, so a node with a lease can report
-  // that a blob is absent without a barrier. This is worthwhile if a barrier takes far longer than a call between
-  // peers. All processes of a cluster must have the same value.
-  bool covers_uploads = false;
+  std::string boot;            // Identifies this run of the node, and is never used again.
+  bool on_commit_log = false;  // Otherwise the store is etcd.
 };
 
 inline constexpr std::string_view confirm_verb = "lease.confirm";

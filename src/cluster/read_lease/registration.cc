@@ -35,7 +35,7 @@ io::Task<Result<meta::BarrierResult>> Registration::begin_read(std::string_view 
     co_return co_await renew();
   }
   leased_reads_.fetch_add(1, std::memory_order_relaxed);
-  const std::uint64_t flags = catalog::leased_round | (ports_.covers_uploads ? catalog::complete_round : 0);
+  const std::uint64_t flags = catalog::leased_round | (tracker_.covers_uploads() ? catalog::complete_round : 0);
   co_return meta::BarrierResult{.revision = applied, .round = flags | tracker_.stamp(scope)};
 }
 

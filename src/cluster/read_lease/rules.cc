@@ -18,23 +18,18 @@ io::Duration with_margin(io::Duration span) {
   return span + span / 10;
 }
 
-std::optional<std::string_view> scope_of_write(std::string_view key, bool created) {
+std::optional<std::string_view> scope_of_write(std::string_view key) {
   const catalog::RecordKind* const kind = catalog::kind_of_key(key);
   if (kind == nullptr) return key;  // The writer of an unknown kind waits, which is slower but never wrong.
-  if (kind->lease == catalog::LeaseScope::none || (created && kind->from_upload)) return std::nullopt;
+  if (kind->lease == catalog::LeaseScope::none) return std::nullopt;
   if (kind->lease == catalog::LeaseScope::key) return key;
   const std::string_view rest = key.substr(kind->key.size());
   return rest.substr(0, rest.find_first_of(":@"));
 }
 
-bool has_scoped_write(const meta::Commit& commit, bool covers_uploads) {
-  const auto is_scoped_put = [&commit, covers_uploads](const meta::Put& put) {
-    const auto requires_absence = [&put](const meta::Compare& one) { return one.equals == 0 && one.key == put.key; };
-    return scope_of_write(put.key, !covers_uploads && std::ranges::any_of(commit.compares, requires_absence))
-        .has_value();
-  };
-  const auto is_scoped_delete = [](std::string_view key) { return scope_of_write(key, false).has_value(); };
-  return std::ranges::any_of(commit.puts, is_scoped_put) || std::ranges::any_of(commit.deletes, is_scoped_delete);
+bool has_scoped_write(const meta::Commit& commit) {
+  const auto is_scoped = [](std::string_view key) { return scope_of_write(key).has_value(); };
+  return std::ranges::any_of(commit.puts, is_scoped, &meta::Put::key) || std::ranges::any_of(commit.deletes, is_scoped);
 }
 
 RegistrationStep next_registration_step(const RegistrationState& state, io::Duration span, io::Duration idle_limit) {

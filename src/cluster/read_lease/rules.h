@@ -17,12 +17,15 @@ using meta::Revision;
 io::Duration with_margin(io::Duration span);
 
 // Returns the scope (catalog/catalog.h) whose answers a write of `key` can change, as a part of `key`. Returns nullopt
-// if no answer under a lease depends on the write. `created` says that the key was absent before. For example, the
-// scope of a tag's key is the name of its repository, and a new link to an uploaded blob has none.
-std::optional<std::string_view> scope_of_write(std::string_view key, bool created);
-// Returns true if any write of `commit` has a scope. With `covers_uploads`, a key that is created counts like one that
-// is changed.
-bool has_scoped_write(const meta::Commit& commit, bool covers_uploads);
+// if no answer under a lease depends on the write. For example, the scope of a tag's key is the name of its repository,
+// and a watermark has none.
+std::optional<std::string_view> scope_of_write(std::string_view key);
+// Returns true if any write of `commit` has a scope.
+bool has_scoped_write(const meta::Commit& commit);
+
+// From this format on, the upload of a new blob waits for the readers on every node, so a lease proves that a blob is
+// absent. Versions with an earlier format wait for them only on a commit log.
+inline constexpr std::uint32_t covered_uploads_format = 3;
 
 // What a process knows when it decides about its own registration.
 struct RegistrationState {

@@ -22,33 +22,32 @@ io::MonotonicTime at(io::Duration time) {
 }
 
 TEST(Scopes, KeysOfARepositoryHaveItsNameAndUnknownKeysHaveTheirOwn) {
-  EXPECT_EQ(scope_of_write("tag/team/app:v1", true), "team/app");
-  EXPECT_EQ(scope_of_write("manifest/team/app@sha256:00", true), "team/app");
-  EXPECT_EQ(scope_of_write("pending/team/app:v1", true), "team/app");
-  EXPECT_EQ(scope_of_write("repo/team/app", false), "team/app");
-  EXPECT_EQ(scope_of_write("account/session/1", true), "account/session/1");
-  EXPECT_EQ(scope_of_write("unknown", true), "unknown");
-  EXPECT_EQ(scope_of_write("alive/n1", false), std::nullopt);
+  EXPECT_EQ(scope_of_write("tag/team/app:v1"), "team/app");
+  EXPECT_EQ(scope_of_write("manifest/team/app@sha256:00"), "team/app");
+  EXPECT_EQ(scope_of_write("pending/team/app:v1"), "team/app");
+  EXPECT_EQ(scope_of_write("repo/team/app"), "team/app");
+  EXPECT_EQ(scope_of_write("account/session/1"), "account/session/1");
+  EXPECT_EQ(scope_of_write("unknown"), "unknown");
+  EXPECT_EQ(scope_of_write("alive/n1"), std::nullopt);
 }
 
 // Nodes of different versions must agree on these, so a changed row of the table of kinds has to fail here.
 TEST(Scopes, EveryKindKeepsItsScope) {
   using Scope = std::optional<std::string_view>;
-  const auto expect = [](std::string_view key, Scope when_created, Scope when_changed) {
+  const auto expect = [](std::string_view key, Scope scope) {
     EXPECT_NE(catalog::kind_of_key(key), nullptr) << key;
-    EXPECT_EQ(scope_of_write(key, true), when_created) << key;
-    EXPECT_EQ(scope_of_write(key, false), when_changed) << key;
+    EXPECT_EQ(scope_of_write(key), scope) << key;
   };
   const auto words = [](const char* text) -> std::vector<std::string> { return absl::StrSplit(text, ' '); };
   for (const std::string& key :
        words("head writer/x alarm/x tick layout addresses format bucket-cluster node/x alive/x holds/x reader/x seat/x "
              "in/x quota/x task/x sync/x event/x event-progress trash/x horizon scrubbed adoption/x adopted/x "
              "push-mirror/x activity/x activity-dropped pulls/x pulled/x folded/x stats/x")) {
-    expect(key, std::nullopt, std::nullopt);
+    expect(key, std::nullopt);
   }
   for (const std::string& key :
        words("manifest/a/b@d:0 tag/a/b:t grave/a/b@d:0 expired/a/b:t pending/a/b:t incomplete/a/b@d:0")) {
-    expect(key, "a/b", "a/b");
+    expect(key, "a/b");
   }
   for (const std::string& key :
        words("imported-pulls/x restore account/key/x account/cache/x account/key-hash/x account/user/x "
@@ -57,30 +56,30 @@ TEST(Scopes, EveryKindKeepsItsScope) {
              "namespace-open/x namespace-pending/x account/namespaces account/robot/x description/x trust/key/x "
              "trust/removed/x trust/imported/x trust/version trust/keyless/x scan/result/x scan/database/x "
              "scan/options scan/retry scan/update")) {
-    expect(key, key, key);
+    expect(key, key);
   }
-  expect("link/a/b@d:0", std::nullopt, "a/b");
-  expect("repo/a/b", std::nullopt, "a/b");
-  expect("object/x", std::nullopt, "object/x");
+  expect("link/a/b@d:0", "a/b");
+  expect("repo/a/b", "a/b");
+  expect("object/x", "object/x");
 }
 
-TEST(Scopes, OnlyTheFirstUploadOfABlobDoesNotConcernReaders) {
+TEST(Scopes, UploadsPushesAndDeletesConcernReaders) {
   Fixture fixture;
   const auto concerns_readers = [&fixture](const catalog::Planner& planner) {
     bool scoped = false;
     const auto done = fixture.submit([&](const catalog::Planning& planning) {
       auto plan = planner(planning);
-      scoped = plan && has_scoped_write(plan->commit.value(), false);
+      scoped = plan && has_scoped_write(plan->commit.value());
       return plan;
     });
     EXPECT_TRUE(done);
     return scoped;
   };
-  EXPECT_FALSE(concerns_readers(fixture.linking("app", "layer")));
+  EXPECT_TRUE(concerns_readers(fixture.linking("app", "layer")));
   EXPECT_TRUE(concerns_readers([](const catalog::Planning& planning) {
     return plan_delete_blob(planning, catalog::testing::name("app"), catalog::testing::digest("layer"));
   }));
-  EXPECT_TRUE(concerns_readers(fixture.linking("app", "layer")));
+  ASSERT_TRUE(fixture.submit(fixture.linking("app", "layer")));
   EXPECT_TRUE(concerns_readers(fixture.putting("app", "image", catalog::testing::image({"layer"}), {"v1"})));
   EXPECT_TRUE(concerns_readers([](const catalog::Planning& planning) {
     return plan_delete_tag(planning, catalog::testing::name("app"), catalog::testing::tag("v1"));

@@ -70,7 +70,7 @@ class ConnectedService final : public Service, private catalog::ReadLeases {
     return stabilizer_.await_snapshot(scope, revision);
   }
   bool affects_readers(const meta::Commit& commit) const override {
-    return !mutant(Mutant::writer_skips_readers) && has_scoped_write(commit, ports_.covers_uploads);
+    return !mutant(Mutant::writer_skips_readers) && has_scoped_write(commit);
   }
   io::Task<Result<void>> await_commit(Revision revision) override { return stabilizer_.await_commit(revision); }
 

@@ -19,6 +19,12 @@ struct Settings {
   io::Duration idle_limit = std::chrono::seconds(30);  // The node ends its registration after this long without reads.
 };
 
+// Returns how many events that are at least `interval` apart can happen during one lease of this node. Like the other
+// nodes, it assumes that the lease lasts a tenth longer than its span.
+inline std::uint64_t most_events_per_lease(const Settings& settings, io::Duration interval) {
+  return static_cast<std::uint64_t>((settings.span + settings.span / 10) / interval) + 1;
+}
+
 // Counters are totals since the node started.
 struct Statistics {
   bool held = false;                // This node has a lease now.

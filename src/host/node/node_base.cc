@@ -136,7 +136,7 @@ Result<void> NodeBase::open_read_leases(const std::string& id, const std::string
                                                      .members = cluster ? &cluster->members : nullptr,
                                                      .node = id,
                                                      .boot = boot,
-                                                     .covers_uploads = ports_.commit_log != nullptr},
+                                                     .on_commit_log = ports_.commit_log != nullptr},
                                                     options_.cluster->read_lease));
   return {};
 }
@@ -159,13 +159,17 @@ void NodeBase::open_registry(const std::string& id, const std::string& boot,
   options.recent_pulls = &recent_pulls_;
   options.hooks = &hooks_;
   options.secret = secret();
-  options.upload_idle_ticks = registry::upload_idle_ticks_for(maintenance::tick_length(maintenance_options()));
+  const io::Duration tick = maintenance::tick_length(maintenance_options());
+  options.upload_idle_ticks = registry::upload_idle_ticks_for(tick);
   options.max_uploads = options_.max_uploads;
   options.max_uploads_per_client = options_.max_uploads_per_client;
   options.max_upload_bytes = options_.max_upload_bytes;
   options.max_upload_bytes_per_client = options_.max_upload_bytes_per_client;
   options.manifest_cache = options_.manifest_cache;
-  if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
+  if (options_.cluster) {
+    options.max_staleness = options_.cluster->max_staleness;
+    options.ticks_per_lease = read_lease::most_events_per_lease(options_.cluster->read_lease, tick);
+  }
   registry_ = registry::make_registry(*catalog_, *plane_, ports_.random, ports_.log, std::move(options), cluster);
   components_.emplace(Components{.id = id,
                                  .ports = ports_,
