@@ -28,7 +28,7 @@ namespace hansa::io {
 
 // A caller waits for at most this multiple of the duration of the previous request, and at most max_batch_wait.
 inline constexpr int batch_wait_factor = 2;
-inline constexpr Duration max_batch_wait = std::chrono::milliseconds(25);
+inline constexpr Duration max_batch_wait = std::chrono::milliseconds(50);
 // A batch waits for as many callers as were concurrent during this many recent batches. After a pause of
 // pause_that_ends_batching, the batcher forgets those callers.
 inline constexpr std::size_t remembered_batches = 8;

@@ -145,8 +145,11 @@ io::Task<Error> UploadSession::end_if_refused(Error error) {
 }
 
 io::Task<Result<void>> UploadSession::replicate_body(AppendOptions options, io::ByteSource& body) {
-  if (relayed() && !replica_.healthy()) {
-    replica_.release();
+  // A relay would never start for a short blob in one body, and without one a small blob is written in one step.
+  const bool is_short = options.final_digest && size() == 0 && options.declared_size > 0 &&
+                        options.declared_size < cluster::min_relay_size && !replica_.healthy();
+  if (!replica_.healthy()) replica_.release();
+  if (relayed() && !is_short && !replica_.healthy()) {
     // If this node already has the blob, its peers usually have it too. The commit will ask them.
     const bool exists =
         options.final_digest && size() == 0 && (co_await deps_.relaying->blobs.stat(*options.final_digest));
@@ -160,7 +163,8 @@ io::Task<Result<void>> UploadSession::replicate_body(AppendOptions options, io::
                               is_final ? cluster::min_relay_size : 1);
   // With a range, the size is checked below and must therefore be exact.
   StagedContent::Append staging{.final_digest = options.range ? std::nullopt : options.final_digest};
-  if (relayed()) staging.relay = [&relay](ConstBytes bytes, std::uint64_t size) { return relay.write(bytes, size); };
+  if (relayed() && !is_short)
+    staging.relay = [&relay](ConstBytes bytes, std::uint64_t size) { return relay.write(bytes, size); };
   ChargedBody charged(*this, options, body);
   auto outcome = co_await staged_->append(charged, std::move(staging));
   // The peer needs the bytes after an error too, because the client may resume from them.
