@@ -1,9 +1,8 @@
 // CoalescingFile buffers consecutive writes and passes them to the file as one. SQLite writes each WAL frame in two
 // calls, which makes about twenty calls for a small commit. Private to the VFS.
 //
-// Use it only if no other handle reads the data before sync(), which holds for the WAL of a database with
-// synchronous=FULL. A write error is reported by a later call, at the latest by sync(). Data that is still buffered
-// when the file is closed is discarded.
+// Other handles see the data only after flush() or sync(). A write error is reported by a later call, at the latest by
+// one of those. Data that is still buffered when the file is closed is discarded.
 //
 // Thread safety: use it from one thread at a time.
 #pragma once
@@ -30,9 +29,10 @@ class CoalescingFile final : public io::File {
   Result<std::uint64_t> links() override { return file_->links(); }
   int descriptor() const override { return -1; }
 
- private:
+  // Passes the buffered bytes to the file. After an error they are lost.
   Result<void> flush();
 
+ private:
   const std::unique_ptr<io::File> file_;
   std::vector<std::byte> buffer_;
   std::uint64_t from_ = 0;  // The file offset of the buffered bytes.

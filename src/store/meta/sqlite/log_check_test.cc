@@ -131,12 +131,12 @@ TEST_F(LogCheck, NoBitFlipSilentlyLosesAnAcknowledgedCommit) {
 }
 
 TEST_F(LogCheck, SuggestedTruncationRecoversCommitsBeforeTheCorruption) {
-  const std::size_t at = header + 10 * frame + 1000;
+  const std::size_t at = header + 18 * frame + 1000;
   auto store = open_with(flipped(at));
   ASSERT_FALSE(store);
   const std::string& message = store.error().message;
   const std::size_t length = std::stoull(message.substr(message.find("truncate -s ") + 12));
-  EXPECT_EQ(length, header + 10 * frame);
+  EXPECT_EQ(length, header + 18 * frame);
   const auto seen = shown(log.substr(0, length));
   ASSERT_TRUE(seen);
   EXPECT_GT(*seen, 0U);

@@ -44,12 +44,15 @@ Result<void> Projection::history_lost(Connection&, Revision) {
   return {};
 }
 
+// `kv` has a rowid because manifests are large. Without one, a row above 1 KB takes an overflow page of its own, which
+// every search that passes the row must read (https://sqlite.org/withoutrowid.html, section 4). The files of earlier
+// versions keep that layout, and all statements work with both.
 Result<void> create_record_tables(Connection& connection, std::string_view path) {
   HANSA_RETURN_IF_ERROR(connection.execute(
       "BEGIN IMMEDIATE;"
       "CREATE TABLE IF NOT EXISTS meta(k TEXT PRIMARY KEY, v INTEGER) WITHOUT ROWID;"
       "CREATE TABLE IF NOT EXISTS kv(k TEXT PRIMARY KEY, v BLOB NOT NULL, c INTEGER NOT NULL, m INTEGER NOT NULL,"
-      " n INTEGER NOT NULL, l INTEGER NOT NULL) WITHOUT ROWID;"
+      " n INTEGER NOT NULL, l INTEGER NOT NULL);"
       "CREATE INDEX IF NOT EXISTS kv_lease ON kv(l) WHERE l<>0;"
       "INSERT OR IGNORE INTO meta VALUES('format',1),('revision',0);"
       "COMMIT;"));

@@ -27,7 +27,7 @@ class RealStore final : public Store {
  public:
   RealStore(io::Disk& disk, io::Clock& clock, Logger& log, StoreOptions options, std::vector<Projection*> projections)
       : options_(std::move(options)),
-        vfs_(disk, clock, options_.database.full_sync ? Vfs::LogWrites::coalesced : Vfs::LogWrites::immediate),
+        vfs_(disk, clock),
         readers_(vfs_, options_.database),
         writer_(vfs_, options_.database, std::move(projections), log),
         feed_(std::make_shared<Feed>(options_.history, options_.history_bytes)) {}

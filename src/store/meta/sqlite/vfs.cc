@@ -8,6 +8,7 @@
 #include <array>
 #include <cstring>
 #include <new>
+#include <utility>
 
 #include "store/meta/sqlite/coalescing_file.h"
 #include "store/meta/sqlite/log_backlog.h"
@@ -31,6 +32,8 @@ struct OpenFile {
   std::shared_ptr<Vfs::PathState> state;
   bool main = false;
   bool wal = false;
+  CoalescingFile* log = nullptr;                  // The same as `file`, for a WAL.
+  bool in_commit_frame = false;                   // The last write was the header of the last frame of a transaction.
   std::atomic<bool> needs_directory_sync = true;  // The directory has not been synced since the file was opened.
 };
 struct Handle {
@@ -96,6 +99,22 @@ bool is_frame_page(std::uint64_t offset, std::size_t size) {
   return size == page_bytes && offset >= first && (offset - first) % (page_bytes + wal_frame_header) == 0;
 }
 
+// Only the last frame of a transaction states the size of the database (SQLite's file format, section 4.1).
+bool is_commit_header(std::uint64_t offset, ConstBytes data) {
+  return data.size() == wal_frame_header && is_frame_page(offset + wal_frame_header, page_bytes) &&
+         std::ranges::any_of(data.subspan(4, 4), [](std::byte one) { return one != std::byte{0}; });
+}
+
+// Other connections may read a transaction as soon as SQLite has written it, which is without a sync in a view. Its
+// last write is the page of the commit frame or, if SQLite has corrected the checksums, the header of that frame.
+Result<void> write_to_log(OpenFile& open, std::uint64_t offset, ConstBytes data) {
+  const bool follows_commit_header = std::exchange(open.in_commit_frame, is_commit_header(offset, data));
+  open.state->forget_range(offset, data.size());
+  HANSA_RETURN_IF_ERROR(open.log->write(offset, data));
+  if (is_frame_page(offset, data.size())) open.state->remember(offset, data);
+  return follows_commit_header || open.in_commit_frame ? open.log->flush() : Result<void>();
+}
+
 bool wal_read_is_valid(OpenFile& open, std::uint64_t offset, ConstBytes bytes) {
   if (is_frame_page(offset, bytes.size())) return open.state->matches(offset, bytes);
   // Recovery reads frames with their headers and verifies the checksums in them.
@@ -146,11 +165,8 @@ int write_file(sqlite3_file* file, const void* buffer, int amount, sqlite3_int64
     auto written = open.file->write(offset, page);
     return written ? SQLITE_OK : code_of(written.error(), SQLITE_IOERR_WRITE);
   }
-  if (open.wal) open.state->forget_range(offset, data.size());
-  auto written = open.file->write(offset, data);
-  if (!written) return code_of(written.error(), SQLITE_IOERR_WRITE);
-  if (open.wal && is_frame_page(offset, data.size())) open.state->remember(offset, data);
-  return SQLITE_OK;
+  auto written = open.wal ? write_to_log(open, offset, data) : open.file->write(offset, data);
+  return written ? SQLITE_OK : code_of(written.error(), SQLITE_IOERR_WRITE);
 }
 
 int close_file(sqlite3_file* file) {
@@ -257,8 +273,10 @@ int open_file(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags,
   open->state = unwrap(vfs).state_of(path);
   open->main = (flags & SQLITE_OPEN_MAIN_DB) != 0;
   open->wal = (flags & SQLITE_OPEN_WAL) != 0;
-  if (open->wal && unwrap(vfs).log_writes() == Vfs::LogWrites::coalesced) {
-    open->file = std::make_unique<CoalescingFile>(std::move(open->file));
+  if (open->wal) {
+    auto log = std::make_unique<CoalescingFile>(std::move(open->file));
+    open->log = log.get();
+    open->file = std::move(log);
   }
   handle->open = open.release();
   handle->base.pMethods = &io_methods;
@@ -343,8 +361,7 @@ void disable_memory_statistics() {
 
 }  // namespace
 
-Vfs::Vfs(io::Disk& disk, io::Clock& clock, LogWrites log_writes)
-    : disk_(disk), clock_(clock), log_writes_(log_writes), vfs_(std::make_unique<sqlite3_vfs>()) {
+Vfs::Vfs(io::Disk& disk, io::Clock& clock) : disk_(disk), clock_(clock), vfs_(std::make_unique<sqlite3_vfs>()) {
   disable_memory_statistics();
   // The address makes the name unique among the registered VFSs.
   name_ = fmt::format("hansa-{}", reinterpret_cast<std::uintptr_t>(this));

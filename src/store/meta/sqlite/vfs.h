@@ -38,9 +38,7 @@ class LogBacklog;
 
 class Vfs {
  public:
-  // Use `coalesced` only if every commit is synced (see coalescing_file.h).
-  enum class LogWrites : std::uint8_t { immediate, coalesced };
-  Vfs(io::Disk& disk, io::Clock& clock, LogWrites log_writes = LogWrites::immediate);
+  Vfs(io::Disk& disk, io::Clock& clock);
   ~Vfs();
   Vfs(const Vfs&) = delete;
   Vfs& operator=(const Vfs&) = delete;
@@ -49,7 +47,6 @@ class Vfs {
   struct PathState;  // State shared by all open handles of one path.
   io::Disk& disk() { return disk_; }
   io::Clock& clock() { return clock_; }
-  LogWrites log_writes() const { return log_writes_; }
   std::shared_ptr<PathState> state_of(const std::string& path);
 
   // Lets the database at `path` be opened on a full disk, and keep `limit` bytes of its WAL in memory (log_backlog.h).
@@ -69,7 +66,6 @@ class Vfs {
  private:
   io::Disk& disk_;
   io::Clock& clock_;
-  const LogWrites log_writes_;
   std::string name_;
   std::unique_ptr<sqlite3_vfs> vfs_;
   std::unique_ptr<LogBacklog> backlog_;  // May be null.
