@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "extensions/search/index.h"
+#include "extensions/search/report_rows.h"
 #include "extensions/search/repository_writer.h"
 #include "extensions/search/selection.h"
 #include "extensions/search/tag_cache.h"
@@ -174,6 +175,64 @@ TEST_F(SummaryCost, DoesNotFollowTheSizeOfTheRepository) {
   const std::int64_t small = cost_with(5);
   if (small == 0) GTEST_SKIP() << "SQLite was built without SQLITE_ENABLE_STMTVTAB";
   EXPECT_LE(cost_with(1000), small * 11 / 10);
+}
+
+TEST_F(SummaryCost, OfASearchForARareTagOrVulnerabilityFollowsItsMatches) {
+  if (instructions() == 0) GTEST_SKIP() << "SQLite was built without SQLITE_ENABLE_STMTVTAB";
+  ReportRows reports(file->writer());
+  std::size_t added = 0;
+  const auto cost_among = [&](std::size_t images) {
+    RepositoryWriter filling = writer();
+    for (; added < images; ++added) {
+      const std::string tag = added == 0 ? "needle" : "hay-" + std::to_string(added);
+      const scan::Content report{digest("report " + tag), 1, digest(tag)};
+      const ManifestRow row{.id = add(filling, tag), .digest = digest(tag).text(), .push = {}, .outline = {}};
+      scan::Report findings;
+      findings.findings.emplace_back().id = added == 0 ? "rare" : "common";
+      EXPECT_TRUE(reports.want(report) && reports.put(report, findings));
+      EXPECT_TRUE(filling.set_scan(row, {.report = fingerprint_of(report.digest.text())}));
+    }
+    EXPECT_TRUE(filling.finish());
+    EXPECT_TRUE(
+        file->writer().execute("INSERT INTO tag_gram(tag_gram) VALUES('optimize');"
+                               "INSERT INTO finding(finding) VALUES('optimize')"));
+    const std::int64_t before = instructions();
+    std::size_t visited = 0;
+    const auto count = [&visited](std::string_view, const auto&) { return ++visited, Result<void>{}; };
+    EXPECT_TRUE(rows().is_rare("EEDL", 1).value());
+    EXPECT_TRUE(rows().for_each_tag({"", "", "EEDL", nullptr, false, true}, count));
+    Budget budget(clock);
+    const ReportMatches matches = reports.find("rare", budget).value();
+    EXPECT_TRUE(rows().for_each_exposed_state({matches.affected.begin(), matches.affected.end()}, count));
+    EXPECT_EQ(visited, 2U);
+    return instructions() - before;
+  };
+  const std::int64_t small = cost_among(5);
+  EXPECT_LE(cost_among(1000), small * 3 / 2);
+  EXPECT_FALSE(rows().is_rare("hay", 998).value());
+}
+
+class TagParts : public ::testing::Test, public SearchFixture {};
+
+// A part of at least three characters is looked up in the index, unless too many tags have it.
+TEST_F(TagParts, AreFoundAlikeInTheIndexAndByAScan) {
+  const std::string body = push("team/app", "v1.20_RC-1");
+  push("team", "rc-1");
+  push("team/app", "1.20-v1.2");  // It has the n-grams of "v1.20", but not that text.
+  for (std::uint64_t i = 0; i <= max_lookups_among(0); ++i) put_body("team/app", fmt::format("build-{}", i), body);
+  const auto found = [this](std::string part, std::string repository = "") {
+    return names_of(images({.repository = repository, .tag_contains = part}));
+  };
+  for (const char* part : {"c-", "c-1", "Rc-1"}) EXPECT_EQ(found(part), (Names{"team:rc-1", "team/app:v1.20_RC-1"}));
+  for (const char* part : {"v1.20", "0_r", "v1.20_rc-1"}) EXPECT_EQ(found(part), Names{"team/app:v1.20_RC-1"});
+  for (const char* part : {"rc_1", "rc 1", R"(rc-1" OR "v1.2)", "rc*"}) EXPECT_EQ(found(part), Names{});
+  EXPECT_EQ(found("rc-1", "team"), Names{"team:rc-1"});
+  EXPECT_EQ(found("build").size(), max_lookups_among(0) + 1);
+  ASSERT_TRUE(remove("team/app", "build-64"));
+  EXPECT_EQ(found("ld-64"), Names{});
+  put_body("team/app", "successor", body);  // It may get the number of the removed tag.
+  EXPECT_EQ(found("build").size(), max_lookups_among(0));
+  EXPECT_EQ(found("cess"), Names{"team/app:successor"});
 }
 
 TEST_F(SummaryCost, FiguresBeyondTheirLimitsRecover) {

@@ -78,7 +78,7 @@ void QueryRunner::note_truncated_entries(ReadSet& read_set, const std::string& o
   };
   if (only.empty()) {
     for (const auto& chunk : table_.chunks()) {
-      if (chunk->summary().greatest.truncated) chunk->for_each(note);
+      if (chunk->summary().truncated) chunk->for_each(note);
     }
   } else if (const RepositoryEntry* entry = table_.find(only)) {
     note(*entry);

@@ -145,6 +145,17 @@ Result<Instant> first_affected(SummaryRows& rows, std::string_view repository, c
   return first.value_or(unknown_time);
 }
 
+// Visits at least the manifests of all repositories that are not known to lack a vulnerability.
+Result<void> for_each_candidate(SummaryRows& rows, const Table& table, const ReportMatches& reports,
+                                const SummaryRows::VisitState& visit) {
+  if (reports.affected.size() + reports.unread.size() > max_lookups_among(table.manifests())) {
+    return rows.for_each_state({}, visit);
+  }
+  std::vector<Fingerprint> wanted(reports.affected.begin(), reports.affected.end());
+  wanted.insert(wanted.end(), reports.unread.begin(), reports.unread.end());
+  return rows.for_each_exposed_state(wanted, visit);
+}
+
 // A few reports are unread whenever scans have just ended. With more, a list would be too incomplete to be shown by a
 // client that does not know AffectedImages::unchecked.
 constexpr std::size_t max_unindexed_manifests = max_step_keys;
@@ -176,35 +187,42 @@ Result<AffectedImages> QueryRunner::affected(const AffectedQuery& query) {
   ManifestSet listed_or_unchecked;
   std::uint64_t unindexed = 0;
   std::uint64_t untagged = 0;
-  TableCursor entries(table_);
+  bool has_unchecked = false;
   ReadSet read_set = readable();
-  HANSA_RETURN_IF_ERROR(
-      summary_.for_each_state(only, [&](std::string_view name, const ManifestState& state) -> Result<void> {
-        HANSA_RETURN_IF_ERROR(budget_.spend());
-        const RepositoryEntry* repository = entries.find(name);
-        if (repository == nullptr || !read_set.contains(*repository)) return {};
-        const Exposure exposure = exposure_of(state.scan, reports);
-        if (state.uses == 0) {
-          if (!query.fixed && state.is_image && exposure != Exposure::unaffected) ++untagged;
-          return {};
-        }
-        const bool is_fixed = exposure == Exposure::unaffected && state.scan.built >= fixed_since;
-        const bool is_listed = query.fixed ? is_fixed : exposure == Exposure::affected;
-        if (is_listed) listed.insert(state.id);
-        if (is_listed || exposure == Exposure::not_scanned || exposure == Exposure::not_indexed) {
-          listed_or_unchecked.insert(state.id);
-        }
-        if (exposure == Exposure::not_indexed) unindexed += state.uses;
-        return {};
-      }));
-  ImageQuery counting = query.images;
-  counting.page = {.limit = 0};
-  HANSA_TRY(const auto candidates, select_images(table_, summary_, read_set, budget_, counting, &listed_or_unchecked));
+  const RepositoryEntry* repository = nullptr;  // That of the previous manifest, which a scan usually finds again.
+  const SummaryRows::VisitState judge = [&](std::string_view name, const ManifestState& state) -> Result<void> {
+    HANSA_RETURN_IF_ERROR(budget_.spend());
+    if (repository == nullptr || repository->name != name) repository = table_.find(name);
+    if (repository == nullptr || !read_set.contains(*repository)) return {};
+    const Exposure exposure = exposure_of(state.scan, reports);
+    if (state.uses == 0) {
+      if (!query.fixed && state.is_image && exposure != Exposure::unaffected) ++untagged;
+      return {};
+    }
+    const bool is_fixed = exposure == Exposure::unaffected && state.scan.built >= fixed_since;
+    const bool is_listed = query.fixed ? is_fixed : exposure == Exposure::affected;
+    const bool is_unchecked = exposure == Exposure::not_scanned || exposure == Exposure::not_indexed;
+    if (is_listed) listed.insert(state.id);
+    if (is_listed || is_unchecked) listed_or_unchecked.insert(state.id);
+    has_unchecked = has_unchecked || is_unchecked;
+    if (exposure == Exposure::not_indexed) unindexed += state.uses;
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(query.fixed ? summary_.for_each_state(only, judge)
+                                    : for_each_candidate(summary_, table_, reports, judge));
+  HANSA_RETURN_IF_ERROR(read_set.finish());
   if (unindexed > max_unindexed_manifests) {
     return make_error(ErrorCode::unavailable, "this node has not read all scan reports yet; try again soon");
   }
   HANSA_TRY(auto page, read_images(query.images, &listed));
-  const std::uint64_t unchecked = candidates.total - page.total + untagged;
+  std::uint64_t unchecked = untagged;
+  if (has_unchecked) {
+    ImageQuery counting = query.images;
+    counting.page = {.limit = 0};
+    HANSA_TRY(const auto candidates,
+              select_images(table_, summary_, read_set, budget_, counting, &listed_or_unchecked));
+    unchecked += candidates.total - page.total;
+  }
   return AffectedImages{.page = std::move(page), .unchecked = unchecked};
 }
 

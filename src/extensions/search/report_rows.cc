@@ -7,17 +7,21 @@
 #include <utility>
 
 #include "extensions/search/encoding.h"
+#include "extensions/search/sql.h"
 
 namespace hansa::search {
 namespace {
 
 // `vulnerability` gives each id a number. `report.findings` has an item for each finding, which consists of that number
-// and the severity. It is NULL until the report was read, and then `due` is.
+// and the severity. It is NULL until the report was read, and then `due` is. `finding` is an inverted index whose
+// terms are the numbers and whose rowid is `report.position`.
 constexpr std::string_view report_tables = R"sql(
 CREATE TABLE IF NOT EXISTS vulnerability(number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE COLLATE NOCASE);
 CREATE TABLE IF NOT EXISTS report(fingerprint INTEGER PRIMARY KEY, digest TEXT, size INTEGER, manifest TEXT,
-  due INTEGER, attempts INTEGER, findings BLOB);
+  due INTEGER, attempts INTEGER, findings BLOB, position INTEGER);
 CREATE INDEX IF NOT EXISTS report_due ON report(due) WHERE due IS NOT NULL;
+CREATE INDEX IF NOT EXISTS report_position ON report(position) WHERE position IS NOT NULL;
+CREATE VIRTUAL TABLE IF NOT EXISTS finding USING fts5(numbers, content='', detail=none, columnsize=0, tokenize=ascii);
 )sql";
 
 using FindingItems = std::vector<std::uint64_t>;
@@ -39,6 +43,12 @@ Result<void> decode_items(ConstBytes stored, FindingItems& items) {
   HANSA_RETURN_IF_ERROR(decode(as_text(stored), items));
   std::partial_sum(items.begin(), items.end(), items.begin());
   return {};
+}
+
+std::string terms_of(const FindingItems& items) {
+  std::string terms;
+  for (const std::uint64_t item : items) terms.append(std::to_string(item / scan::severity_count)).append(" ");
+  return terms;
 }
 
 std::int64_t report_key(const scan::Content& report) {
@@ -66,7 +76,7 @@ Result<void> ReportRows::create_tables() {
 Result<void> ReportRows::want(const scan::Content& report) {
   const std::string digest = report.digest.text();
   const std::string manifest = report.manifest.text();
-  HANSA_TRY(auto put, connection_.prepare("INSERT OR IGNORE INTO report VALUES(?1, ?2, ?3, ?4, 0, 0, NULL)"));
+  HANSA_TRY(auto put, connection_.prepare("INSERT OR IGNORE INTO report VALUES(?1, ?2, ?3, ?4, 0, 0, NULL, NULL)"));
   put.bind(1, report_key(report)).bind(2, digest).bind(3, static_cast<std::int64_t>(report.size));
   return put.bind(4, manifest).run();
 }
@@ -88,10 +98,15 @@ Result<void> ReportRows::put(const scan::Content& content, const scan::Report& r
     HANSA_TRY(const std::uint64_t number, assign_number(finding.id));
     items.push_back(item_of(number, finding.severity));
   }
-  const std::string findings = encode_items(std::move(items));
-  HANSA_TRY(auto update, connection_.prepare("UPDATE report SET digest=NULL, size=NULL, manifest=NULL, due=NULL, "
-                                             "attempts=NULL, findings=?2 WHERE fingerprint=?1"));
-  return update.bind(1, report_key(content)).bind(2, as_bytes(findings)).run();
+  Sql sql(connection_);
+  HANSA_TRY(const auto last, sql.number("SELECT max(position) FROM report WHERE position IS NOT NULL"));
+  const std::int64_t position = last.value_or(0) + 1;
+  HANSA_RETURN_IF_ERROR(
+      sql.run("UPDATE report SET digest=NULL, size=NULL, manifest=NULL, due=NULL, attempts=NULL, "
+              "findings=?2, position=?3 WHERE fingerprint=?1 AND due IS NOT NULL",
+              report_key(content), as_bytes(encode_items(items)), position));
+  if (connection_.changes() == 0) return {};
+  return sql.run("INSERT INTO finding(rowid, numbers) VALUES(?1, ?2)", position, terms_of(items));
 }
 
 Result<void> ReportRows::postpone(const scan::Content& content, const Retry& retry) {
@@ -101,27 +116,37 @@ Result<void> ReportRows::postpone(const scan::Content& content, const Retry& ret
 }
 
 Result<void> ReportRows::remove(Fingerprint report) {
-  HANSA_TRY(auto erase, connection_.prepare("DELETE FROM report WHERE fingerprint=?1"));
-  return erase.bind(1, static_cast<std::int64_t>(report)).run();
+  Sql sql(connection_);
+  std::optional<std::int64_t> position;
+  FindingItems items;
+  const auto read = [&](const Sql::Row& row) {
+    position = row.column_int(0);
+    return decode_items(row.column_blob(1), items);
+  };
+  HANSA_RETURN_IF_ERROR(
+      sql.each("SELECT position, findings FROM report WHERE fingerprint=?1 AND due IS NULL", read, report));
+  HANSA_RETURN_IF_ERROR(sql.run("DELETE FROM report WHERE fingerprint=?1", report));
+  if (!position) return {};
+  return sql.run("INSERT INTO finding(finding, rowid, numbers) VALUES('delete', ?1, ?2)", *position, terms_of(items));
 }
 
 Result<ReportMatches> ReportRows::find(std::string_view id, Budget& budget) {
-  HANSA_TRY(const auto number, find_number(id));
-  HANSA_TRY(auto read, connection_.prepare(number ? "SELECT fingerprint, findings FROM report"
-                                                  : "SELECT fingerprint, NULL FROM report WHERE due IS NOT NULL"));
-  ReportMatches matches;
-  FindingItems items;
-  HANSA_RETURN_IF_ERROR(for_each_row(read, [&](const meta::sqlite::Statement& row) -> Result<void> {
-    const auto report = static_cast<Fingerprint>(row.column_int(0));
-    if (row.column_null(1)) {
-      matches.unread.insert(report);
+  const auto into = [&budget](std::unordered_set<Fingerprint>& reports) {
+    return [&budget, &reports](const Sql::Row& row) {
+      reports.insert(static_cast<Fingerprint>(row.column_int(0)));
       return budget.spend();
-    }
-    HANSA_RETURN_IF_ERROR(decode_items(row.column_blob(1), items));
-    const auto item = std::ranges::lower_bound(items, item_of(*number, scan::Severity::unknown));
-    if (item != items.end() && *item / scan::severity_count == *number) matches.affected.insert(report);
-    return budget.spend();
-  }));
+    };
+  };
+  Sql sql(connection_);
+  ReportMatches matches;
+  HANSA_RETURN_IF_ERROR(
+      sql.each("SELECT fingerprint FROM report INDEXED BY report_due WHERE due IS NOT NULL", into(matches.unread)));
+  HANSA_TRY(const auto number, find_number(id));
+  if (!number) return matches;
+  HANSA_RETURN_IF_ERROR(
+      sql.each("SELECT r.fingerprint FROM finding f CROSS JOIN report r INDEXED BY report_position "
+               "ON r.position=f.rowid WHERE finding MATCH ?1",
+               into(matches.affected), std::to_string(*number)));
   return matches;
 }
 

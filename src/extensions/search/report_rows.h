@@ -47,7 +47,7 @@ class ReportRows {
   Result<void> postpone(const scan::Content& content, const Retry& retry);
   Result<void> remove(Fingerprint report);
 
-  // Reads the rows of all reports, unless none has ever listed `id`. Case is ignored. Also fails like `budget`.
+  // Reads only the reports that list `id` or are unread. Case is ignored. Also fails like `budget`.
   Result<ReportMatches> find(std::string_view id, Budget& budget);
   // Counts the distinct vulnerabilities of several reports. Returns nullopt if one of them is unread.
   Result<std::optional<scan::Counts>> count_union(const std::vector<scan::Content>& reports);

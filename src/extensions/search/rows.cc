@@ -7,6 +7,7 @@
 #include "catalog/records/records.h"
 #include "extensions/search/encoding.h"
 #include "extensions/search/sql.h"
+#include "extensions/search/tag_grams.h"
 #include "store/meta/sqlite/database_impl.h"
 
 namespace hansa::search {
@@ -17,11 +18,14 @@ using meta::sqlite::Statement;
 // `chain` is the fingerprints of a manifest's layers in their order, so images with a common base have a common prefix.
 // `fingerprint` finds the manifests that have or reference a digest, and `document.digests` has those digests in full.
 // `record` has the records of pulls and scans that the index reflects, and `pending` the keys that were queued when the
-// node stopped.
+// node stopped. `tag_gram` finds tags by a part of their name (tag_grams.h), and its rowid is `tag.id`.
 constexpr std::string_view tables = R"sql(
 CREATE TABLE tag(key TEXT PRIMARY KEY, stamp INTEGER NOT NULL, mod INTEGER NOT NULL, tagged INTEGER NOT NULL,
-  digest TEXT NOT NULL, user TEXT NOT NULL) WITHOUT ROWID;
+  digest TEXT NOT NULL, user TEXT NOT NULL, id INTEGER NOT NULL) WITHOUT ROWID;
 CREATE INDEX tag_digest ON tag(digest, key);
+CREATE INDEX tag_id ON tag(id);
+CREATE VIRTUAL TABLE tag_gram USING fts5(grams, content='', detail=none, columnsize=0,
+  tokenize="ascii tokenchars '_.-'");
 CREATE TABLE record(key TEXT NOT NULL UNIQUE, stamp INTEGER NOT NULL, value BLOB NOT NULL);
 CREATE TABLE pending(key TEXT PRIMARY KEY) WITHOUT ROWID;
 CREATE TABLE manifest(id INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, stamp INTEGER NOT NULL,
@@ -270,17 +274,27 @@ Result<void> RowWriter::create_tables() {
   return connection_.execute(tables);
 }
 
+// A statement without OR FAIL may open a savepoint, for which FTS5 would write the terms of each tag separately.
 Result<void> RowWriter::put_tag(std::string_view repository, const TagRow& tag) {
   const std::string key = tag_key(repository, tag.name);
-  HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO tag VALUES(?1, ?2, ?3, ?4, ?5, ?6)"));
-  put.bind(6, tag.user);
-  return put.bind(1, key).bind(2, tag.stamp).bind(3, signed_of(tag.mod)).bind(4, tag.tagged).bind(5, tag.digest).run();
+  Sql sql(connection_);
+  HANSA_RETURN_IF_ERROR(sql.run("UPDATE OR FAIL tag SET stamp=?2, mod=?3, tagged=?4, digest=?5, user=?6 WHERE key=?1",
+                                key, tag.stamp, tag.mod, tag.tagged, tag.digest, tag.user));
+  if (connection_.changes() > 0) return {};
+  HANSA_TRY(const auto last, sql.number("SELECT max(id) FROM tag"));
+  const std::int64_t id = last.value_or(0) + 1;
+  HANSA_RETURN_IF_ERROR(sql.run("INSERT OR FAIL INTO tag VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7)", key, tag.stamp, tag.mod,
+                                tag.tagged, tag.digest, tag.user, id));
+  return sql.run("INSERT OR FAIL INTO tag_gram(rowid, grams) VALUES(?1, ?2)", id, grams_of(tag.name));
 }
 
 Result<void> RowWriter::remove_tag(std::string_view repository, std::string_view name) {
   const std::string key = tag_key(repository, name);
-  HANSA_TRY(auto remove, connection_.prepare("DELETE FROM tag WHERE key=?1"));
-  return remove.bind(1, key).run();
+  Sql sql(connection_);
+  HANSA_TRY(const auto id, sql.number("SELECT id FROM tag WHERE key=?1", key));
+  if (!id) return {};
+  HANSA_RETURN_IF_ERROR(sql.run("DELETE FROM tag WHERE key=?1", key));
+  return sql.run("INSERT OR FAIL INTO tag_gram(tag_gram, rowid, grams) VALUES('delete', ?1, ?2)", *id, grams_of(name));
 }
 
 Result<ManifestId> RowWriter::insert_manifest(std::string_view repository, std::string_view digest, const Push& push,

@@ -1,6 +1,7 @@
 // Tests the pure parts: ranks, times, the limits on content, and pages of a large table.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -88,6 +89,8 @@ class LargeTable : public ::testing::Test {
       entry->id = static_cast<std::uint32_t>(i);
       entry->size = i * 7919 % count;  // A permutation.
       entry->tags = 1;
+      entry->platforms = {{{"linux", i % 3 == 0 ? "arm64" : "amd64"}, true}};
+      entry->newest.is_signed = i % 1000 == 7;
       changes[entry->name] = entry;
     }
     table = Table().with(changes);
@@ -121,16 +124,25 @@ TEST_F(LargeTable, PagesAreExactAndBounded) {
 }
 
 TEST_F(LargeTable, SkippingChunksChangesNoPage) {
-  for (const Sort sort : {Sort::size, Sort::downloads, Sort::name, Sort::name_descending}) {
-    const PageRequest request{.offset = 5, .limit = 20, .sort = sort};
-    ReadSet readable(caller, cache, budget);
-    const auto scanned = select_repositories(table, readable, {.text = "r", .page = request}, {}).value();
-    const auto page = select(request).value();
-    EXPECT_EQ(page.total, count);
-    ASSERT_EQ(page.items.size(), scanned.items.size());
-    for (std::size_t i = 0; i < page.items.size(); ++i)
-      EXPECT_EQ(page.items[i].repository, scanned.items[i].repository);
+  const std::pair<Filter, std::size_t> filters[] = {
+      {{}, count}, {{.arch = {"arm64"}}, 3334}, {{.signed_only = true}, 10}, {{.os = {"windows"}}, 0}};
+  for (const auto& [filter, total] : filters) {
+    for (const Sort sort : {Sort::size, Sort::downloads, Sort::name, Sort::name_descending}) {
+      RepositoryQuery query{.filter = filter, .page = {.offset = 5, .limit = 20, .sort = sort}};
+      ReadSet readable(caller, cache, budget);
+      const auto page = select_repositories(table, readable, query, {}).value();
+      query.text = "r";  // Every chunk has this text, so none is skipped.
+      const auto scanned = select_repositories(table, readable, query, {}).value();
+      EXPECT_EQ(page.total, total);
+      EXPECT_TRUE(std::ranges::equal(page.items, scanned.items, {}, &Match::repository, &Match::repository));
+    }
   }
+}
+
+TEST_F(LargeTable, TextFindsNamesAndDescriptionsInAnyChunk) {
+  ReadSet readable(caller, cache, budget);
+  const auto page = select_repositories(table, readable, {.text = "r999"}, {}, {"r2", "r5000"}).value();
+  EXPECT_EQ(page.total, 11U + 2U);
 }
 
 TEST_F(LargeTable, CursorFindsWhatASearchFinds) {

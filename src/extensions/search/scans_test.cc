@@ -10,6 +10,7 @@
 #include "extensions/scan/results/records.h"
 #include "extensions/search/image_tree.h"
 #include "extensions/search/index_writer.h"
+#include "extensions/search/selection.h"
 #include "extensions/search/testing/fixture.h"
 #include "host/node/components.h"
 
@@ -182,6 +183,19 @@ TEST_F(Scans, ResultAppliesToEveryRepositoryAndIsReplacedByTheNextScan) {
   restart();
   run_for(std::chrono::seconds(3));
   EXPECT_EQ(affected("C").page.total, 3U) << "a start must keep the reports in use";
+}
+
+TEST_F(Scans, CommonVulnerabilityIsFoundByAScanAndARareOneByItsReports) {
+  const std::uint64_t count = max_lookups_among(0) + 1;
+  for (std::uint64_t i = 0; i < count; ++i) {
+    const std::string own = std::to_string(i);
+    scanned(push("app", own, config("amd64"), {own}), {finding(own), finding("common")});
+  }
+  push("app", "waiting");
+  for (const auto& [id, total] : {std::pair("common", count), std::pair("7", std::uint64_t{1})}) {
+    EXPECT_EQ(affected(id).page.total, total);
+    EXPECT_EQ(affected(id).unchecked, 1U);
+  }
 }
 
 TEST_F(Scans, UnreadableRepositoryAffectsNoListAndNoCount) {

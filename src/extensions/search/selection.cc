@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstring>
 #include <limits>
 #include <set>
-#include <tuple>
 #include <utility>
 
 #include "extensions/search/image_tree.h"
@@ -112,28 +112,6 @@ bool accepts_all_images(const Filter& filter) {
   return !filter.names_platforms() && filter.kinds.empty() && !filter.signed_only;
 }
 
-// For a list of all repositories, returns the number of matches of each chunk that has none among the first `needed`,
-// and nullopt for the chunks that must be visited. A chunk has none if `needed` others each have a better repository.
-std::vector<std::optional<std::size_t>> skipped_chunks(const Table& table, const ReadSet& readable, Sort sort,
-                                                       std::size_t needed) {
-  const auto& chunks = table.chunks();
-  std::vector<std::optional<std::size_t>> skipped(chunks.size());
-  std::vector<std::tuple<std::int64_t, std::size_t, std::size_t>> ranked;  // The best key, the tie-break and the chunk.
-  for (std::size_t i = 0; i < chunks.size(); ++i) {
-    const ChunkSummary& summary = chunks[i]->summary();
-    const ReadSetCache::Answer answer = readable.common_answer(summary.ids);
-    if (answer == ReadSetCache::Answer::denied) skipped[i] = 0;
-    if (answer != ReadSetCache::Answer::allowed) continue;
-    ranked.emplace_back(repository_key(sort, summary.greatest), sort == Sort::name_descending ? ~i : i, i);
-  }
-  std::ranges::sort(ranked);
-  for (std::size_t rank = needed; rank < ranked.size(); ++rank) {
-    const std::size_t chunk = std::get<2>(ranked[rank]);
-    skipped[chunk] = chunks[chunk]->summary().ids.size();
-  }
-  return skipped;
-}
-
 Result<Page<Match>> page_of_tags(const RepositoryEntry& repository, SummaryRows& rows, std::string_view part,
                                  const PageRequest& request) {
   Page<Match> page{.items = {}, .total = repository.tags};
@@ -212,6 +190,55 @@ std::string_view last_segment(std::string_view path) {
   return path.substr(path.rfind('/') + 1);  // Without a slash, this starts at 0.
 }
 
+using SkippedChunks = std::vector<std::optional<std::size_t>>;  // The matches of each chunk that need not be visited.
+
+// Skips the chunks that have no match among the first `needed`. A chunk has none if `needed` others each have a better
+// repository. REQUIRES: the query has no text, and its filter names no marks.
+SkippedChunks chunks_beyond_page(const Table& table, const ReadSet& readable, const RepositoryQuery& query,
+                                 std::size_t needed) {
+  struct Ranked {
+    std::int64_t best_key = std::numeric_limits<std::int64_t>::max();
+    std::size_t tie_breaker = 0;
+    std::size_t chunk = 0;
+    std::size_t matches = 0;
+    auto operator<=>(const Ranked&) const = default;
+  };
+  const Sort sort = query.page.sort;
+  SkippedChunks skipped(table.chunks().size());
+  std::vector<Ranked> ranked;
+  for (std::size_t i = 0; i < skipped.size(); ++i) {
+    const ChunkSummary& summary = table.chunks()[i]->summary();
+    Ranked one{.tie_breaker = sort == Sort::name_descending ? ~i : i, .chunk = i};
+    for (const ChunkSummary::Group& group : summary.groups) {
+      if (!accepts_repository(query.filter, group.greatest, {})) continue;
+      one.best_key = std::min(one.best_key, repository_key(sort, group.greatest));
+      one.matches += group.repositories;
+    }
+    const auto answer = one.matches == 0 ? ReadSetCache::Answer::denied : readable.common_answer(summary.ids);
+    if (answer == ReadSetCache::Answer::denied) skipped[i] = 0;
+    if (answer == ReadSetCache::Answer::allowed) ranked.push_back(one);
+  }
+  std::ranges::sort(ranked);
+  for (std::size_t rank = needed; rank < ranked.size(); ++rank) skipped[ranked[rank].chunk] = ranked[rank].matches;
+  return skipped;
+}
+
+// Every name that rank_of() accepts contains the last segment of the text.
+SkippedChunks chunks_without_text(const Table& table, std::string_view text,
+                                  const std::vector<std::string>& described) {
+  const std::string_view part = last_segment(text);
+  SkippedChunks skipped;
+  for (const auto& chunk : table.chunks()) {
+    const std::string& names = chunk->summary().names;
+    const auto next = std::ranges::lower_bound(described, chunk->entries.front()->name);
+    // memmem() is several times faster than std::string::find() if the first character is frequent.
+    const bool may_match = (next != described.end() && *next <= chunk->entries.back()->name) ||
+                           ::memmem(names.data(), names.size(), part.data(), part.size()) != nullptr;
+    skipped.push_back(may_match ? std::nullopt : std::optional<std::size_t>(0));
+  }
+  return skipped;
+}
+
 std::optional<int> weighted_position(std::string_view part, std::string_view text, int weight) {
   const std::size_t position = text.find(part);
   return position == std::string_view::npos ? std::nullopt : std::optional(static_cast<int>(position + 1) * weight);
@@ -257,10 +284,11 @@ Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, c
     }
     return std::move(page).finish(readable);
   }
-  std::vector<std::optional<std::size_t>> skipped(table.chunks().size());
-  const bool names_marks = filter.starred.has_value() || filter.bookmarked.has_value();
-  if (query.text.empty() && accepts_all_images(filter) && !filter.needs_platform && !names_marks) {
-    skipped = skipped_chunks(table, readable, sort, page.needed());
+  SkippedChunks skipped(table.chunks().size());
+  if (!query.text.empty()) {
+    skipped = chunks_without_text(table, query.text, described);
+  } else if (!filter.starred.has_value() && !filter.bookmarked.has_value()) {
+    skipped = chunks_beyond_page(table, readable, query, page.needed());
   }
   for (std::size_t i = 0; i < skipped.size(); ++i) {
     if (skipped[i]) {
@@ -275,19 +303,24 @@ Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, c
 Result<Page<Match>> select_images(const Table& table, SummaryRows& rows, ReadSet& readable, Budget& budget,
                                   const ImageQuery& query, const ManifestSet* manifests) {
   PageCollector page(query.page);
-  if (!query.repository.empty()) {
-    const RepositoryEntry* repository = table.find(query.repository);
-    if (repository == nullptr || !readable.contains(*repository)) return std::move(page).finish(readable);
-    if (manifests == nullptr && query.tag_prefix.empty() && accepts_all_images(query.filter)) {
-      HANSA_RETURN_IF_ERROR(readable.finish());
-      return page_of_tags(*repository, rows, query.tag_contains, query.page);
-    }
+  const RepositoryEntry* const only = query.repository.empty() ? nullptr : table.find(query.repository);
+  if (!query.repository.empty() && (only == nullptr || !readable.contains(*only))) {
+    return std::move(page).finish(readable);
+  }
+  const std::uint64_t lookups = max_lookups_among(only != nullptr ? only->tags : table.manifests());
+  HANSA_TRY(const bool by_part,
+            rows.is_rare(query.tag_contains, std::min<std::uint64_t>(lookups, max_looked_up_manifests)));
+  if (only != nullptr && !by_part && manifests == nullptr && query.tag_prefix.empty() &&
+      accepts_all_images(query.filter)) {
+    HANSA_RETURN_IF_ERROR(readable.finish());
+    return page_of_tags(*only, rows, query.tag_contains, query.page);
   }
   const TagRange range{.repository = query.repository,
                        .prefix = query.tag_prefix,
                        .part = query.tag_contains,
                        .manifests = manifests != nullptr ? manifests->few() : nullptr,
-                       .with_leaves = manifests != nullptr || query.filter.names_platforms()};
+                       .with_leaves = manifests != nullptr || query.filter.names_platforms(),
+                       .by_part = by_part};
   const Sort sort = query.page.sort;
   TableCursor entries(table);
   const SummaryRows::VisitTag add = [&](std::string_view name, const TagEntry& tag) -> Result<void> {
@@ -300,7 +333,7 @@ Result<Page<Match>> select_images(const Table& table, SummaryRows& rows, ReadSet
     return {};
   };
   const auto visited =
-      range.repository.empty() && range.manifests == nullptr
+      range.repository.empty() && range.manifests == nullptr && !by_part
           ? for_each_readable_tag(table, rows, readable, budget, range, query.filter.names_platforms(), add)
           : rows.for_each_tag(range, add);
   HANSA_RETURN_IF_ERROR(readable.finish());  // Keeps the answers of the policy for the next try after a timeout.

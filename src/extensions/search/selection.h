@@ -3,7 +3,9 @@
 // error of ReadSet::finish().
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -27,6 +29,13 @@ bool contains_ignoring_case(std::string_view text, std::string_view part);  // R
 
 // The tags of this many manifests are looked up. For more, a query reads all tags in order, which needs no sorting.
 inline constexpr std::size_t max_looked_up_manifests = 16'384;
+
+// Returns how many rows a query may look up one by one before a scan of all `rows` is faster. A few are always fast.
+constexpr std::uint64_t max_lookups_among(std::uint64_t rows) {
+  constexpr std::uint64_t few = 64;
+  constexpr std::uint64_t scanned_rows_per_lookup = 16;
+  return std::max(few, rows / scanned_rows_per_lookup);
+}
 
 // The manifests that match a query by digest, by layers or by a vulnerability.
 class ManifestSet {

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "extensions/search/encoding.h"
+#include "extensions/search/scan_table.h"
+#include "extensions/search/tag_grams.h"
 
 namespace hansa::search {
 namespace {
@@ -25,12 +27,14 @@ CREATE INDEX image_danger ON image(repository, danger DESC, name);
 CREATE TABLE state(repository TEXT, id INTEGER, pulls INTEGER, last_pull INTEGER, report INTEGER, danger INTEGER,
   built INTEGER, incomplete INTEGER, is_image INTEGER, uses INTEGER, PRIMARY KEY(repository, id)) WITHOUT ROWID;
 CREATE INDEX state_report ON state(report) WHERE report<>0;
+CREATE INDEX state_unchecked ON state(id) WHERE incomplete OR (report=0 AND danger<>-1);
 CREATE TABLE reach(child TEXT, root INTEGER, PRIMARY KEY(child, root)) WITHOUT ROWID;
 CREATE TABLE blob(repository TEXT, digest INTEGER, size INTEGER, uses INTEGER,
   PRIMARY KEY(repository, digest, size)) WITHOUT ROWID;
 CREATE TABLE trait(repository TEXT, value BLOB, tag TEXT, position INTEGER,
   PRIMARY KEY(repository, value, tag)) WITHOUT ROWID;
 )sql";
+static_assert(danger_of_artifact == -1);
 
 // Overwrites an entry, so that a scan allocates no name for each row.
 void read_tag_entry(const Sql::Row& row, TagEntry& tag) {
@@ -146,6 +150,13 @@ Result<std::vector<TagId>> SummaryRows::sorted_tags(std::string_view repository,
   return ids;
 }
 
+Result<bool> SummaryRows::is_rare(std::string_view part, std::uint64_t limit) {
+  if (part.size() < min_indexed_part) return false;
+  HANSA_TRY(const auto beyond, sql_.number("SELECT rowid FROM tag_gram WHERE tag_gram MATCH ?1 LIMIT 1 OFFSET ?2",
+                                           gram_query(part), limit));
+  return !beyond;
+}
+
 Result<void> SummaryRows::for_each_tag(const TagRange& range, const VisitTag& visit) {
   TagEntry entry;
   const auto read = [&](const Sql::Row& row) -> Result<void> {
@@ -162,6 +173,13 @@ Result<void> SummaryRows::for_each_tag(const TagRange& range, const VisitTag& vi
         "UNION ALL SELECT r.root FROM json_each(?1) j CROSS JOIN manifest m ON m.id=j.value "
         "CROSS JOIN reach r ON r.child=m.key) ORDER BY repository, name",
         read, ids + "]");
+  }
+  if (range.by_part) {  // The key of a tag is "tag/REPOSITORY:NAME".
+    return sql_.each(
+        "SELECT i.* FROM tag_gram g CROSS JOIN tag t INDEXED BY tag_id ON t.id=g.rowid CROSS JOIN image i ON "
+        "i.repository=substr(t.key, 5, instr(t.key, ':')-5) AND i.name=substr(t.key, instr(t.key, ':')+1) "
+        "WHERE tag_gram MATCH ?1 ORDER BY i.repository, i.name",
+        read, gram_query(range.part));
   }
   return sql_.each(
       "SELECT * FROM image WHERE repository=?1 AND name>=?2 AND name<?2||'~' AND name LIKE '%'||?3||'%' "
@@ -180,6 +198,16 @@ Result<void> SummaryRows::for_each_state(std::string_view repository, const Visi
   const auto read = [&visit](const Sql::Row& row) { return visit(row.column_text(0), state_row(row)); };
   if (repository.empty()) return sql_.each("SELECT * FROM state ORDER BY repository", read);
   return sql_.each("SELECT * FROM state WHERE repository=?1", read, repository);
+}
+
+Result<void> SummaryRows::for_each_exposed_state(const std::vector<Fingerprint>& reports, const VisitState& visit) {
+  const auto read = [&visit](const Sql::Row& row) { return visit(row.column_text(0), state_row(row)); };
+  for (const Fingerprint report : reports) {
+    HANSA_RETURN_IF_ERROR(sql_.each(
+        "SELECT * FROM state INDEXED BY state_report WHERE report=?1 AND report<>0 AND NOT incomplete", read, report));
+  }
+  return sql_.each("SELECT * FROM state INDEXED BY state_unchecked WHERE incomplete OR (report=0 AND danger<>-1)",
+                   read);
 }
 
 }  // namespace hansa::search

@@ -20,11 +20,12 @@ namespace hansa::search {
 
 // Narrows the tags that SummaryRows::for_each_tag() reads. It may read others too, so the caller checks each one.
 struct TagRange {
-  std::string_view repository;  // Empty for all repositories, which requires `manifests`.
+  std::string_view repository;  // Empty for all repositories, which requires `manifests` or `by_part`.
   std::string_view prefix;
   std::string_view part;                               // Of the name, in any case.
   const std::vector<ManifestId>* manifests = nullptr;  // The tag leads to one of these.
   bool with_leaves = false;                            // Otherwise TagEntry::leaves stays empty.
+  bool by_part = false;  // Looks `part` up in an index of all repositories. See SummaryRows::is_rare().
 };
 
 // What the catalog says about a manifest besides its record.
@@ -54,6 +55,8 @@ class SummaryRows {
   // Stops after `offset + limit` matches. REQUIRES: `sort` is not Sort::stars.
   Result<std::vector<TagId>> sorted_tags(std::string_view repository, Sort sort, std::size_t offset, std::size_t limit,
                                          std::string_view part = {});
+  // Returns true if an index shows that at most `limit` tags of all repositories contain `part`.
+  Result<bool> is_rare(std::string_view part, std::uint64_t limit);
   // Visits tags in the order of their repositories and names.
   using VisitTag = std::function<Result<void>(std::string_view repository, const TagEntry&)>;
   Result<void> for_each_tag(const TagRange& range, const VisitTag& visit);
@@ -62,6 +65,9 @@ class SummaryRows {
   // Visits the manifests of one repository, or of all in the order of their names if `repository` is empty.
   using VisitState = std::function<Result<void>(std::string_view repository, const ManifestState&)>;
   Result<void> for_each_state(std::string_view repository, const VisitState& visit);
+  // Visits, in any order, the images of all repositories whose scan is missing or incomplete, and the manifests that
+  // have one of `reports`. It visits none of them twice.
+  Result<void> for_each_exposed_state(const std::vector<Fingerprint>& reports, const VisitState& visit);
 
  private:
   Sql sql_;

@@ -1,7 +1,6 @@
 #include "extensions/search/table.h"
 
 #include <algorithm>
-#include <limits>
 #include <set>
 #include <utility>
 
@@ -14,26 +13,46 @@ std::string_view name_of(const Table::Entry& entry) {
   return entry->name;
 }
 
+ChunkSummary::Group& group_of(const RepositoryEntry& entry, std::vector<ChunkSummary::Group>& groups) {
+  const auto found = std::ranges::find_if(groups, [&entry](const ChunkSummary::Group& group) {
+    const RepositoryEntry& other = group.greatest;
+    return other.newest.kind == entry.newest.kind && other.newest.is_signed == entry.newest.is_signed &&
+           other.platforms == entry.platforms;
+  });
+  if (found != groups.end()) return *found;
+  RepositoryEntry& greatest = groups.emplace_back().greatest;
+  greatest.platforms = entry.platforms;
+  greatest.newest.kind = entry.newest.kind;
+  greatest.newest.is_signed = entry.newest.is_signed;
+  greatest.newest.danger = entry.newest.danger;
+  return groups.back();
+}
+
+void add_to_group(const RepositoryEntry& entry, ChunkSummary::Group& group) {
+  ++group.repositories;
+  RepositoryEntry& greatest = group.greatest;
+  greatest.updated = std::max(greatest.updated, entry.updated);
+  greatest.tagged = std::max(greatest.tagged, entry.tagged);
+  greatest.size = std::max(greatest.size, entry.size);
+  greatest.downloads = std::max(greatest.downloads, entry.downloads);
+  greatest.stars = std::max(greatest.stars, entry.stars);
+  greatest.newest.danger = std::max(greatest.newest.danger, entry.newest.danger);
+}
+
 ChunkSummary summary_of_chunk(const std::vector<Table::Entry>& entries) {
   ChunkSummary summary;
-  RepositoryEntry& greatest = summary.greatest;
-  greatest.newest.danger = std::numeric_limits<std::int64_t>::min();
   std::set<Platform> seen;
   for (const Table::Entry& entry : entries) {
     if (entry->tags == 0) continue;
     summary.ids.push_back(entry->id);
+    summary.names.append(entry->name).append(" ");
     summary.tags += entry->tags;
     summary.size = add_sizes(summary.size, entry->size);
+    summary.truncated = summary.truncated || entry->truncated;
     for (const auto& [platform, configured] : entry->platforms) {
       if (configured && seen.insert(platform).second) summary.platforms.push_back(&platform);
     }
-    greatest.truncated = greatest.truncated || entry->truncated;
-    greatest.updated = std::max(greatest.updated, entry->updated);
-    greatest.tagged = std::max(greatest.tagged, entry->tagged);
-    greatest.size = std::max(greatest.size, entry->size);
-    greatest.downloads = std::max(greatest.downloads, entry->downloads);
-    greatest.stars = std::max(greatest.stars, entry->stars);
-    greatest.newest.danger = std::max(greatest.newest.danger, entry->newest.danger);
+    add_to_group(*entry, group_of(*entry, summary.groups));
   }
   return summary;
 }

@@ -62,6 +62,7 @@ struct TagEntry {
 struct PlatformEntry {
   Platform platform;
   bool configured = false;  // A configuration names it. zot's summary of a repository has only these.
+  bool operator==(const PlatformEntry&) const = default;
 };
 
 // A vendor of an image or, if that is empty, a platform.
@@ -106,12 +107,19 @@ struct RepositoryEntry {
 
 // Describes the repositories of a chunk that have tags, so that a list or a count need not visit each of them.
 struct ChunkSummary {
+  // Repositories that no Filter tells apart, except by the marks of a user.
+  struct Group {
+    std::size_t repositories = 0;
+    // Has what a Filter examines, and the greatest value of each figure by which repositories are sorted.
+    RepositoryEntry greatest;
+  };
   std::vector<std::uint32_t> ids;
+  std::string names;  // Each is followed by a space.
   std::uint64_t tags = 0;
   std::uint64_t size = 0;
+  bool truncated = false;                  // At least one of them is.
   std::vector<const Platform*> platforms;  // The distinct configured ones, in the order of their first occurrence.
-  // Has the greatest value of each figure by which repositories are sorted, and is truncated if any of them is.
-  RepositoryEntry greatest;
+  std::vector<Group> groups;
 };
 
 class Table {
