@@ -289,7 +289,7 @@ Result<UntaggedPage> History::untagged(const oci::RepositoryName& name, std::int
   UntaggedPage page;
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   HANSA_TRY(auto list, view_.read_->connection().prepare("SELECT id, digest, manifest_create FROM catalog_holder "
-                                                         "WHERE repo=?1 AND id<?2 ORDER BY id DESC"));
+                                                         "WHERE repo=?1 AND tagged=0 AND id<?2 ORDER BY id DESC"));
   list.bind(1, repo).bind(2, before > 0 ? before : std::numeric_limits<std::int64_t>::max());
   for (std::size_t seen = 0;; ++seen) {
     HANSA_TRY(const bool more, list.step());

@@ -35,6 +35,7 @@ CREATE TABLE catalog_holder(id INTEGER PRIMARY KEY, repo INTEGER NOT NULL, diges
   state INTEGER NOT NULL DEFAULT 0, tagged INTEGER NOT NULL DEFAULT 0, held INTEGER NOT NULL DEFAULT 0,
   shows_blobs INTEGER NOT NULL DEFAULT 0, UNIQUE(digest, repo));
 CREATE INDEX catalog_holder_repo ON catalog_holder(repo);
+CREATE INDEX catalog_holder_untagged ON catalog_holder(repo) WHERE tagged=0;
 CREATE INDEX catalog_holder_subject ON catalog_holder(subject, repo, manifest_create) WHERE subject>0;
 CREATE INDEX catalog_holder_unloaded ON catalog_holder(id) WHERE loaded=0;
 CREATE TABLE catalog_ref(digest INTEGER NOT NULL, repo INTEGER NOT NULL, holder INTEGER NOT NULL, kind INTEGER NOT NULL,
