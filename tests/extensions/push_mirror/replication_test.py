@@ -193,6 +193,16 @@ class Targets(Case):
             self.assertIn('2 equal, 0 different', self.command('compare', 'west'))
         mt.pull(pm.url_of(self.west), 'app', 'multi')
 
+    def test_compare_lists_a_large_repository_a_bounded_number_of_times(self):
+        self.start()
+        image, tags = push(self.west, 'app', None), [f'v{number}' for number in range(4000)]
+        for first in range(0, len(tags), 10):
+            pm.put(self.west, 'app', f'{digest(image)}?{"&".join(f"tag={tag}" for tag in tags[first:first + 10])}', image)
+        printed = []
+        requests = self.proxy.record(lambda: printed.append(self.command('compare', 'west', '--json', code=1)))
+        self.assertCountEqual([one['image'] for one in json.loads(printed[0])['differences']], [f'app:{tag}' for tag in tags])
+        self.assertLessEqual(sum('/tags/list' in one.path for one in requests), 16)
+
     def test_wait_reports_no_image_that_the_target_cannot_serve(self):
         self.start_kind('distribution')
         child = push(self.east, 'app', None)

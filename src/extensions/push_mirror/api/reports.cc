@@ -170,14 +170,10 @@ io::Task<Result<Json>> report_repositories(const Rule& rule) {
 
 io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName repository, std::string after) {
   HANSA_CO_TRY(std::set<ItemId> ids, co_await items_at_either_site(rule, repository));
+  const std::size_t page_size = std::max(items_per_comparison, ids.size() / pages_per_comparison);
   if (!after.empty()) {
     HANSA_CO_TRY(auto reference, oci::parse_reference(after));
     ids.erase(ids.begin(), ids.upper_bound({repository, std::move(reference)}));
-  }
-  std::string next;
-  if (ids.size() > items_per_comparison) {
-    ids.erase(std::next(ids.begin(), items_per_comparison), ids.end());
-    next = oci::to_string(ids.rbegin()->reference);
   }
   std::uint64_t equal = 0;
   LossFinder losses(rule);
@@ -196,10 +192,19 @@ io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName 
     if (lost) differences[item.id]["error"] = "the target lacks its part " + lost->text();
     co_return {};
   };
-  HANSA_CO_RETURN_IF_ERROR(co_await read_items(rule, ids, [&](std::vector<Item> items) -> io::Task<Result<void>> {
+  const auto compare_all = [&](std::vector<Item> items) -> io::Task<Result<void>> {
     co_return co_await jobs::run_parallel(items.size(), parallel_comparisons,
                                           [&](std::size_t i) { return compare(items[i]); });
-  }));
+  };
+  std::string next;
+  const io::MonotonicTime end = rule.ports.clock.monotonic() + comparison_page_time;
+  for (std::size_t done = 0; !ids.empty() && done < page_size && rule.ports.clock.monotonic() < end;) {
+    std::set<ItemId> batch;
+    while (!ids.empty() && batch.size() < items_per_comparison) batch.insert(ids.extract(ids.begin()));
+    HANSA_CO_RETURN_IF_ERROR(co_await read_items(rule, batch, compare_all));
+    done += batch.size();
+    next = ids.empty() ? "" : oci::to_string(batch.rbegin()->reference);
+  }
   Json list = Json::array();
   for (auto& [id, difference] : differences) list.push_back(std::move(difference));
   co_return Json{{"equal", equal}, {"differences", std::move(list)}, {"next", next}};

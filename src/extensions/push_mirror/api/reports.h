@@ -4,6 +4,7 @@
 // Thread safety: may be called on any executor. The arguments must outlive the tasks.
 #pragma once
 
+#include <chrono>
 #include <string>
 
 #include "base/json.h"
@@ -13,6 +14,10 @@ namespace hansa::push_mirror {
 
 inline constexpr std::size_t max_reported_problems = 100;  // For each rule.
 inline constexpr std::size_t items_per_comparison = 200;   // Each costs a request for every blob.
+// Each page of a comparison lists the repository at both sites, since a target need not honour `last`. The pages of a
+// large repository are therefore larger, up to this number of them, but none compares for much longer than the time.
+inline constexpr std::size_t pages_per_comparison = 16;
+inline constexpr io::Duration comparison_page_time = std::chrono::seconds(20);
 
 // Returns the counts, the lag and the problems of every rule.
 io::Task<Result<Json>> report_status(const Mirrors& mirrors);
