@@ -108,7 +108,8 @@ Purpose purpose_of(const Commit& commit) {
     }
   }
   if (added == 1 && deletes_unlinked_blob(commit)) return Purpose::deletion;
-  if (added > commit.deletes.size() || removes_covered_links(commit)) return Purpose::addition;
+  if (added > commit.deletes.size()) return Purpose::addition;
+  if (removes_covered_links(commit)) return Purpose::pruning;
   // Garbage collection, which a task's leader runs, may log a manifest in a commit that also frees tombstones.
   const bool by_task =
       std::ranges::any_of(commit.compares, [](const Compare& one) { return one.key.starts_with("task/"); });
@@ -135,6 +136,10 @@ SpaceState with_size(SpaceState state, const DatabaseSize& size) {
 }
 
 bool has_space(const SpaceState& state, Purpose purpose) {
+  // An external etcd may not be compacted for days, and background work must not stop the pushes.
+  if (purpose == Purpose::pruning) {
+    return !state.full && (state.managed || state.size.used < percent_of(state.quota, external_pruning_percent));
+  }
   if (!state.full || purpose == Purpose::membership) return true;
   if (state.size.no_space || purpose == Purpose::addition || mutant(Mutant::full_store_rejects_deletes)) return false;
   const bool is_last = purpose == Purpose::update || purpose == Purpose::cleanup;

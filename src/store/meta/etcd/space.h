@@ -14,6 +14,7 @@ namespace hansa::meta::etcd {
 
 // Percentages of etcd's quota.
 inline constexpr std::uint64_t warning_percent = 60;
+inline constexpr std::uint64_t external_pruning_percent = 70;
 inline constexpr std::uint64_t push_percent = 80;
 inline constexpr std::uint64_t resume_percent = 78;  // Pushes resume below this, so that the health does not flap.
 inline constexpr std::uint64_t deletion_percent = 90;
@@ -25,6 +26,7 @@ constexpr std::uint64_t percent_of(std::uint64_t quota, std::uint64_t percent) {
 
 enum class Purpose : std::uint8_t {
   addition,    // Pushes, and whatever else adds records. Up to push_percent.
+  pruning,     // Removes covered links. Up to push_percent, or external_pruning_percent if Hansa may not compact.
   routine,     // Logins, events, load figures and watermarks. Up to deletion_percent.
   deletion,    // Removes a tag or a manifest, and adds an entry of the history. Up to deletion_percent.
   update,      // Records a pull, or changes a record, as a revocation does. Up to cleanup_percent.

@@ -30,7 +30,7 @@ TEST(EtcdSpace, PurposeFollowsFromTheKeys) {
   EXPECT_EQ(purpose_of(commit_that({"link/a"}, {})), Purpose::addition);
   EXPECT_EQ(purpose_of(commit_that({"link/a", "repo/a"}, {})), Purpose::addition);
   EXPECT_EQ(purpose_of(commit_that({"link/a"}, {"repo/a"})), Purpose::deletion);
-  EXPECT_EQ(purpose_of(commit_that({}, {}, {"link/a"})), Purpose::addition);
+  EXPECT_EQ(purpose_of(commit_that({}, {}, {"link/a"})), Purpose::pruning);
   EXPECT_EQ(purpose_of(commit_that({}, {"repo/a"}, {"link/a"})), Purpose::cleanup);
   EXPECT_EQ(purpose_of(commit_that({"activity/1"}, {"manifest/a", "tag/a", "in/a"})), Purpose::addition);
   EXPECT_EQ(purpose_of(commit_that({"grave/a", "activity/1"}, {"repo/a"}, {"manifest/a"})), Purpose::deletion);
@@ -43,6 +43,16 @@ TEST(EtcdSpace, PurposeFollowsFromTheKeys) {
   EXPECT_EQ(purpose_of(commit_that({"grave/a"}, {"repo/a"}, {"manifest/a"})), Purpose::cleanup);
   EXPECT_EQ(purpose_of(commit_that({"alive/n"}, {"node/n", "addresses"}, {"holds/n"})), Purpose::membership);
   EXPECT_EQ(purpose_of(commit_that({}, {}, {"reader/b"})), Purpose::membership);
+}
+
+TEST(EtcdSpace, RemovalOfCoveredLinksLeavesSpaceForPushesUnlessHansaCompacts) {
+  const auto prunes = [](bool managed, std::uint64_t used) {
+    return has_space(with_size({.quota = 100, .managed = managed}, {.file = used, .used = used}), Purpose::pruning);
+  };
+  EXPECT_TRUE(prunes(false, 69));
+  EXPECT_FALSE(prunes(false, 70));
+  EXPECT_TRUE(prunes(true, 79));
+  EXPECT_FALSE(prunes(true, 80));
 }
 
 TEST(EtcdSpace, EachStepOfTheWayOutLeavesSpaceForTheNext) {
