@@ -2,7 +2,8 @@
 """Measures what a large registry costs etcd: its file, memory, start, defragmentation and the transfer to a new voter.
 
 The keys are those of CI images after garbage collection. The values are random bytes of the size of packed records.
-No Hansa runs, and the file is in the page cache. A million images need about 4 GiB in the temporary directory.
+No Hansa runs, and the file is in the page cache. A million images need about 5 GiB in the temporary directory.
+Filling takes most of the time, so only the first etcd does it. The others restore its file with the etcdutl beside them.
 """
 import argparse
 import base64
@@ -13,6 +14,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -79,6 +81,12 @@ class Member:
             time.sleep(0.1)
         sys.exit(f'etcd did not start:\n{log.read_text()[-2000:]}')
 
+    def restore(self, file):
+        subprocess.run([pathlib.Path(self.program).with_name('etcdutl'), 'snapshot', 'restore', file, '--skip-hash-check',
+                        f'--name={self.directory.name}', f'--data-dir={self.directory}',
+                        f'--initial-cluster={self.directory.name}={self.peer}', f'--initial-advertise-peer-urls={self.peer}'],
+                       stdout=sys.stderr, check=True)
+
     def close(self):
         if self.process:
             self.process.kill()
@@ -98,7 +106,11 @@ def fill(member, images):
             print(f'etcd {member.version}: wrote {first * IMAGES_PER_REPOSITORY:,} of {images:,} images', file=sys.stderr)
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         list(pool.map(write, repositories[::REPOSITORIES_PER_TRANSACTION]))
-        # A new voter gets a snapshot only if the log no longer has the first entries.
+
+
+def outgrow_log(member):
+    """A new voter gets a snapshot only if the log no longer has the first entries."""
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
         list(pool.map(lambda _: member.call('kv/put', put('head', 0)), range(KEPT_ENTRIES + 2 * SNAPSHOT_ENTRIES)))
 
 
@@ -108,15 +120,21 @@ def seconds_of(work, *arguments):
     return time.monotonic() - began
 
 
-def measure(program, images):
-    """Returns one row of the table."""
+def measure(program, images, filled):
+    """Returns one row of the table. Starts from the database file `filled`, or else fills etcd and creates that file."""
     with (tempfile.TemporaryDirectory(prefix='hansa-bench-') as directory,
           contextlib.closing(Member(program, pathlib.Path(directory, 'first'))) as first,
           contextlib.closing(Member(program, pathlib.Path(directory, 'second'))) as second):
+        if filled.exists():
+            first.restore(filled)
         first.start()
-        fill(first, images)
+        if not filled.exists():
+            fill(first, images)
+        outgrow_log(first)
         size, busy = int(first.call('maintenance/status', {})['dbSize']), first.private_mib()
         first.close()
+        if not filled.exists():
+            shutil.copyfile(first.directory / 'member/snap/db', filled)
         start = seconds_of(first.start)
         started = first.private_mib()
         defragmentation = seconds_of(first.call, 'maintenance/defragment', {})
@@ -136,17 +154,19 @@ def main():
     text = f'''{HEADING}
 
 `./dev bench etcd-size` fills one etcd with records of the size of CI images, without the activity log and without old
-values. The start follows a kill. The file is in the page cache, and the new voter receives it over loopback.
+values. The start follows a kill. The file is in the page cache, and the new voter receives it over loopback. Only the
+first etcd is filled, and the others restore its file.
 
 | etcd | images | file (defragmented), MiB | per image, bytes | private memory (after a start), MiB | start, s | defragmentation, s | new voter, s |
 |---|---|---|---|---|---|---|---|
 '''
     print(text, end='', flush=True)
     for images in options.images:
-        for program in options.etcd:
-            row = measure(program, images)
-            print(row, end='', flush=True)
-            text += row
+        with tempfile.TemporaryDirectory(prefix='hansa-bench-') as directory:
+            for program in options.etcd:
+                row = measure(program, images, pathlib.Path(directory, 'db'))
+                print(row, end='', flush=True)
+                text += row
     if options.write:
         report.write(text, HEADING)
 

@@ -95,8 +95,11 @@ class Cluster(contextlib.ExitStack):
         node.start(self.program, url)
         wait_ready(node)
 
-    def begin(self, count=3, backup=None):
-        """Starts the nodes, with the content of a bulk_load.Backup if one is given."""
+    def begin(self, count=3, backup=None, searched=0):
+        """Starts the nodes, with the content of a bulk_load.Backup if one is given.
+
+        The first node indexes `searched` manifests before the others start, so that they can copy its search index.
+        """
         for number in range(count):
             node = self.add()
             with backup.linking(node.data) if backup and self.on_disks else contextlib.nullcontext():
@@ -105,6 +108,8 @@ class Cluster(contextlib.ExitStack):
                 elif number == 0 and self.on_disks:
                     self.tool.init_cluster()
                 self.start(node)
+            if searched:
+                wait_search(node.url, searched)
         self.wait_redundant()
 
     def kill(self, node):

@@ -84,12 +84,10 @@ def busy_cores(cluster, seconds):
 def load(run):
     begun = time.monotonic()
     source = bulk_load.write_backup(run.directory / 'source', run.catalog)
-    run.cluster.begin(backup=source)
+    run.cluster.begin(backup=source, searched=run.catalog.images)
     yield 'bulk load, s', time.monotonic() - begun
     shutil.rmtree(source.directory)
     (run.cluster.nodes[0].data / 'hansa.db.before-cluster').unlink(missing_ok=True)  # It is as large as the view.
-    run.cluster.wait_search(run.catalog.images)
-    yield 'bulk load with search, s', time.monotonic() - begun
     sc.command('sync', '-f', run.directory)
     end = time.monotonic() + SETTLE_SECONDS_PER_IMAGE * run.catalog.images
     progress.wait(lambda: busy_cores(run.cluster, QUIET_WINDOW_SECONDS) > QUIET_CORES and time.monotonic() < end
