@@ -37,7 +37,7 @@ struct EtcdSettings {
   std::string ca;  // This and the next two fields are paths of PEM files.
   std::string certificate;
   std::string key;
-  std::uint64_t quota = 2ULL * 1024 * 1024 * 1024;  // The size limit of the database in bytes.
+  std::uint64_t quota = 8ULL * 1024 * 1024 * 1024;  // The size limit of the database in bytes.
   std::size_t cores = 0;  // The number of cores that etcd may use, or 0 for all. Go before 1.25 ignores CPU quotas.
 };
 std::string client_url(const EtcdSettings& settings);  // Return URLs of the form https://host:port.

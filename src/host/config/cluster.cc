@@ -89,7 +89,7 @@ void read_managed(const Keys& in, ClusterManaged& out) {
       .error_if(out.client_port == out.peer_port, "must differ from clientPort");
   in.bind(out.voters, "voters", "3", "Number of members that run etcd: 3 or 5", voters)
       .error_if(out.voters == 4, voters.problem);
-  in.bind(out.quota, "quota", "2147483648", "Maximum size of the metadata in bytes; pushes are refused at 80 % of it",
+  in.bind(out.quota, "quota", "8589934592", "Maximum size of the metadata in bytes; pushes are refused at 80 % of it",
           etcd_quota_range);
   in.bind(out.snapshot_interval, "snapshotInterval", "1h", "Interval between metadata snapshots; 0 disables them",
           {{}, io::Duration::max(), "is negative"});

@@ -44,7 +44,7 @@ struct ClusterManaged {
   std::uint16_t client_port = 5379;
   std::uint16_t peer_port = 5380;
   std::size_t voters = 3;
-  std::uint64_t quota = 2ULL * 1024 * 1024 * 1024;  // Bytes.
+  std::uint64_t quota = 8ULL * 1024 * 1024 * 1024;  // Bytes.
   io::Duration snapshot_interval = std::chrono::hours(1);
   bool operator==(const ClusterManaged&) const = default;
 };
