@@ -17,6 +17,7 @@ constexpr std::uint64_t verified_prefix_size = 512 * KiB;
 }  // namespace
 
 io::Task<Result<void>> StagedFile::append(io::ByteSource& body, Append options) {
+  deferred_.clear();  // Its request failed before store(), and size() has told the client to send it again.
   const auto buffer = buffers_.take();
   // With a relay, a peer is waiting for the bytes, so they are not collected into whole pieces.
   blob::PipelineOptions pipeline{.whole_pieces = !options.relay, .on_appended = std::move(options.relay)};

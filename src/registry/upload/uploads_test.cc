@@ -283,6 +283,18 @@ TEST_P(UploadsTestOnDisk, SmallBlobMayBeResentAfterDiskFull) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest("small")), "small");
 }
 
+TEST_P(UploadsTestOnDisk, SmallBlobMayBeResentInAChunkIfItsRequestFailedBeforeItWasStored) {
+  registry::BlobPlane& plane = fixture.node->components().plane;
+  const oci::Digest expected = digest("small");
+  const auto staged = fixture.run(plane.stage("id", name("team/app"), expected.algorithm())).value();
+  for (const auto& final_digest : {std::optional(expected), std::optional<oci::Digest>()}) {
+    io::MemorySource body(as_bytes("small"));
+    ASSERT_EQ(staged->size(), 0U);
+    ASSERT_TRUE(fixture.run(staged->append(body, {.final_digest = final_digest})));
+  }
+  EXPECT_TRUE(fixture.run(plane.store(*staged, expected)));
+}
+
 TEST_P(UploadsTestOnDisk, OrphanedUploadsExpireAfterRestart) {
   ASSERT_TRUE(append(begin().value().session, "abc"));
   fixture.restart();
