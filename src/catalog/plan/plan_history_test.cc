@@ -49,6 +49,16 @@ class TagHistoryTest : public ::testing::Test, public testing::Fixture {
   HistoryRules rules_{.keeps_content = [](Snapshot&, const oci::RepositoryName&) { return Result<bool>(true); }};
 };
 
+TEST_F(TagHistoryTest, ListOfUntaggedImagesExaminesNoTaggedOne) {
+  link("app", "layer");
+  must(putting("app", "loose", image({"layer"})));
+  for (const char* id : {"a", "b", "c"}) must(putting("app", id, image({"layer"}), {id}));
+  Snapshot view = now();
+  const UntaggedPage page = History(view).untagged(name("app"), 0, 10, /*scan=*/1).value();
+  EXPECT_EQ(page.digests, std::vector{digest("loose")});
+  EXPECT_FALSE(page.next);
+}
+
 TEST_F(TagHistoryTest, KeptImageOutlastsCollectionWithItsPartsButServesNoPushOrUndo) {
   link("app", "layer");
   put("app", "child", image({"layer"}));

@@ -198,12 +198,13 @@ io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName 
   };
   std::string next;
   const io::MonotonicTime end = rule.ports.clock.monotonic() + comparison_page_time;
-  for (std::size_t done = 0; !ids.empty() && done < page_size && rule.ports.clock.monotonic() < end;) {
+  for (std::size_t done = 0; !ids.empty() && done < page_size;) {
     std::set<ItemId> batch;
     while (!ids.empty() && batch.size() < items_per_comparison) batch.insert(ids.extract(ids.begin()));
     HANSA_CO_RETURN_IF_ERROR(co_await read_items(rule, batch, compare_all));
     done += batch.size();
     next = ids.empty() ? "" : oci::to_string(batch.rbegin()->reference);
+    if (rule.ports.clock.monotonic() >= end) break;
   }
   Json list = Json::array();
   for (auto& [id, difference] : differences) list.push_back(std::move(difference));
