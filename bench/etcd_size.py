@@ -6,7 +6,6 @@ No Hansa runs, and the file is in the page cache. A million images need about 5 
 Filling takes most of the time, so only the first etcd does it. The others restore its file with the etcdutl beside them.
 """
 import argparse
-import base64
 import concurrent.futures
 import contextlib
 import http.client
@@ -26,15 +25,22 @@ import report
 HEADING = '## etcd at a given size'
 MIB, QUOTA = 1 << 20, 8 << 30
 MANIFEST_BYTES, TAG_BYTES, PULL_PAGE_BYTES = 560, 80, 1400  # With their keys, these add up to about 900 per image.
-IMAGES_PER_REPOSITORY, REPOSITORIES_PER_TRANSACTION = 20, 3
+IMAGES_PER_REPOSITORY, REPOSITORIES_PER_TRANSACTION = 20, 25
 SNAPSHOT_ENTRIES, KEPT_ENTRIES = 500, 5000  # etcd keeps this many Raft entries before its last snapshot.
 MAX_SECONDS = 3600
 OLD_CHECK = '--experimental-initial-corrupt-check=true'
 NEW_CHECK = '--feature-gates=InitialCorruptCheck=true'  # Stored name.
 
 
+def field(number, data):
+    """Encodes bytes of less than 16 KiB as a field of a protobuf message."""
+    size = len(data)
+    return bytes([number << 3 | 2, size] if size < 128 else [number << 3 | 2, size & 127 | 128, size >> 7]) + data
+
+
 def put(key, size):
-    return {'key': base64.b64encode(f'hansa/{key}'.encode()).decode(), 'value': base64.b64encode(os.urandom(size)).decode()}
+    """Returns one entry of TxnRequest.success (etcd's rpc.proto)."""
+    return field(2, field(2, field(1, f'hansa/{key}'.encode()) + field(2, os.urandom(size))))
 
 
 def records_of(repository):
@@ -59,6 +65,14 @@ class Member:
                 raise OSError(f'etcd refused {path}: {response.read().decode()}')
             return json.load(response)
 
+    def transact(self, puts):
+        """Uses gRPC, because etcd's JSON gateway would take most of the time."""
+        message = b''.join(puts)
+        done = subprocess.run(['curl', '--silent', '--include', '--http2-prior-knowledge', '--data-binary', '@-',
+                               '--header', 'Content-Type: application/grpc', f'http://127.0.0.1:{self.port}/etcdserverpb.KV/Txn'],
+                              input=b'\0' + len(message).to_bytes(4, 'big') + message, capture_output=True, check=True)
+        assert b'grpc-status: 0' in done.stdout, done.stdout[-500:]
+
     def start(self, *others):
         """Returns when the member serves reads. Like the managed etcd, it first checks its data."""
         url, log = f'http://127.0.0.1:{self.port}', self.directory.with_suffix('.log')
@@ -69,7 +83,7 @@ class Member:
                 self.program, f'--name={self.directory.name}', f'--data-dir={self.directory}', f'--listen-client-urls={url}',
                 f'--advertise-client-urls={url}', f'--listen-peer-urls={self.peer}', f'--initial-cluster={members}',
                 f'--initial-advertise-peer-urls={self.peer}', f'--initial-cluster-state={"existing" if others else "new"}',
-                f'--quota-backend-bytes={QUOTA}', f'--snapshot-count={SNAPSHOT_ENTRIES}',
+                f'--quota-backend-bytes={QUOTA}', f'--snapshot-count={SNAPSHOT_ENTRIES}', '--max-txn-ops=2000',
                 OLD_CHECK if is_old else NEW_CHECK],
                 stdout=output, stderr=output)
         deadline = time.monotonic() + MAX_SECONDS
@@ -100,9 +114,8 @@ def fill(member, images):
     repositories = range(images // IMAGES_PER_REPOSITORY)
 
     def write(first):
-        puts = [one for number in repositories[first:first + REPOSITORIES_PER_TRANSACTION] for one in records_of(number)]
-        member.call('kv/txn', {'success': [{'requestPut': one} for one in puts]})
-        if first % 1000 == 0:
+        member.transact(one for number in repositories[first:first + REPOSITORIES_PER_TRANSACTION] for one in records_of(number))
+        if first % 10_000 == 0:
             print(f'etcd {member.version}: wrote {first * IMAGES_PER_REPOSITORY:,} of {images:,} images', file=sys.stderr)
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         list(pool.map(write, repositories[::REPOSITORIES_PER_TRANSACTION]))
@@ -111,7 +124,7 @@ def fill(member, images):
 def outgrow_log(member):
     """A new voter gets a snapshot only if the log no longer has the first entries."""
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        list(pool.map(lambda _: member.call('kv/put', put('head', 0)), range(KEPT_ENTRIES + 2 * SNAPSHOT_ENTRIES)))
+        list(pool.map(lambda _: member.call('kv/put', {'key': 'AA=='}), range(KEPT_ENTRIES + 2 * SNAPSHOT_ENTRIES)))
 
 
 def seconds_of(work, *arguments):
@@ -131,7 +144,7 @@ def measure(program, images, filled):
         if not filled.exists():
             fill(first, images)
         outgrow_log(first)
-        size, busy = int(first.call('maintenance/status', {})['dbSize']), first.private_mib()
+        size = int(first.call('maintenance/status', {})['dbSize'])
         first.close()
         if not filled.exists():
             shutil.copyfile(first.directory / 'member/snap/db', filled)
@@ -141,7 +154,8 @@ def measure(program, images, filled):
         defragmented = int(first.call('maintenance/status', {})['dbSize'])
         first.call('cluster/member/add', {'peerURLs': [second.peer], 'isLearner': True})
         transfer = seconds_of(second.start, first)
-    return (f'| {first.version} | {images:,} | {size // MIB} ({defragmented // MIB}) | {size // images} | {busy} ({started}) | '
+        memory = max(started, first.private_mib(), second.private_mib())
+    return (f'| {first.version} | {images:,} | {size // MIB} ({defragmented // MIB}) | {size // images} | {memory} | '
             f'{start:.1f} | {defragmentation:.1f} | {transfer:.1f} |\n')
 
 
@@ -157,7 +171,7 @@ def main():
 values. The start follows a kill. The file is in the page cache, and the new voter receives it over loopback. Only the
 first etcd is filled, and the others restore its file.
 
-| etcd | images | file (defragmented), MiB | per image, bytes | private memory (after a start), MiB | start, s | defragmentation, s | new voter, s |
+| etcd | images | file (defragmented), MiB | per image, bytes | private memory, MiB | start, s | defragmentation, s | new voter, s |
 |---|---|---|---|---|---|---|---|
 '''
     print(text, end='', flush=True)

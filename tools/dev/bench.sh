@@ -15,7 +15,7 @@ bench() {
   if [[ ${1:-} =~ ^(mirror|auth|namespaces|scale|growth|cluster.*)$ ]]; then need "a cluster" etcd-server iproute2 curl; fi
   if [[ ${1:-} =~ ^(s3|mirror|scale|growth)$ ]]; then install_seaweedfs; fi
   if [ "${1:-}" = etcd-size ]; then
-    need "etcd 3.4" etcd-server && need_go "etcd $ETCD_VERSION" && etcd_clients
+    need "etcd 3.4" etcd-server curl && need_go "etcd $ETCD_VERSION" && etcd_clients
     set -- "$1" --etcd /usr/bin/etcd "$CLIENTS/etcd" "${@:2}"
   fi
   if [ "${1:-}" = cluster ]; then
