@@ -43,6 +43,10 @@ io::Task<void> SimMembers::start_node(Machine* machine, std::shared_ptr<Process>
     if (busy_) add_quotas(options);
     options.root = data_root;
     options.cluster->read_lease = draw_read_lease();
+    options.cluster->on_refusal = [machine, refused = &process->refused](const Error& error) {
+      machine->log.warn("the cluster refused the node", {{"error", describe(error)}});
+      *refused = true;
+    };
     options.own_metadata_thread = false;
     auto started = co_await node::Node::start(ports, std::move(options));
     if (started) {
@@ -153,6 +157,12 @@ bool SimMembers::wait_until_joined(io::Duration limit) {
   constexpr io::Duration poll_interval = std::chrono::milliseconds(50);
   const io::Duration end = world_.now() + limit;
   while (world_.now() < end) {
+    // A real process ends when its late registration is refused, and its service manager starts it again.
+    for (std::size_t i = 0; i < size(); ++i) {
+      if (!running(i) || !machines_[i].process->refused) continue;
+      stop(i);
+      start(i);
+    }
     if (all_ready() &&
         std::ranges::all_of(machines_, [this](const Machine& one) { return !one.process || sees_all(one); }))
       return true;

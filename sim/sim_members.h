@@ -131,6 +131,7 @@ class SimMembers {
     std::unique_ptr<node::Node> node;
     std::string start_error;
     bool ended = false;
+    bool refused = false;  // See node::ClusterOptions::on_refusal.
   };
   struct Machine {
     Machine(World& world, const std::string& name, bool verbose);
