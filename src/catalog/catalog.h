@@ -20,6 +20,7 @@
 
 #include "base/io/clock.h"
 #include "base/io/executor.h"
+#include "base/io/peer_records.h"
 #include "base/io/random.h"
 #include "base/io/task.h"
 #include "base/log.h"
@@ -201,6 +202,8 @@ class Catalog {
   const Changes* changes() const { return changes_; }
   // Returns the newest tick number that this process has seen, or 0 before bootstrap. Cheap.
   TickNumber newest_tick();
+  // Returns what this node knows about the speed of the members. It is empty on a single node.
+  io::PeerRecords& peer_records() { return peer_records_; }
 
  private:
   friend class Submission;
@@ -230,6 +233,7 @@ class Catalog {
   Logger& log_;
   const std::unique_ptr<WriteQueue> queue_;
   const std::unique_ptr<NodeTurns> turns_;
+  io::PeerRecords peer_records_;
   DecodeCaches decoded_;
   Speculation speculation_{read_, decoded_};
   std::atomic<TickNumber> newest_tick_ = 0;

@@ -22,6 +22,7 @@ class Members final : public Membership {
 
   const io::NodeId& self() const override { return self_; }
   MemberList members() const override;
+  bool avoids(const io::NodeId& id) const override { return catalog_.peer_records().avoids(id); }
 
  private:
   Members(catalog::Catalog& catalog, io::NodeId self) : catalog_(catalog), self_(std::move(self)) {}

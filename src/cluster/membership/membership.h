@@ -73,6 +73,8 @@ class Membership {
   virtual const io::NodeId& self() const = 0;
   // Returns all members that have not left the cluster. It is cheap and thread-safe.
   virtual MemberList members() const = 0;
+  // Returns true if the member should get only the work that no other can do (io::PeerRecord::is_avoided()).
+  virtual bool avoids(const io::NodeId& /*id*/) const { return false; }
 };
 
 }  // namespace hansa::cluster
