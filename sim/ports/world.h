@@ -134,6 +134,7 @@ class SimExecutor final : public io::Executor {
   void cancel_timer(io::TimerId id) override;
   void run_blocking(io::Pool pool, io::Work work) override;
   bool on_this_thread() const override;
+  bool step() override { return world_.step(); }
 
   // Delays all events of this executor for `duration`, keeping their order.
   void pause(io::Duration duration);

@@ -42,6 +42,9 @@ class Executor {
   // Runs `work` on a thread of `pool`, queueing it if all are busy. The simulator runs it inline after a random delay.
   virtual void run_blocking(Pool pool, Work work) = 0;
   virtual bool on_this_thread() const = 0;
+  // Lets a waiting thread run one event of a simulation. Returns false if there is none, or if the executor has a
+  // thread of its own.
+  virtual bool step() { return false; }
 };
 
 }  // namespace hansa::io

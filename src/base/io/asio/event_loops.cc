@@ -7,6 +7,7 @@
 #include <coroutine>
 #include <exception>
 #include <future>
+#include <optional>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -57,6 +58,7 @@ struct EventLoops::Impl {
   WorkerPool programs;
   std::vector<std::unique_ptr<Loop>> loops;
   std::vector<std::thread> threads;
+  std::optional<Simulation> simulation;
 };
 
 EventLoops::EventLoops(std::size_t threads, PoolSizes pools) : impl_(std::make_unique<Impl>(pools)) {
@@ -69,6 +71,14 @@ EventLoops::EventLoops(std::size_t threads, PoolSizes pools) : impl_(std::make_u
     impl_->threads.emplace_back([&loop = *impl_->loops[i]] { loop.run(); });
     pthread_setname_np(impl_->threads.back().native_handle(), (fmt::format("loop-{}", i)).c_str());
   }
+}
+
+EventLoops::EventLoops(Simulation simulation) : impl_(std::make_unique<Impl>(PoolSizes())) {
+  impl_->simulation.emplace(std::move(simulation));
+}
+
+const Simulation* EventLoops::simulation() const {
+  return impl_->simulation ? &*impl_->simulation : nullptr;
 }
 
 EventLoops::~EventLoops() {
@@ -84,7 +94,7 @@ Loop& EventLoops::loop(std::size_t index) {
 }
 
 Executor& EventLoops::executor(std::size_t index) {
-  return loop(index);
+  return impl_->simulation ? impl_->simulation->executor : loop(index);
 }
 
 void EventLoops::prioritize_pulls() {
@@ -130,6 +140,7 @@ void run_until_stopped(Executor& executor, Task<void> task, const std::function<
   RootTask root = run_then_notify(std::move(task), std::move(ended));
   root.handle.promise().context = &context;
   executor.post([handle = root.handle] { handle.resume(); });
+  while (end.wait_for(Duration::zero()) != std::future_status::ready && executor.step()) continue;
   while (stop && end.wait_for(poll_interval) != std::future_status::ready) {
     if (!stop()) continue;
     // Wait for the posted cancellation, because it uses `context` even if the task ends first.

@@ -11,6 +11,10 @@
 #include "base/io/random.h"
 #include "base/io/task.h"
 
+namespace hansa::io {
+class HttpClient;
+}
+
 namespace hansa::io::asio {
 
 // The maximum number of threads in each io::Pool.
@@ -28,11 +32,20 @@ struct PoolSizes {
 
 class Loop;  // Defined in native.h.
 
+// What replaces the threads and the outgoing connections of a server whose extensions run in virtual time.
+struct Simulation {
+  Executor& executor;
+  std::function<std::unique_ptr<HttpClient>()> make_http_client;
+};
+
 class EventLoops {
  public:
   // Starts `threads` loops. If `threads` is 0, starts one per core that this process may use.
   explicit EventLoops(std::size_t threads = 0, PoolSizes pools = {});
-  ~EventLoops();  // Calls stop().
+  // Starts no loop, so loop() must not be called. executor() returns that of the simulation.
+  explicit EventLoops(Simulation simulation);
+  ~EventLoops();                         // Calls stop().
+  const Simulation* simulation() const;  // Returns null in a real server.
   std::size_t size() const;
   Loop& loop(std::size_t index);
   Executor& executor(std::size_t index);

@@ -108,6 +108,7 @@ class CurlClient final : public io::HttpClient {
 }  // namespace
 
 std::unique_ptr<io::HttpClient> make_client(io::asio::EventLoops& loops, ProxySettings proxies) {
+  if (const auto* simulation = loops.simulation()) return simulation->make_http_client();
   return std::make_unique<CurlClient>(loops, std::move(proxies), "");
 }
 
