@@ -86,6 +86,9 @@ using Planner = std::function<Result<Plan>(const Planning&)>;
 // - heavy: hundreds of records. It runs on a pool thread so that it does not block an event loop.
 enum class Weight : std::uint8_t { predictable, light, heavy };
 
+// Adds to a plan that has a commit, or rejects it. The rules for planners apply.
+using Amendment = Result<void> (*)(const Planning&, Plan&);
+
 struct HistoryRules;  // plan/plan_history.h
 
 struct Submitted {
@@ -178,6 +181,8 @@ class Catalog {
   // Makes submit() add each change of a tag to the history. Null turns that off. `rules` must exist until it has been
   // replaced and all calls have returned.
   void set_history(const HistoryRules* rules) { history_ = rules; }
+  // Makes submit() pass each plan to `amendment`, which may be null. Plans of Weight::predictable may skip it.
+  void set_amendment(Amendment amendment) { amendment_ = amendment; }
   // Returns true if any barrier that this process started within the last `span` (of boot time) has succeeded.
   bool passed_within(io::Duration span) const;
   io::BootTime boot_time() const { return clock_.boot(); }
@@ -228,6 +233,7 @@ class Catalog {
   const Changes* changes_ = nullptr;
   std::atomic<ReadLeases*> leases_ = nullptr;
   std::atomic<const HistoryRules*> history_ = nullptr;
+  std::atomic<Amendment> amendment_ = nullptr;
   io::Clock& clock_;
   io::Random& random_;
   Logger& log_;

@@ -171,11 +171,11 @@ class Formats(ht.TestCase):
     def test_data_directory_of_a_newer_format_is_refused_and_not_changed(self):
         server = self.server()
         server.push_image('app', 'v1')
-        self.assertIn('format: 3\n', bt.hansa(server, 'cluster', 'status').stdout)
-        self.assertIn('already has format 3', bt.hansa(server, 'cluster', 'raise-format').stdout)
+        self.assertIn('format: 4\n', bt.hansa(server, 'cluster', 'status').stdout)
+        self.assertIn('already has format 4', bt.hansa(server, 'cluster', 'raise-format').stdout)
         server.stop()
         identity = server.root / 'disk.json'
-        identity.write_text(json.dumps(json.loads(identity.read_text()) | {'format': 4}))
+        identity.write_text(json.dumps(json.loads(identity.read_text()) | {'format': 5}))
 
         def content():
             return {file: ht.sha256(file.read_bytes()) for file in server.root.rglob('*')
@@ -184,5 +184,5 @@ class Formats(ht.TestCase):
         for command in ('serve', 'scrub'):
             refused = bt.hansa(server, command, check=False)
             self.assertEqual(refused.returncode, 1)
-            self.assertIn('disk.json has format 4, but this version supports formats up to 3; upgrade Hansa', refused.stderr)
+            self.assertIn('disk.json has format 5, but this version supports formats up to 4; upgrade Hansa', refused.stderr)
             self.assertEqual(content(), before)

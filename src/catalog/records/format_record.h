@@ -10,7 +10,7 @@
 namespace hansa::catalog {
 
 // The newest format that this version supports.
-inline constexpr std::uint32_t newest_format = 3;
+inline constexpr std::uint32_t newest_format = 4;
 
 inline constexpr std::string_view format_key = "format";
 

@@ -58,11 +58,11 @@ constexpr RecordKind record_kinds[] = {
     {"adoption/", InBackup::omitted, LeaseScope::none},
     {"adopted/", InBackup::omitted, LeaseScope::none},
     // Accounts. The signing keys depend on the secret of the deployment.
-    {"account/key/", InBackup::credential, LeaseScope::key},
+    {"account/key/", InBackup::credential, LeaseScope::key, KeyKind::other, Shared::api_key},
     {"account/cache/", InBackup::credential, LeaseScope::key},
     {"account/key-hash/", InBackup::data, LeaseScope::key},
-    {"account/user/", InBackup::data, LeaseScope::key},
-    {"account/local-user/", InBackup::credential, LeaseScope::key},
+    {"account/user/", InBackup::data, LeaseScope::key, KeyKind::other, Shared::identity},
+    {"account/local-user/", InBackup::credential, LeaseScope::key, KeyKind::other, Shared::user},
     {"account/local-admins", InBackup::data, LeaseScope::key},
     {"account/totals/", InBackup::data, LeaseScope::key},
     {"account/marks/", InBackup::data, LeaseScope::key},
@@ -72,18 +72,24 @@ constexpr RecordKind record_kinds[] = {
     {"account/signing-keys", InBackup::omitted, LeaseScope::key},
     {"account/logins-required", InBackup::omitted, LeaseScope::key},
     // Namespaces.
-    {"namespace/", InBackup::credential, LeaseScope::key},
+    {"namespace/", InBackup::credential, LeaseScope::key, KeyKind::other, Shared::name_space},
     {"namespace-open/", InBackup::data, LeaseScope::key},
     {"namespace-pending/", InBackup::data, LeaseScope::key},
     {"account/namespaces", InBackup::data, LeaseScope::key},
-    {"account/robot/", InBackup::credential, LeaseScope::key},
+    {"account/robot/", InBackup::credential, LeaseScope::key, KeyKind::other, Shared::robot},
     {"description/", InBackup::data, LeaseScope::key},
     // Keys for signatures.
-    {"trust/key/", InBackup::credential, LeaseScope::key},
+    {"trust/key/", InBackup::credential, LeaseScope::key, KeyKind::other, Shared::trusted_key},
     {"trust/removed/", InBackup::data, LeaseScope::key},
     {"trust/imported/", InBackup::data, LeaseScope::key},
     {"trust/version", InBackup::data, LeaseScope::key},
     {"trust/keyless/", InBackup::omitted, LeaseScope::key},
+    // Paired sites. A restored registry knows that it was paired, but lacks the credential of the site.
+    {"site/group", InBackup::data, LeaseScope::key},
+    {"site/self", InBackup::omitted, LeaseScope::key},
+    {"site/access/", InBackup::data, LeaseScope::none},
+    {"site/disabled/", InBackup::data, LeaseScope::none},
+    {"site/discarded/", InBackup::data, LeaseScope::none},
     // Vulnerability scans.
     {"scan/result/", InBackup::data, LeaseScope::key},
     {"scan/database/", InBackup::data, LeaseScope::key},
@@ -114,6 +120,14 @@ std::vector<std::string_view> credential_prefixes() {
     if (kind.backup == InBackup::credential) prefixes.push_back(kind.key);
   }
   std::ranges::sort(prefixes);
+  return prefixes;
+}
+
+std::vector<std::string_view> shared_prefixes() {
+  std::vector<std::string_view> prefixes;
+  for (const RecordKind& kind : record_kinds) {
+    if (kind.shared != Shared::no) prefixes.push_back(kind.key);
+  }
   return prefixes;
 }
 

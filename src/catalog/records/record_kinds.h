@@ -29,11 +29,16 @@ enum class LeaseScope : std::uint8_t {
   key,         // The record alone.
 };
 
+// Names the kinds of access that paired sites share (docs/design/sites.md). Each site derives the indexes and counters
+// of those records itself.
+enum class Shared : std::uint8_t { no, user, identity, name_space, robot, api_key, trusted_key };
+
 struct RecordKind {
   std::string_view key;  // A text that ends with '/' is a prefix.
   InBackup backup;
   LeaseScope lease;
   KeyKind parsed_as = KeyKind::other;  // See split_key().
+  Shared shared = Shared::no;
 };
 
 // Returns null if this version knows no such kind of record.
@@ -42,5 +47,7 @@ const RecordKind* kind_of_key(std::string_view key);
 std::optional<InBackup> backup_rule_of(std::string_view key);
 // Returns the key prefixes of the kinds with InBackup::credential, in key order.
 std::vector<std::string_view> credential_prefixes();
+// Returns the key prefixes of the kinds that paired sites share.
+std::vector<std::string_view> shared_prefixes();
 
 }  // namespace hansa::catalog

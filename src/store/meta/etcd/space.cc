@@ -29,9 +29,17 @@ constexpr std::string_view routine_keys[] = {"account/session/", "account/user/"
                                              "event-progress",   "reader/",           "holds/"};
 // New records that accompany a removal, or protect content from one. Pulls must be recorded for as long as anything is
 // removed, or retention would take images that are in use for unused.
-constexpr std::string_view accompanying_keys[] = {
-    "activity/", "activity-dropped", "namespace-pending/", "in/", "tick", "horizon", "pulls/", "pulled/", "folded/",
-    "stats/"};
+constexpr std::string_view accompanying_keys[] = {"activity/",
+                                                  "activity-dropped",
+                                                  "namespace-pending/",
+                                                  "in/",
+                                                  "tick",
+                                                  "horizon",
+                                                  "pulls/",
+                                                  "pulled/",
+                                                  "folded/",
+                                                  "stats/",
+                                                  "site/"};
 constexpr std::string_view tag_keys[] = {"tag/"};
 constexpr std::string_view visible_keys[] = {"tag/", "manifest/"};
 
