@@ -1,5 +1,6 @@
 #include "net/http/curl/multi.h"
 
+#include <algorithm>
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <chrono>
 
@@ -24,7 +25,6 @@ Multi::Multi(io::asio::Loop& loop) : loop_(loop), handle_(curl_multi_init()) {
   curl_multi_setopt(handle_, CURLMOPT_SOCKETDATA, this);
   curl_multi_setopt(handle_, CURLMOPT_TIMERFUNCTION, &Multi::on_timer);
   curl_multi_setopt(handle_, CURLMOPT_TIMERDATA, this);
-  curl_multi_setopt(handle_, CURLMOPT_MAXCONNECTS, max_idle_connections);
 }
 
 Multi::~Multi() {
@@ -39,6 +39,10 @@ Multi::~Multi() {
 
 void Multi::add(CURL* easy, Observer& observer) {
   observers_.emplace(easy, &observer);
+  // libcurl counts the busy connections too, and closes each one that becomes idle above the limit. Its default follows
+  // the present number of transfers, which would close most connections between two bursts.
+  most_transfers_ = std::max(most_transfers_, std::ssize(observers_));
+  curl_multi_setopt(handle_, CURLMOPT_MAXCONNECTS, 2 * most_transfers_ + spare_connections);
   const CURLMcode code = curl_multi_add_handle(handle_, easy);
   HANSA_ASSERT(code == CURLM_OK, "libcurl accepts a new handle outside its callbacks");
 }

@@ -20,7 +20,8 @@ namespace hansa::http::curl {
 
 class Multi {
  public:
-  static constexpr long max_idle_connections = 64;
+  // The cache holds this many connections more than twice the most transfers that have run at once.
+  static constexpr long spare_connections = 64;
 
   // The owner of an easy handle.
   class Observer {
@@ -54,6 +55,7 @@ class Multi {
   CURLM* const handle_;
   std::map<CURL*, Observer*> observers_;
   std::map<curl_socket_t, std::shared_ptr<Watch>> watches_;
+  long most_transfers_ = 0;
   io::TimerId timer_ = 0;
 };
 
