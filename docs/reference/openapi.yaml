@@ -1511,6 +1511,7 @@ paths:
                   repositories: {type: array, items: {type: string}, description: Those of both sites by their names here.}
                   catalogError: {type: string, description: 'Why the repositories of the target are unknown, or empty.'}
                   equal: {type: integer}
+                  leftOut: {$ref: '#/components/schemas/PushMirrorLeftOut'}
                   differences: {type: array, items: {$ref: '#/components/schemas/PushMirrorItem'}}
                   next: {type: string, description: Empty on the last page.}
         default: {$ref: '#/components/responses/Error'}
@@ -1938,10 +1939,17 @@ components:
         conflicts: {type: integer}
         heldDeletes: {type: integer}
         skipped: {type: integer}
+        leftOut: {$ref: '#/components/schemas/PushMirrorLeftOut'}
         lagSeconds: {type: integer, description: It is 0 only if everything has arrived or was skipped.}
         checkedAt: {type: integer, description: 'The start of the last complete check in Unix seconds, or 0.'}
         checking: {type: boolean, description: A requested check has not ended.}
         problems: {type: array, maxItems: 100, items: {$ref: '#/components/schemas/PushMirrorItem'}}
+    PushMirrorLeftOut:
+      type: object
+      description: The tags of images in selected repositories that the rule does not send.
+      properties:
+        cached: {type: integer, description: 'They are only cached on demand, or were copied from the target.'}
+        filtered: {type: integer, description: The tag filter excludes them.}
     PushMirrorItem:
       type: object
       required: [image, source, target]

@@ -86,7 +86,8 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
   const auto* tag = std::get_if<oci::Tag>(&reference);
   if (tag == nullptr) {
     digest = std::get<oci::Digest>(reference);
-    if (only_signed) {
+    HANSA_CO_TRY(const auto stored, stored_manifest(context_, target_, digest));
+    if (only_signed && !stored) {
       HANSA_CO_TRY(auto document, co_await manifests_.fetch(target_, digest));
       HANSA_CO_TRY(const bool allowed, co_await is_allowed_by_digest(context_, target_, std::move(document)));
       if (!allowed) co_return CopyResult::not_signed;

@@ -169,7 +169,9 @@ Result<void> configure_mirror_node(const config::Config& config, const SystemPor
 
 class MirrorExtension final : public Extension {
  public:
-  explicit MirrorExtension(Host& host) : host_(host), part_(node::part_of<MirrorPart>(host.node)) {}
+  explicit MirrorExtension(Host& host) : host_(host), part_(node::part_of<MirrorPart>(host.node)) {
+    host.services.set<mirror::Mirror*>(part_.mirror.get());
+  }
 
   Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& /*settings*/) override {
     next_access_ = &config.http;

@@ -11,6 +11,7 @@
 #include "extensions/push_mirror/state/commits.h"
 #include "extensions/push_mirror/transfer/loss_finder.h"
 #include "extensions/push_mirror/transfer/outcomes.h"
+#include "extensions/push_mirror/transfer/upstream_parts.h"
 #include "extensions/push_mirror/transfer/worker.h"
 
 namespace hansa::push_mirror {
@@ -39,6 +40,10 @@ Result<Json> describe_problems(catalog::Snapshot& view, const PushMirror& mirror
   return problems;
 }
 
+Json describe_left_out(std::map<LeftOut, std::uint64_t> counts) {
+  return {{"cached", counts[LeftOut::cached]}, {"filtered", counts[LeftOut::filtered]}};
+}
+
 Result<Json> describe_mirror(const PushMirror& mirror) {
   const RuleSettings& settings = mirror.rule.settings;
   const Summary summary = *mirror.backlog.summary();
@@ -58,6 +63,7 @@ Result<Json> describe_mirror(const PushMirror& mirror) {
               {"conflicts", summary.of(State::conflict)},
               {"heldDeletes", held},
               {"skipped", summary.of(State::skipped)},
+              {"leftOut", describe_left_out(summary.left_out)},
               {"lagSeconds", summary.lag_seconds},
               {"checkedAt", record.checked_ms / 1000},
               {"checking", record.checks_requested > record.checks_done},
@@ -103,18 +109,30 @@ io::Task<Result<bool>> confirm_arrival(PushMirror& mirror, const std::vector<Ite
   LossFinder losses(mirror.rule);
   std::vector<ItemId> incomplete;
   const auto confirm = [&](std::size_t i) -> io::Task<Result<void>> {
+    // After an error of the upstream, the copy meets it too and records it.
+    const bool has_grown = (co_await fetch_upstream_parts(mirror.rule, items[i], true)).value_or(true);
     HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(mirror.rule, items[i]));
     ItemValue lost = items[i].value();
     if (at_target == lost) {
       HANSA_CO_TRY(lost, co_await losses.find_lost_part(items[i]));
     }
-    if (lost) incomplete.push_back(items[i].id);
+    if (lost || has_grown) incomplete.push_back(items[i].id);
     co_return {};
   };
   HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(items.size(), parallel_comparisons, confirm));
   if (incomplete.empty()) co_return true;
   HANSA_CO_RETURN_IF_ERROR(co_await edit_items(mirror.rule, incomplete, complete_again));
   co_return false;
+}
+
+// Returns why an item that has the same digest at both sites is not equal, or empty text.
+io::Task<Result<std::string>> find_incompleteness(const Rule& rule, const Item& item, LossFinder& losses) {
+  const auto fetched = co_await fetch_upstream_parts(rule, item, true);
+  if (!fetched && fetched.error().code == ErrorCode::cancelled) co_return fetched.error();
+  if (!fetched) co_return fetched.error().message;
+  HANSA_CO_TRY(const ItemValue lost, co_await losses.find_lost_part(item));
+  if (lost) co_return "the target lacks its part " + lost->text();
+  co_return std::string(*fetched ? "its upstream had further parts, which are now being sent" : "");
 }
 
 io::Task<Result<std::set<ItemId>>> items_at_either_site(const Rule& rule, const oci::RepositoryName& repository) {
@@ -176,20 +194,22 @@ io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName 
     ids.erase(ids.begin(), ids.upper_bound({repository, std::move(reference)}));
   }
   std::uint64_t equal = 0;
+  std::map<LeftOut, std::uint64_t> left_out;
   LossFinder losses(rule);
   std::map<ItemId, Json> differences;
   const auto compare = [&](const Item& item) -> io::Task<Result<void>> {
+    if (item.left_out) ++left_out[*item.left_out];
     if (!item.selected) co_return {};
     HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(rule, item));
-    ItemValue lost;
+    std::string lack;
     if (at_target && at_target == item.value()) {
-      HANSA_CO_TRY(lost, co_await losses.find_lost_part(item));
-      if (!lost) ++equal;
+      HANSA_CO_TRY(lack, co_await find_incompleteness(rule, item, losses));
+      if (lack.empty()) ++equal;
     }
-    if (at_target == item.value() && !lost) co_return {};
+    if (at_target == item.value() && lack.empty()) co_return {};
     differences[item.id] = {
         {"image", item.id.text()}, {"source", json_of(item.value())}, {"target", json_of(at_target)}};
-    if (lost) differences[item.id]["error"] = "the target lacks its part " + lost->text();
+    if (!lack.empty()) differences[item.id]["error"] = lack;
     co_return {};
   };
   const auto compare_all = [&](std::vector<Item> items) -> io::Task<Result<void>> {
@@ -208,7 +228,8 @@ io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName 
   }
   Json list = Json::array();
   for (auto& [id, difference] : differences) list.push_back(std::move(difference));
-  co_return Json{{"equal", equal}, {"differences", std::move(list)}, {"next", next}};
+  co_return Json{
+      {"equal", equal}, {"leftOut", describe_left_out(left_out)}, {"differences", std::move(list)}, {"next", next}};
 }
 
 }  // namespace hansa::push_mirror

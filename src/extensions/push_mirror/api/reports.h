@@ -30,7 +30,7 @@ io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Item
 // Returns the repositories that the rule selects at either site, by their names here.
 io::Task<Result<Json>> report_repositories(const Rule& rule);
 // Asks the target for the items of a repository that follow `after`, and returns those that differ. It ignores the
-// records, and changes nothing.
+// records, and writes nothing to the target.
 io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName repository, std::string after);
 
 }  // namespace hansa::push_mirror

@@ -53,6 +53,13 @@ std::uint64_t items_not_arrived(const Json& mirror) {
   return count;
 }
 
+void print_left_out(const Json& answer, std::string_view indent) {
+  const std::uint64_t cached = json_number(json_member(answer, "leftOut"), "cached");
+  const std::uint64_t filtered = json_number(json_member(answer, "leftOut"), "filtered");
+  if (cached + filtered == 0) return;
+  print_line(fmt::format("{}left out: {} cached from an upstream, {} by the tag filter", indent, cached, filtered));
+}
+
 void print_push_mirror(const Json& mirror) {
   const std::string name = json_string(mirror, "name");
   const std::uint64_t replicated = json_number(mirror, "replicated");
@@ -67,6 +74,7 @@ void print_push_mirror(const Json& mirror) {
       "  {} pending, {} failed, {}, {} skipped; {}", json_number(mirror, "pending"), json_number(mirror, "failed"),
       format_count(json_number(mirror, "conflicts"), "conflict", "conflicts"), json_number(mirror, "skipped"),
       node.empty() ? "no node works on it" : "node " + node + " works on it"));
+  print_left_out(mirror, "  ");
   if (const auto checked = static_cast<std::int64_t>(json_number(mirror, "checkedAt")); checked > 0) {
     print_line("  the last check of the target began at " + format_time(io::WallTime{std::chrono::seconds(checked)}));
   }
@@ -177,6 +185,7 @@ void print_site_differences(const Json& answer) {
   const Json& differences = json_member(answer, "differences");
   for (const Json& one : differences) print_line(json_string(one, "image") + ": " + describe_difference(one));
   print_line(fmt::format("{} equal, {} different", json_number(answer, "equal"), differences.size()));
+  print_left_out(answer, "");
 }
 
 Result<void> compare_with_push_mirror(Call& call) {
@@ -184,6 +193,7 @@ Result<void> compare_with_push_mirror(Call& call) {
   HANSA_TRY(const Json listing, call.send(request));
   const std::vector<std::string> repositories = json_strings(listing, "repositories");
   std::uint64_t equal = 0;
+  Json left_out = {{"cached", 0U}, {"filtered", 0U}};
   Json differences = Json::array();
   ProgressBar bar;
   for (std::size_t i = 0; i < repositories.size(); ++i) {
@@ -191,6 +201,8 @@ Result<void> compare_with_push_mirror(Call& call) {
     request.body["repository"] = repositories[i];
     HANSA_RETURN_IF_ERROR(call.for_each_page(request, [&](const Json& page) {
       equal += json_number(page, "equal");
+      for (const char* reason : {"cached", "filtered"})
+        left_out[reason] = json_number(left_out, reason) + json_number(json_member(page, "leftOut"), reason);
       for (const Json& difference : json_member(page, "differences")) differences.push_back(difference);
       return true;
     }));
@@ -199,7 +211,7 @@ Result<void> compare_with_push_mirror(Call& call) {
   if (const std::string error = json_string(listing, "catalogError"); !error.empty()) {
     print_note("Repositories that only the target has were not compared: " + error);
   }
-  call.print({{"equal", equal}, {"differences", differences}}, print_site_differences);
+  call.print({{"equal", equal}, {"leftOut", left_out}, {"differences", differences}}, print_site_differences);
   if (!differences.empty()) call.set_exit_code(command_failed);
   return {};
 }

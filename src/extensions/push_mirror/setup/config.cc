@@ -60,7 +60,9 @@ push_mirror::RuleSettings read_push_rule(const Keys& in, const std::string& cred
                 "is the name of an earlier entry too; choose another one");
   in.bind(out.concurrency, "concurrency", "32", "Images that are replicated at a time", {.min = 1})
       .error_if(out.concurrency > max_push_concurrency, fmt::format("must be at most {}", max_push_concurrency));
-  out.connection.credentials_file = credentials_file;
+  in.bind(out.connection.credentials_file, "credentialsFile", "",
+          "File with the login of this rule, in place of the common one");
+  if (out.connection.credentials_file.empty()) out.connection.credentials_file = credentials_file;
   read_target(in, out.concurrency, out.connection);
   const Keys content =
       in.list("content", "Repositories to replicate; the first matching entry applies, and none means all");

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "extensions/history/owners.h"
+#include "extensions/mirror/mirror.h"
 #include "extensions/mirror/periodic/periodic.h"
 #include "extensions/push_mirror/api/routes.h"
 #include "extensions/push_mirror/setup/commands.h"
@@ -68,12 +69,15 @@ class PushMirrorExtension final : public Extension {
   void stop() override { io::asio::run_and_wait(host_.loops.executor(0), mirrors_.replace({})); }
 
  private:
-  // A rule whose settings are unchanged keeps running.
+  mirror::Mirror& pull_mirror() const { return *host_.services.get<mirror::Mirror*>(); }
+
+  // A rule whose settings and upstreams are unchanged keeps running.
   Result<void> apply(const config::PushMirrors& settings) {
     push_mirror::Mirrors::List wanted;
     for (const push_mirror::RuleSettings& rule : settings.rules) {
       auto mirror = mirrors_.find(rule.name);
-      if (!mirror || (*mirror)->rule.settings != rule) mirror = make_mirror(rule);
+      if (!mirror || (*mirror)->rule.settings != rule || (*mirror)->rule.upstreams != *pull_mirror().upstreams())
+        mirror = make_mirror(rule);
       if (!mirror) return mirror.error();
       wanted.push_back(*std::move(mirror));
     }
@@ -96,7 +100,9 @@ class PushMirrorExtension final : public Extension {
                              parts.cluster ? mirror::periodic::responsive_peers(*parts.cluster) : nullptr};
     const MutexLock lock(mutex_);
     return std::make_shared<push_mirror::PushMirror>(
-        push_mirror::Rule{std::move(ports), settings, std::move(content), std::move(target)}, counters_[settings.name]);
+        push_mirror::Rule{std::move(ports), settings, std::move(content), std::move(target), *pull_mirror().upstreams(),
+                          &pull_mirror()},
+        counters_[settings.name]);
   }
 
   std::vector<std::string> locations_of(const oci::RepositoryName& repository) const {

@@ -59,6 +59,12 @@ enum class State : std::uint8_t {
 };
 std::string_view to_string(State state);
 
+// Why a rule does not send the tag of an image, although it selects the repository.
+enum class LeftOut : std::uint8_t {
+  cached,    // It is only cached on demand, or is a copy of the target's own tag.
+  filtered,  // The rule's tag filter excludes it.
+};
+
 // All that the decisions need to know about an item. ItemReader reads it from one snapshot.
 struct Item {
   ItemId id;
@@ -74,6 +80,7 @@ struct Item {
   ItemRecord record = {};     // Blank, except for its epoch and its location, if there is no valid one.
   catalog::Revision record_mod = 0;  // 0 if there is no record, not even one of an earlier epoch.
   State state = State::ignored;
+  std::optional<LeftOut> left_out = {};
 
   ItemValue value() const { return local ? ItemValue(local->digest) : std::nullopt; }
   catalog::Revision pushed() const { return local ? local->pushed : 0; }

@@ -10,6 +10,8 @@
 #include "catalog/query/image_parts.h"
 #include "catalog/records/activity_records.h"
 #include "catalog/records/push_order.h"
+#include "extensions/mirror/on_demand/route.h"
+#include "extensions/mirror/periodic/rounds.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -61,6 +63,19 @@ bool attaches_by_suffix(catalog::Snapshot& view, const oci::RepositoryName& repo
   if (!is_cosign_tag(tag)) return false;
   const auto tagged = view.tag(repository, tag).value_or(std::nullopt);
   return tagged && oci::subject_of(tag.text(), tagged->manifest.digest);
+}
+
+// Returns true if the tag came from the upstream `from` and periodic sync does not keep it, so that it may be evicted.
+// A copy of the target's own tag counts too, because sending it back could undo a push or a delete there.
+bool is_only_cached(const Rule& rule, const Item& item, const oci::Tag& tag, const std::string& from) {
+  if (from.empty()) return false;
+  if (tag.text().starts_with(mirror::scoped_tag_prefix)) return true;
+  return std::ranges::none_of(rule.upstreams, [&](const auto& upstream) {
+    if (upstream->client->name() != from || !mirror::periodic::is_periodic(*upstream)) return false;
+    const auto remote = upstream->rules.upstream_name(item.id.repository);
+    return remote && item.record.location != from + "/" + remote->text() &&
+           upstream->rules.selects_local_tag(item.id.repository, tag);
+  });
 }
 
 // Calls `page` with new snapshots until it returns an empty position. It receives the previous one.
@@ -141,7 +156,8 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
   };
   const auto take = [&](const oci::Digest& digest, const auto& stored) {
     item.local = describe(digest, stored);
-    is_mirrored = !stored.record.upstream.empty();
+    const std::string& from = stored.record.upstream;
+    is_mirrored = item.subject ? !from.empty() : is_only_cached(rule_, item, *item.id.tag(), from);
   };
   if (const oci::Tag* tag = item.id.tag()) {
     HANSA_TRY(const auto visible, view_.tag(repository, *tag));
@@ -187,7 +203,7 @@ Result<void> ItemReader::select_attachment(Item& item, bool is_mirrored) {
     has_other_tag = true;
     if (!rule_.content.selects_tag(repository, tag)) return false;
     const auto stored = view_.tag_record(repository, tag);
-    return !stored || !*stored || (*stored)->record.upstream.empty();
+    return !stored || !*stored || !is_only_cached(rule_, item, tag, (*stored)->record.upstream);
   });
   if (!above && above.error().code != ErrorCode::too_many) return above.error();
   item.has_tag_above = !above || above->has_value();
@@ -209,6 +225,7 @@ Result<Item> ItemReader::read(const ItemId& id) {
       HANSA_RETURN_IF_ERROR(select_attachment(item, is_mirrored));
     } else {
       item.selected = tag != nullptr && !is_mirrored && rule_.content.selects_tag(id.repository, *tag);
+      if (item.local && !item.selected) item.left_out = is_mirrored ? LeftOut::cached : LeftOut::filtered;
       // If only the target has such a tag, it is taken for its index of referrers.
       if (item.selected && !item.local && item.record_mod == 0) item.selected = !is_named_after_digest(*tag);
     }

@@ -9,6 +9,7 @@
 #include "base/io/wait.h"
 #include "catalog/jobs/parallel.h"
 #include "extensions/push_mirror/state/item_reader.h"
+#include "extensions/push_mirror/transfer/upstream_parts.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -47,6 +48,7 @@ io::Task<Result<void>> Copier::copy_alone(ItemId id, bool distrusts_record) {
 }
 
 io::Task<Result<void>> Copier::make_equal(Item& item) {
+  if (item.state != State::replicated) HANSA_CO_RETURN_IF_ERROR(co_await fetch_upstream_parts(rule_, item, true));
   HANSA_CO_RETURN_IF_ERROR(co_await remover_.await_deletion(item.id.repository));
   const io::MonotonicTime looked = rule_.ports.clock.monotonic();
   HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(rule_, item));

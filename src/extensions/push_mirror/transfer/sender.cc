@@ -41,7 +41,8 @@ io::Task<Result<Sender::Manifest>> load_own_manifest(const Rule& rule, const oci
 // Limits the bandwidth. It waits before it returns bytes and not afterwards, because a small blob needs only one read.
 class Sender::PacedBlob final : public io::ByteSource {
  public:
-  PacedBlob(Sender& sender, std::shared_ptr<blob::BlobReader> reader) : sender_(sender), reader_(std::move(reader)) {}
+  PacedBlob(Sender& sender, std::shared_ptr<blob::BlobReader> reader, std::uint64_t offset)
+      : sender_(sender), reader_(std::move(reader)), offset_(offset) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
     const std::uint64_t rate = sender_.rule_.settings.bytes_per_second;
@@ -59,7 +60,7 @@ class Sender::PacedBlob final : public io::ByteSource {
  private:
   Sender& sender_;
   const std::shared_ptr<blob::BlobReader> reader_;
-  std::uint64_t offset_ = 0;
+  std::uint64_t offset_;
 };
 
 Sender::Sender(const Rule& rule, Counters& counters)
@@ -172,12 +173,13 @@ io::Task<Result<void>> Sender::upload(const Item& item, const oci::Digest& diges
     HANSA_CO_TRY(auto permit, co_await large_uploads_.take(max_upload_wait));
     turn.emplace(std::move(permit));
   }
-  using Open = std::function<std::shared_ptr<io::ByteSource>()>;
-  const auto prepare = [&]() -> io::Task<Result<Open>> {
+  using Open = upstream::remote::BlobUpload::Open;
+  const auto prepare = [&](std::uint64_t first) -> io::Task<Result<Open>> {
     auto reader = co_await rule_.ports.plane.open_range(
-        {.repository = item.id.repository, .digest = digest, .size = size, .length = size});
+        {.repository = item.id.repository, .digest = digest, .size = size, .offset = first, .length = size - first});
     if (!reader) co_return std::move(reader).error().with_context("failed to read " + digest.text() + " here");
-    co_return Open([this, opened = *reader] { return std::make_shared<PacedBlob>(*this, opened); });
+    co_return Open(
+        [this, opened = *reader](std::uint64_t offset) { return std::make_shared<PacedBlob>(*this, opened, offset); });
   };
   const upstream::remote::BlobUpload blob{digest, size, std::move(from), prepare};
   HANSA_CO_TRY(const bool mounted, co_await rule_.target->put_blob(item.destination, blob));

@@ -16,6 +16,7 @@
 #include "extensions/push_mirror/transfer/copier.h"
 #include "extensions/push_mirror/transfer/loss_finder.h"
 #include "extensions/push_mirror/transfer/schedule.h"
+#include "extensions/push_mirror/transfer/upstream_parts.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -103,9 +104,10 @@ class WorkerTerm {
   }
 
   // The layers of a backlog are sent in parallel, but its tags arrive in order, which the target's retention relies on.
+  // That costs a round trip for each tag, and is not needed if the target knows the times of the pushes.
   io::Task<Result<void>> await_turn(ItemId id) {
     const Job job{id.repository, id.reference};
-    io::Condition::Ready is_next = [&] { return !schedule_.would_overtake(job); };
+    io::Condition::Ready is_next = [&] { return rule_.target->keeps_push_times() || !schedule_.would_overtake(job); };
     HANSA_CO_RETURN_IF_ERROR(co_await job_ended_.wait(std::move(is_next), max_wait_for_turn));
     co_return {};
   }
@@ -204,11 +206,12 @@ class WorkerTerm {
 
   // Makes the item pending if the target lacks a part of it.
   io::Task<Result<void>> check_parts(const Item& item, LossFinder& losses) {
+    const auto fetched = co_await fetch_upstream_parts(rule_, item, false);
     const auto lost = co_await losses.find_lost_part(item);
     if (!lost && !co_await outcomes_.probe()) co_return lost.error();
     const std::vector<ItemId> ids{item.id};
     // After an error, the copy meets it too and records it.
-    if (!lost || *lost) HANSA_CO_RETURN_IF_ERROR(co_await edit_items(rule_, ids, complete_again));
+    if (!fetched || !lost || *lost) HANSA_CO_RETURN_IF_ERROR(co_await edit_items(rule_, ids, complete_again));
     co_return {};
   }
 

@@ -45,6 +45,14 @@ ErrorCode code_of_status(int status, bool from_registry) {
   return io::is_transient_status(status) || status >= 500 ? ErrorCode::unavailable : ErrorCode::invalid;
 }
 
+// Tells the answers to the body of an upload apart. A 413 with the registry's own error concerns the whole blob or a
+// quota, so smaller requests help only against that of a proxy.
+ErrorCode code_of_upload_status(int status, const std::string& body, ErrorCode otherwise) {
+  if (status == 413 && describe_errors(body).empty()) return ErrorCode::too_large;
+  if (status == 416) return ErrorCode::range;
+  return status == 507 ? ErrorCode::out_of_space : otherwise;
+}
+
 Message make_message(const Request& request, const std::string& method, const Authenticator::Audience& audience,
                      const std::string& authorization, bool has_alternative) {
   Message message{.method = method, .url = audience.url, .headers = request.headers, .trusted = audience.trusted};
@@ -91,7 +99,9 @@ struct Host::Exchange {
     std::string text = fmt::format("{} answered HTTP {}", audience.url.origin, status);
     // The error of a file server may repeat the signed URL, and that of a registry may repeat the header.
     const bool repeats_secret = !grant.header.empty() && body.contains(grant.header.substr(grant.header.find(' ') + 1));
-    if (audience.trusted && audience.url.query.empty() && !repeats_secret) text += describe_errors(body);
+    const std::string& query = audience.url.query;
+    const bool is_unsigned = query.empty() || (query.starts_with("?digest=") && !query.contains('&'));
+    if (audience.trusted && is_unsigned && !repeats_secret) text += describe_errors(body);
     if (code == ErrorCode::denied) {
       text += grant.has_login ? "; check the name and the credentials" : "; check the name, or configure credentials";
     }
@@ -147,6 +157,7 @@ io::Task<Result<Reply>> Host::perform(const Request& request, Exchange& exchange
     const std::string body = co_await transport_.drain(answer);
     Error error = exchange.explain_status(body);
     if (answer.status == 412 && request.right != Right::pull) error.code = ErrorCode::precondition;
+    if (request.open_upload) error.code = code_of_upload_status(answer.status, body, error.code);
     co_return error;
   }
   reply.left_origin = !exchange.audience.trusted;

@@ -1,11 +1,9 @@
 #include "net/upstream/remote/target.h"
 
-#include <chrono>
 #include <utility>
 #include <vector>
 
 #include "base/io/http_retry.h"
-#include "base/io/wait.h"
 #include "base/oci/push_time.h"
 #include "base/oci/relay.h"
 #include "net/upstream/remote/documents.h"
@@ -15,26 +13,11 @@ namespace hansa::upstream::remote {
 namespace {
 
 constexpr std::size_t max_write_response_bytes = 64 * KiB;
-constexpr io::Duration upload_cancellation_timeout = std::chrono::seconds(2);
-
-Request push_request(const char* method, const oci::RepositoryName& repository, std::string resource) {
-  return {.method = method, .repository = repository.text(), .resource = std::move(resource), .right = Right::push};
-}
 
 std::vector<std::unique_ptr<Host>> only_host(std::unique_ptr<Host> host) {
   std::vector<std::unique_ptr<Host>> hosts;
   hosts.push_back(std::move(host));
   return hosts;
-}
-
-// A proxy's login page has the status 200, and must not pass for stored content.
-Result<void> check_created(const Reply& reply, const oci::Digest& digest) {
-  const auto stated = stated_digest(reply.headers);
-  if (stated && stated != digest) {
-    return make_error(ErrorCode::invalid, "the target stored " + digest.text() + " as " + stated->text());
-  }
-  if (reply.status == 201 || stated) return {};
-  return make_error(ErrorCode::invalid, "the target answered HTTP " + std::to_string(reply.status) + " instead of 201");
 }
 
 }  // namespace
@@ -56,7 +39,8 @@ TargetRegistry::TargetRegistry(cloud::DriverPorts ports, Settings settings, Addr
       provider_(std::move(provider)),
       failover_(ports_.clock, settings_,
                 only_host(std::make_unique<Host>(ports_, settings_, tls, *provider_, std::move(address), 0))),
-      operations_(failover_, ports_.clock) {}
+      operations_(failover_, ports_.clock),
+      uploader_([this](Request request) { return send(std::move(request)); }, failover_.address(0)) {}
 
 std::string TargetRegistry::location(const oci::RepositoryName& repository) const {
   const Address& address = failover_.address(0);
@@ -102,50 +86,6 @@ io::Task<Result<bool>> TargetRegistry::has_blob(const oci::RepositoryName& repos
   co_return reply.error();
 }
 
-io::Task<Result<Reply>> TargetRegistry::begin_upload(const oci::RepositoryName& repository, const BlobUpload& blob) {
-  Request request = push_request("POST", repository, "blobs/uploads/");
-  if (blob.mount_from) {
-    Request mount = request;
-    mount.mounts_from = blob.mount_from->text();
-    const std::string from = failover_.address(0).full_name(mount.mounts_from);
-    mount.query = "?" + cloud::encode_query({{"mount", blob.digest.text()}, {"from", from}});
-    auto reply = co_await send(std::move(mount));
-    // Some registries refuse a mount instead of opening a session.
-    if (reply || reply.error().code == ErrorCode::cancelled || io::is_transient(reply.error().code)) co_return reply;
-  }
-  if (const oci::Algorithm algorithm = blob.digest.algorithm(); algorithm != oci::Algorithm::sha256) {
-    request.query = "?digest-algorithm=" + std::string(oci::to_string(algorithm));
-  }
-  co_return co_await send(std::move(request));
-}
-
-io::Task<Result<void>> TargetRegistry::finish_upload(const oci::RepositoryName& repository, const BlobUpload& blob,
-                                                     Url session) {
-  Request request = push_request("PUT", repository, "");
-  session.query += (session.query.empty() ? "?" : "&") + cloud::encode_query({{"digest", blob.digest.text()}});
-  request.page = NextPage{.url = std::move(session)};
-  request.headers.emplace_back("Content-Type", oci::media_type::octet_stream);
-  request.upload_size = blob.size;
-  HANSA_CO_TRY(request.open_upload, co_await blob.prepare());
-  HANSA_CO_TRY(const Reply reply, co_await send(std::move(request)));
-  co_return check_created(reply, blob.digest);
-}
-
-io::Task<Result<bool>> TargetRegistry::put_blob(const oci::RepositoryName& repository, const BlobUpload& blob) {
-  HANSA_CO_TRY(const Reply begun, co_await begin_upload(repository, blob));
-  if (begun.status == 201 && blob.mount_from) co_return true;
-  const auto location = io::find_header(begun.headers, "Location");
-  if (!location) co_return make_error(ErrorCode::invalid, "the target began an upload without a Location");
-  HANSA_CO_TRY(const Url session, cloud::resolve_url(begun.url, *location));
-  const auto finished = co_await finish_upload(repository, blob, session);
-  if (finished) co_return false;
-  // Otherwise each attempt would leave a part of the blob on a disk that may be full already.
-  Request cancel = push_request("DELETE", repository, "");
-  cancel.page = NextPage{.url = session};
-  static_cast<void>(co_await io::with_deadline(upload_cancellation_timeout, send(std::move(cancel))));
-  co_return finished.error();
-}
-
 io::Task<Result<Reply>> TargetRegistry::send_manifest(const oci::RepositoryName& repository,
                                                       const ManifestUpload& manifest, std::optional<TagWrite> tag) {
   // A registry computes SHA-256 for a manifest that is pushed by its tag (spec.md, "Pushing Manifests with tags").
@@ -160,6 +100,7 @@ io::Task<Result<Reply>> TargetRegistry::send_manifest(const oci::RepositoryName&
   if (tag && !tag->previous) request.headers.emplace_back("If-None-Match", "*");
   HANSA_CO_TRY(Reply reply, co_await send(std::move(request)));
   HANSA_CO_RETURN_IF_ERROR(check_created(reply, manifest.digest));
+  if (tag && tag->pushed_ms > 0) keeps_push_times_ = io::find_header(reply.headers, oci::push_time_header).has_value();
   if (tag && !by_tag && !io::find_header(reply.headers, "OCI-Tag")) {
     co_return make_error(ErrorCode::unsupported, "the target can tag only manifests with a SHA-256 digest");
   }

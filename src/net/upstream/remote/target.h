@@ -6,6 +6,7 @@
 // Thread safety: may be used from any executor. Await each task before its reference parameters end.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -13,17 +14,10 @@
 #include <string>
 
 #include "base/io/semaphore.h"
+#include "net/upstream/remote/blob_uploader.h"
 #include "net/upstream/remote/operations.h"
 
 namespace hansa::upstream::remote {
-
-struct BlobUpload {
-  oci::Digest digest;
-  std::uint64_t size = 0;
-  std::optional<oci::RepositoryName> mount_from = {};  // A repository of the target that has the blob.
-  // Called only if the bytes are needed. The function that it returns opens them from their start.
-  std::function<io::Task<Result<std::function<std::shared_ptr<io::ByteSource>()>>>()> prepare = {};
-};
 
 struct ManifestUpload {
   oci::Digest digest;
@@ -47,6 +41,8 @@ class TargetRegistry {
   // Returns "host[:port]/name", as a client would write the repository.
   std::string location(const oci::RepositoryName& repository) const;
   Operations& reads() { return operations_; }
+  // Returns true if the answer to the last write of a tag confirmed TagWrite::pushed_ms.
+  bool keeps_push_times() const { return keeps_push_times_; }
 
   // Succeeds if the registry answers with anything but 404 or a transient error.
   io::Task<Result<void>> ping();
@@ -56,7 +52,9 @@ class TargetRegistry {
   io::Task<Result<bool>> has_blob(const oci::RepositoryName& repository, const oci::Digest& digest);
 
   // Returns true if the blob was mounted, and false if it was uploaded.
-  io::Task<Result<bool>> put_blob(const oci::RepositoryName& repository, const BlobUpload& blob);
+  io::Task<Result<bool>> put_blob(const oci::RepositoryName& repository, const BlobUpload& blob) {
+    return uploader_.put(repository, blob);
+  }
   // Also adds a referrer to the index at the referrers tag, if the registry lacks the referrers API. Fails with
   // ErrorCode::precondition if the registry says that the tag has another value.
   io::Task<Result<void>> put_manifest(const oci::RepositoryName& repository, const ManifestUpload& manifest,
@@ -74,8 +72,6 @@ class TargetRegistry {
   TargetRegistry(cloud::DriverPorts ports, Settings settings, Address address, const io::HttpTls& tls,
                  std::unique_ptr<credentials::Provider> provider);
   io::Task<Result<Reply>> send(Request request);
-  io::Task<Result<Reply>> begin_upload(const oci::RepositoryName& repository, const BlobUpload& blob);
-  io::Task<Result<void>> finish_upload(const oci::RepositoryName& repository, const BlobUpload& blob, Url session);
   io::Task<Result<Reply>> send_manifest(const oci::RepositoryName& repository, const ManifestUpload& manifest,
                                         std::optional<TagWrite> tag);
   io::Task<Result<void>> edit_referrers_tag(const oci::RepositoryName& repository, const oci::Digest& subject,
@@ -86,6 +82,8 @@ class TargetRegistry {
   const std::unique_ptr<credentials::Provider> provider_;
   Failover failover_;
   Operations operations_;
+  BlobUploader uploader_;
+  std::atomic<bool> keeps_push_times_ = false;
   io::PerClientSemaphore index_edits_{"edits of an index of referrers", 1};
 };
 
