@@ -9,10 +9,11 @@ ui_script() {
 
 configure() {
   need "the build" "${BUILD_PACKAGES[@]}"
-  case $1 in asan | tsan | fuzz) need "the sanitizers" "${SANITIZER_PACKAGES[@]}" ;; esac
+  case $1 in asan | tsan | fuzz) need "the sanitizers" "${SANITIZER_PACKAGES[@]}" ;; arm64) need_arm64 ;; esac
   [ ! -f "build/$1/build.ninja" ] || return 0
   say "configuring $1"
-  cmake --preset "$1" >"$(mkdir -p build; echo "build/configure-$1.log")" 2>&1 \
+  # shellcheck disable=SC2086  # The options are meant to be split.
+  cmake --preset "$1" ${HANSA_CMAKE_OPTIONS:-} >"$(mkdir -p build; echo "build/configure-$1.log")" 2>&1 \
     || { tail -n 30 "build/configure-$1.log" >&2; die "cmake failed; the full log is build/configure-$1.log"; }
 }
 
@@ -79,13 +80,17 @@ package() {
   if [[ " $* " =~ \ (-h|--help)\  ]]; then exec python3 packaging/build.py --help; fi
   need "the packages" "${BUILD_PACKAGES[@]}" "${PACKAGING_PACKAGES[@]}"
   need_node
-  if [[ " $* " == *" image "* || ! " $* " =~ \ (deb|tarball)\  ]]; then
+  local preset=release
+  if [[ " $* " == *" --arm64 "* ]]; then
+    preset=arm64
+    need_arm64
+  elif [[ " $* " == *" image "* || ! " $* " =~ \ (deb|tarball)\  ]]; then
     need_go "the programs in the image"
     etcd_clients
     conda_program trivy trivy "$TRIVY_PACKAGE"
     conda_program cosign cosign "$COSIGN_PACKAGE"
   fi
-  if [[ " $* " != *" --binary"[\ =]* ]]; then build release hansa; fi
+  if [[ " $* " != *" --binary"[\ =]* ]]; then build $preset hansa; fi
   HANSA_CLIENTS=$CLIENTS python3 packaging/build.py "$@"
 }
 
