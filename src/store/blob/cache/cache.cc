@@ -56,6 +56,10 @@ Result<void> Cache::NewFile::install(const oci::Digest& digest, disk::ChunkSums 
   const CacheEntry entry = cache_.index_.new_entry(digest, *reserved_);
   HANSA_RETURN_IF_ERROR(write(entry.size, as_bytes(disk::encode_sidecar(digest, entry.size, sums))));
   io::Disk& disk = cache_.ports_.disk;
+  // XFS frees the blocks beyond the end of a file when its writer closes it. A truncation would wait for the disk.
+  if (entry.size > chunk_size) {
+    if (auto reader = disk.open(path(), io::OpenMode::read)) file_ = *std::move(reader);
+  }
   auto renamed = disk.rename(path(), cache_.path_of(entry));
   if (!renamed && renamed.error().code == ErrorCode::not_found && disk.make_directories(cache_.directory())) {
     renamed = disk.rename(path(), cache_.path_of(entry));

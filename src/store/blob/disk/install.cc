@@ -114,7 +114,9 @@ void Store::abandon_staged(DiskStaged& staged, const oci::Digest& digest) {
 Result<void> Store::sync_staged(DiskStaged& staged, const oci::Digest& digest, const ChunkSums& sums) {
   HANSA_RETURN_IF_ERROR(write_sidecar(paths_.staged_sidecar(staged.id()), digest, staged.size(), sums));
   if (mutant(Mutant::file_not_synced)) return {};
-  auto synced = staged.file().sync();
+  // XFS allocates blocks beyond the end of a growing file. It would keep them while the blob is among the open ones.
+  auto synced = staged.size() > chunk_size ? staged.file().truncate(staged.size()) : Result<void>();
+  if (synced) synced = staged.file().sync();
   if (synced) return {};
   abandon_staged(staged, digest);
   return std::move(synced).error().with_context("the blob could not be made durable");

@@ -23,6 +23,24 @@ using CommitCompletion = io::Completion<Result<CommitOutcome>>;
 // Stands for the leases of the previous process. Writer::leased_keys() returns all leased keys for it.
 constexpr LeaseId earlier_leases = 0;
 
+// Sets or removes a lock on the bytes that SQLite locks. Returns false if another program has one.
+bool set_database_lock(const io::File& file, short type) {
+  constexpr off_t pending_byte = 0x40000000;  // SQLite locks this byte, the reserved byte and 510 shared bytes.
+  constexpr off_t lock_bytes = 512;
+  struct flock lock{};
+  lock.l_type = type;
+  lock.l_whence = SEEK_SET;
+  lock.l_start = pending_byte;
+  lock.l_len = lock_bytes;
+  const int descriptor = file.descriptor();
+  return descriptor < 0 || ::fcntl(descriptor, F_OFD_SETLK, &lock) == 0 || (errno != EAGAIN && errno != EACCES);
+}
+
+// Some FUSE file systems keep a lock after its file was closed.
+struct UnlockDatabase {
+  void operator()(io::File* locked) const { set_database_lock(*std::unique_ptr<io::File>(locked), F_UNLCK); }
+};
+
 class RealStore final : public Store {
  public:
   RealStore(io::Disk& disk, io::Clock& clock, Logger& log, StoreOptions options, std::vector<Projection*> projections)
@@ -88,7 +106,7 @@ class RealStore final : public Store {
   bool apply_group(std::vector<Waiting>& group);
 
   StoreOptions options_;
-  std::unique_ptr<io::File> lock_;
+  std::unique_ptr<io::File, UnlockDatabase> lock_;
   Vfs vfs_;
   ReaderPool readers_;
   Writer writer_;
@@ -126,23 +144,17 @@ class RealStore::LocalLease final : public Lease {
 // backup tool, the sqlite3 shell) would assume that it is the only user. It would checkpoint and delete the WAL, and
 // all later commits would be lost. This takes SQLite's file locks to prevent that.
 Result<void> RealStore::lock_database_file() {
-  constexpr off_t pending_byte = 0x40000000;  // SQLite locks this byte, the reserved byte and 510 shared bytes.
-  constexpr off_t lock_bytes = 512;
   auto file = vfs_.disk().open(options_.database.path, io::OpenMode::write);
   if (!file && file.error().code == ErrorCode::not_found) return {};
   if (!file) return std::move(file).error();
-  struct flock lock{};
-  lock.l_type = F_WRLCK;
-  lock.l_whence = SEEK_SET;
-  lock.l_start = pending_byte;
-  lock.l_len = lock_bytes;
-  const int descriptor = (*file)->descriptor();
-  if (descriptor >= 0 && ::fcntl(descriptor, F_OFD_SETLK, &lock) != 0 && (errno == EAGAIN || errno == EACCES)) {
-    return make_error(ErrorCode::conflict, Subject::file,
-                      options_.database.path +
-                          " is open in another program, such as sqlite3 or a backup tool; close that program first");
+  if (!set_database_lock(**file, F_WRLCK)) {
+    return make_error(
+        ErrorCode::conflict, Subject::file,
+        options_.database.path +
+            " is open in another program, such as sqlite3 or a backup tool; close that program first. A "
+            "network or FUSE file system may also keep the lock of a killed server until it is remounted");
   }
-  lock_ = *std::move(file);
+  lock_.reset(file->release());
   return {};
 }
 
