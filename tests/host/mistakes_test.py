@@ -79,7 +79,9 @@ class Mistakes(ht.TestCase):
     def test_registry_with_images_refuses_to_join_a_cluster(self):
         server = self.server()
         server.stop()
-        join = ['serve', '--join', UNREACHABLE_CLUSTER, server.config_file]
+        for words in (['serve', '--join', UNREACHABLE_CLUSTER], ['cluster', 'init']):
+            self.assertIn('a member needs a "cluster" section', self.hansa(*words, server.config_file).stderr)
+        join = ['serve', '--join', UNREACHABLE_CLUSTER, self.config(server.config | {'cluster': {}})]
         with subprocess.Popen([str(ht.BINARY), *map(str, join)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               text=True) as empty:
             self.assertTrue(any('failed to join the cluster; retrying' in line for line in empty.stdout))

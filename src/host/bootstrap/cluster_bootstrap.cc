@@ -68,9 +68,15 @@ Error not_a_member(const std::string& root) {
 
 Result<bool> is_member(io::Disk& disk, const config::Config& config, const std::string& join) {
   HANSA_TRY(const auto directory, pki::read_cluster_directory(disk, config.storage.root));
-  if (directory || !join.empty() || config.cluster.etcd || config.cluster.discovery) return true;
+  const bool finds_cluster = directory || !join.empty() || config.cluster.etcd || config.cluster.discovery;
+  if (config.cluster.configured && finds_cluster) return true;
+  if (auto unused = server::check_never_member(disk, config.storage.root); !unused) {
+    if (config.cluster.configured || unused.error().code != ErrorCode::wrong_state) return unused.error();
+    const std::string file = config.file.empty() ? "the default configuration" : config.file;
+    return std::move(unused).error().with_context(file + " has no \"cluster\" section");
+  }
   if (config.cluster.configured) return not_a_member(config.storage.root);
-  return false;
+  return finds_cluster;
 }
 
 // The rules are copied here because a reload changes the configuration's policy while other threads read them.
@@ -129,6 +135,7 @@ Result<void> ClusterBootstrap::enter_cluster(const std::string& join, const std:
   const std::string& root = config_.storage.root;
   if (!join.empty()) {
     HANSA_RETURN_IF_ERROR(server::check_no_local_images(env_.disk, env_.clock, env_.log, root));
+    HANSA_RETURN_IF_ERROR(server::check_cluster_section(config_));
     HANSA_RETURN_IF_ERROR(join_cluster(env_, config_, identity_.node, join, stop));
   } else if (config_.cluster.discovery) {
     HANSA_RETURN_IF_ERROR(discover_cluster(env_, config_, identity_, stop));

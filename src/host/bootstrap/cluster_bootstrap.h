@@ -32,7 +32,7 @@ namespace hansa::bootstrap {
 
 // Returns whether this machine is a cluster member or is about to become one. Fails with ErrorCode::invalid if the
 // configuration has a "cluster" section but the machine has neither created nor joined a cluster, and
-// cannot discover one.
+// cannot discover one. Fails with wrong_state if the directory is a member's and the configuration is not.
 Result<bool> is_member(io::Disk& disk, const config::Config& config, const std::string& join);
 
 class ClusterBootstrap final : public MemberBootstrap {

@@ -57,6 +57,8 @@ Result<InitResult> init_cluster(const config::Config& config) {
     return make_error(ErrorCode::exists, "this machine is already a member of a cluster (" + root +
                                              "/cluster); hansa cluster token prints a join URL");
   }
+  HANSA_RETURN_IF_ERROR(server::check_never_member(*tools.disk, root));
+  HANSA_RETURN_IF_ERROR(server::check_cluster_section(config));
   HANSA_TRY(const auto identity, node::prepare_identity(*tools.disk, *tools.random, root));
   const bootstrap::CreationPorts ports{*tools.disk, *tools.clock, *tools.random, *tools.log};
   HANSA_TRY(const auto created, bootstrap::create_cluster(ports, config, identity));
@@ -94,6 +96,7 @@ Result<Place> place_of(Tools& tools, const config::Config& config) {
   auto lock = tools.disk->lock(config.storage.root);
   if (!lock) return std::move(lock).error().with_context("stop the server that uses this directory first");
   out.lock = std::move(*lock);
+  HANSA_RETURN_IF_ERROR(server::check_cluster_section(config));
   HANSA_TRY(auto identity, node::prepare_identity(*tools.disk, *tools.random, config.storage.root));
   take_identity(out, config, std::move(identity));
   return out;

@@ -24,7 +24,7 @@ std::atomic<bool> stop_signal_received = false;
 // Offline commands cannot work on a cluster member, because its metadata is available only while it runs.
 Result<void> check_not_member(io::Disk& disk, const config::Config& config) {
   HANSA_TRY(const auto directory, pki::read_cluster_directory(disk, config.storage.root));
-  if (!directory && !config.cluster.etcd) return {};
+  if (!directory && !config.cluster.etcd) return server::check_never_member(disk, config.storage.root);
   return make_error(
       ErrorCode::unsupported,
       "this command needs a running server on a cluster member: start hansa serve. The server imports the OCI layouts "

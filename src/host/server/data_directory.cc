@@ -12,6 +12,7 @@
 #include "base/io/asio/user_name.h"
 #include "base/oci/import_marker.h"
 #include "catalog/records/backup_records.h"
+#include "host/node/identity.h"
 #include "store/meta/sqlite/store.h"
 
 namespace hansa::server {
@@ -32,6 +33,18 @@ Error name_taken(const fs::path& path) {
                         " contains images of another registry, but Hansa needs this name for its own files. Nothing "
                         "was changed. Set storage.rootDirectory to a new directory and run hansa import " +
                         root + " CONFIG");
+}
+
+// Returns the name of a file that shows that a member has used `root`, or an empty string.
+Result<std::string> sign_of_member(io::Disk& disk, const std::string& root) {
+  const auto has = [&](const char* name) { return disk.info(root + "/" + name).has_value(); };
+  if (has("cluster/cluster.json")) return std::string("cluster/cluster.json");
+  if (has("disk.json")) {
+    // Only members publish watermarks. Unlike the view, this file is not a cache that an operator may have deleted.
+    HANSA_TRY(const auto identity, node::read_identity(disk, root));
+    if (identity && identity->marks > 0) return std::string("disk.json");
+  }
+  return std::string(has("view.db") ? "view.db" : "");
 }
 
 }  // namespace
@@ -135,6 +148,23 @@ Result<void> check_no_local_images(io::Disk& disk, io::Clock& clock, Logger& log
                         " contains the images of a single-node registry, which would be deleted after joining a "
                         "cluster. Create the cluster on this machine (hansa cluster init), or use another "
                         "storage.rootDirectory and copy the images into the cluster (skopeo sync)");
+}
+
+Result<void> check_never_member(io::Disk& disk, const std::string& root) {
+  const auto sign = sign_of_member(disk, root);
+  if (!sign) return explain_start(sign.error(), root);
+  if (sign->empty()) return {};
+  return make_error(ErrorCode::wrong_state, Subject::file,
+                    root + " belongs to a member of a cluster, as " + *sign +
+                        " shows, and another registry would delete its blobs; nothing was changed. Use the member's "
+                        "configuration, and --join if it must join again. For a new registry, choose another "
+                        "storage.rootDirectory");
+}
+
+Result<void> check_cluster_section(const config::Config& config) {
+  if (config.cluster.configured) return {};
+  return make_error(ErrorCode::invalid, Subject::config,
+                    "a member needs a \"cluster\" section in its configuration; set cluster.node.url");
 }
 
 Error explain_start(Error error, const std::string& root) {

@@ -42,6 +42,12 @@ Result<void> check_reserved_names(const std::string& root);
 // would delete them. Fails with ErrorCode::precondition if it is the database of an unfinished restore.
 Result<void> check_no_local_images(io::Disk& disk, io::Clock& clock, Logger& log, const std::string& root);
 
+// Fails with ErrorCode::wrong_state if a member of a cluster has used `root`. Call it before the directory serves a
+// single node or a new cluster, whose garbage collection would delete the member's replicas. Blocks.
+Result<void> check_never_member(io::Disk& disk, const std::string& root);
+// Fails with ErrorCode::invalid if the configuration has no "cluster" section, without which a member does not start.
+Result<void> check_cluster_section(const config::Config& config);
+
 // Adds advice for the operator to a startup error, which by itself only names a file.
 Error explain_start(Error error, const std::string& root);
 
