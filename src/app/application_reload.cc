@@ -8,6 +8,7 @@
 #include "host/api/external_url.h"
 #include "host/api/token.h"
 #include "host/server/main_thread.h"
+#include "host/server/service_manager.h"
 #include "host/server/shared_rules.h"
 #include "registry/auth/certificate_method.h"
 
@@ -145,6 +146,7 @@ void Application::reload() {
                  {{"error", reloaded.error().message}});
     }
   }
+  notify_service_manager(log_, all_read ? "STATUS=" : "STATUS=The last reload failed; the log has the reason.");
   if (all_read) log_.info("loaded new configuration settings", {{"path", config_.file}});
 }
 

@@ -24,6 +24,7 @@
 #include "host/config/key_table.h"
 #include "host/server/container.h"
 #include "host/server/data_directory.h"
+#include "host/server/file_system.h"
 #include "host/server/heap_trimmer.h"
 #include "host/server/main_thread.h"
 
@@ -121,6 +122,9 @@ int serve(const Call& call, const Commands& commands) {
                            {"tls", application.config().http.tls.has_value()},
                            {"root", application.config().storage.root},
                            {"status_page", cluster_page_url(application)}});
+  // On a bucket, the directory has only caches.
+  if (const auto& storage = application.config().storage; !storage.bucket)
+    server::warn_of_unfit_file_system(storage.root, **log);
   application.run();
   application.stop();
   return application.failed() ? command_failed : 0;

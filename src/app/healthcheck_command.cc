@@ -7,9 +7,12 @@
 #include "app/core_commands.h"
 #include "app/help.h"
 #include "base/io/asio/event_loops.h"
+#include "base/io/asio/posix_disk.h"
 #include "base/io/wait.h"
 #include "net/cloud/url.h"
 #include "net/http/client/client.h"
+#include "net/pki/authority.h"
+#include "net/pki/files.h"
 
 namespace hansa::cli {
 namespace {
@@ -19,8 +22,9 @@ constexpr io::Duration max_health_timeout = std::chrono::hours(24);
 
 struct HealthTarget {
   bool tls = false;
-  std::string address;  // host:port
-  std::string path;     // Includes the query.
+  std::string address;           // host:port
+  std::string path;              // Includes the query.
+  std::string certificate = {};  // The file of the certificate that the server must present, if that is known.
 
   std::string url() const { return (tls ? "https://" : "http://") + address + path; }
 };
@@ -46,13 +50,13 @@ Result<HealthTarget> health_target_of_config(const std::string& file, const std:
   if (host.contains(':')) host = "[" + host + "]";
   return HealthTarget{.tls = loaded.http.tls.has_value(),
                       .address = fmt::format("{}:{}", host, loaded.http.port),
-                      .path = "/" + endpoint};
+                      .path = "/" + endpoint,
+                      .certificate = loaded.http.tls ? loaded.http.tls->certificate : ""};
 }
 
-io::Task<void> request_health_into(http::Client* client, HealthTarget target, io::Duration timeout, Result<int>* out) {
-  http::ClientRequest request;
-  request.target = target.path;
-  const auto response = co_await io::with_deadline(timeout, client->send(target.address, std::move(request)));
+io::Task<void> request_health_into(http::Client* client, std::string address, http::ClientRequest request,
+                                   io::Duration timeout, Result<int>* out) {
+  const auto response = co_await io::with_deadline(timeout, client->send(address, std::move(request)));
   if (response) {
     *out = response->status;
   } else if (response.error().code == ErrorCode::timeout) {
@@ -70,10 +74,19 @@ Result<int> request_health(const HealthTarget& target, io::Duration timeout, boo
   if (target.tls) {
     options.tls.emplace().trust = skip_verify ? http::ClientTls::Trust::any : http::ClientTls::Trust::system;
   }
+  http::ClientRequest request;
+  request.target = target.path;
+  // A certificate rarely names the address on which the server listens. A user who may not read it verifies as usual.
+  if (!skip_verify && !target.certificate.empty()) {
+    if (const auto pem = pki::read_file(*io::asio::posix_disk(), target.certificate)) {
+      request.pinned_ca = pki::ca_fingerprint(*pem).value_or(std::string());
+    }
+  }
   io::asio::EventLoops loops(1);
   HANSA_TRY(const auto client, http::Client::make(loops, std::move(options)));
   Result<int> status = make_error(ErrorCode::internal, "the request was not sent");
-  io::asio::run_and_wait(loops.executor(0), request_health_into(client.get(), target, timeout, &status));
+  io::asio::run_and_wait(loops.executor(0),
+                         request_health_into(client.get(), target.address, std::move(request), timeout, &status));
   return status;
 }
 

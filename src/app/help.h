@@ -51,8 +51,8 @@ Example:
 
 inline constexpr const char* healthcheck_help =
     R"(Sends one request and exits with code 0 if the status is 2xx, and with code 1 otherwise.
-A wildcard address in the configuration is replaced by the loopback address. For a private CA,
-set SSL_CERT_FILE.
+A wildcard address in the configuration is replaced by the loopback address. The server must
+present the configured certificate. With --url and a private CA, set SSL_CERT_FILE.
 
 Examples:
   hansa healthcheck config.json

@@ -52,12 +52,27 @@ class Healthcheck(ht.TestCase):
 
     def test_certificate_is_verified_unless_that_is_turned_off(self):
         server = self.server(tls=ht.Certificates(self.directory / 'tls'))
-        done = healthcheck(server.config_file, *LONG_TIMEOUT)
+        url = ['--url', f'https://{server.name}']
+        done = healthcheck(*url, *LONG_TIMEOUT)
         self.assertEqual(done.returncode, 1)
         self.assertIn('certificate is not accepted', done.stderr)
-        self.assertEqual(healthcheck(server.config_file, '--insecure-skip-verify', *LONG_TIMEOUT).returncode, 0)
+        self.assertEqual(healthcheck(*url, '--insecure-skip-verify', *LONG_TIMEOUT).returncode, 0)
         trusting = dict(os.environ, SSL_CERT_FILE=str(server.tls.ca))
-        self.assertEqual(healthcheck(server.config_file, *LONG_TIMEOUT, env=trusting).returncode, 0)
+        self.assertEqual(healthcheck(*url, *LONG_TIMEOUT, env=trusting).returncode, 0)
+
+    def test_server_must_present_the_configured_certificate_whatever_its_name(self):
+        tls = ht.Certificates(self.directory / 'tls')
+        cert, key = tls.client('/CN=registry.example', 'DNS:registry.example')
+        chain = self.directory / 'chain.crt'
+        chain.write_text(cert.read_text() + tls.ca.read_text())
+        for file in (cert, chain):
+            server = self.server(file.stem, ready=False, config={'http': {'tls': {'cert': str(file), 'key': str(key)}}})
+            ht.wait_for(lambda: '"serving"' in server.log(), ht.START_SECONDS, 'the server runs')
+            done = healthcheck(server.config_file, *LONG_TIMEOUT)
+            self.assertEqual((done.returncode, done.stderr), (0, ''))
+        other = self.directory / 'other.json'
+        other.write_text(server.config_file.read_text().replace(str(chain), str(tls.cert)))
+        self.assertIn('certificate is not accepted', healthcheck(other, *LONG_TIMEOUT).stderr)
 
     def test_frozen_server_fails_the_check(self):
         done = healthcheck('--url', f'http://127.0.0.1:{listener(self).getsockname()[1]}', '--timeout', '200ms')
@@ -70,6 +85,24 @@ class Healthcheck(ht.TestCase):
             done = healthcheck(*arguments)
             self.assertEqual(done.returncode, code, arguments)
             self.assertIn(text, done.stderr)
+
+
+class Journal(ht.TestCase):
+    def test_lines_have_a_priority_only_in_the_journal(self):
+        server = ht.Server(self.directory)
+        server.log_file.touch()
+        stream = server.log_file.stat()
+        server.run_as = {'env': os.environ | {'JOURNAL_STREAM': f'{stream.st_dev}:{stream.st_ino}'}}
+        with server:
+            server.config_file.write_text('{')
+            ht.wait_for(lambda: 'failed to reload' in server.log(), ht.START_SECONDS, 'the reload fails')
+        seen = {(line[:3], json.loads(line[3:])['level']) for line in server.log().splitlines()}
+        self.assertEqual(seen - {('<4>', 'warn')}, {('<6>', 'info'), ('<3>', 'error')})
+        serve = [ht.BINARY, 'serve', server.config_file]
+        with server.log_file.open('w') as journal:
+            subprocess.run(serve, stderr=journal, check=False, **server.run_as)
+        self.assertRegex(server.log(), '^<3>hansa: ')
+        self.assertRegex(ht.run(*serve, check=False, **server.run_as).stderr, '^hansa: ')
 
 
 class SocketActivation(ht.TestCase):

@@ -10,11 +10,14 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
+#include "host/server/service_manager.h"
 
 namespace hansa::cli {
 
 int fail(const Error& error) {
-  print_note("hansa: " + strings::replace_all(error.message, "\n", "\nhansa: "));
+  std::string prefix = "hansa: ";
+  if (server::is_journal(STDERR_FILENO)) prefix.insert(0, server::journal_prefix(LogLevel::error));
+  print_note(prefix + strings::replace_all(error.message, "\n", "\n" + prefix));
   return command_failed;
 }
 

@@ -11,6 +11,7 @@
 #include <absl/time/time.h>
 
 #include "host/server/log_writer.h"
+#include "host/server/service_manager.h"
 
 namespace hansa::server {
 namespace {
@@ -170,6 +171,7 @@ Result<std::unique_ptr<ServerLog>> ServerLog::open(io::Clock& clock, LogOptions 
 ServerLog::ServerLog(io::Clock& clock, LogOptions options)
     : clock_(clock),
       options_(std::move(options)),
+      to_journal_(options_.file.empty() && is_journal(options_.standard_error ? STDERR_FILENO : STDOUT_FILENO)),
       level_(options_.level),
       writer_(std::make_unique<LogWriter>(options_.standard_error ? STDERR_FILENO : STDOUT_FILENO,
                                           [this](std::uint64_t lost) {
@@ -186,8 +188,10 @@ Result<void> ServerLog::reopen() {
 
 std::string ServerLog::format(LogLevel level, std::string_view message, LogFields fields,
                               const std::source_location& where) const {
-  return options_.text ? text_log_line(clock_.wall(), level, message, fields)
-                       : json_log_line(clock_.wall(), level, message, fields, where);
+  std::string line = options_.text ? text_log_line(clock_.wall(), level, message, fields)
+                                   : json_log_line(clock_.wall(), level, message, fields, where);
+  if (to_journal_) line.insert(0, journal_prefix(level));
+  return line;
 }
 
 void ServerLog::write(LogLevel level, std::string_view message, LogFields fields, const std::source_location& where) {

@@ -61,6 +61,7 @@ class ServerLog final : public Logger {
 
   io::Clock& clock_;
   const LogOptions options_;
+  const bool to_journal_;  // Each line starts with its priority.
   std::atomic<LogLevel> level_;
   const std::unique_ptr<LogWriter> writer_;
   Batched batched_{*this};

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -65,6 +66,23 @@ void notify_service_manager(Logger& log, std::string_view state) {
   if (auto notified = notify_service_manager(state); !notified) {
     log.warn("failed to notify the service manager", {{"state", state}, {"error", notified.error().message}});
   }
+}
+
+bool is_journal(int descriptor) {
+  const char* stream = std::getenv("JOURNAL_STREAM");
+  struct stat info{};
+  return stream != nullptr && ::fstat(descriptor, &info) == 0 &&
+         fmt::format("{}:{}", info.st_dev, info.st_ino) == stream;
+}
+
+std::string_view journal_prefix(LogLevel level) {
+  switch (level) {
+    case LogLevel::debug: return "<7>";
+    case LogLevel::info: return "<6>";
+    case LogLevel::warn: return "<4>";
+    case LogLevel::error: return "<3>";
+  }
+  return "";
 }
 
 Result<std::optional<int>> activated_socket(std::uint16_t port, Logger& log) {

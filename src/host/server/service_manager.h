@@ -20,6 +20,11 @@ Result<void> notify_service_manager(std::string_view state);
 // Like the above, but logs a failure.
 void notify_service_manager(Logger& log, std::string_view state);
 
+// Returns whether systemd has connected `descriptor` to its journal (JOURNAL_STREAM in systemd.exec(5)).
+bool is_journal(int descriptor);
+// Returns the start of a line, such as "<4>", that the journal removes and records as its priority (sd-daemon(3)).
+std::string_view journal_prefix(LogLevel level);
+
 // Socket activation. A service manager such as systemd opens the listening socket and passes it to this process, as
 // described in sd_listen_fds(3). The server then needs no privileges for a low port, and connections wait during a
 // restart instead of being refused.

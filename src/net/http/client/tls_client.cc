@@ -31,6 +31,7 @@ int verify_pinned(X509_STORE_CTX* chain, void* expected) {
     STACK_OF(X509)* trusted = sk_X509_new_null();
     sk_X509_push(trusted, candidate);
     X509_STORE_CTX_set0_trusted_stack(chain, trusted);
+    X509_STORE_CTX_set_flags(chain, X509_V_FLAG_PARTIAL_CHAIN);  // It may be the server's own certificate.
     const int result = X509_verify_cert(chain);
     sk_X509_free(trusted);
     return result;

@@ -44,7 +44,9 @@ Error cannot_listen(const std::string& address, std::uint16_t port, int error) {
       advice = "the port is in use; stop the program that listens there (ss -ltnp shows it) or choose another port";
       break;
     case EACCES:
-      advice = "not allowed; ports below 1024 need root or CAP_NET_BIND_SERVICE, or choose another port";
+      advice =
+          "not allowed; ports below 1024 need root or CAP_NET_BIND_SERVICE, or choose another port. Under systemd, "
+          "stop the service and then start a socket unit for it";
       break;
     case EADDRNOTAVAIL: advice = "this machine has no such address; use one of its own, or 0.0.0.0 for all"; break;
     case EAFNOSUPPORT: advice = "this machine does not support that address family (is IPv6 disabled?)"; break;
