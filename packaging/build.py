@@ -15,7 +15,7 @@ import components
 import deb
 import image
 import tarball
-from release import ROOT, SYSTEM, PackagingError, Release, architecture, run
+from release import ROOT, SYSTEM, PackagingError, Release, run, sysroot_of
 
 KINDS = {'deb': (deb.build, 'deb'), 'tarball': (tarball.build, 'tar.gz'), 'image': (image.build, 'oci.tar')}
 
@@ -44,13 +44,17 @@ def sbom(release, digest, contained):
 
 def build(binary, kinds, directory, fast):
     """Returns the names of the files that it wrote."""
+    crossed = sysroot_of(binary)
+    if crossed and set(kinds) != {'deb'}:
+        raise PackagingError('only the Debian package can be cross-built; build the others on an arm64 machine')
     run(sys.executable, ROOT / 'tools/build_ui.py', '--install')  # For the licences of its packages.
     directory.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=directory) as temporary:
         stripped = pathlib.Path(temporary) / 'hansa'
-        run('strip', '--strip-unneeded', '--remove-section=.comment', '-o', stripped, binary)
+        strip = 'aarch64-linux-gnu-strip' if crossed else 'strip'
+        run(strip, '--strip-unneeded', '--remove-section=.comment', '-o', stripped, binary)
         release = Release.of(stripped)
-        stem, written, everything = f'hansa_{release.version}_{architecture()}', {}, set()
+        stem, written, everything = f'hansa_{release.version}_{release.architecture}', {}, set()
 
         def write(name, text):
             (directory / name).write_text(text)
@@ -63,22 +67,28 @@ def build(binary, kinds, directory, fast):
             write(f'{name}.cdx.json', sbom(release, written[name], contained))
             everything |= contained
         write(f'{stem}.sources.txt', components.sources(everything))
-    (directory / 'SHA256SUMS').write_text(''.join(f'{digest}  {name}\n' for name, digest in sorted(written.items())))
+    # The directory may also have this version's packages for the other architecture.
+    sums = {file.name: sha256(file) for file in directory.glob(f'hansa_{release.version}_*')
+            if not file.name.startswith(stem)} | written
+    (directory / 'SHA256SUMS').write_text(''.join(f'{digest}  {name}\n' for name, digest in sorted(sums.items())))
     return [*sorted(written), 'SHA256SUMS']
 
 
 def main():
     parser = argparse.ArgumentParser(prog='./dev package', description=__doc__)
     parser.add_argument('kinds', nargs='*', metavar='KIND', help=f'{", ".join(KINDS)} (default: all)')
-    parser.add_argument('--binary', type=pathlib.Path, default=ROOT / 'build/release/hansa')
+    parser.add_argument('--binary', type=pathlib.Path)
+    parser.add_argument('--arm64', action='store_true', help='cross-build the Debian package for arm64')
     parser.add_argument('--output', type=pathlib.Path, default=ROOT / 'build/packages', metavar='DIRECTORY')
     parser.add_argument('--fast', action='store_true', help='compress little or not at all')
     arguments = parser.parse_args()
     if unknown := set(arguments.kinds) - set(KINDS):
         parser.error(f'there is no package "{min(unknown)}"; the kinds are {", ".join(KINDS)}')
     os.umask(0o022)
+    preset, kinds = ('arm64', ['deb']) if arguments.arm64 else ('release', KINDS)
+    binary = arguments.binary or ROOT / 'build' / preset / 'hansa'
     try:
-        written = build(arguments.binary, arguments.kinds or KINDS, arguments.output.resolve(), arguments.fast)
+        written = build(binary, arguments.kinds or kinds, arguments.output.resolve(), arguments.fast)
     except (PackagingError, OSError) as error:
         sys.exit(f'failed to build the packages: {error}')
     print('\n'.join(str(arguments.output / name) for name in written))

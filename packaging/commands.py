@@ -2,7 +2,7 @@
 import dataclasses
 import re
 
-from release import run
+from release import command_of, run
 
 # help_text() in src/host/cli/parser.cc writes these. A long name has its description on the next line.
 LIST_HEADING = re.compile(r'(Arguments|Options|Commands.*):\n')
@@ -47,7 +47,7 @@ def parameter_of(term, description):
 
 
 def read_commands(binary, path=('hansa',), aliases=(), group=''):
-    head, *paragraphs = run(binary, *path[1:], '--help').strip().split('\n\n')
+    head, *paragraphs = run(*command_of(binary), *path[1:], '--help').strip().split('\n\n')
     summary, usage = head.splitlines()
     command = Command(path, summary, usage.removeprefix('Usage: '), list(aliases), group)
     while not command.options:  # They are the last list.

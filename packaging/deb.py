@@ -5,7 +5,7 @@ import os
 
 import components
 import install
-from release import ROOT, SYSTEM, architecture, run, template
+from release import ROOT, SYSTEM, run, sysroot_of, template
 from tree import Tree, compressed
 
 CONFIGURATION = 'etc/hansa/config.json'
@@ -44,13 +44,20 @@ def content(release, embedded):
 def library_dependencies(binary, work):
     (work / 'debian').mkdir()
     (work / 'debian/control').write_text('Source: hansa\n\nPackage: hansa\nArchitecture: any\n')
-    return run('dpkg-shlibdeps', '-O', binary, cwd=work).strip().removeprefix('shlibs:Depends=')
+    options, environment = [], {}
+    if sysroot := sysroot_of(binary):
+        options = [f'--admindir={sysroot}/var/lib/dpkg', f'-l{sysroot}/usr/lib/aarch64-linux-gnu',
+                   f'-l{sysroot}/lib/aarch64-linux-gnu']
+        environment = {'DEB_HOST_ARCH': 'arm64'}
+    found = run('dpkg-shlibdeps', '-O', *options, binary, cwd=work, env=environment)
+    return found.strip().removeprefix('shlibs:Depends=')
 
 
 def control_files(release, tree, work):
     files, control = tree.files(), Tree()
-    control.file('control', template('debian/control', version=release.version, architecture=architecture(),
-                                     maintainer=maintainer(), libraries=library_dependencies(release.binary, work),
+    control.file('control', template('debian/control', version=release.version,
+                                     architecture=release.architecture, maintainer=maintainer(),
+                                     libraries=library_dependencies(release.binary, work),
                                      size=sum(entry.size() // 1024 + 1 for entry in tree.entries.values())))
     control.file('conffiles', f'/{CONFIGURATION}\n')
     control.file('md5sums', ''.join(f'{hashlib.md5(entry.read(), usedforsecurity=False).hexdigest()}  {path}\n'

@@ -7,7 +7,7 @@ import re
 
 import components
 import install
-from release import ROOT, SUMMARY, PackagingError, architecture, run
+from release import ROOT, SUMMARY, PackagingError, run
 from tree import Tree, compressing
 
 USER = 65532
@@ -78,7 +78,7 @@ def hansa_layer(release, contained):
 def image_configuration(release, diff_ids):
     labels = {'title': 'Hansa', 'description': SUMMARY, 'version': release.version, 'licenses': 'Apache-2.0',
               'created': release.timestamp}
-    return {'created': release.timestamp, 'architecture': architecture(), 'os': 'linux',
+    return {'created': release.timestamp, 'architecture': release.architecture, 'os': 'linux',
             'config': {'User': f'{USER}:{USER}', 'Entrypoint': ['/usr/bin/hansa'],
                        'Cmd': ['serve', '/etc/hansa/config.json'],
                        'Env': ['PATH=/usr/bin', f'HOME=/{DATA}', 'HANSA_CONTAINER=1'],
@@ -129,7 +129,7 @@ def add_image(layout, release, layers, diff_ids):
     config = add_json(layout, 'config', image_configuration(release, diff_ids))
     manifest = add_json(layout, 'manifest', {'schemaVersion': 2, 'mediaType': f'{MEDIA_TYPE}.manifest.v1+json',
                                              'config': config, 'layers': layers})
-    manifest |= {'platform': {'architecture': architecture(), 'os': 'linux'},
+    manifest |= {'platform': {'architecture': release.architecture, 'os': 'linux'},
                  'annotations': {'org.opencontainers.image.ref.name': release.version,
                                  'io.containerd.image.name': f'docker.io/library/{name}'}}
     layout.file('index.json', json.dumps({'schemaVersion': 2, 'mediaType': f'{MEDIA_TYPE}.index.v1+json',

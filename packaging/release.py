@@ -47,6 +47,28 @@ def source_time():
         return int((ROOT / 'CHANGELOG.md').stat().st_mtime)
 
 
+def architecture_of(binary):
+    """Returns amd64 or arm64, which mean the same to Debian and to OCI."""
+    with open(binary, 'rb') as file:
+        machine = int.from_bytes(file.read(20)[18:], 'little')  # e_machine of the ELF header.
+    return {62: 'amd64', 183: 'arm64'}.get(machine)
+
+
+def sysroot_of(binary):
+    """Returns the directory that has the libraries of a cross-built binary, or None for one of this machine."""
+    if architecture_of(binary) != 'arm64' or platform.machine() == 'aarch64':
+        return None
+    if 'HANSA_SYSROOT' not in os.environ:
+        raise PackagingError(f'{binary} is for arm64; use ./dev package --arm64')
+    return os.environ['HANSA_SYSROOT']
+
+
+def command_of(binary):
+    """Returns the words that run a binary on this machine."""
+    sysroot = sysroot_of(binary)
+    return ['qemu-aarch64', '-L', sysroot, binary] if sysroot else [binary]
+
+
 @dataclasses.dataclass(frozen=True)
 class Release:
     binary: pathlib.Path
@@ -55,7 +77,7 @@ class Release:
 
     @classmethod
     def of(cls, binary):
-        return cls(binary, run(binary, 'version').split()[1], source_time())
+        return cls(binary, run(*command_of(binary), 'version').split()[1], source_time())
 
     @property
     def date(self):
@@ -65,10 +87,8 @@ class Release:
     def timestamp(self):
         return self.date.strftime('%Y-%m-%dT%H:%M:%SZ')
 
-
-def architecture():
-    """Returns amd64 or arm64, which mean the same to Debian and to OCI. Packages are built where they can run."""
-    name = run('dpkg', '--print-architecture').strip()
-    if name not in ('amd64', 'arm64'):
-        raise PackagingError(f'packages are built on amd64 or arm64, but this machine is {name}')
-    return name
+    @property
+    def architecture(self):
+        if name := architecture_of(self.binary):
+            return name
+        raise PackagingError('packages are built only for amd64 and arm64')

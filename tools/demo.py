@@ -22,7 +22,7 @@ import cluster
 sys.path.append(str(cluster.ROOT / 'packaging'))
 import components
 import image
-from release import PackagingError, Release, architecture
+from release import PackagingError, Release, architecture_of
 from tree import Tree
 
 OCI = image.MEDIA_TYPE
@@ -81,7 +81,8 @@ def archive(tree):
 def container(description, command, *trees):
     """Returns the configuration and the layers of an image."""
     layers = [archive(tree) for tree in trees]
-    config = {'created': time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime()), 'architecture': architecture(),
+    config = {'created': time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime()),
+              'architecture': architecture_of(sys.executable),
               'os': 'linux', 'rootfs': {'type': 'layers', 'diff_ids': [digest_of(layer) for layer in layers]},
               'config': {'Cmd': command, 'Env': ['PATH=/usr/bin'],
                          'Labels': {'org.opencontainers.image.description': description}}}

@@ -82,7 +82,7 @@ run_suites() { # preset, pattern
   [ $failed -eq 0 ] && [ $status -eq 0 ]
 }
 
-NIGHTLY_STAGES=fuzz,asan,tsan,full,mutants,seeds,kubernetes,keycloak,openapi
+NIGHTLY_STAGES=fuzz,asan,tsan,full,mutants,seeds,kubernetes,keycloak,openapi,hosts,arm64
 NIGHTLY_STAGES_WITH_PATTERN=asan,tsan,full  # A pattern without stages runs these.
 
 run_tests() {
@@ -154,6 +154,16 @@ run_nightly_stage() { # stage, pattern
       install_schemathesis
       build release hansa
       run_pytest release --nightly -s tests/host/openapi_test.py -k schemathesis
+      ;;
+    hosts)
+      need "the tests of file systems and systemd" "${HOSTS_PACKAGES[@]}"
+      build release hansa
+      run_pytest release --nightly tests/machines/{file_systems,systemd}_test.py -k "${2//[^[:alnum:]_.-]/_}"
+      ;;
+    arm64)
+      build release hansa
+      build arm64 hansa {base,base_oci,store_blob,store_blob_disk,store_meta_sqlite,catalog}_test
+      run_pytest release --nightly tests/machines/arm64_test.py -k "${2//[^[:alnum:]_.-]/_}"
       ;;
     mutants) mutants ;;
     seeds)

@@ -1,0 +1,166 @@
+"""Installs the Debian package under a real systemd, with the commands and files of the README and the guides."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import sys
+import tempfile
+
+import pytest
+
+import hansa_testing as ht
+import kubernetes_cluster
+import systemd_machines
+from containers import code_blocks
+from isolation import isolated
+
+pytestmark = pytest.mark.nightly
+README, INSTALL, SINGLE, CLUSTER = '../../README.md', 'install.md', 'run-a-single-node.md', 'set-up-a-cluster.md'
+CONFIG = '/etc/hansa/config.json'
+HEALTHCHECK = f'sudo -u hansa hansa healthcheck {CONFIG}'
+CURL = 'curl -fsSL -u admin:secret --cacert /srv/ca.crt'
+LAYER = ht.sha256(b'layer')
+
+
+def inline(guide, start):
+    """Returns the first command in the text of a guide that begins with `start`."""
+    return re.search(f'`({re.escape(start)}[^`]*)`', (ht.ROOT / 'docs/how-to' / guide).read_text())[1]
+
+
+def push(url):
+    return f'{CURL} -H Content-Type:application/octet-stream -d layer {url}/v2/app/blobs/uploads/?digest={LAYER}'
+
+
+def pull(url):
+    return f'[ "$({CURL} {url}/v2/app/blobs/{LAYER})" = layer ]'
+
+
+class Systemd(ht.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        if os.geteuid() != 0 or not shutil.which('systemd-nspawn'):
+            ht.missing_tool('the machines need root and systemd-nspawn; ./dev test --nightly=hosts installs it')
+        output = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix='hansa-package-')))
+        ht.run(sys.executable, ht.ROOT / 'packaging/build.py', 'deb', '--fast', '--binary', ht.BINARY, '--output', output)
+        [cls.package] = output.glob('*.deb')
+        cls.image = systemd_machines.debian_image(cls.package)
+
+    def setUp(self):
+        super().setUp()
+        self.tls, self.host = ht.Certificates(self.directory / 'tls'), kubernetes_cluster.host_state()
+        self.install, *self.first_start = code_blocks(INSTALL, 'sh')[0].splitlines()
+
+    def tearDown(self):
+        self.assertEqual(kubernetes_cluster.host_state(), self.host)
+
+    def machines(self, stack, count):
+        """Returns machines on which the package is installed and has a certificate for the machine's name."""
+        systemd_machines.prepare_namespaces()
+        nodes = [systemd_machines.Machine(stack, self.directory, self.image, name) for name in systemd_machines.NAMES[:count]]
+        for node in nodes:
+            shutil.copy(self.package, node.root / 'srv' / self.install.split()[-1])
+            node.shell(self.install)
+            self.assertEqual(node.attempt('systemctl is-active hansa').stdout, 'inactive\n')
+            node.write('/srv/ca.crt', self.tls.ca.read_text())
+            for file in self.tls.client(f'/CN={node.name}', f'DNS:{node.name}.example'):
+                node.write(f'/etc/hansa/server{file.suffix}', file.read_text())
+        return nodes
+
+    def single_node(self, stack):
+        [node] = self.machines(stack, 1)
+        node.shell('\n'.join(self.first_start))
+        return node
+
+    @isolated
+    def test_reload_and_journal_tell_of_mistakes(self, stack):
+        node = self.single_node(stack)
+        reload, journal = inline(INSTALL, 'systemctl reload'), inline(INSTALL, 'journalctl') + ' -o cat'
+        process = node.shell('systemctl show -p MainPID hansa')
+        node.shell(f'{reload}; cp {CONFIG} good; echo {{ >{CONFIG}')
+        self.assertNotEqual(node.attempt(reload).returncode, 0)
+        node.wait('systemctl status hansa | grep "The last reload failed"')
+        node.wait(f'{journal} | grep "^hansa: {CONFIG}"')
+        node.shell(f'cp good {CONFIG}; {reload}')
+        node.wait('! systemctl status hansa | grep "The last reload failed"')
+        self.assertEqual(node.shell('systemctl show -p MainPID hansa'), process)
+        lines = node.shell(journal)
+        self.assertEqual({json.loads(line)['level'] for line in lines.splitlines() if line[0] == '{'}, {'warn', 'error'})
+        self.assertIn('"file_system":"overlayfs"', lines)
+        self.assertNotIn('is valid', lines)
+
+    @isolated
+    def test_single_node_from_the_installation_to_the_purge(self, stack):
+        node, url = self.single_node(stack), 'https://node1.example'
+        node.shell('yes secret | setsid -w ' + inline(SINGLE, 'htpasswd'))
+        node.write(CONFIG, code_blocks(SINGLE, 'json')[0])
+        for start in ('hansa verify', 'systemctl enable', 'systemctl restart'):
+            node.shell(inline(SINGLE, start))
+        node.shell(f'{HEALTHCHECK}; {push(url + ":5000")}')
+
+        node.write(inline(SINGLE, '/etc/systemd'), code_blocks(SINGLE, 'ini')[0])
+        node.shell(f'sed -i s/5000/443/ {CONFIG}')
+        node.shell(code_blocks(SINGLE, 'sh')[0])
+        node.shell(f'systemctl restart hansa & while kill -0 $!; do {pull(url)}; done; wait $!')
+        node.shell('systemctl kill --signal=KILL --kill-who=main hansa')
+        node.wait(pull(url))
+        node.reboot()
+        node.shell(f'systemctl is-active hansa; {pull(url)}; {inline(SINGLE, "sudo -u hansa hansa scrub")}')
+        node.shell(f'install -d -o hansa /mnt/backup; sudo -u hansa hansa backup /mnt/backup {CONFIG}')
+
+        process = node.shell('systemctl show -p MainPID hansa')
+        node.shell(f'{self.install} --reinstall; {pull(url)}')
+        self.assertNotEqual(node.shell('systemctl show -p MainPID hansa'), process)
+        node.shell(inline(SINGLE, 'systemctl stop'))
+        self.assertEqual(node.shell('systemctl show -p Result hansa'), 'Result=success')
+        node.shell(f'apt purge hansa; [ -f /var/lib/hansa/hansa.db ]; [ ! -f {CONFIG} ]')
+
+    @isolated
+    def test_cluster_of_the_readme(self, stack):
+        nodes, join = self.machines(stack, 3), ''
+        for node in nodes:
+            node.shell(f'apt-get install etcd-server etcd-client; cp {CONFIG} default')
+            node.write(CONFIG, code_blocks(README, 'json')[0].replace('node1', node.name))
+        *steps, status = code_blocks(README, 'sh')[1].splitlines()
+        for step in steps:
+            for node in nodes:
+                if re.search(f'# (all|.*{node.name})', step):
+                    if printed := re.search(r'hansa://[^\s\']+', node.shell(step.replace('hansa://...', join))):
+                        join = printed[0]
+        first, status = nodes[0], status.partition('#')[0]
+        first.wait(f'{status} --json | grep node3')
+        first.wait(status)
+        first.shell(f'{push("http://node2.example:5000")}; {pull("http://node3.example:5000")}')
+        first.shell('pkill -x etcd')  # This one may end with the session in which the operator has created the cluster.
+        first.wait('grep hansa.service /proc/$(pgrep -x etcd)/cgroup')
+
+        first.shell(f'cp {CONFIG} member; cp default {CONFIG}; ! systemctl restart hansa')
+        first.wait('''journalctl -u hansa -p err | grep 'has no "cluster" section.*belongs to a member' ''')
+        first.shell(f'cp member {CONFIG}')
+        first.wait(status)
+        nodes[1].reboot()
+        nodes[1].wait(pull('http://node2.example:5000'))
+
+    @isolated
+    def test_cluster_of_the_guide_with_an_upgrade(self, stack):
+        nodes = self.machines(stack, 3)
+        secret, users = nodes[0].shell(inline(CLUSTER, 'openssl')), nodes[0].shell('htpasswd -nbB admin secret')
+        for node in nodes:
+            node.shell(f'{inline(CLUSTER, "apt-get")}; {inline(CLUSTER, "systemctl disable")}')
+            node.shell(f'echo {secret} | install -o hansa -m 0400 /dev/stdin /etc/hansa/secret')
+            node.write('/etc/hansa/htpasswd', users)
+            node.write(CONFIG, code_blocks(CLUSTER, 'json')[0])
+            node.shell(inline(CLUSTER, 'systemctl enable'))
+        for node in nodes:
+            node.wait('systemctl is-active hansa && pgrep -x etcd')
+        last = nodes[-1]
+        last.wait(inline(CLUSTER, 'sudo -u hansa hansa cluster status'))
+        last.shell(push('https://node1.example:5000'))
+
+        last.wait(f'sudo -u hansa hansa cluster may-stop {CONFIG}')
+        etcd = last.shell('pgrep -x etcd')
+        last.shell(f'{self.install} --reinstall')
+        last.wait(HEALTHCHECK)
+        last.shell(pull('https://node3.example:5000'))
+        self.assertEqual(last.shell('pgrep -x etcd'), etcd)
+        last.shell('apt remove hansa; ! pgrep -u hansa')
