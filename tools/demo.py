@@ -143,10 +143,10 @@ def instructions(demo, release, password):
    {pull} dir:{demo.directory}/pulled & ./dev cluster kill {last.number} --dir {demo.directory}; wait $!
    ./dev cluster start {last.number} --dir {demo.directory}
 
-2. Bob has overwritten shop/web:prod by mistake. Find that under Activity, and undo it there or with:
+2. Bob has overwritten shop/web:prod by mistake. Log in as ann, find that under Activity, and press Restore. Or run:
    {release.binary} history restore shop/web:prod {first.config}
 
-3. Log in as ann, who owns the namespace shop, and change the role of bob. Every node knows at once:
+3. Ann owns the namespace shop. Change the role of bob under its Members. Every node knows at once:
    {release.binary} can-i push shop/web --as bob {last.config}
 
 To stop the demo and remove its data: ./dev cluster down --wipe --dir {demo.directory}'''
@@ -162,6 +162,9 @@ def main():
     password = secrets.token_hex(6)
     try:
         demo.prepare(3, SETTINGS)
+        for node in demo.nodes:  # Without this key, docker needs a login for public images.
+            node.extra = SETTINGS | {'http': SETTINGS['http'] | {'externalUrl': node.url}}
+            node.write_config()
         demo.up()
         print(instructions(demo, fill(demo.nodes, password), password))
     except (cluster.ClusterError, PackagingError, OSError, subprocess.SubprocessError, KeyboardInterrupt) as problem:

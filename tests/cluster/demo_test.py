@@ -3,15 +3,32 @@ import os
 import re
 import sys
 
+import pytest
+
+import cluster_testing as ct
 import hansa_testing as ht
+from ui_testing import run_playwright
+
+SCRIPT = f'{sys.executable} {ht.ROOT}/tools/cluster.py'
 
 
 class Demo(ht.TestCase):
+    def start(self, directory):
+        self.addCleanup(ht.run, *SCRIPT.split(), 'down', '--dir', directory, check=False)
+        return ht.run(sys.executable, ht.ROOT / 'tools/demo.py', '--dir', directory).stdout
+
+    @pytest.mark.nightly
+    @pytest.mark.release_only
+    def test_each_suggested_step_works_in_a_browser(self):
+        url, password = re.search(r'is at (\S+)\. .* password (\w+)', self.start(self.directory / 'demo')).groups()
+        challenge = ct.Node(url).request('GET', '/v2/', headers={'User-Agent': 'docker/27.0.0'}).headers['WWW-Authenticate']
+        self.assertIn(f'{url}/v2/_hansa/token', challenge)  # docker pulls public images with such a token.
+        run_playwright('demo', url + '/', HANSA_PASSWORD=password)
+
     def test_each_suggested_command_works(self):
-        directory, script = self.directory / 'demo', f'{sys.executable} {ht.ROOT}/tools/cluster.py'
-        self.addCleanup(ht.run, *script.split(), 'down', '--dir', directory, check=False)
-        text = ht.run(sys.executable, ht.ROOT / 'tools/demo.py', '--dir', directory).stdout
-        outputs = [ht.run('bash', '-ec', line.replace('./dev cluster', script)).stdout
+        directory = self.directory / 'demo'
+        text = self.start(directory)
+        outputs = [ht.run('bash', '-ec', line.replace('./dev cluster', SCRIPT)).stdout
                    for line in re.findall(r'^   (.*)', text, re.M)]
         self.assertEqual(len(outputs), 4)
         self.assertGreater(sum(map(os.path.getsize, (directory / 'pulled').iterdir())), 1 << 20)

@@ -78,6 +78,26 @@ export async function expectToFitPhone(page: Page) {
   await page.setViewportSize(desktop);
 }
 
+/** Checks a page in both themes and at a phone's width. With HANSA_SCREENSHOTS, it saves pictures in that directory. */
+export async function inspect(page: Page, name: string) {
+  await expectAccessible(page);
+  await expectToFitPhone(page);
+  if (!process.env.HANSA_SCREENSHOTS) return;
+  const desktop = page.viewportSize()!;
+  for (const [colorScheme, width] of [
+    ['light', 360],
+    ['dark', desktop.width],
+    ['light', desktop.width],
+  ] as const) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ ...desktop, width });
+    await page.screenshot({
+      path: `${process.env.HANSA_SCREENSHOTS}/${name}-${colorScheme}-${width}.png`,
+      fullPage: true,
+    });
+  }
+}
+
 /** Checks that `action` leads to a toast. It records them, because a busy machine could miss one that has vanished. */
 export async function expectToast(page: Page, text: string, action: () => unknown) {
   const shown = await page.locator('.toasts').evaluateHandle((toasts) => {

@@ -1,17 +1,10 @@
 import type { Page } from '@playwright/test';
-import { button, expect, expectAccessible, expectToast, expectToFitPhone, link, startSession, test } from './fixtures';
+import { button, expect, expectToast, inspect, link, startSession, test } from './fixtures';
 
 // In team/web, bob has pushed prod, v1 and v2. Then carol has overwritten prod, deleted v1 and v2, and pushed "extra".
 const dialog = (page: Page) => page.getByRole('dialog');
 const rows = (page: Page) => page.locator('tbody tr');
-
-async function check(page: Page, name: string) {
-  await expectAccessible(page);
-  await expectToFitPhone(page);
-  if (!process.env.HANSA_SCREENSHOTS) return;
-  await page.emulateMedia({ colorScheme: 'light' });
-  await page.screenshot({ path: `${process.env.HANSA_SCREENSHOTS}/history-${name}.png`, fullPage: true });
-}
+const check = (page: Page, name: string) => inspect(page, `history-${name}`);
 
 test('the activity log is filtered, and a reader cannot restore', async ({ page }) => {
   await startSession(page, 'alice');

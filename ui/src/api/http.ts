@@ -94,3 +94,26 @@ export async function request(path: string, options: Options = {}): Promise<Resp
 export async function requestJson<T>(path: string, options?: Options): Promise<T> {
   return (await request(path, options)).json();
 }
+
+const longOperationTimeoutMs = 24 * 3_600_000;
+const maxKeptItems = 200;
+
+/** Runs a long operation (docs/reference/api.md). Returns its result, its first items and the number of the others. */
+export async function runLongOperation<Result, Item>(path: string, body: object, signal: AbortSignal) {
+  const response = await request(path, { method: 'POST', body, signal, timeoutMs: longOperationTimeoutMs });
+  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+  const items: Item[] = [];
+  let omitted = 0;
+  let rest = '';
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    const lines = (rest + chunk.value).split('\n');
+    rest = lines.pop()!;
+    for (const line of lines.map((text) => JSON.parse(text))) {
+      if (line.error) throw errorIn({ errors: [line.error] }, line.error.status);
+      if (line.result) return { result: line.result as Result, items, omitted };
+      if (line.item && items.length < maxKeptItems) items.push(line.item);
+      else omitted += line.item ? 1 : (line.omitted ?? 0);
+    }
+  }
+  throw new ApiError('the operation was interrupted', 0);
+}

@@ -96,6 +96,7 @@ export interface RetentionPreview {
 
 export interface Decision {
   allowed: boolean;
+  rule: string;
   explanation: string;
 }
 
@@ -190,3 +191,11 @@ export const previewRetention = (namespace: string, retention: Entry[], signal?:
 /** `as` names another user or a robot, for administrators and the owners of its namespace. */
 export const fetchDecision = (question: { action: string; repository: string; as: string }) =>
   requestJson<Decision>(withQuery('/v2/_hansa/can-i', question));
+
+/** Returns those of `tags` that a rule keeps from `action`. The registry tells only a caller who has that right. */
+export async function fetchImmutable(repository: string, tags: string[], action: 'overwrite' | 'delete') {
+  const decisions = await Promise.all(
+    tags.map((tag) => fetchDecision({ action, repository: `${repository}:${tag}`, as: '' })),
+  );
+  return tags.filter((_, i) => decisions[i]!.rule === 'immutable');
+}

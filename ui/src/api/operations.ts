@@ -1,5 +1,5 @@
 // The state of the cluster, its mirrors and its garbage collection. docs/reference/api.md describes the routes.
-import { requestJson } from './http';
+import { requestJson, runLongOperation } from './http';
 import type { Space } from './space';
 
 const statusTimeoutMs = 5000;
@@ -136,3 +136,6 @@ export const fetchMirrors = (signal: AbortSignal) =>
 
 export const fetchCollectionStatus = (signal: AbortSignal) =>
   requestJson<CollectionStatus>('/v2/_hansa/gc', { signal });
+
+export const collectGarbage = (dryRun: boolean, signal: AbortSignal) =>
+  runLongOperation<{ message: string }, string>('/v2/_hansa/admin/gc', { dryRun }, signal);

@@ -128,16 +128,19 @@ export const indexWasLate = createStore(false);
 /** The words with which the node has marked answers as partial, such as "referrers". */
 export const omittedParts = createStore<string[]>([]);
 
-/** Runs a query whose only field has the alias `result`. */
-export async function graphql<T>(query: string, variables: object, signal: AbortSignal): Promise<T> {
+async function fieldsOf<T>(query: string, variables: object, signal: AbortSignal): Promise<Record<string, T>> {
   const response = await request('/v2/_zot/ext/search', { method: 'POST', body: { query, variables }, signal });
   if (response.headers.get('Hansa-Search-Index') === 'late') indexWasLate.set(true);
   const omitted = response.headers.get('Hansa-Search-Partial');
   if (omitted) omittedParts.set([...new Set([...omittedParts.get(), ...omitted.split(/,\s*/)])]);
-  const body: { data: { result: T } | null } = await response.json();
+  const body: { data: Record<string, T> | null } = await response.json();
   if (!body.data) throw errorIn(body, 200);
-  return body.data.result;
+  return body.data;
 }
+
+/** Runs a query whose only field has the alias `result`. */
+export const graphql = async <T>(query: string, variables: object, signal: AbortSignal) =>
+  (await fieldsOf<T>(query, variables, signal)).result as T;
 
 const pageOf = <T>({ Page, Results }: Paginated<T>): Page<T> => ({ items: Results, total: Page.TotalCount });
 
@@ -183,6 +186,20 @@ export const fetchRepository = (name: string, signal: AbortSignal) =>
     { name },
     signal,
   );
+
+export type RepositoryFigures = Pick<RepositorySummary, 'Size' | 'TagCount' | 'DownloadCount' | 'LastUpdated'>;
+
+/** A query may have this many top-level fields. */
+export const maxFigures = 25;
+
+/** Returns the figures of at most `maxFigures` repositories by their names. */
+export async function fetchFigures(names: string[], signal: AbortSignal) {
+  const fields = names.map(
+    (name, i) => `r${i}: Repository(name: ${JSON.stringify(name)}) { Size TagCount DownloadCount LastUpdated }`,
+  );
+  const found = names.length > 0 ? await fieldsOf<RepositoryFigures | null>(`{ ${fields.join(' ')} }`, {}, signal) : {};
+  return new Map(names.map((name, i) => [name, found[`r${i}`]]));
+}
 
 export const fetchTags = (repository: string, text: string, page: PageRequest, signal: AbortSignal) =>
   graphql<Paginated<ImageSummary>>(

@@ -1,7 +1,9 @@
 import { deleteTag } from '../api/content';
+import { fetchImmutable } from '../api/namespaces';
 import { counted } from '../lib/format';
-import { refreshQueries } from '../lib/query';
-import { ConfirmDialog } from './Dialog';
+import { refreshQueries, useQuery } from '../lib/query';
+import { ConfirmDialog, Dialog } from './Dialog';
+import { Notice } from './states';
 import { toast } from './Toasts';
 
 interface Props {
@@ -13,6 +15,7 @@ interface Props {
 
 export function DeleteTagsDialog({ repository, tags, onDeleted, onClose }: Props) {
   const what = counted(tags.length, 'tag');
+  const immutable = useQuery(['undeletable', repository, tags], () => fetchImmutable(repository, tags, 'delete')).data;
   async function deleteAll(cancelled: AbortSignal) {
     let deleted = 0;
     try {
@@ -26,6 +29,18 @@ export function DeleteTagsDialog({ repository, tags, onDeleted, onClose }: Props
       if (deleted > 0) toast(deleted < tags.length ? `Deleted ${deleted} of ${what}.` : `Deleted ${what}.`);
       refreshQueries();
     }
+  }
+  if (immutable?.length) {
+    return (
+      <Dialog title="Immutable tags cannot be deleted" onClose={onClose}>
+        <Notice tone="warn">A rule protects {immutable.join(', ')}.</Notice>
+        <div class="dialog-actions">
+          <button class="button" onClick={onClose}>
+            Close
+          </button>
+        </div>
+      </Dialog>
+    );
   }
   return (
     <ConfirmDialog title={`Delete ${what} of ${repository}?`} verb="Delete" action={deleteAll} onClose={onClose}>

@@ -1,5 +1,5 @@
 import { shellWord } from '../model/commands';
-import { CopyField } from './Copy';
+import { CopyButton, CopyField } from './Copy';
 import { Notice } from './states';
 
 interface NewSecretProps {
@@ -10,6 +10,18 @@ interface NewSecretProps {
   onClose: () => void;
 }
 
+const pullSecretName = 'registry-login';
+
+function pullSecret(username: string, password: string) {
+  const stringData = { '.dockerconfigjson': JSON.stringify({ auths: { [location.host]: { username, password } } }) };
+  const type = 'kubernetes.io/dockerconfigjson';
+  return JSON.stringify(
+    { apiVersion: 'v1', kind: 'Secret', metadata: { name: pullSecretName }, type, stringData },
+    null,
+    2,
+  );
+}
+
 /** The content of a dialog that shows a new password once. The command leaves it out, because shells keep a history. */
 export function NewSecret({ what, secret, user, onClose }: NewSecretProps) {
   return (
@@ -18,6 +30,10 @@ export function NewSecret({ what, secret, user, onClose }: NewSecretProps) {
       <CopyField text={secret} what={what} />
       <p>Enter it as the password of this command:</p>
       <CopyField text={`docker login ${location.host} --username ${shellWord(user)}`} what="the login command" />
+      <p>
+        For Kubernetes, copy it as the pull secret <code>{pullSecretName}</code> and paste that into{' '}
+        <code>kubectl create -f -</code> <CopyButton text={pullSecret(user, secret)} what="the Kubernetes secret" />
+      </p>
       <div class="dialog-actions">
         <button class="button primary" onClick={onClose}>
           Done

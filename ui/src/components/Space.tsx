@@ -27,7 +27,7 @@ interface AmountProps {
   text?: (amount: number) => string;
 }
 
-export function Amount({ used, limit, text = sizeText }: AmountProps) {
+export function Amount({ used, limit, text = (bytes) => sizeText(bytes, limit) }: AmountProps) {
   if (!limit) return <>{text(used)}</>;
   return (
     <span class={toneOf(used / limit)}>

@@ -1,7 +1,7 @@
 // Rows of repositories and images, as the start page, the search and the related images show them.
 import { Link } from 'wouter-preact';
 import type { ImageSummary, RepositorySummary } from '../api/search';
-import { compactText, counted, shortDigest, sizeText } from '../lib/format';
+import { compactText, counted, partsOfDescription, shortDigest, sizeText } from '../lib/format';
 import { paths } from '../lib/paths';
 import { platformNames } from '../model/manifest';
 import { KindEmblem, Platforms, RepositoryName, Time } from './display';
@@ -37,7 +37,7 @@ export function Count({ icon, count, unit }: { icon: IconName; count: number; un
 
 function RepositoryRow({ repository }: { repository: RepositorySummary }) {
   const newest = repository.NewestImage;
-  const description = repository.Description || newest?.Description;
+  const description = partsOfDescription(repository.Description).summary || newest?.Description;
   return (
     <li class="row">
       <KindEmblem kind={newest?.Kind} />

@@ -11,12 +11,16 @@ export const counted = (count: number, one: string, many = `${one}s`) =>
 export const percentText = (part: number) => `${(part * 100).toFixed(2)}%`;
 export const sum = (values: number[]) => values.reduce((total, value) => total + value, 0);
 
-/** Returns a number of bytes in decimal units, as docker shows it. */
-export function sizeText(size: number | string): string {
-  const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
+/** Returns whether a limit was evidently set in binary units, such as 1 GiB. */
+export const isBinary = (limit: number) => limit % 2 ** 20 === 0 && limit % 1e6 !== 0;
+
+/** Returns a number of bytes in decimal units, as docker shows it, or else in the binary ones of its `limit`. */
+export function sizeText(size: number | string, limit = 0): string {
+  const base = isBinary(limit) ? 1024 : 1000;
+  const units = base === 1024 ? ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] : ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
   let value = Number(size);
   let unit = 0;
-  for (; value >= 999.5 && unit < units.length - 1; unit += 1) value /= 1000;
+  for (; value >= base - 0.5 && unit < units.length - 1; unit += 1) value /= base;
   return `${value.toFixed(unit === 0 || value >= 99.95 ? 0 : 1)} ${units[unit]}`;
 }
 
@@ -48,3 +52,9 @@ export const shortDigest = (digest: string) => digest.slice(digest.indexOf(':') 
 /** Returns an error message of the server, which starts in lower case, as a sentence. */
 export const sentence = (message: string) =>
   message.charAt(0).toUpperCase() + message.slice(1) + (/[.!?]$/.test(message) ? '' : '.');
+
+/** Splits the description of a repository into its first line, which lists show, and the Markdown that follows. */
+export function partsOfDescription(text = '') {
+  const [summary = '', ...rest] = text.split(/\r?\n/);
+  return { summary: summary.replace(/^#+ /, ''), markdown: rest.join('\n').trim() };
+}

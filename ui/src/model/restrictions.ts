@@ -128,7 +128,9 @@ function furtherSettings(entry: Entry, shown: string[]): string[] {
 export const scopeText = ({ repositories }: Entry) => clause('Repositories', repositories) || 'All repositories';
 
 function keepSentence(rule: Entry, isFirst: boolean): string {
-  const tags = clause('tags that match', rule.patterns, ' or ') || (isFirst ? 'tags' : 'other tags');
+  const matchesAll = wordsOf(rule.patterns).includes('.*');
+  // A tag belongs to the first entry that matches it.
+  const tags = (isFirst ? 'tags' : 'other tags') + (matchesAll ? '' : clause(' that match', rule.patterns, ' or '));
   const kept = [
     Number(rule.mostRecentlyPushedCount) > 0 && `the ${rule.mostRecentlyPushedCount} last pushed`,
     Number(rule.mostRecentlyPulledCount) > 0 && `the ${rule.mostRecentlyPulledCount} last pulled`,

@@ -1,9 +1,12 @@
 import { fetchCollectionStatus, type CollectionStatus } from '../../api/operations';
 import { CopyField } from '../../components/Copy';
+import { useDialog } from '../../components/Dialog';
 import { Card, Fact, Tile, Time } from '../../components/display';
 import { Async, Notice } from '../../components/states';
 import { durationText, numberText, sentence, sizeText } from '../../lib/format';
 import { useQuery } from '../../lib/query';
+import { useViewer } from '../../lib/viewer';
+import { CollectDialog } from './CollectDialog';
 import { SectionHead } from './SectionHead';
 
 function Details({ status }: { status: CollectionStatus }) {
@@ -58,12 +61,21 @@ function Details({ status }: { status: CollectionStatus }) {
 
 export function GarbageCollection() {
   const query = useQuery(['garbage collection'], fetchCollectionStatus);
+  const admin = useViewer().caller?.privileges.admin;
+  const [dialog, open] = useDialog();
   return (
     <>
       <SectionHead
         title="Garbage collection"
         subtitle="What this node has done since it started. In a cluster, one node at a time removes records."
-      />
+      >
+        {admin && (
+          <button class="button" onClick={() => open(CollectDialog, {})}>
+            Collect now
+          </button>
+        )}
+      </SectionHead>
+      {dialog}
       <Async query={query}>{(status) => <Details status={status} />}</Async>
     </>
   );

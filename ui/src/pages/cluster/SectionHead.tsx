@@ -1,9 +1,17 @@
+import type { ComponentChildren } from 'preact';
 import { Icon } from '../../components/Icon';
 import { useTitle } from '../../lib/hooks';
 import { refreshQueries } from '../../lib/query';
 
+interface SectionHeadProps {
+  title: string;
+  subtitle: string;
+  /** Further buttons. */
+  children?: ComponentChildren;
+}
+
 /** The head of a section whose data is too costly to poll. */
-export function SectionHead({ title, subtitle }: { title: string; subtitle: string }) {
+export function SectionHead({ title, subtitle, children }: SectionHeadProps) {
   useTitle(title);
   return (
     <div class="page-head">
@@ -11,9 +19,12 @@ export function SectionHead({ title, subtitle }: { title: string; subtitle: stri
         <h1>{title}</h1>
         <p class="subtitle">{subtitle}</p>
       </div>
-      <button class="button" onClick={refreshQueries}>
-        <Icon name="refresh" /> Refresh
-      </button>
+      <div class="actions">
+        {children}
+        <button class="button" onClick={refreshQueries}>
+          <Icon name="refresh" /> Refresh
+        </button>
+      </div>
     </div>
   );
 }

@@ -1,13 +1,15 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { fetchActivity, type ActivityFilter } from '../../api/history';
+import { useDialog } from '../../components/Dialog';
 import { Icon } from '../../components/Icon';
 import { CursorPagination } from '../../components/navigation';
 import { Async } from '../../components/states';
+import { shortDigest } from '../../lib/format';
 import { useQuery } from '../../lib/query';
 import { updateQuery, useLocation } from '../../lib/router';
 import { ActivityTable, type RowActions } from './ActivityTable';
-import { PointInTimeDialog } from './RestoreDialog';
+import { ImageRestoreDialog, PointInTimeDialog } from './RestoreDialog';
 
 const pageSize = '25';
 
@@ -99,6 +101,30 @@ export function ActivityLog({ title, within = {}, aside, actions }: ActivityLogP
   );
 }
 
+/** A log of several repositories that offers to undo the change of a tag. The preview says if the user may not. */
+export function RestorableLog(props: Omit<ActivityLogProps, 'actions'>) {
+  const [dialog, open] = useDialog();
+  const actions: RowActions = ({ scope: repository }, change) => {
+    if (!change?.from || change.tags.length !== 1) return null;
+    const image = { repository, digest: change.from, tag: change.tags[0] };
+    return (
+      <button
+        class="button"
+        aria-label={`Restore ${repository}:${image.tag} to ${shortDigest(image.digest)}`}
+        onClick={() => open(ImageRestoreDialog, image)}
+      >
+        Restore
+      </button>
+    );
+  };
+  return (
+    <>
+      <ActivityLog {...props} actions={actions} />
+      {dialog}
+    </>
+  );
+}
+
 /** A button that restores all repositories of a namespace to a point in time, after a preview. */
 export function NamespaceRestore({ namespace }: { namespace: string }) {
   const [open, setOpen] = useState(false);
@@ -113,10 +139,11 @@ export function NamespaceRestore({ namespace }: { namespace: string }) {
 }
 
 /** The activity of one namespace, with its restore. It keeps its filters and its page in the query of the address. */
-export const NamespaceActivity = ({ namespace, mayRestore = true }: { namespace: string; mayRestore?: boolean }) => (
-  <ActivityLog
-    title="Activity"
-    within={{ namespace }}
-    aside={mayRestore && <NamespaceRestore namespace={namespace} />}
-  />
-);
+export function NamespaceActivity({ namespace, mayRestore }: { namespace: string; mayRestore: boolean }) {
+  const log = { title: 'Activity', within: { namespace } };
+  return mayRestore ? (
+    <RestorableLog {...log} aside={<NamespaceRestore namespace={namespace} />} />
+  ) : (
+    <ActivityLog {...log} />
+  );
+}

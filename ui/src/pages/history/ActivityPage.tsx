@@ -1,6 +1,6 @@
 import { useTitle } from '../../lib/hooks';
 import { useLocation } from '../../lib/router';
-import { ActivityLog, NamespaceRestore } from './ActivityLog';
+import { NamespaceRestore, RestorableLog } from './ActivityLog';
 
 export function ActivityPage() {
   const namespace = useLocation().query.get('namespace');
@@ -13,7 +13,7 @@ export function ActivityPage() {
           <p class="subtitle">Who changed tags, members, rules and users, as far as you may see it.</p>
         </div>
       </div>
-      <ActivityLog
+      <RestorableLog
         title={namespace ? `Changes in ${namespace}` : 'Changes'}
         aside={namespace && <NamespaceRestore namespace={namespace} />}
       />

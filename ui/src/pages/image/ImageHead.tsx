@@ -9,6 +9,7 @@ import { shortDigest } from '../../lib/format';
 import { paths } from '../../lib/paths';
 import { navigate } from '../../lib/router';
 import type { Reference } from '../../model/reference';
+import { OtherTags } from './OtherTags';
 
 export function ImageHead({ reference, target, kind }: { reference: Reference; target: Target; kind: Kind }) {
   const { repository, tag } = reference;
@@ -26,6 +27,7 @@ export function ImageHead({ reference, target, kind }: { reference: Reference; t
           <span class="reference">{tag ? `:${tag}` : `@${shortDigest(manifest.digest)}`}</span>
         </h1>
         {description && <p class="subtitle">{description}</p>}
+        <OtherTags reference={reference} digest={manifest.digest} />
         {manifest.subject && (
           <p class="subtitle">
             Attached to{' '}

@@ -1,9 +1,9 @@
 // The texts inside an artifact: the README and the values of a chart, and the README of a model or any other artifact.
 import type { ComponentChildren } from 'preact';
-import { useLayoutEffect, useRef } from 'preact/hooks';
 import { fetchBlob } from '../../api/content';
 import { CopyButton } from '../../components/Copy';
 import { Card } from '../../components/display';
+import { Markdown } from '../../components/Markdown';
 import { Async, EmptyState } from '../../components/states';
 import { textInArchive } from '../../lib/archive';
 import { useQuery } from '../../lib/query';
@@ -31,23 +31,16 @@ function OrMissing({ name, children }: { name: string; children: ComponentChildr
   return <>{children ?? <EmptyState icon="artifact" title={`There is no ${name}`} />}</>;
 }
 
-function Rendered({ content }: { content: DocumentFragment }) {
-  const element = useRef<HTMLDivElement>(null);
-  useLayoutEffect(() => element.current!.replaceChildren(content.cloneNode(true)), [content]);
-  return <div class="card-body markdown" ref={element} />;
-}
-
 export function Readme({ reference: { repository }, variant: { kind, manifest } }: ImageProps) {
   const [layer, path] =
     kind === 'chart' ? [chartLayer(manifest), /^[^/]+\/readme\.md$/i] : [readmeLayer(manifest), readmeName];
-  const readme = useQuery(['readme', repository, manifest.digest], async (signal) => {
-    const text = await fetchText(repository, layer, path, signal);
-    return text === null ? null : (await import('../../lib/markdown')).renderMarkdown(text);
-  });
+  const readme = useQuery(['readme', repository, manifest.digest], (signal) =>
+    fetchText(repository, layer, path, signal),
+  );
   return (
     <Card title="README.md">
       <Async query={readme}>
-        {(content) => <OrMissing name="README.md">{content && <Rendered content={content} />}</OrMissing>}
+        {(text) => <OrMissing name="README.md">{text && <Markdown text={text} />}</OrMissing>}
       </Async>
     </Card>
   );

@@ -1,78 +1,10 @@
-import { Link } from 'wouter-preact';
-import { describeRepository, fetchRepositories, type DescribedRepository } from '../../api/namespaces';
 import type { Space } from '../../api/space';
 import { CopyField } from '../../components/Copy';
-import { useDialog } from '../../components/Dialog';
-import { Bar, Card, RepositoryName, Table } from '../../components/display';
-import { Field, FormDialog, textIn } from '../../components/Form';
-import { CursorPagination } from '../../components/navigation';
+import { Bar, Card } from '../../components/display';
 import { SpaceFacts, toneOf } from '../../components/Space';
-import { Async, EmptyState } from '../../components/states';
 import { sizeText } from '../../lib/format';
-import { paths } from '../../lib/paths';
-import { useQuery } from '../../lib/query';
-import { useLocation } from '../../lib/router';
-import { RowButton, type SectionProps } from './parts';
-
-const pageSize = 50;
-
-function DescribeDialog({ repository, onClose }: { repository: DescribedRepository; onClose: () => void }) {
-  async function action(fields: FormData) {
-    await describeRepository(repository, textIn(fields, 'description'));
-    return `Saved the description of ${repository.name}.`;
-  }
-  return (
-    <FormDialog title={`Describe ${repository.name}`} verb="Save" action={action} onClose={onClose}>
-      <Field name="description" label="Description" hint="Plain text. Everyone who may pull sees it.">
-        <textarea rows={4} defaultValue={repository.description} />
-      </Field>
-    </FormDialog>
-  );
-}
-
-function Repositories({ namespace: { name, may } }: SectionProps) {
-  const last = useLocation().query.get('page') ?? '';
-  const listing = useQuery(['repositories', name, last], (signal) =>
-    fetchRepositories(name, { last, n: pageSize }, signal),
-  );
-  const [dialog, open] = useDialog();
-  const row = (repository: DescribedRepository) => (
-    <tr key={repository.name}>
-      <th scope="row">
-        <Link to={paths.repository(repository.name)}>
-          <RepositoryName name={repository.name} />
-        </Link>
-        <span class="detail description">{repository.description}</span>
-      </th>
-      {may.describe && (
-        <td class="control">
-          <RowButton verb="Describe" object={repository.name} onClick={() => open(DescribeDialog, { repository })} />
-        </td>
-      )}
-    </tr>
-  );
-  return (
-    <Card title="Repositories">
-      <Async query={listing}>
-        {({ repositories, next }) => (
-          <>
-            {repositories.length > 0 ? (
-              <Table label="Table of repositories">
-                <tbody>{repositories.map(row)}</tbody>
-              </Table>
-            ) : (
-              <EmptyState icon="image" title="There are no repositories">
-                <p>The first push to a name creates its repository.</p>
-              </EmptyState>
-            )}
-            <CursorPagination current={last} next={next} />
-          </>
-        )}
-      </Async>
-      {dialog}
-    </Card>
-  );
-}
+import type { SectionProps } from './parts';
+import { Repositories } from './Repositories';
 
 function Usage({ space }: { space: Space }) {
   const bytes = space.bytes.tagged + space.bytes.untagged;
@@ -83,9 +15,9 @@ function Usage({ space }: { space: Space }) {
     <Card title="Storage">
       <div class="card-body lines">
         <p>
-          <span class={`figure ${tone}`}>{sizeText(bytes)}</span>{' '}
+          <span class={`figure ${tone}`}>{sizeText(bytes, maxBytes)}</span>{' '}
           <span class="quiet">
-            {maxBytes ? `of ${sizeText(maxBytes)} (${Math.floor(part * 100)}%)` : 'without a quota'}
+            {maxBytes ? `of ${sizeText(maxBytes, maxBytes)} (${Math.floor(part * 100)}%)` : 'without a quota'}
           </span>
         </p>
         {maxBytes ? <Bar part={Math.min(part, 1)} tone={tone} /> : null}

@@ -1,6 +1,7 @@
 // The fields that several forms about namespaces share, each with the function that reads them.
 import type { Namespace, Role } from '../../api/namespaces';
 import { Field, Select, textIn } from '../../components/Form';
+import { isBinary } from '../../lib/format';
 
 export const roleRights: Record<Role, string> = {
   reader: 'pull',
@@ -38,10 +39,10 @@ export const generalIn = (fields: FormData) => ({
   visibility: fields.has('visibility') ? ('public' as const) : ('private' as const),
 });
 
-const bytesPer = { TB: 1e12, GB: 1e9, MB: 1e6, kB: 1e3 };
+const bytesPer = { TB: 1e12, GB: 1e9, MB: 1e6, kB: 1e3, TiB: 2 ** 40, GiB: 2 ** 30, MiB: 2 ** 20 };
 
 export function QuotaFields({ maxBytes }: { maxBytes?: number }) {
-  const units = Object.values(bytesPer);
+  const units = Object.values(bytesPer).filter((bytes) => isBinary(bytes) === isBinary(maxBytes ?? 0));
   const unit = maxBytes ? (units.find((bytes) => maxBytes >= bytes) ?? bytesPer.kB) : bytesPer.GB;
   return (
     <div class="field-row">

@@ -1,11 +1,12 @@
 import { Link, Redirect } from 'wouter-preact';
-import { fetchDescription, namespaceOf } from '../../api/namespaces';
+import { fetchDescription, fetchNamespace, namespaceOf, type Namespace } from '../../api/namespaces';
 import { fetchRepository, fetchTags, type ImageSummary, type Repository } from '../../api/search';
 import { Card, Fact, KindEmblem, Platforms, RepositoryName, Time } from '../../components/display';
+import { Markdown } from '../../components/Markdown';
 import { PullCommand } from '../../components/PullCommand';
 import { Async } from '../../components/states';
 import { TextOrLink } from '../../components/TextOrLink';
-import { numberText, sizeText } from '../../lib/format';
+import { numberText, partsOfDescription, sizeText } from '../../lib/format';
 import { useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
@@ -13,13 +14,14 @@ import { hasLogins, useViewer } from '../../lib/viewer';
 import { platformNames } from '../../model/manifest';
 import { parseZotReference } from '../../model/reference';
 import { RepositoryTabs } from '../history/RepositoryTabs';
+import { VisibilityBadge } from '../namespaces/parts';
 import { NotFoundPage } from '../NotFoundPage';
 import { Marks } from './Marks';
 import { TagList } from './TagList';
 
 const maxPlatforms = 12;
 
-function About({ repository, namespace }: { repository: Repository; namespace?: string }) {
+function About({ repository, namespace }: { repository: Repository; namespace?: Namespace }) {
   const newest = repository.NewestImage;
   const platforms = platformNames(repository.Platforms);
   const labels = {
@@ -34,7 +36,7 @@ function About({ repository, namespace }: { repository: Repository; namespace?: 
       <dl class="facts card-body">
         {namespace && (
           <Fact name="Namespace">
-            <Link to={paths.namespace(namespace)}>{namespace}</Link>
+            <Link to={paths.namespace(namespace.name)}>{namespace.name}</Link>
           </Fact>
         )}
         <Fact name="Updated">
@@ -67,7 +69,12 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
   const described = useQuery(['description', repository.Name], async (signal) =>
     hasLogins(viewer) ? fetchDescription(repository.Name, signal) : null,
   ).data;
-  const description = described?.description || newest?.Description;
+  const namespace =
+    useQuery(['namespace of', described?.name], async (signal) =>
+      described ? fetchNamespace(namespaceOf(described.name), signal) : null,
+    ).data ?? undefined;
+  const { summary, markdown } = partsOfDescription(described?.description);
+  const description = summary || newest?.Description;
   useTitle(repository.Name);
   return (
     <>
@@ -79,6 +86,7 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
           </h1>
           {description && <p class="subtitle">{description}</p>}
         </div>
+        {namespace && <VisibilityBadge visibility={namespace.visibility} />}
         <Marks repository={repository} />
       </div>
       {lastPushed && (
@@ -86,8 +94,15 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
       )}
       <RepositoryTabs name={repository.Name} current="tags" />
       <div class="with-sidebar narrow">
-        <TagList repository={repository.Name} mayDelete={repository.Permissions.Delete} />
-        <About repository={repository} namespace={described ? namespaceOf(described.name) : undefined} />
+        <div class="stack">
+          <TagList repository={repository.Name} mayDelete={repository.Permissions.Delete} namespace={namespace} />
+          {markdown && (
+            <Card title="Description">
+              <Markdown text={markdown} />
+            </Card>
+          )}
+        </div>
+        <About repository={repository} namespace={namespace} />
       </div>
     </>
   );

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { Link } from 'wouter-preact';
+import { fetchImmutable, type Namespace } from '../../api/namespaces';
 import { fetchTags, type ImageSummary, type SortOrder } from '../../api/search';
 import { DeleteTagsDialog } from '../../components/DeleteTagsDialog';
 import { Icon } from '../../components/Icon';
@@ -35,7 +36,13 @@ function CompareLink({ repository, selected }: { repository: string; selected: I
   );
 }
 
-export function TagList({ repository, mayDelete }: { repository: string; mayDelete: boolean }) {
+interface TagListProps {
+  repository: string;
+  mayDelete: boolean;
+  namespace?: Namespace;
+}
+
+export function TagList({ repository, mayDelete, namespace }: TagListProps) {
   const { query } = useLocation();
   const paging = usePaging(pageSize);
   const text = useDebounced(query.get('q')?.trim() ?? '');
@@ -44,6 +51,10 @@ export function TagList({ repository, mayDelete }: { repository: string; mayDele
   const tags = useQuery(['tags', repository, text, page], (signal) => fetchTags(repository, text, page, signal), {
     keepPrevious: true,
   });
+  // Each tag takes a request, so they are sent only where some can be expected to be immutable.
+  const hasRule = namespace?.may.push && namespace.rules?.some((rule) => rule.immutableTags);
+  const asked = (hasRule && tags.data?.items.map(({ Tag }) => Tag)) || [];
+  const immutable = useQuery(['immutable', repository, asked], () => fetchImmutable(repository, asked, 'overwrite'));
   const [checked, setChecked] = useState<string[]>([]);
   const [deleting, setDeleting] = useState<string[]>();
   // Only visible tags count as selected, so that a deletion never includes a tag that a filter hides.
@@ -75,7 +86,7 @@ export function TagList({ repository, mayDelete }: { repository: string; mayDele
             <EmptyState icon="tag" title={text ? 'No tag matches' : 'This repository has no tags'} />
           ) : (
             <>
-              <TagTable images={items} checked={checked} onCheck={setChecked} />
+              <TagTable images={items} immutable={immutable.data ?? []} checked={checked} onCheck={setChecked} />
               <Pagination paging={paging} total={total} />
             </>
           )

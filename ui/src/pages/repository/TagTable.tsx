@@ -12,11 +12,12 @@ import { SignatureBadge } from '../../components/SignatureBadge';
 interface RowProps {
   image: ImageSummary;
   withScans: boolean;
+  immutable: boolean;
   checked: boolean;
   onToggle: () => void;
 }
 
-function TagRow({ image, withScans, checked, onToggle }: RowProps) {
+function TagRow({ image, withScans, immutable, checked, onToggle }: RowProps) {
   const command = preferredPullCommand(image, { repository: image.RepoName, tag: image.Tag });
   const badges = showsScan(image) && <ScanBadges scan={image.Vulnerabilities} />;
   return (
@@ -27,6 +28,7 @@ function TagRow({ image, withScans, checked, onToggle }: RowProps) {
       <th scope="row">
         <div class="row-title">
           <Link to={imagePath(image)}>{image.Tag}</Link>
+          {immutable && <span class="badge">immutable</span>}
           <SignatureBadge signatures={image.SignatureInfo} />
         </div>
         <code class="detail" title={image.Digest}>
@@ -57,10 +59,12 @@ function TagRow({ image, withScans, checked, onToggle }: RowProps) {
 
 export function TagTable({
   images,
+  immutable,
   checked,
   onCheck,
 }: {
   images: ImageSummary[];
+  immutable: string[];
   checked: string[];
   onCheck: (tags: string[]) => void;
 }) {
@@ -107,6 +111,7 @@ export function TagTable({
             key={image.Tag}
             image={image}
             withScans={withScans}
+            immutable={immutable.includes(image.Tag)}
             checked={checked.includes(image.Tag)}
             onToggle={() => toggle(image.Tag)}
           />
