@@ -27,6 +27,12 @@ test('the push of bob is undone under Activity, and he gets another role', async
   await expect(page.getByRole('main')).toContainText('Keep all other tags.');
 });
 
+test('a visitor sees public images, but no login name', async ({ page }) => {
+  await page.goto('image/library/busybox');
+  await expect(row(page, 'latest')).toBeVisible();
+  await expect(row(page, 'latest')).not.toContainText('admin');
+});
+
 test('an owner finds and describes a repository, and sees what is private and immutable', async ({ page }) => {
   await logIn(page, 'ann', password, '/namespaces/shop');
   await expect(page.getByRole('region', { name: 'Storage' })).toContainText('MiB of 1.0 GiB');

@@ -144,6 +144,11 @@ Output repository_output(const results::Repository& repository, const auth::Acce
   });
 }
 
+// A user's name is half of a login, so anonymous callers do not get it.
+Output user_output(const std::string& user, const auth::Access& caller) {
+  return caller.identity().user.empty() ? std::string_view() : std::string_view(user);
+}
+
 Output image_output(const results::Image& image, const auth::Access& caller) {
   return object([&](std::string_view field) -> Output {
     if (field == "RepoName") return image.repository;
@@ -153,8 +158,8 @@ Output image_output(const results::Image& image, const auth::Access& caller) {
     if (field == "LastPullTimestamp") return time_output(image.last_pull);
     if (field == "PushTimestamp") return time_output(image.pushed);
     if (field == "TaggedTimestamp") return time_output(image.tagged);
-    if (field == "PushedBy") return image.pushed_by;
-    if (field == "TaggedBy") return image.tagged_by;
+    if (field == "PushedBy") return user_output(image.pushed_by, caller);
+    if (field == "TaggedBy") return user_output(image.tagged_by, caller);
     if (field == "Description") return image.description.description;
     if (field == "Licenses") return image.description.licenses;
     if (field == "Labels") return image.description.labels;
