@@ -1712,6 +1712,10 @@ paths:
                     type: string
                     enum: [anonymous, htpasswd, local, robot, ldap, api_key, session, bearer, workload, certificate]
                   localUser: {type: boolean, description: Present with http.auth.localUsers.}
+                  primary:
+                    type: object
+                    description: The site at which access is changed, if that is another one. It needs a login.
+                    properties: {name: {type: string}, url: {type: string}}
                   privileges:
                     type: object
                     properties: {account: {type: boolean}, status: {type: boolean}, admin: {type: boolean}}

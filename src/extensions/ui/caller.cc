@@ -1,13 +1,14 @@
 #include "extensions/ui/caller.h"
 
 #include "base/json.h"
+#include "extensions/sites/pairing/pairing.h"
 #include "host/api/admin/route.h"
 #include "registry/auth/audit.h"
 
 namespace hansa::api::ui {
 namespace {
 
-JsonAnswer describe_caller(bool local_users, Call& call) {
+JsonAnswer describe_caller(catalog::Catalog& catalog, bool local_users, Call& call) {
   const auth::Identity& identity = call.access.identity();
   const auth::Privileges& may = call.caller.privileges;
   Json body = {{"user", identity.user},
@@ -15,14 +16,19 @@ JsonAnswer describe_caller(bool local_users, Call& call) {
                {"method", auth::to_string(identity.method)},
                {"privileges", {{"account", may.account}, {"status", may.status}, {"admin", may.admin}}}};
   if (local_users) body["localUser"] = call.caller.login.origin == "local";
+  if (identity.user.empty()) co_return body;
+  HANSA_CO_TRY(const auto pairing, catalog.read(sites::read_pairing));
+  if (const sites::Member* primary = pairing ? pairing->find(pairing->group.term.primary) : nullptr) {
+    body["primary"] = {{"name", primary->name}, {"url", primary->url}};
+  }
   co_return body;
 }
 
 }  // namespace
 
-Route caller_route(bool local_users) {
+Route caller_route(catalog::Catalog& catalog, bool local_users) {
   return json_route({.pattern = "/v2/_hansa/me", .need = Need::identity},
-                    std::bind_front(describe_caller, local_users));
+                    std::bind_front(describe_caller, std::ref(catalog), local_users));
 }
 
 }  // namespace hansa::api::ui

@@ -11,6 +11,8 @@ export interface Caller {
   method: string;
   /** Whether the caller is a local user. It is absent if the registry has none. */
   localUser?: boolean;
+  /** The site at which access is changed, if that is another one. */
+  primary?: { name: string; url: string };
   privileges: { account: boolean; status: boolean; admin: boolean };
 }
 

@@ -92,6 +92,8 @@ export interface RetentionPreview {
   truncated: boolean;
   /** False if garbage collection is off or only reports. */
   enforced: boolean;
+  /** Why the pulls at a paired site are unknown, if they are. */
+  pullsUnknown?: string;
 }
 
 export interface Decision {

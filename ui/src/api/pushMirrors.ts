@@ -7,11 +7,15 @@ export interface Problem {
   source: string | null;
   target: string | null;
   error: string;
+  /** Whether the author of the change lacks the right to it at the target. */
+  refused?: boolean;
 }
 
 export interface PushMirror {
   name: string;
   url: string;
+  /** The name of the target, if it is a paired site. */
+  site?: string;
   /** Empty while no node works on the rule. */
   node: string;
   /** Why the target cannot be reached, or empty. */
@@ -22,6 +26,8 @@ export interface PushMirror {
   conflicts: number;
   heldDeletes: number;
   skipped: number;
+  /** The tags of the selected repositories that the rule does not send. */
+  leftOut: { cached: number; filtered: number };
   lagSeconds: number;
   /** In seconds since 1970, or 0. */
   checkedAt: number;

@@ -2,6 +2,7 @@
 import type { LimitUse, Space, SpacePart } from '../api/space';
 import { numberText, sizeText } from '../lib/format';
 import { Fact } from './display';
+import { WithCode } from './WithCode';
 
 const labels: Record<SpacePart, string> = {
   tagged: 'Tagged images',
@@ -39,7 +40,7 @@ export function Amount({ used, limit, text = (bytes) => sizeText(bytes, limit) }
 function Remedy({ text }: { text: string }) {
   return (
     <span class="detail">
-      To free it: {text.split('`').map((piece, index) => (index % 2 ? <code key={index}>{piece}</code> : piece))}.
+      To free it: <WithCode text={text} />.
     </span>
   );
 }

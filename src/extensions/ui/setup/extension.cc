@@ -46,7 +46,7 @@ class WebUi final : public Extension {
   Result<void> start(const config::Config& config, Endpoints& endpoints) override {
     std::ranges::move(api::ui::page_routes(config.extensions.get<api::ui::Pages>()),
                       std::back_inserter(endpoints.routes));
-    endpoints.routes.push_back(api::ui::caller_route(config.http.auth.local_users));
+    endpoints.routes.push_back(api::ui::caller_route(node_.catalog(), config.http.auth.local_users));
     const auto collection = [this, storage = config.storage](api::Call& call) {
       return collection_status(call, node_, storage);
     };

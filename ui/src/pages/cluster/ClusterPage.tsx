@@ -7,6 +7,7 @@ import { GarbageCollection } from './GarbageCollection';
 import { Members } from './Members';
 import { Mirrors } from './Mirrors';
 import { PushMirrors } from './PushMirrors';
+import { Sites } from './Sites';
 import { Storage } from './Storage';
 
 const sectionsFor = (admin?: boolean): Record<string, { label: string; Content: FunctionComponent }> => ({
@@ -15,6 +16,7 @@ const sectionsFor = (admin?: boolean): Record<string, { label: string; Content: 
   ...(clusterOnly ? {} : { storage: { label: 'Storage', Content: Storage } }),
   mirrors: { label: 'Mirrors', Content: Mirrors },
   ...(admin && { 'push-mirrors': { label: 'Push mirrors', Content: PushMirrors } }),
+  ...(admin && { sites: { label: 'Sites', Content: Sites } }),
   gc: { label: 'Garbage collection', Content: GarbageCollection },
 });
 

@@ -13,11 +13,20 @@ const pollIntervalMs = 2000;
 /** Asks before it sends an operation. The question keeps the values that were shown when it was opened. */
 type Ask = (verb: string, title: string, consequence: string, send: () => Promise<unknown>) => void;
 
+export const leftOutText = ({ leftOut: { cached, filtered } }: PushMirror) =>
+  [
+    cached > 0 && `${counted(cached, 'tag')} cached on demand`,
+    filtered > 0 && `${counted(filtered, 'tag')} by the filter`,
+  ]
+    .filter(Boolean)
+    .join(', ');
+
 const Value = ({ digest }: { digest: string | null }) =>
   digest ? <code title={digest}>{shortDigest(digest)}</code> : <span class="quiet">none</span>;
 
 function ProblemRow({ mirror, problem, ask }: { mirror: PushMirror; problem: Problem; ask: Ask }) {
   const { image, state } = problem;
+  const warning = problem.refused ? 'You approve a change whose author has no right to it there. ' : '';
   const choice = (keep: string, verb: string, consequence: string) => (
     <button
       class="button"
@@ -44,7 +53,7 @@ function ProblemRow({ mirror, problem, ask }: { mirror: PushMirror; problem: Pro
       <td class="control">
         {state === 'conflict' && (
           <>
-            {choice('source', 'Overwrite the target', `${mirror.name} loses the value that it has now.`)}{' '}
+            {choice('source', 'Overwrite the target', `${warning}${mirror.name} loses the value that it has now.`)}{' '}
             {choice('target', 'Keep the target', 'The two sites differ until this tag is pushed again.')}
           </>
         )}
@@ -93,6 +102,7 @@ function MirrorCard({ mirror, ask }: { mirror: PushMirror; ask: Ask }) {
               {numberText(failed)} failed, {counted(conflicts, 'conflict')}
             </span>
           </Fact>
+          {leftOutText(mirror) && <Fact name="Left out">{leftOutText(mirror)}</Fact>}
           <Fact name="Last check">
             {mirror.checking ? 'running' : <Time time={mirror.checkedAt * 1000 || null} otherwise="never" />}
           </Fact>

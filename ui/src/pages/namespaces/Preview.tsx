@@ -3,7 +3,8 @@ import { Table } from '../../components/display';
 import { Notice } from '../../components/states';
 import { counted, numberText, shortDigest } from '../../lib/format';
 
-export function Preview({ preview: { tags, removed, kept, truncated, enforced } }: { preview: RetentionPreview }) {
+export function Preview({ preview }: { preview: RetentionPreview }) {
+  const { tags, removed, kept, truncated, enforced, pullsUnknown } = preview;
   return (
     <section class="preview" aria-label="Preview">
       <p role="status">
@@ -16,6 +17,9 @@ export function Preview({ preview: { tags, removed, kept, truncated, enforced } 
           Garbage collection is off or in a dry run on this registry. Nothing is removed until an administrator changes
           that.
         </Notice>
+      )}
+      {pullsUnknown && (
+        <Notice tone="warn">Rules about pulls keep every tag for now, and may remove more later: {pullsUnknown}</Notice>
       )}
       {tags.length > 0 && (
         <Table label="Table of the tags to be removed">

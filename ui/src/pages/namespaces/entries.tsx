@@ -1,12 +1,9 @@
 // How retention policies and rules are listed and edited.
 import type { ComponentChildren } from 'preact';
 import { Field, Select, verbatim } from '../../components/Form';
+import { WithCode } from '../../components/WithCode';
 import { kinds, scopeText, type Entry, type Kind } from '../../model/restrictions';
 import { severities, severityNames } from '../../model/vulnerabilities';
-
-const WithCode = ({ text }: { text: string }) => (
-  <>{text.split('`').map((part, index) => (index % 2 ? <code key={index}>{part}</code> : part))}</>
-);
 
 /** `children` are the buttons. */
 export function EntryItem({
