@@ -9,7 +9,6 @@ import threading
 import pytest
 
 import backup_testing
-import containers
 import hansa_testing as ht
 import mirror_testing as mt
 import policy_testing as pt
@@ -632,8 +631,7 @@ class Conflicts(Case):
 
 
 class TwoSites(ht.TestCase):
-    """Both sites have the configuration of the guide, and reach each other through proxies."""
-    GUIDE = 'recover-from-the-loss-of-a-site.md'
+    """Two sites that are not paired replicate to each other through proxies."""
 
     def setUp(self):
         super().setUp()
@@ -647,11 +645,10 @@ class TwoSites(ht.TestCase):
 
     def start(self, name, directory=None, backup=None):
         other = 'west' if name == 'east' else 'east'
-        text = containers.code_blocks(self.GUIDE, 'json')[0].replace('west', other)
         file = pm.write_credentials(self.directory / f'{name}.json', self.links[other].url, name, 'secret')
-        text = text.replace(f'https://{other}.example.org', self.links[other].url).replace('/etc/hansa/push-credentials.json', file)
+        config = pm.config(pm.rule(self.links[other].url, name=other, reverseUser=other, deletes=True), credentialsFile=file)
         self.servers[name] = backup_testing.prepared_server(self, directory or name, port=self.ports[name],
-                                                            config=json.loads(text), users={'ci': 'c', other: 'secret'})
+                                                            config=config, users={'ci': 'c', other: 'secret'})
         if backup:
             backup_testing.hansa('restore', backup, self.servers[name].config_file)
         self.servers[name].start()
@@ -666,11 +663,8 @@ class TwoSites(ht.TestCase):
             stack.enter_context(self.links[name].failing(store_proxy.disconnect))
         return stack
 
-    def follow_guide(self, number, code=0):
-        place, *lines = containers.code_blocks(self.GUIDE, 'sh')[number].splitlines()
-        for line in lines:
-            words = line.removeprefix('hansa push-mirrors').removesuffix('config.json').split()
-            pm.command(self.servers[place.removeprefix('# At ')].config_file, *words, code=code)
+    def command(self, name, *words, code=0):
+        pm.command(self.servers[name].config_file, *words, code=code)
 
     def test_nothing_loops_and_a_delete_is_not_undone(self):
         for site, tag in [(self.east, 'from-east'), (self.west, 'from-west'), (self.east, 'gone')]:
@@ -713,34 +707,30 @@ class TwoSites(ht.TestCase):
         self.assertEqual(self.settle(), [{}, {}])
         self.assertEqual(value(self.west, 'app', 'again'), digest(image))
 
-    def check_guide(self, loses_data, backup=None):
+    def test_a_restored_site_is_refilled_and_rolls_nothing_back(self):
+        backup = self.directory / 'backup'
         expected = {tag: push(self.east, 'app', tag) for tag in ('v1', 'v2', 'latest', 'old')}
         sbom = pm.attach(self.east, 'app', expected['v1'])
-        if backup:
-            backup_testing.hansa('backup', backup, self.servers['east'].config_file)
-            expected['v2'] = push(self.east, 'app', 'v2')
-        self.follow_guide(0)
+        backup_testing.hansa('backup', backup, self.servers['east'].config_file)
+        expected['v2'] = push(self.east, 'app', 'v2')
+        self.command('east', 'status', '--watch')
         with self.cut('west'):
-            unsent = push(self.east, 'app', 'unsent')
+            push(self.east, 'app', 'unsent')
             push(self.east, 'app', 'latest')
             self.assertEqual(pm.status(self.servers['east'].config_file)['replicated'], 4)
             self.servers['east'].stop(signal.SIGKILL)
-        self.follow_guide(1)
         self.assertEqual({tag: value(self.west, 'app', tag) for tag in expected}, {tag: digest(image) for tag, image in expected.items()})
         expected |= {tag: push(self.west, 'app', tag) for tag in ('v3', 'latest')}
         pm.delete(self.west, 'app', 'old')
-        if not backup:  # A backup brings it back, as the guide says.
-            del expected['old']
 
-        with self.cut(*['east'] * bool(backup)):  # West's delete would race with the tag that the backup brings back.
-            self.start('east', 'rebuilt' if loses_data else None, backup)
-            if loses_data:
-                self.follow_guide(2)
-        if not loses_data:
-            expected['unsent'] = unsent
-        self.follow_guide(3, None)
-        self.follow_guide(4, None)
-        self.follow_guide(5)
+        with self.cut('east'):  # West's delete would race with the tag that the backup brings back.
+            self.start('east', 'rebuilt', backup)
+            self.command('west', 'reset', 'east')
+        self.command('east', 'status', '--watch', code=None)
+        self.command('west', 'check', 'east', code=None)
+        self.command('west', 'resolve', 'east', '--all', '--keep', 'source')
+        self.command('west', 'status', '--watch')
+        self.command('west', 'compare', 'east')
         self.assertEqual(self.settle(), [{}, {}])
         for site in (self.east, self.west):
             tags = json.loads(site.request('GET', '/v2/app/tags/list').body)['tags']
@@ -748,15 +738,6 @@ class TwoSites(ht.TestCase):
             self.assertEqual(pm.referrers(site, 'app', expected['v1']), {digest(sbom)})
             for layer in (image['layers'][0]['digest'] for image in expected.values()):
                 self.assertEqual(ht.sha256(site.request('GET', f'/v2/app/blobs/{layer}').body), layer)
-
-    def test_the_guide_fails_over_and_back_to_a_site_that_kept_its_data(self):
-        self.check_guide(loses_data=False)
-
-    def test_the_guide_fails_over_and_back_to_a_rebuilt_site(self):
-        self.check_guide(loses_data=True)
-
-    def test_the_guide_fails_over_and_back_to_a_site_that_was_restored(self):
-        self.check_guide(loses_data=True, backup=self.directory / 'backup')
 
 
 @pytest.mark.slow

@@ -1,0 +1,296 @@
+"""Runs the commands of the guide to a second site, between a cluster on disks (east) and one on a bucket (west).
+
+All nodes serve TLS. Each site has a load balancer, and a third one stands for the name that clients use.
+"""
+import contextlib
+import itertools
+import json
+import os
+import re
+import shutil
+import subprocess
+import time
+
+import pytest
+
+import bucket_testing as bt
+import cluster_testing as ct
+import containers
+import hansa_testing as ht
+import push_mirror_testing as pm
+import real_clients
+import scan_testing
+import signers
+
+GUIDE = 'recover-from-the-loss-of-a-site.md'
+PAIR, CHECK, FAIL_OVER, PAIR_AGAIN, RESOLVE, FAIL_BACK = containers.code_blocks(GUIDE, 'sh')
+OTHER = {'east': 'west', 'west': 'east'}
+REVOCATION_SECONDS = 5
+QUOTA_BYTES = 1 << 20
+SAFE, VULNERABLE = {'openssl': '3.0.3-1'}, {'openssl': '3.0.1-1'}
+TEAMS = {'namespaces': [
+    {'name': 'web', 'quota': {'maxBytes': QUOTA_BYTES}, 'history': {'keepContentFor': '14d'},
+     'members': [{'user': 'ann', 'role': 'owner'}], 'robots': [{'name': 'ci', 'role': 'writer'}],
+     'retention': [{'keepTags': [{'patterns': ['^build-'], 'mostRecentlyPushedCount': 1}, {'pulledWithin': '30d'}]}],
+     'rules': [{'immutableTags': ['^v'], 'requireSignature': True, 'trustedKeys': ['release'], 'denySeverity': 'HIGH'}]},
+    # With a public namespace, both sites name the clients' address as their token service.
+    {'name': 'library', 'visibility': 'public'}]}
+
+
+def with_tls(node_class, certificates):
+    class Node(node_class):
+        def __init__(self, *arguments):
+            super().__init__(*arguments)
+            self.url = f'https://localhost:{self.ports["http"]}'
+            self.client = ht.Server(self.directory, certificates, port=self.ports['http'])
+
+        def is_ready(self):
+            assert self.child.poll() is None, self.log_tail()
+            with contextlib.suppress(*ct.NO_ANSWER):
+                return self.client.request('GET', '/readyz').status == 200
+
+        def members(self):
+            status = ht.run(ht.BINARY, 'cluster', 'status', '--json', self.config, check=False).stdout
+            return json.loads(status or '{}').get('members', [])
+    return Node
+
+
+class Address:
+    """A port whose connections haproxy passes to each of some nodes in turn."""
+
+    def __init__(self, directory, certificates):
+        self.client, self.process = ht.Server(directory, certificates), None
+        self.host, self.url = self.client.name, f'https://{self.client.name}'
+
+    def point_at(self, nodes):
+        self.cut()
+        program = shutil.which('haproxy', path=f'{os.environ["PATH"]}:/usr/sbin') or ht.missing_tool('haproxy is not installed')
+        file = self.client.directory / 'haproxy.cfg'
+        file.write_text(f'listen registry\n  bind 127.0.0.1:{self.client.port}\n  balance roundrobin\n' +
+                        ''.join(f'  server n{node.number} 127.0.0.1:{node.ports["http"]}\n' for node in nodes))
+        self.process = self.client.process = subprocess.Popen([program, '-db', '-n', '500', '-f', file], stderr=subprocess.DEVNULL)
+        self.client.wait_ready()
+
+    def cut(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+
+@pytest.mark.nightly
+@pytest.mark.slow
+@pytest.mark.timeout(1800)
+class Guide(ct.TestCase):
+    def setUp(self):
+        super().setUp()
+        real_clients.require()
+        self.certificates, self.numbers = ht.Certificates(self.directory / 'tls'), itertools.count()
+        self.addresses = {name: Address(self.directory / name, self.certificates) for name in (*OTHER, 'registry')}
+        for address in self.addresses.values():
+            self.addCleanup(address.cut)
+        self.name, self.sites, self.released = self.addresses['registry'], {}, {}
+        self.app = f'{self.name.host}/web/app'
+        self.pipeline = real_clients.Clients(self.directory)
+        self.signer = signers.Cosign(self.directory / 'cosign')
+        for env in (self.pipeline.env, self.signer.env):
+            env.update(SSL_CERT_FILE=str(self.certificates.ca), DOCKER_CONFIG=self.pipeline.env['DOCKER_CONFIG'])
+
+    # --- the sites ---
+
+    def start_empty(self, name):
+        other, directory = OTHER[name], self.directory / f'{name}-{next(self.numbers)}'
+        rule = containers.code_blocks(GUIDE, 'json')[0].replace('west', other)
+        config = json.loads(rule.replace(f'https://{other}.example.org', self.addresses[other].url))
+        ht.merge(config, scan_testing.config())
+        config['extensions']['trust'] = {'cosign': True}
+        config['http'] = {'auth': {'localUsers': True, 'apikey': True}, 'externalUrl': self.name.url,
+                          'tls': {'cert': str(self.certificates.cert), 'key': str(self.certificates.key)}}
+        site = self.sites[name] = (ct.DisposableCluster(directory, 3, config) if name == 'east' else
+                                   bt.Cluster(directory, 2, config | bt.Store().config()))
+        site.tool.node_class = with_tls(site.tool.node_class, self.certificates)
+        self.addCleanup(site.stop)
+        site.begin()
+        self.addresses[name].point_at(site.nodes)
+
+    def lose_east(self):
+        for node in self.sites['east'].nodes:
+            self.sites['east'].kill(node.number, etcd=True)
+        self.addresses['east'].cut()
+
+    def any_node(self, name):
+        nodes = self.sites[name].nodes
+        return nodes[next(self.numbers) % len(nodes)]
+
+    def hansa(self, name, *words, **options):
+        return ht.run(ht.BINARY, *words, self.any_node(name).config, **options)
+
+    def follow(self, block):
+        """Runs each line in a shell, on some node of the site that the last comment names."""
+        for name in OTHER:
+            block = block.replace(f'https://{name}.example.org', f'{self.addresses[name].url} --ca {self.certificates.ca}')
+        for line in block.splitlines():
+            if place := re.match(r'# At (\w+)', line):
+                site = place[1]
+                continue
+            line = line.replace('hansa ', f'{ht.BINARY} ').replace('config.json', str(self.any_node(site).config))
+            ht.run('bash', '-c', line, cwd=self.directory)
+
+    # --- the team ---
+
+    def as_user(self, user, node=None):
+        return pm.LoggedIn((node or self.name).client, user, f'{user}-secret')
+
+    def call(self, user, method, path, body=None, node=None):
+        response = self.as_user(user, node).request(method, '/v2/_hansa/' + path, body and json.dumps(body))
+        self.assertLess(response.status, 300, response.body)
+        return json.loads(response.body or '{}')
+
+    def client(self, *words, **options):
+        return ht.run(*words, env=self.pipeline.env, **options)
+
+    def crane(self, *words, **options):
+        return self.client(ht.CLIENTS / 'crane', *words, **options)
+
+    def set_up_team(self):
+        for user, *options in (('root', '--admin'), ('ann',), ('eve',)):
+            self.hansa('east', 'users', 'create', user, *options, stdin=f'{user}-secret\n')
+        self.hansa('east', 'trust', 'add', '--cosign', self.signer.home / 'cosign.pub', '--name', 'release')
+        scan_testing.push_databases(self.as_user('root'))
+        robot, = self.call('root', 'POST', 'apply', TEAMS)['namespaces'][0]['robots']
+        self.crane('auth', 'login', self.name.host, '-u', robot['username'], '--password-stdin', stdin=robot['secret'])
+
+    def build(self, packages):
+        """Returns the directory of a new image layout, and the digest of its image."""
+        seed = next(self.numbers)
+        manifest, blobs = scan_testing.image(packages, seed=seed)
+        layout, body = self.directory / f'image-{seed}', json.dumps(manifest).encode()
+        (layout / 'blobs/sha256').mkdir(parents=True)
+        for data in (body, *blobs):
+            (layout / 'blobs' / ht.sha256(data).replace(':', '/')).write_bytes(data)
+        (layout / 'index.json').write_text(json.dumps({'schemaVersion': 2, 'manifests': [ht.descriptor(ht.OCI_MANIFEST, body)]}))
+        (layout / 'oci-layout').write_text('{"imageLayoutVersion":"1.0.0"}')
+        return layout, ht.sha256(body)
+
+    def push(self, tag, packages=SAFE, signed=True):
+        layout, digest = self.build(packages)
+        self.crane('push', layout, f'{self.app}:{tag}')
+        if signed:
+            self.signer.sign(f'{self.app}@{digest}')
+        return digest
+
+    def release(self, tag, wait=True):
+        """Does what a pipeline does, with the login that set_up_team() has stored."""
+        self.released[tag] = self.released['latest'] = self.push(tag)
+        self.crane('tag', f'{self.app}:{tag}', 'latest')
+        if wait:
+            command = re.search('`hansa (push-mirrors wait .*?)`', (ht.ROOT / 'docs/how-to' / GUIDE).read_text())[1]
+            self.client(ht.BINARY, *command.replace('IMAGE', 'web/app:latest').split(), '--registry', self.name.host)
+
+    def expect_service(self):
+        """The site behind the clients' name serves all releases to the team alone, and applies the team's rules."""
+        ann, pulled = self.as_user('ann'), self.directory / 'pulled'
+        for tag in (*self.released, 'flawed'):
+            scan_testing.wait_scanned(ann, 'web/app', tag)
+        for tag, digest in self.released.items():
+            self.client('skopeo', 'copy', '--insecure-policy', f'docker://{self.app}:{tag}', f'dir:{pulled}')
+            self.assertEqual(ht.sha256((pulled / 'manifest.json').read_bytes()), digest, tag)
+            callers = (ann, self.as_user('eve'), self.name.client)
+            self.assertEqual([each.request('GET', f'/v2/web/app/manifests/{tag}').status for each in callers], [200, 403, 401])
+        self.assertTrue(self.signer.verify(f'{self.app}:v1'))
+        for tag, reason in (('draft', b'signature'), ('flawed', b'vulnerab')):
+            self.assertIn(reason, ann.request('GET', f'/v2/web/app/manifests/{tag}').body)
+        self.assertIn('immutable', self.crane('push', self.build(SAFE)[0], f'{self.app}:v1', check=False).stderr)
+        ht.make_layout(large := self.directory / f'large-{next(self.numbers)}', layers=1, files=1, file_size=QUOTA_BYTES)
+        self.assertIn('quota', self.crane('push', large, f'{self.app}:large', check=False).stderr)
+        # The same file is right for both sites.
+        self.call('root', 'POST', 'apply', TEAMS | {'dryRun': True})
+
+    def new_robot(self, primary):
+        """Returns the path of a robot that both sites know, and a function that tries it on each node of a site."""
+        robot = self.call('ann', 'POST', 'namespaces/web/robots', {'name': f'r{next(self.numbers)}', 'role': 'reader'},
+                          self.any_node(primary))
+        self.hansa(primary, 'sites', 'wait')
+
+        def statuses(site):
+            return {node.client.request('GET', '/v2/web/app/tags/list', user=f'{robot["username"]}:{robot["secret"]}').status
+                    for node in self.sites[site].nodes}
+        self.assertEqual(statuses(OTHER[primary]), {200})
+        return f'namespaces/web/robots/{robot["name"]}', statuses
+
+    def expect_primary(self, primary):
+        path, statuses = self.new_robot(primary)
+        refused = self.hansa(OTHER[primary], 'robots', 'create', 'web/other', '--role', 'reader', check=False)
+        self.assertIn(self.addresses[primary].url, refused.stderr)
+        self.call('ann', 'DELETE', path, node=self.any_node(primary))
+        revoked = time.monotonic()
+        ht.wait_for(lambda: statuses(OTHER[primary]) == {401}, REVOCATION_SECONDS, 'the secondary refuses the robot')
+        print(f'the revocation at {primary} took {time.monotonic() - revoked:.1f} s')
+
+    def expect_retention(self, site):
+        old, new = (f'build-{next(self.numbers)}' for _ in range(2))
+        for tag in (old, new):
+            self.crane('tag', f'{self.app}:latest', tag)
+        self.follow(CHECK)
+        # The command is refused while a periodic cycle is running.
+        ht.wait_for(lambda: self.hansa(site, 'gc', check=False).returncode == 0, pm.SECONDS, 'a collection')
+        self.follow(CHECK)
+        for name in OTHER:
+            tags = json.loads(self.as_user('ann', self.any_node(name)).request('GET', '/v2/web/app/tags/list').body)['tags']
+            self.assertEqual(set(tags), {*self.released, 'draft', 'flawed', new}, name)
+
+    # --- the guide ---
+
+    def fail_over(self, tag):
+        self.name.point_at(self.sites['west'].nodes)
+        self.release(tag)  # The pipeline does not need the promotion.
+        self.follow(FAIL_OVER)
+        self.expect_service()
+
+    def fail_back(self, tag):
+        self.follow(RESOLVE)
+        self.follow(CHECK)
+        self.expect_primary('west')
+        self.name.point_at(self.sites['east'].nodes)
+        self.follow(FAIL_BACK)
+        self.expect_service()
+        self.release(tag)
+        self.expect_primary('east')
+        self.expect_retention('east')
+
+    def test_one_login_works_through_an_outage_and_through_the_loss_of_all_data(self):
+        self.start_empty('east')
+        self.name.point_at(self.sites['east'].nodes)
+        self.set_up_team()
+        self.push('draft', signed=False)
+        self.push('flawed', VULNERABLE)
+        self.start_empty('west')
+        self.follow(PAIR)
+        self.follow(CHECK)
+        self.release('v1')
+        self.expect_service()
+        self.expect_primary('east')
+
+        # East fails before it has sent a release and a revocation.
+        path, statuses = self.new_robot('east')
+        self.follow(CHECK)
+        for name in OTHER:
+            self.addresses[name].cut()
+        self.release('v2', wait=False)
+        self.call('ann', 'DELETE', path)
+        unsent = {'v2': self.released.pop('v2')}
+        self.lose_east()
+        self.addresses['west'].point_at(self.sites['west'].nodes)
+        self.fail_over('v3')
+        self.assertEqual(statuses('west'), {200})
+        self.sites['east'].tool.up()
+        self.addresses['east'].point_at(self.sites['east'].nodes)
+        self.released |= unsent
+        self.fail_back('v4')
+        self.assertEqual(statuses('east') | statuses('west'), {401})
+
+        self.lose_east()
+        self.fail_over('v5')
+        self.start_empty('east')
+        self.follow(PAIR_AGAIN)
+        self.fail_back('v6')
+        self.assertEqual(statuses('east') | statuses('west'), {401})
