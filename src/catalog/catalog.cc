@@ -220,8 +220,15 @@ io::Task<Result<meta::CommitOutcome>> Catalog::after_refusal(meta::Commit commit
 }
 
 io::Task<Result<meta::CommitOutcome>> Catalog::settle(meta::Commit commit, Revision planned_at, bool repeatable) {
-  const io::MonotonicTime began = clock_.monotonic();
-  for (int attempt = 0; clock_.monotonic() - began < settle_within; ++attempt) {
+  io::MonotonicTime began = clock_.monotonic();
+  bool was_slow = false;
+  bool has_restarted = false;
+  for (int attempt = 0;; ++attempt) {
+    const io::Duration limit = stretched(settle_within);
+    // The change of the leader that makes a store fast again may have lost the last attempt.
+    if (was_slow && limit == settle_within && !std::exchange(has_restarted, true)) began = clock_.monotonic();
+    was_slow = limit > settle_within;
+    if (clock_.monotonic() - began >= limit) break;
     HANSA_CO_RETURN_IF_ERROR(co_await backoff(attempt));
     const auto again = co_await store_.commit(commit);
     // An error means only that this attempt had no effect. The first submission is still undecided.

@@ -209,6 +209,7 @@ class Catalog {
   TickNumber newest_tick();
   // Returns what this node knows about the speed of the members. It is empty on a single node.
   io::PeerRecords& peer_records() { return peer_records_; }
+  io::Duration stretched(io::Duration base) const { return store_.stretched(base); }  // See MetadataStore.
 
  private:
   friend class Submission;

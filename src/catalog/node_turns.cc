@@ -5,10 +5,10 @@
 namespace hansa::catalog {
 
 Result<void> NodeTurns::note(Snapshot& view, const std::vector<std::string>& contested, Revision revision,
-                             io::MonotonicTime began, io::MonotonicTime now) {
+                             io::MonotonicTime began, io::MonotonicTime now, io::Duration max_length) {
   HANSA_TRY(const auto alive, view.range(keys::alive(""), "", max_awaited_turns + 1));
   if (alive.size() < 2) return {};
-  const io::Duration length = std::clamp<io::Duration>((now - began) * 2, min_turn_length, max_turn_length);
+  const io::Duration length = std::clamp<io::Duration>((now - began) * 2, min_turn_length, max_length);
   for (const std::string& key : contested) {
     HANSA_TRY(const auto record, view.get(key));
     // Most new records, such as the manifest, are never written again.
@@ -24,7 +24,7 @@ Result<void> NodeTurns::note(Snapshot& view, const std::vector<std::string>& con
   }
   // Turns that are over would only take memory.
   const MutexLock guard(mutex_);
-  constexpr io::Duration longest_wait = max_turn_length * static_cast<int>(max_awaited_turns);
+  const io::Duration longest_wait = max_length * static_cast<int>(max_awaited_turns);
   while (turns_.size() > 0 && now - turns_.oldest().ended > longest_wait) turns_.take_oldest();
   return {};
 }

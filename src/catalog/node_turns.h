@@ -30,7 +30,7 @@ class NodeTurns {
  public:
   // Notes that this node's commit at `revision`, which took from `began` to `now`, has written the busy records.
   Result<void> note(Snapshot& view, const std::vector<std::string>& contested, Revision revision,
-                    io::MonotonicTime began, io::MonotonicTime now);
+                    io::MonotonicTime began, io::MonotonicTime now, io::Duration max_length = max_turn_length);
   // Returns false if pause() would return zero, without reading the view.
   bool knows_any(const std::vector<std::string>& contested);
   // Returns zero if it is this node's turn at all the records, and otherwise the time after which to ask again.

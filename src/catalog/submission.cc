@@ -26,10 +26,10 @@ bool shows_store_outage(const Error& error) {
 }
 
 // Returns the error for the rest of the line if a commit that `took` this long shows an outage. An outcome that is
-// unknown before settle_within comes from a store that answers.
-std::optional<Error> outage_after(const CommitShare& share, io::Duration took) {
+// unknown before `settle_limit` comes from a store that answers.
+std::optional<Error> outage_after(const CommitShare& share, io::Duration took, io::Duration settle_limit) {
   if (!share.outcome && shows_store_outage(share.outcome.error())) return share.outcome.error();
-  if (!ended_as(share, meta::CommitStatus::unknown) || took < settle_within) return std::nullopt;
+  if (!ended_as(share, meta::CommitStatus::unknown) || took < settle_limit) return std::nullopt;
   return make_error(ErrorCode::unavailable, "the metadata store does not confirm changes; try again later");
 }
 
@@ -146,7 +146,7 @@ io::Task<Result<std::optional<CommitShare>>> Submission::queue_or_commit(Attempt
 
 io::Task<Result<std::optional<CommitShare>>> Submission::follow() {
   has_waited_ = true;
-  auto waited = co_await io::with_deadline(max_queue_wait, place_.wait());
+  auto waited = co_await io::with_deadline(catalog_.stretched(max_queue_wait), place_.wait());
   if (!waited && waited.error().code == ErrorCode::timeout) co_return too_many_changes();
   if (waited && *waited && (*waited)->unsettled) {
     CommitShare& share = **waited;
@@ -169,7 +169,8 @@ io::Task<CommitShare> Submission::commit(Attempt attempt) {
   const bool is_busy = has_waited_ || conflicts_ > 0 || place_.has_followers();
   if (is_busy && is_cluster() && ended_as(own, meta::CommitStatus::committed)) {
     const auto noted = catalog_.read([&](Snapshot& view) {
-      return catalog_.turns_->note(view, contested_, own.outcome->revision, began, catalog_.clock_.monotonic());
+      return catalog_.turns_->note(view, contested_, own.outcome->revision, began, catalog_.clock_.monotonic(),
+                                   catalog_.stretched(max_turn_length));
     });
     if (!noted) catalog_.log_.debug("failed to note this node's turn", {{"error", noted.error().message}});
   }
@@ -184,7 +185,8 @@ io::Task<CommitShare> Submission::commit(Attempt attempt) {
     if (is_open && context.cancelled()) share->unsettled = sent;
   }
   place_.hand_out(std::move(attempt.followers));
-  const std::optional<Error> outage = outage_after(own, catalog_.clock_.monotonic() - began);
+  const std::optional<Error> outage =
+      outage_after(own, catalog_.clock_.monotonic() - began, catalog_.stretched(settle_within));
   if (outage && !context.cancelled()) place_.fail_followers(*outage);
   co_return std::move(own);
 }

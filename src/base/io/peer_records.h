@@ -11,6 +11,7 @@
 
 #include "base/io/clock.h"
 #include "base/io/peer_network.h"
+#include "base/io/stretch.h"
 #include "base/mutex.h"
 
 namespace hansa::io {
@@ -57,6 +58,14 @@ class PeerRecords {
     const MutexLock guard(mutex_);
     const auto found = records_.find(self_);
     return found != records_.end() && found->second.is_slow();
+  }
+  // Returns the deadline of a call that waits for fsyncs of the member, and that gets `base` on a fast disk.
+  Duration with_syncs(const NodeId& id, Duration base) const {
+    const MutexLock guard(mutex_);
+    const auto found = records_.find(id);
+    if (found == records_.end() || found->second.cannot_store) return base;
+    const auto sync = found->second.latencies.find(Resource::disk_sync);
+    return sync == found->second.latencies.end() ? base : stretch_for_syncs(base, sync->second);
   }
   void replace(NodeId self, Map records) {
     const MutexLock guard(mutex_);

@@ -65,7 +65,7 @@ Result<void> run_program(std::vector<std::string> command) {
 }
 
 constexpr int backup_format = 1;
-constexpr io::Duration backup_call_deadline = std::chrono::seconds(5);
+constexpr io::Duration backup_call_deadline = std::chrono::seconds(15);
 constexpr std::size_t checksum_chunk_bytes = 1 * MiB;
 // Views and clients of the old cluster must never see a revision number reused. etcd 3.6 and later support this.
 constexpr const char* revision_bump = "1000000000";

@@ -21,7 +21,7 @@ namespace {
 
 constexpr std::size_t batch_records = 100;
 constexpr std::size_t batch_bytes = 512 * 1024;
-constexpr io::Duration batch_deadline = std::chrono::seconds(10);
+constexpr io::Duration batch_deadline = std::chrono::seconds(30);
 constexpr std::string_view tag_prefix = "tag/";
 
 // Returns the value to store in the cluster. Revisions inside a record refer to the old store, so they are reset.

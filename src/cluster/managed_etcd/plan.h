@@ -44,6 +44,7 @@ struct Voter {  // A member of etcd: a voter or a learner.
   std::uint64_t db_size = 0;           // The size of the database file in bytes.
   bool has_leader = false;  // Whether it knows a leader, which shows that it is in contact with the other voters.
   bool unresponsive_for_a_while = false;  // Whether it has not responded for longer than `stuck_delay`.
+  std::uint64_t term = 0;                 // Its Raft term.
 };
 
 struct VoterNode {  // A node of the Hansa cluster.

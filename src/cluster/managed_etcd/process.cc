@@ -31,7 +31,9 @@ namespace {
 constexpr std::size_t max_small_file = 64 * KiB;
 constexpr std::size_t log_tail_bytes = 2 * KiB;
 constexpr std::uint64_t panic_bytes = 64 * KiB;  // Enough of the log to hold a panic message and its stack traces.
-constexpr int probe_writes = 50;
+constexpr std::size_t probe_writes = 50;
+constexpr io::Duration max_disk_probe_time = std::chrono::seconds(1);
+constexpr std::size_t slow_disk_writes = 3;
 constexpr int process_poll_ms = 20;
 // An exit within this time is a failed start.
 constexpr io::Duration startup_watch_time = std::chrono::milliseconds(300);
@@ -91,6 +93,26 @@ constexpr std::string_view quota_argument = "quota-backend-bytes";
 
 void add(std::vector<std::string>& out, std::string_view name, const std::string& value) {
   out.push_back("--" + std::string(name) + "=" + value);
+}
+
+std::string election_argument(io::Duration timeout) {
+  return fmt::format("--election-timeout={}", io::milliseconds_in(timeout));
+}
+
+// Times small writes with fsync to a temporary file, until `enough` returns true for the times so far.
+template <class Enough>
+Result<std::vector<io::Duration>> time_syncs(io::Disk& disk, io::Clock& clock, const std::string& path, Enough enough) {
+  HANSA_TRY(auto file, disk.open(path, io::OpenMode::create));
+  HANSA_RETURN_IF_ERROR(disk.remove(path));
+  std::vector<io::Duration> times;
+  const std::string block(2 * KiB, 'x');
+  do {
+    const io::MonotonicTime began = clock.monotonic();
+    HANSA_RETURN_IF_ERROR(file->write(times.size() * block.size(), as_bytes(block)));
+    HANSA_RETURN_IF_ERROR(file->sync());
+    times.push_back(clock.monotonic() - began);
+  } while (!enough(times));
+  return times;
 }
 
 // Returns the arguments for the listen and advertise addresses.
@@ -203,7 +225,7 @@ bool log_shows_lost_entries(std::string_view log) {
 }
 
 std::vector<std::string> etcd_arguments(const EtcdSettings& settings, EtcdStart start, const std::string& members,
-                                        unsigned minor) {
+                                        unsigned minor, io::Duration election) {
   std::vector<std::string> out{settings.binary};
   add(out, "name", settings.name);
   add(out, "data-dir", settings.data_dir + "/member");
@@ -226,7 +248,7 @@ std::vector<std::string> etcd_arguments(const EtcdSettings& settings, EtcdStart 
   add(out, "auto-compaction-mode", "periodic");
   add(out, "auto-compaction-retention", "24h");
   add(out, "heartbeat-interval", "100");
-  add(out, "election-timeout", "1000");
+  out.push_back(election_argument(election));
   // This is the default from etcd 3.5 on. Without it, a lagging voter that returns deposes the leader and disrupts
   // elections with terms that it cannot win (Ongaro's thesis, section 9.6).
   add(out, "pre-vote", "true");
@@ -300,7 +322,7 @@ std::optional<int> EtcdProcess::running() {
 
 bool EtcdProcess::matches_settings() {
   const auto pid = running();
-  if (!pid) return false;
+  if (!pid || (has_slow_elections() && !has_slow_disk())) return false;
   const auto words = command_line_of(*pid);
   auto wanted = address_arguments(settings_);
   add(wanted, quota_argument, std::to_string(settings_.quota));
@@ -323,7 +345,8 @@ Result<void> EtcdProcess::start(EtcdStart start, const std::string& members) {
   constexpr std::string_view three = "3.";
   unsigned minor = 0;
   if (known.starts_with(three)) std::from_chars(known.data() + three.size(), known.data() + known.size(), minor);
-  auto arguments = etcd_arguments(settings_, start, members, minor);
+  auto arguments =
+      etcd_arguments(settings_, start, members, minor, has_slow_disk() ? slow_election_timeout : election_timeout);
   const auto log = disk_.info(path("etcd.log"));
   // A failure to rotate the log must not prevent etcd from starting.
   if (log && log->size > rotate_log_size)
@@ -474,20 +497,24 @@ bool EtcdProcess::lost_raft_entries() {
 
 Result<io::Duration> EtcdProcess::probe_disk() {
   HANSA_RETURN_IF_ERROR(disk_.make_directories(settings_.data_dir));
-  const std::string name = path("probe");
-  HANSA_TRY(auto file, disk_.open(name, io::OpenMode::create));
-  std::vector<io::Duration> times;
-  const std::string block(2 * KiB, 'x');
-  for (int i = 0; i < probe_writes; ++i) {
-    const io::MonotonicTime began = clock_.monotonic();
-    HANSA_RETURN_IF_ERROR(file->write(static_cast<std::uint64_t>(i) * block.size(), as_bytes(block)));
-    HANSA_RETURN_IF_ERROR(file->sync());
-    times.push_back(clock_.monotonic() - began);
-  }
-  file.reset();
-  HANSA_RETURN_IF_ERROR(disk_.remove(name));
-  std::ranges::sort(times);
-  return times.back();  // The maximum of 50 samples approximates the 99th percentile.
+  const auto enough = [this, end = clock_.monotonic() + max_disk_probe_time](const auto& times) {
+    return times.size() == probe_writes || clock_.monotonic() >= end;
+  };
+  HANSA_TRY(const auto times, time_syncs(disk_, clock_, path("probe"), enough));
+  return std::ranges::max(times);  // The maximum of 50 samples approximates the 99th percentile.
+}
+
+bool EtcdProcess::has_slow_disk() {
+  const auto enough = [](const auto& times) {
+    return times.size() == slow_disk_writes || times.back() < slow_election_fsync;
+  };
+  const auto times = time_syncs(disk_, clock_, path("probe"), enough);
+  return times && times->back() >= slow_election_fsync;
+}
+
+bool EtcdProcess::has_slow_elections() {
+  const auto pid = running();
+  return pid && command_line_of(*pid).contains(election_argument(slow_election_timeout));
 }
 
 }  // namespace hansa::managed_etcd

@@ -26,6 +26,12 @@ namespace hansa::managed_etcd {
 inline constexpr std::uint64_t rotate_log_size = 16 * MiB;  // start() rotates a log that is larger than this.
 inline constexpr std::uint64_t max_log = 32 * MiB;          // bound_log() truncates a log that is larger than this.
 
+// A voter syncs its vote before it sends it, so no election ends if an fsync takes longer than the election timeout.
+// etcd gets the longer timeout if three fsyncs in a row have taken `slow_election_fsync` before its start.
+inline constexpr io::Duration election_timeout = std::chrono::seconds(1);
+inline constexpr io::Duration slow_election_timeout = std::chrono::seconds(5);
+inline constexpr io::Duration slow_election_fsync = std::chrono::milliseconds(600);
+
 struct EtcdSettings {
   std::string binary = "/usr/bin/etcd";
   std::string data_dir;  // An absolute path.
@@ -64,7 +70,7 @@ enum class EtcdStart : std::uint8_t {
 // Returns etcd's command line. `members` has the form "name=url,..." and is used for bootstrap and join. `minor` is the
 // minor version of etcd 3.x, which determines the flag names.
 std::vector<std::string> etcd_arguments(const EtcdSettings& settings, EtcdStart start, const std::string& members,
-                                        unsigned minor);
+                                        unsigned minor, io::Duration election = election_timeout);
 
 // Returns true if `log` ends with the panic that etcd 3.4 to 3.6 raises when the leader reports a commit index beyond
 // the member's own Raft log. A panic that is followed by further log entries came from an earlier etcd process and is
@@ -82,8 +88,13 @@ class EtcdProcess {
   std::optional<int> running();
   // Returns how the last etcd that this object saw end did so, such as "etcd exited with status 1".
   const std::string& last_exit() const { return last_exit_; }
-  // Returns true if the running etcd has the configured addresses and quota. It may predate a configuration change.
+  // Returns true if the running etcd has the configured addresses and quota, and no longer election timeout than its
+  // disk needs. It may predate a configuration change.
   bool matches_settings();
+  // Returns true if etcd runs with slow_election_timeout.
+  bool has_slow_elections();
+  // Returns true if the disk needs slow_election_timeout, and false if it is faster or cannot be written.
+  bool has_slow_disk();
   // Returns true if etcd has a write-ahead log. Files that etcd creates before it has contacted its cluster do not
   // count.
   Result<bool> has_data();
@@ -107,7 +118,7 @@ class EtcdProcess {
   void bound_log();
   // Returns the last lines of the log.
   std::string log_tail();
-  // Returns the latency of the slowest of 50 small writes with fsync in the data directory.
+  // Returns the latency of the slowest of 50 small writes with fsync in the data directory. A slow disk gets fewer.
   Result<io::Duration> probe_disk();
 
  private:

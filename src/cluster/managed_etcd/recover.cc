@@ -11,7 +11,7 @@
 namespace hansa::managed_etcd {
 namespace {
 
-constexpr io::Duration recover_call_deadline = std::chrono::seconds(2);
+constexpr io::Duration recover_call_deadline = std::chrono::seconds(15);
 constexpr io::Duration recover_poll_interval = std::chrono::milliseconds(100);
 constexpr io::Duration recover_stop_timeout = std::chrono::seconds(10);
 

@@ -12,6 +12,7 @@ constexpr io::Duration idle_space_interval = std::chrono::seconds(3);
 constexpr io::Duration busy_space_interval = std::chrono::milliseconds(500);
 constexpr io::Duration reclaim_retry_delay = std::chrono::seconds(10);
 constexpr io::Duration size_deadline = std::chrono::seconds(2);
+constexpr io::Duration alarm_deadline = std::chrono::seconds(15);  // These calls go through the Raft log.
 // etcd finishes a compaction or a defragmentation even after this, and a later round finds the result.
 constexpr io::Duration reclaim_deadline = std::chrono::minutes(10);
 constexpr io::Duration turn_length = std::chrono::seconds(20);
@@ -89,7 +90,8 @@ io::Task<void> SpaceReclaimer::poll() {
   std::vector<VoterSize> voters;
   for (const auto& [endpoint, channel] : Channels(channels_)) {
     VoterSize voter{.endpoint = endpoint};
-    const auto status = co_await channel->status(size_deadline);
+    const auto status =
+        co_await channel->status(ports_.store != nullptr ? ports_.store->stretched(size_deadline) : size_deadline);
     if (status && status->leader != 0) {
       voter.responding = true;
       voter.leader = status->leader == status->header.member;
@@ -167,9 +169,9 @@ io::Task<Result<void>> SpaceReclaimer::defragment() {
 
 io::Task<Result<void>> SpaceReclaimer::disarm() {
   const auto channel = channels_.at(std::ranges::find(voters_, true, &VoterSize::responding)->endpoint);
-  HANSA_CO_TRY(const auto alarms, co_await channel->alarms(size_deadline));
+  HANSA_CO_TRY(const auto alarms, co_await channel->alarms(alarm_deadline));
   for (const auto& alarm : alarms) {
-    if (alarm.kind == "NOSPACE") HANSA_CO_RETURN_IF_ERROR(co_await channel->disarm(alarm, size_deadline));
+    if (alarm.kind == "NOSPACE") HANSA_CO_RETURN_IF_ERROR(co_await channel->disarm(alarm, alarm_deadline));
   }
   ports_.log.info("cleared etcd's NOSPACE alarm because space is available again", {{"bytes", size_.file}});
   co_return {};

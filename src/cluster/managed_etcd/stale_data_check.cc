@@ -11,38 +11,40 @@ using Channels = std::vector<std::shared_ptr<meta::etcd::Channel>>;
 
 constexpr io::Duration recheck_interval = std::chrono::milliseconds(300);
 
-io::Task<Result<std::optional<meta::KeyValue>>> read_one(meta::etcd::Channel* channel, std::string key) {
-  HANSA_CO_TRY(auto found,
-               co_await channel->range({.key = std::move(key), .end = {}, .serializable = true}, stale_check_deadline));
+io::Task<Result<std::optional<meta::KeyValue>>> read_one(meta::etcd::Channel* channel, std::string key,
+                                                         io::Duration deadline) {
+  HANSA_CO_TRY(auto found, co_await channel->range({.key = std::move(key), .end = {}, .serializable = true}, deadline));
   if (found.values.empty()) co_return std::optional<meta::KeyValue>();
   co_return std::optional(std::move(found.values.front()));
 }
 
-io::Task<Result<NodeRecords>> read_node_records(meta::etcd::Channel* channel, std::string prefix, std::string id) {
+io::Task<Result<NodeRecords>> read_node_records(meta::etcd::Channel* channel, std::string prefix, std::string id,
+                                                io::Duration deadline) {
   NodeRecords seen;
-  HANSA_CO_TRY(seen.node, co_await read_one(channel, prefix + catalog::keys::node(id)));
-  HANSA_CO_TRY(seen.watermark, co_await read_one(channel, prefix + catalog::keys::watermark(id)));
-  HANSA_CO_TRY(const auto lease, co_await read_one(channel, prefix + catalog::keys::alive(id)));
+  HANSA_CO_TRY(seen.node, co_await read_one(channel, prefix + catalog::keys::node(id), deadline));
+  HANSA_CO_TRY(seen.watermark, co_await read_one(channel, prefix + catalog::keys::watermark(id), deadline));
+  HANSA_CO_TRY(const auto lease, co_await read_one(channel, prefix + catalog::keys::alive(id), deadline));
   seen.alive = lease.has_value();
   co_return seen;
 }
 
 // Only a quorum can delete the key of an expired lease, so without a quorum the key proves nothing.
-io::Task<Result<bool>> confirm_lease_with_quorum(Channels others, std::string alive) {
+io::Task<Result<bool>> confirm_lease_with_quorum(Channels others, std::string alive, io::Duration deadline) {
   for (const auto& channel : others) {
-    const auto now = co_await channel->range({.key = alive, .end = {}}, stale_check_deadline);
+    const auto now = co_await channel->range({.key = alive, .end = {}}, deadline);
     if (now) co_return !now->values.empty();
     if (now.error().code == ErrorCode::cancelled) co_return now.error();
   }
   co_return false;
 }
 
-io::Task<Result<DataVerdict>> check_once(Channels others, std::string prefix, LocalIdentity own) {
+io::Task<Result<DataVerdict>> check_once(Channels others, std::string prefix, LocalIdentity own,
+                                         io::Duration deadline) {
   const std::string alive = prefix + catalog::keys::alive(own.node);
   bool old = false;
   bool lease_exists = false;
   for (const auto& channel : others) {
-    const auto seen = co_await read_node_records(channel.get(), prefix, own.node);
+    const auto seen = co_await read_node_records(channel.get(), prefix, own.node, deadline);
     if (!seen && seen.error().code == ErrorCode::cancelled) co_return seen.error();
     if (!seen) continue;
     lease_exists = lease_exists || seen->alive;
@@ -51,7 +53,7 @@ io::Task<Result<DataVerdict>> check_once(Channels others, std::string prefix, Lo
     old = old || verdict == DataVerdict::old_copy;
   }
   if (lease_exists) {
-    HANSA_CO_TRY(lease_exists, co_await confirm_lease_with_quorum(others, alive));
+    HANSA_CO_TRY(lease_exists, co_await confirm_lease_with_quorum(others, alive, deadline));
   }
   co_return lease_exists ? DataVerdict::in_use : old ? DataVerdict::old_copy : DataVerdict::current;
 }
@@ -70,10 +72,12 @@ Result<DataVerdict> classify_data(const LocalIdentity& own, const NodeRecords& s
   return known || seen.node->mod <= own.at ? DataVerdict::current : DataVerdict::old_copy;
 }
 
-io::Task<Result<DataVerdict>> check_with_voters(Channels others, std::string prefix, LocalIdentity own) {
+io::Task<Result<DataVerdict>> check_with_voters(Channels others, std::string prefix, LocalIdentity own,
+                                                bool slow_disk) {
+  const int factor = slow_disk ? slow_stale_check_factor : 1;
   for (io::Duration waited{};; waited += recheck_interval) {
-    HANSA_CO_TRY(const DataVerdict verdict, co_await check_once(others, prefix, own));
-    if (verdict != DataVerdict::in_use || waited >= lease_expiry_timeout) co_return verdict;
+    HANSA_CO_TRY(const DataVerdict verdict, co_await check_once(others, prefix, own, stale_check_deadline * factor));
+    if (verdict != DataVerdict::in_use || waited >= lease_expiry_timeout * factor) co_return verdict;
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(recheck_interval));
   }
 }

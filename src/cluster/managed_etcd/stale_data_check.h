@@ -27,6 +27,8 @@ namespace hansa::managed_etcd {
 inline constexpr io::Duration stale_check_deadline = std::chrono::seconds(1);  // The deadline of each read.
 // How long to wait for the liveness lease of this node's previous process to expire.
 inline constexpr io::Duration lease_expiry_timeout = std::chrono::seconds(12);
+// Both are this many times longer if the local disk is slow, because those of the other voters may be slow too.
+inline constexpr int slow_stale_check_factor = 10;
 
 // What disk.json records about this disk and its latest start (see host/node/identity.h).
 struct LocalIdentity {
@@ -61,6 +63,6 @@ Result<DataVerdict> classify_data(const LocalIdentity& own, const NodeRecords& s
 // Runs the check against `others`. Waits up to `lease_expiry_timeout` for a liveness lease to expire, and returns
 // DataVerdict::in_use if a quorum confirms that it still exists.
 io::Task<Result<DataVerdict>> check_with_voters(std::vector<std::shared_ptr<meta::etcd::Channel>> others,
-                                                std::string prefix, LocalIdentity own);
+                                                std::string prefix, LocalIdentity own, bool slow_disk = false);
 
 }  // namespace hansa::managed_etcd

@@ -23,6 +23,17 @@ io::Task<Result<void>> archive_stuck_voter(EtcdProcess& process, Logger& log) {
   co_return co_await io::blocking(io::Pool::programs, std::move(archive));
 }
 
+// Restarts an etcd whose disk has become too slow for its elections. No voter has a leader, so it interrupts nothing.
+io::Task<Result<void>> lengthen_elections(EtcdProcess& process, Logger& log, std::function<bool()> is_leaderless) {
+  if (!is_leaderless()) co_return {};
+  co_return co_await io::blocking(io::Pool::programs, [&]() -> Result<void> {
+    if (process.has_slow_elections() || !process.has_slow_disk() || !is_leaderless()) return {};
+    log.warn("restarting etcd with a longer election timeout because its disk is too slow to elect a leader");
+    HANSA_RETURN_IF_ERROR(process.stop(io::Duration::zero()));
+    return process.start(EtcdStart::restart, {});
+  });
+}
+
 }  // namespace
 
 ManagedEtcd::ManagedEtcd(Ports ports, SupervisorOptions options)
@@ -73,8 +84,9 @@ io::Task<Result<void>> ManagedEtcd::check_stale_data(LocalIdentity own, std::str
     if (settings.endpoint == client_url(options_.etcd)) continue;
     HANSA_CO_TRY(others.emplace_back(), ports_.channels(settings));
   }
+  const bool slow = co_await io::blocking(io::Pool::programs, [this] { return process_.has_slow_disk(); });
   HANSA_CO_TRY(const DataVerdict verdict,
-               co_await check_with_voters(std::move(others), std::move(prefix), std::move(own)));
+               co_await check_with_voters(std::move(others), std::move(prefix), std::move(own), slow));
   if (verdict == DataVerdict::in_use) {
     co_return make_error(ErrorCode::conflict,
                          "another process is alive as node " + options_.node +
@@ -229,6 +241,12 @@ io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
   process_running_ = state.ours && state.running;
   // Do this before reading the catalog, which may be loading its view and waiting for this etcd.
   if (state.ours && !state.running) co_return co_await restart_or_archive(*state.marker);
+  const auto is_leaderless = [this] {
+    const MutexLock guard(mutex_);
+    return std::ranges::any_of(cluster_.voters, &Voter::responding) &&
+           std::ranges::none_of(cluster_.voters, &Voter::has_leader);
+  };
+  if (state.ours) HANSA_CO_RETURN_IF_ERROR(co_await lengthen_elections(process_, ports_.log, is_leaderless));
   if (state.ours && stuck_member_) {
     HANSA_CO_RETURN_IF_ERROR(
         co_await poll_voters());  // The other voters must have a quorum now, not only at the last poll.
@@ -326,7 +344,7 @@ io::Task<Result<void>> ManagedEtcd::update_peer_url(EtcdMarker marker, std::opti
       ports_.log.info("updating the peer address of the local etcd voter", {{"url", url}});
       const auto channel = last_responder_;
       if (!channel) co_return make_error(ErrorCode::unavailable, "no etcd voter is responding");
-      HANSA_CO_RETURN_IF_ERROR(co_await channel->member_update(member.id, url, change_deadline));
+      HANSA_CO_RETURN_IF_ERROR(co_await channel->member_update(member.id, url, stretched(change_deadline)));
     }
     peer_url_checked_ = true;
   }

@@ -27,6 +27,7 @@
 #include "base/mutex.h"
 #include "catalog/catalog.h"
 #include "catalog/jobs/task_leader.h"
+#include "cluster/managed_etcd/leadership.h"
 #include "cluster/managed_etcd/plan.h"
 #include "cluster/managed_etcd/process.h"
 #include "cluster/managed_etcd/stale_data_check.h"
@@ -133,6 +134,7 @@ class ManagedEtcd {
     bool joining = false;  // Whether etcd is running but has no data yet.
     std::optional<EtcdMarker> marker;
   };
+  io::Duration stretched(io::Duration base) const { return catalog_ != nullptr ? catalog_->stretched(base) : base; }
   Result<LocalVoter> inspect();
   Result<bool> owns_data();
   Result<bool> owns_marker();
@@ -177,6 +179,7 @@ class ManagedEtcd {
   std::atomic<std::uint64_t> certificate_generation_ = 0;
   std::map<std::string, io::MonotonicTime> dead_since_;  // By node id.
   VoterTimers timers_;
+  LeaderMover mover_;
   std::atomic<bool> process_running_ = false;  // At the last inspection.
   bool peer_url_checked_ = false;
   bool old_copy_ = false;

@@ -18,8 +18,9 @@ namespace hansa::managed_etcd {
 namespace {
 
 constexpr io::Duration poll_deadline = std::chrono::seconds(2);
-constexpr io::Duration round_deadline = std::chrono::seconds(30);  // Covers a poll of all voters and one change.
-constexpr std::string_view snapshot_prefix = "metadata-";          // Followed by the time in seconds since 1970.
+constexpr io::Duration max_poll_deadline = std::chrono::seconds(10);  // A poll waits for fsyncs, but not for a commit.
+constexpr io::Duration round_deadline = std::chrono::seconds(30);     // Covers a poll of all voters and one change.
+constexpr std::string_view snapshot_prefix = "metadata-";             // Followed by the time in seconds since 1970.
 constexpr std::string_view snapshot_suffix = ".snapshot";
 constexpr std::string_view unfinished_suffix = ".snapshot.new";
 
@@ -53,7 +54,7 @@ std::size_t configured_voters(const catalog::NodeRecord& node) {
 // cannot.
 io::Task<void> ManagedEtcd::lead_loop() {
   while (co_await io::sleep_for(supervisor_interval)) {
-    auto acted = co_await io::with_deadline(round_deadline, lead_once());
+    auto acted = co_await io::with_deadline(stretched(round_deadline), lead_once());
     if (!acted && acted.error().code == ErrorCode::cancelled) co_return;
     if (!acted && last_error_ != acted.error().message) {
       if (acted.error().cause == ErrorCause::voters_unsettled) {
@@ -72,13 +73,23 @@ io::Task<void> ManagedEtcd::lead_loop() {
 // Returns true if a step was due and this node executed it.
 io::Task<Result<bool>> ManagedEtcd::lead_once() {
   HANSA_CO_RETURN_IF_ERROR(co_await poll_voters());
+  const auto due_move = [this] {
+    const MutexLock guard(mutex_);
+    return mover_.next(cluster_, catalog_->peer_records().all(), options_.node, ports_.clock.monotonic());
+  };
+  if (const auto move = due_move()) {
+    ports_.log.warn("moving etcd's leadership away from a slow member", {{"node", move->from.name}});
+    HANSA_CO_TRY(const auto slow, maintenance(settings_of(move->from.client_url)));
+    HANSA_CO_RETURN_IF_ERROR(co_await slow->move_leader(move->to, change_deadline));
+    co_return false;
+  }
   const auto awaits_entry = [this] {
     const MutexLock guard(mutex_);
     return may_await_entry(cluster_, peer_url(options_.etcd));
   };
   if (const auto channel = last_responder_; channel && process_running_ && awaits_entry()) {
     // Listing the alarms makes an entry and changes nothing. After a failure, the next round tries again.
-    static_cast<void>((co_await channel->alarms(poll_deadline)).has_value());
+    static_cast<void>((co_await channel->alarms(std::min(stretched(poll_deadline), max_poll_deadline))).has_value());
   }
   if (due_step().kind == VoterStep::Kind::none) co_return false;
   HANSA_CO_TRY(const auto leader, co_await task_->hold());
@@ -109,7 +120,7 @@ io::Task<Result<meta::etcd::MembersReply>> ManagedEtcd::members() {
     if (channel != last_responder_) order.push_back(std::move(channel));
   }
   for (const auto& channel : order) {
-    auto reply = co_await channel->member_list(poll_deadline);
+    auto reply = co_await channel->member_list(std::min(stretched(poll_deadline), max_poll_deadline));
     if (reply) {
       last_responder_ = channel;
       update_endpoints(*reply);
@@ -145,14 +156,20 @@ void ManagedEtcd::update_endpoints(const meta::etcd::MembersReply& reply) {
     const MutexLock guard(mutex_);
     known_urls_ = std::move(urls);
   }
-  const auto now = endpoints();
+  auto now = endpoints();
   // Keep the channel to a learner too. If connecting took longer than a poll may, it would otherwise never be promoted.
   auto in_use = now;
   for (const auto& member : reply.members) {
     if (member.learner && !member.client_urls.empty()) in_use.push_back(settings_of(member.client_urls.front()));
   }
   std::erase_if(channels_, [&in_use](const auto& one) { return std::ranges::find(in_use, one.first) == in_use.end(); });
-  if (endpoints_listener_) endpoints_listener_(now);  // There is no listener during startup.
+  if (!endpoints_listener_) return;  // There is no listener during startup.
+  {
+    const MutexLock guard(mutex_);
+    const std::vector<std::string> slow = slow_endpoints(cluster_, catalog_->peer_records().all());
+    for (auto& settings : now) settings.slow = std::ranges::count(slow, settings.endpoint) > 0;
+  }
+  endpoints_listener_(std::move(now));
 }
 
 io::Task<Result<void>> ManagedEtcd::poll_voters() {
@@ -165,7 +182,7 @@ io::Task<Result<void>> ManagedEtcd::poll_voters() {
     if (!member.client_urls.empty()) {
       voter.client_url = member.client_urls.front();
       HANSA_CO_TRY(const auto channel, maintenance(settings_of(voter.client_url)));
-      auto status = co_await channel->status(poll_deadline);
+      auto status = co_await channel->status(std::min(stretched(poll_deadline), max_poll_deadline));
       // Check the member id, because another member may now have this address.
       if (status && status->header.member == member.id) {
         voter.responding = true;
@@ -173,6 +190,7 @@ io::Task<Result<void>> ManagedEtcd::poll_voters() {
         voter.leader = status->leader == member.id;
         voter.has_leader = status->leader != 0;
         voter.db_size = status->db_size;
+        voter.term = status->header.raft_term;
       }
     }
     // An etcd that failed to start for a long time must have time to catch up once it does.
@@ -207,6 +225,7 @@ io::Task<Result<void>> ManagedEtcd::poll_voters() {
     const auto voter = std::ranges::find(cluster.voters, url, &Voter::client_url);
     if (voter != cluster.voters.end() && !voter->learner) voter->responding = false;
   }
+  drop_outdated_leaders(cluster.voters);
   timers_.update(cluster.voters, ports_.clock.monotonic());
   for (const Voter& voter : cluster.voters) {
     if (voter.responding) cluster.leader_applied = std::max(cluster.leader_applied, voter.applied);
@@ -235,20 +254,21 @@ io::Task<Result<void>> ManagedEtcd::execute(VoterStep step) {
       ports_.log.info("moving etcd's leadership away from a voter that will be removed",
                       {{"voter", member_text(step.member)}, {"node", leaving->name}});
       HANSA_CO_TRY(const auto leader, maintenance(settings_of(leaving->client_url)));
-      co_return co_await leader->move_leader(successor->id, change_deadline);
+      co_return co_await leader->move_leader(successor->id, stretched(change_deadline));
     }
     ports_.log.warn("removing an etcd voter that has left, been replaced or lost its data",
                     {{"voter", member_text(step.member)}, {"node", node_name(cluster, step.member)}});
-    co_return co_await channel->member_remove(step.member, change_deadline);
+    co_return co_await channel->member_remove(step.member, stretched(change_deadline));
   }
   if (step.kind == VoterStep::Kind::promote) {
     ports_.log.info("promoting an etcd learner to voter because it has caught up",
                     {{"voter", member_text(step.member)}, {"node", node_name(cluster, step.member)}});
-    co_return co_await channel->member_promote(step.member, change_deadline);
+    co_return co_await channel->member_promote(step.member, stretched(change_deadline));
   }
   const auto registration = std::ranges::find(cluster.registrations, step.node, &RegistrationEntry::node);
   if (registration == cluster.registrations.end()) co_return {};
-  HANSA_CO_TRY(const auto added, co_await channel->member_add(registration->record.peer_url, true, change_deadline));
+  HANSA_CO_TRY(const auto added,
+               co_await channel->member_add(registration->record.peer_url, true, stretched(change_deadline)));
   ports_.log.info("added an etcd learner", {{"node", step.node}});
   VoterRegistration granted = registration->record;
   granted.state = RegistrationState::granted;

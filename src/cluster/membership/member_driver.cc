@@ -95,6 +95,10 @@ io::Task<Result<void>> MemberDriver::try_start() {
     return plan_node_start(planning, id, record, lease);
   };
   auto started = co_await catalog_.submit(std::move(plan));
+  // The lease may have been granted before the store knew how slow it is.
+  if (!started && started.error().code == ErrorCode::invalid && (!lease_->alive() || lease_->is_outdated())) {
+    co_return make_error(ErrorCode::unavailable, started.error().message);
+  }
   if (!started) co_return std::move(started).error();
   started_at_ = started->revision;
   co_return {};
@@ -135,7 +139,8 @@ io::Task<void> MemberDriver::alive_loop() {
       log_.warn(
           "the metadata store no longer has this node's registration, probably after a restore; registering again");
     // For a node that has left, the forced write fails and thereby ends this loop.
-    const bool force = must_publish || has_left() || lease_ == nullptr || !lease_->alive() || !has_liveness_record();
+    const bool force = must_publish || has_left() || lease_ == nullptr || !lease_->alive() || lease_->is_outdated() ||
+                       !has_liveness_record();
     auto result = rolled_back ? co_await start(record_.get()) : co_await publish_liveness(force);
     must_publish = rolled_back || !result;
     if (!result && result.error().code == ErrorCode::cancelled) co_return;
@@ -176,8 +181,10 @@ io::Task<Result<void>> MemberDriver::publish_liveness(bool force) {
   since_published_ += alive_interval;
   const bool due = since_published_ >= figures_interval() || is_urgent_change(published_, load);
   if (!force && !(due && is_significant_change(published_, load))) co_return {};
-  if (lease_ == nullptr || !lease_->alive()) {
-    HANSA_CO_TRY(lease_, co_await store_.lease(alive_ttl));
+  std::unique_ptr<meta::Lease> previous;  // Keeps the record until the commit has attached it to the new lease.
+  if (lease_ == nullptr || !lease_->alive() || lease_->is_outdated()) {
+    HANSA_CO_TRY(auto granted, co_await store_.lease(alive_ttl));
+    previous = std::exchange(lease_, std::move(granted));
   }
   catalog::Planner plan = [this, load, lease = lease_->id()](const catalog::Planning& planning) {
     return plan_alive(planning, id_, load, lease);

@@ -29,6 +29,7 @@ class AbilityTracker {
  public:
   AbilityTracker(ProbeSchedule schedule, io::MonotonicTime now);
 
+  void set_timeout(io::Duration timeout) { schedule_.timeout = timeout; }
   // Adds running time. `outcomes` are those of the work that clients cause.
   void advance(io::Duration step, io::MonotonicTime now, const io::Outcomes& outcomes);
   // Returns true if a probe should begin. `suspected` adds a reason that the tracker cannot see.

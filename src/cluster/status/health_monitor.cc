@@ -65,6 +65,7 @@ void HealthMonitor::round(io::TaskScope& scope, io::Duration step) {
   Condition own;
   for (Tracked& tracked : tracked_) {
     auto& [check, tracker] = tracked;
+    tracker.set_timeout(check.stretched(check.schedule.timeout));
     tracker.advance(step, now, check.outcomes ? check.outcomes() : io::Outcomes());
     if (check.inspect) {
       tracker.end_probe(check.inspect(), now);
@@ -82,7 +83,7 @@ void HealthMonitor::round(io::TaskScope& scope, io::Duration step) {
 }
 
 io::Task<void> HealthMonitor::probe(Tracked& tracked) {
-  const auto done = co_await io::with_deadline(health_probe_limit, tracked.check.probe());
+  const auto done = co_await io::with_deadline(tracked.check.stretched(health_probe_limit), tracked.check.probe());
   if (!done && done.error().code == ErrorCode::cancelled) co_return;
   // Everyone who may read the status sees the error.
   std::string error = done ? "" : without_paths(done.error().message).substr(0, max_fault_error_bytes);

@@ -28,6 +28,8 @@ struct HealthCheck {
   // Both are optional, and bring the next probe forward.
   std::function<io::Outcomes()> outcomes = nullptr;
   std::function<bool()> suspected = nullptr;
+  // Returns what a time limit of the probe becomes at the present speed of the service.
+  std::function<io::Duration(io::Duration)> stretched = std::identity();
 };
 
 class HealthMonitor {

@@ -8,7 +8,7 @@
 namespace hansa::backup {
 namespace {
 
-constexpr io::Duration cleanup_limit = std::chrono::seconds(10);
+constexpr io::Duration cleanup_limit = std::chrono::seconds(30);
 
 }  // namespace
 

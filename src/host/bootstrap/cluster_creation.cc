@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/io/asio/event_loops.h"
+#include "base/io/stretch.h"
 #include "base/io/wait.h"
 #include "cluster/managed_etcd/bootstrap.h"
 #include "cluster/managed_etcd/process.h"
@@ -17,7 +18,7 @@ namespace {
 
 constexpr std::size_t cluster_nonce_bytes = 16;
 constexpr std::size_t cluster_secret_bytes = 32;
-constexpr io::Duration etcd_start_timeout = std::chrono::seconds(15);
+constexpr io::Duration etcd_start_timeout = io::max_stretched_deadline;  // etcd syncs about 30 times as it starts.
 
 Result<void> write_certificates(const CreationPorts& ports, const config::Config& config, const std::string& node) {
   const auto paths = pki::cluster_paths(config.storage.root);

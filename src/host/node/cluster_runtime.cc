@@ -12,6 +12,7 @@ namespace hansa::node {
 namespace {
 
 constexpr io::Duration max_lease_wait = std::chrono::seconds(10);  // How long `forget` waits for a lease to expire.
+constexpr io::Duration reported_commit_latency = std::chrono::seconds(1);  // The status reports a slower etcd.
 constexpr io::Duration lease_poll_interval = std::chrono::milliseconds(200);
 
 // All repositories share one blob store on disks, so the plane needs no particular one.
@@ -297,8 +298,13 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
     input.needed_voters = std::move(summary.needed);
     input.also_degraded = std::move(summary.degraded);
   }
-  if (!health.reachable)
+  if (health.slow_commit >= reported_commit_latency) {
+    input.also_degraded.push_back("etcd has a quorum but is slow: a commit takes up to " +
+                                  std::to_string(io::milliseconds_in(health.slow_commit)) +
+                                  " ms; check the disks and links of its voters");
+  } else if (!health.reachable) {
     input.also_degraded.emplace_back("this member cannot reach the metadata store, or etcd has no quorum");
+  }
   if (!health.alarm.empty()) {
     input.also_degraded.push_back(
         "the metadata store has an active alarm: " + health.alarm +
@@ -388,7 +394,7 @@ io::Task<Result<std::string>> ClusterRuntime::forget(std::string id) {
   const auto is_expiring = [&](const cluster::MemberState& member) {
     return member.id.value() == id && member.alive && !watch_->responds(member.id);
   };
-  for (io::Duration waited{}; waited < max_lease_wait; waited += lease_poll_interval) {
+  for (io::Duration waited{}; waited < parts_.store.stretched(max_lease_wait); waited += lease_poll_interval) {
     if (std::ranges::none_of(members_->members(), is_expiring)) break;
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(lease_poll_interval));
   }

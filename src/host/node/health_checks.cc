@@ -130,7 +130,8 @@ cluster::HealthCheck barrier_check(meta::ReplicatedStore& store, ObservedStore& 
               [&store] {
                 const meta::StoreHealth health = store.health();
                 return !health.reachable || health.loading;
-              }};
+              },
+          .stretched = [&store](io::Duration base) { return store.stretched(base); }};
 }
 
 cluster::HealthCheck commit_check(meta::ReplicatedStore& store, ObservedStore& observed, io::Random& random) {
@@ -142,7 +143,8 @@ cluster::HealthCheck commit_check(meta::ReplicatedStore& store, ObservedStore& o
               [&store] {
                 const meta::StoreHealth health = store.health();
                 return !health.reachable || health.refuses_all_writes;
-              }};
+              },
+          .stretched = [&store](io::Duration base) { return store.stretched(base); }};
 }
 
 std::vector<cluster::HealthCheck> bucket_checks(const Ports& ports, const BucketOptions& options) {

@@ -36,6 +36,7 @@ class ObservedStore final : public meta::MetadataStore, public meta::InheritedVi
     return store_.follow(from, std::move(listener));
   }
   io::Task<Result<std::unique_ptr<meta::Lease>>> lease(io::Duration ttl) override { return store_.lease(ttl); }
+  io::Duration stretched(io::Duration base) const override { return store_.stretched(base); }
 
   // Makes one attempt at a barrier. It counts towards an outage, so that the first request in one need not wait.
   io::Task<Result<void>> probe_barrier();

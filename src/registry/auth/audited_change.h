@@ -1,14 +1,14 @@
 // Protects a change from cancellation, so that its caller can write the audit line. May be used on any executor.
 #pragma once
 
-#include <chrono>
 #include <utility>
 
+#include "base/io/stretch.h"
 #include "base/io/wait.h"
 
 namespace hansa::auth {
 
-inline constexpr io::Duration max_audited_change_time = std::chrono::seconds(30);
+inline constexpr io::Duration max_audited_change_time = io::max_stretched_deadline;
 
 // A client that leaves does not cancel `change`, because it could otherwise make a change without its audit line. Fails
 // like `change`, or with ErrorCode::timeout after max_audited_change_time.

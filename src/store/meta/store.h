@@ -123,6 +123,8 @@ class Lease {
   virtual ~Lease() = default;
   virtual LeaseId id() const = 0;
   virtual bool alive() const = 0;
+  // Returns true if the store has become so much slower or faster that a new lease would get a very different TTL.
+  virtual bool is_outdated() const { return false; }
 };
 
 // Ends the subscription when it is destroyed. After the destructor returns, no call of the listener is in progress.
@@ -157,8 +159,11 @@ class MetadataStore {
   // history. The caller must then read everything again.
   virtual Result<std::unique_ptr<Subscription>> follow(Revision from,
                                                        std::function<void(const ChangeSet&)> listener) = 0;
-  // Grants a lease that is renewed in the background.
+  // Grants a lease that is renewed in the background. A slow store grants a longer TTL.
   virtual io::Task<Result<std::unique_ptr<Lease>>> lease(io::Duration ttl) = 0;
+  // Returns the deadline for work that needs commits or barriers, and that gets `base` while the store is fast
+  // (base/io/stretch.h). The result changes with time, so a loop asks again in each round.
+  virtual io::Duration stretched(io::Duration base) const { return base; }
 };
 
 // InheritedView is implemented by a MetadataStore that may serve the view of an earlier process before it has passed a

@@ -175,7 +175,7 @@ io::Task<Result<void>> Alarms::clear(MetadataStore& store) {
     return pending_.empty();
   };
   // A pending alarm would otherwise become a record after the deletion.
-  HANSA_CO_TRY(const bool published, co_await changed_.wait(is_published, publish_wait));
+  HANSA_CO_TRY(const bool published, co_await changed_.wait(is_published, store.stretched(publish_wait)));
   if (!published) {
     co_return make_error(
         ErrorCode::unavailable,

@@ -35,7 +35,9 @@ Error view_lagging_error() {
   return make_error(ErrorCode::unavailable, "this node's view of the metadata is lagging; try again soon");
 }
 
-// Builds a transaction that reads `head` through the Raft log. In every version of etcd, a transaction that may write
+}  // namespace
+
+// In every version of etcd, a transaction that may write
 // goes through the log and is answered when it is applied. This one deletes a key that never exists, so it creates no
 // revision, triggers no watch, uses no space and succeeds even when etcd is full.
 TxnRequest head_read_via_log(const std::string& prefix) {
@@ -46,8 +48,6 @@ TxnRequest head_read_via_log(const std::string& prefix) {
       {.kind = TxnOperation::Kind::range, .key = prefix + std::string(head_key), .value = {}, .lease = 0});
   return request;
 }
-
-}  // namespace
 
 io::Task<Result<BarrierResult>> EtcdStore::barrier() {
   auto known = known_availability();
@@ -113,7 +113,9 @@ io::Task<void> EtcdStore::linger(BarrierQueue::Ticket newest, std::size_t answer
 io::Task<void> EtcdStore::expire_loop() {
   const io::Duration step = options_.barrier_deadline / expiry_checks_per_deadline;
   while (waiting_.size() > 0 && co_await io::sleep_for(step)) {
-    waiting_.expire(clock_.monotonic() + step, progress_.state().loading ? view_loading_error() : view_lagging_error());
+    const io::Duration extension = endpoints_.stretched(options_.barrier_deadline) - options_.barrier_deadline;
+    waiting_.expire(clock_.monotonic() + (step - extension),
+                    progress_.state().loading ? view_loading_error() : view_lagging_error());
   }
   expiring_ = false;
 }
@@ -123,7 +125,8 @@ io::Task<void> EtcdStore::expire_loop() {
 io::Task<BarrierQueue::Ticket> EtcdStore::barrier_round(Round round) {
   // The read can reveal a rollback only if the view was verified before the read began.
   if (progress_.state().loading) {
-    auto loaded = co_await io::with_deadline(options_.barrier_deadline, progress_.wait_revision(0));
+    auto loaded =
+        co_await io::with_deadline(endpoints_.stretched(options_.barrier_deadline), progress_.wait_revision(0));
     if (!loaded) {
       waiting_.answer(round.first, round.last, view_outdated_error());
       co_return waiting_.newest();
@@ -131,7 +134,9 @@ io::Task<BarrierQueue::Ticket> EtcdStore::barrier_round(Round round) {
   }
   const io::BootTime began = clock_.boot();
   const auto before = progress_.state();
+  const bool was_slow = endpoints_.is_slow();
   auto head = co_await read_head();
+  if (!head && !was_slow && endpoints_.is_slow()) head = co_await read_head();  // Its deadlines were too short.
   const BarrierQueue::Ticket newest = waiting_.newest();
   update_health([&round](StoreHealth& health) {
     health.barriers += round.last - round.first + 1;
@@ -169,8 +174,8 @@ void EtcdStore::complete_round(const Round& round, io::BootTime began, Revision 
 io::Task<void> EtcdStore::wait_for_view(HeadRead head, Round round, io::BootTime began) {
   for (int i = 0; i < waits_for_view; ++i) {
     const Revision previous = progress_.state().revision;
-    auto reached =
-        co_await io::with_deadline(options_.barrier_deadline / waits_for_view, progress_.wait_version(head.version));
+    auto reached = co_await io::with_deadline(endpoints_.stretched(options_.barrier_deadline) / waits_for_view,
+                                              progress_.wait_version(head.version));
     if (reached && heads_.agree_with(head.version, head.operation)) {
       complete_round(round, began, *reached);
       co_return;
@@ -186,7 +191,7 @@ io::Task<void> EtcdStore::wait_for_view(HeadRead head, Round round, io::BootTime
     // The newest event may have been lost or the stream may be dead. Reopening the watch requests the missing events
     // again.
     if (progress_.state().revision == previous && !progress_.state().loading) {
-      interrupt_older(options_.barrier_deadline);
+      interrupt_older(endpoints_.stretched(options_.barrier_deadline));
     }
   }
   waiting_.answer(round.first, round.last, view_outdated_error());
@@ -195,7 +200,12 @@ io::Task<void> EtcdStore::wait_for_view(HeadRead head, Round round, io::BootTime
 // ---- head -------------------------------------------------------------------------------------------------------
 
 io::Task<Result<EtcdStore::HeadRead>> EtcdStore::read_head() {
-  const auto call = [this](Channel& channel, io::Duration deadline) { return read_head_at(channel, deadline); };
+  const auto call = [this](Channel& channel, io::Duration deadline) -> io::Task<Result<HeadRead>> {
+    const io::MonotonicTime began = clock_.monotonic();
+    auto head = co_await read_head_at(channel, deadline);
+    latency_.note_call(began);
+    co_return head;
+  };
   co_return co_await endpoints_.read<HeadRead>(call);
 }
 

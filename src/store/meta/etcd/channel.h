@@ -145,6 +145,12 @@ class Channel {
   virtual io::Task<Result<void>> lease_revoke(LeaseId lease, io::Duration deadline) = 0;
 
   virtual io::Task<Result<StatusReply>> status(io::Duration deadline) = 0;
+  // Succeeds if the member responds and has a leader. The gRPC channel finds that out without waiting for etcd's disk.
+  virtual io::Task<Result<void>> check_leader(io::Duration deadline) {
+    HANSA_CO_TRY(const StatusReply reply, co_await status(deadline));
+    if (reply.leader == 0) co_return make_error(ErrorCode::unavailable, "etcd has no leader");
+    co_return {};
+  }
 };
 
 // The administrative calls that only the supervisor of a managed etcd needs (module managed_etcd).
@@ -185,6 +191,7 @@ struct ChannelSettings {
   // If empty, the client does not authenticate. Otherwise it fetches a token and renews it on expiry.
   std::string user;
   std::string password;
+  bool slow = false;  // The store uses this endpoint only if the others fail. It does not affect the channel.
   bool operator==(const ChannelSettings&) const = default;
 };
 // Creates a channel without connecting yet. Each channel has its own connection, so that a watch need not share one

@@ -53,11 +53,13 @@ io::Task<Result<EtcdStore::Comparison>> EtcdStore::compare_endpoints(bool with_w
   };
   std::vector<Response> responses;
   for (const auto& [name, channel] : endpoints_.by_name()) {
-    auto head = co_await read_head_at(*channel, attempt_deadline);
+    auto head =
+        co_await endpoints_.while_slow(*channel, read_head_at(*channel, endpoints_.stretched(attempt_deadline)));
     if (!head) continue;
     responses.push_back({.endpoint = name, .head = *std::move(head)});
     if (writers.empty()) continue;
-    const auto theirs = co_await read_writers(*channel, options_.prefix, writers_at, attempt_deadline);
+    const auto theirs =
+        co_await read_writers(*channel, options_.prefix, writers_at, endpoints_.stretched(attempt_deadline));
     responses.back().differs = theirs && lacks_commits(*theirs, writers);
   }
   HANSA_CO_RETURN_IF_ERROR(co_await barrier());

@@ -4,10 +4,18 @@
 
 namespace hansa::meta::etcd {
 
-Result<void> Endpoints::set(const std::vector<ChannelSettings>& settings) {
+Result<void> Endpoints::set(std::vector<ChannelSettings> settings) {
   if (settings.empty()) return make_error(ErrorCode::invalid, Subject::config, "etcd needs at least one endpoint");
   const MutexLock guard(mutex_);
-  if (settings == settings_) return {};
+  avoided_.clear();
+  for (auto& one : settings) {
+    if (std::exchange(one.slow, false)) avoided_.insert(one.endpoint);
+  }
+  if (settings == settings_) {
+    choose(current_);
+    return {};
+  }
+  cut_off_.clear();
   std::vector<std::shared_ptr<Channel>> open;
   std::size_t current = 0;
   for (const auto& one : settings) {
@@ -34,9 +42,12 @@ Result<void> Endpoints::set(const std::vector<ChannelSettings>& settings) {
 }
 
 void Endpoints::choose(std::size_t index) {
-  for (std::size_t step = 0; step < settings_.size(); ++step) {
-    current_ = (index + step) % settings_.size();
-    if (!diverged_.contains(settings_.at(current_).endpoint)) return;
+  for (const bool may_be_slow : {false, true}) {
+    for (std::size_t step = 0; step < settings_.size(); ++step) {
+      current_ = (index + step) % settings_.size();
+      const std::string& name = settings_.at(current_).endpoint;
+      if (!diverged_.contains(name) && (may_be_slow || !avoided_.contains(name))) return;
+    }
   }
   current_ = index % settings_.size();
 }
@@ -79,7 +90,21 @@ std::vector<std::shared_ptr<Channel>> Endpoints::all() const {
 void Endpoints::use(const std::shared_ptr<Channel>& channel) {
   const MutexLock guard(mutex_);
   const auto known = std::ranges::find(open_, channel);
-  if (known != open_.end()) choose(static_cast<std::size_t>(known - open_.begin()));
+  if (known == open_.end()) return;
+  current_ = static_cast<std::size_t>(known - open_.begin());
+  if (diverged_.contains(settings_.at(current_).endpoint)) choose(current_);
+}
+
+bool Endpoints::is_avoided(const std::shared_ptr<Channel>& channel) const {
+  const MutexLock guard(mutex_);
+  const auto index = static_cast<std::size_t>(std::ranges::find(open_, channel) - open_.begin());
+  return index < open_.size() && avoided_.contains(settings_.at(index).endpoint);
+}
+
+void Endpoints::set_cut_off(const std::shared_ptr<Channel>& channel, bool cut_off) {
+  const MutexLock guard(mutex_);
+  cut_off_.erase(channel.get());
+  if (cut_off && std::ranges::find(open_, channel) != open_.end()) cut_off_.insert(channel.get());
 }
 
 void Endpoints::set_linearizable(const std::shared_ptr<Channel>& channel, bool linearizable) {

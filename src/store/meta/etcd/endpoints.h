@@ -3,19 +3,22 @@
 // Thread safety: all methods are thread-safe.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "base/io/stall_timeout.h"
+#include "base/io/stretch.h"
 #include "base/io/wait.h"
 #include "base/mutex.h"
 #include "store/meta/etcd/channel.h"
 
 namespace hansa::meta::etcd {
 
-// The deadline of one attempt on one endpoint.
+// The deadline of one attempt on one endpoint of a fast etcd.
 inline constexpr io::Duration attempt_deadline = std::chrono::milliseconds(800);
 
 class Endpoints {
@@ -23,8 +26,8 @@ class Endpoints {
   explicit Endpoints(ChannelFactory channels) : channels_(std::move(channels)) {}
 
   // Replaces the list of endpoints. Unchanged endpoints keep their channels, and the current one stays current if it is
-  // still listed. Fails with ErrorCode::invalid and keeps the old list if an endpoint is unusable.
-  Result<void> set(const std::vector<ChannelSettings>& settings);
+  // still listed and not slow. Fails with ErrorCode::invalid and keeps the old list if an endpoint is unusable.
+  Result<void> set(std::vector<ChannelSettings> settings);
   std::size_t size() const;
   std::shared_ptr<Channel> current() const;
   std::vector<std::shared_ptr<Channel>> all() const;
@@ -45,14 +48,31 @@ class Endpoints {
   // Switches to the next endpoint if `failed` is still the current one.
   void fail_over(const std::shared_ptr<Channel>& failed);
 
-  // Tries an idempotent call on each endpoint in turn, for at most attempt_deadline each.
+  // Returns true if the last call of set() has marked the endpoint as slow.
+  bool is_avoided(const std::shared_ptr<Channel>& channel) const;
+
+  // LatencyMonitor reports the time of a commit, and which endpoints are silent or have no leader.
+  void set_latency(io::Duration latency) { latency_ = latency; }
+  void set_cut_off(const std::shared_ptr<Channel>& channel, bool cut_off);
+  io::Duration latency() const { return latency_; }
+  bool is_slow() const { return latency() > io::nominal_commit_latency; }
+  io::Duration stretched(io::Duration base) const { return io::stretch_for_commits(base, latency_); }
+
+  // Wraps a call that has a stretched deadline. It fails early with ErrorCode::ambiguous once a slow etcd no longer
+  // explains the wait.
+  template <class T>
+  io::Task<Result<T>> while_slow(const Channel& channel, io::Task<Result<T>> call) const {
+    return is_slow() ? watch_call(&channel, std::move(call)) : std::move(call);
+  }
+
+  // Tries an idempotent call on each endpoint in turn, for at most the stretched attempt_deadline each.
   template <class T, class Call>
   io::Task<Result<T>> read(Call call) {
     Error last = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
     const std::size_t tries = size();
     for (std::size_t i = 0; i < tries; ++i) {
       const auto channel = current();
-      Result<T> reply = co_await call(*channel, attempt_deadline);
+      Result<T> reply = co_await while_slow(*channel, call(*channel, stretched(attempt_deadline)));
       if (reply || !is_retryable(reply.error())) co_return reply;
       last = std::move(reply).error();
       fail_over(channel);
@@ -67,7 +87,18 @@ class Endpoints {
   }
 
  private:
-  // Makes the first endpoint from `index` on that has not diverged the current one.
+  template <class T>
+  io::Task<Result<T>> watch_call(const Channel* channel, io::Task<Result<T>> call) const {
+    io::StallLimit interval = [] { return attempt_deadline; };
+    io::ProgressCounter explained = [this, channel, checks = std::uint64_t{0}]() mutable {
+      const MutexLock guard(mutex_);
+      return is_slow() && !cut_off_.contains(channel) ? ++checks : checks;
+    };
+    auto reply = co_await io::with_stall_timeout(std::move(interval), std::move(explained), std::move(call));
+    if (reply || reply.error().code != ErrorCode::timeout) co_return reply;
+    co_return make_error(ErrorCode::ambiguous, "etcd did not respond in time");
+  }
+  // Makes the first endpoint from `index` on the current one that has not diverged and, if possible, is not slow.
   void choose(std::size_t index) HANSA_REQUIRES(mutex_);
 
   ChannelFactory channels_;
@@ -77,6 +108,9 @@ class Endpoints {
   // Has an entry for each channel in `open_` whose version is known.
   std::map<const Channel*, bool> linearizable_ HANSA_GUARDED_BY(mutex_);
   std::set<std::string> diverged_ HANSA_GUARDED_BY(mutex_);
+  std::set<std::string> avoided_ HANSA_GUARDED_BY(mutex_);
+  std::set<const Channel*> cut_off_ HANSA_GUARDED_BY(mutex_);
+  std::atomic<io::Duration> latency_{};
   std::size_t current_ HANSA_GUARDED_BY(mutex_) = 0;
 };
 

@@ -327,7 +327,9 @@ io::Task<Result<EtcdStore::Loaded>> EtcdStore::load_from_etcd() {
   while (true) {
     request.key = pages.key();
     request.end = pages.end();
-    const auto call = [&request](Channel& channel, io::Duration) { return channel.range(request, load_attempt); };
+    const auto call = [&request](Channel& channel, io::Duration deadline) {
+      return channel.range(request, std::max(deadline, load_attempt));
+    };
     HANSA_CO_TRY(RangeReply reply, co_await endpoints_.read<RangeReply>(call));
     if (request.revision == 0) {
       request.revision = reply.header.revision;

@@ -138,6 +138,18 @@ class GrpcChannel final : public Channel {
     co_return status_of(reply);
   }
 
+  // Every valid request, even that for the status, waits while etcd syncs its database. etcd checks the metadata
+  // `hasleader` first and then refuses a read without a key, and neither step takes a lock of the database.
+  io::Task<Result<void>> check_leader(io::Duration deadline) override {
+    auto prepare = [kv = kv_](grpc::ClientContext* context, const auto& request, grpc::CompletionQueue* queue) {
+      context->AddMetadata("hasleader", "true");
+      return kv->PrepareAsyncRange(context, request, queue);
+    };
+    auto reply = co_await unary<pb::RangeResponse>(connection_, std::move(prepare), pb::RangeRequest{}, deadline);
+    if (!reply && reply.error().code != ErrorCode::invalid) co_return std::move(reply).error();
+    co_return {};
+  }
+
  private:
   std::shared_ptr<GrpcConnection> connection_;
   std::shared_ptr<pb::KV::Stub> kv_;

@@ -9,6 +9,15 @@ constexpr io::Duration lease_attempt = std::chrono::milliseconds(1000);
 constexpr int keep_alives_per_ttl = 3;
 constexpr int attempts_per_ttl = 4;  // Leaves time to try another endpoint if one does not respond.
 
+// A member that has died on a slow etcd counts as alive for at most this long.
+constexpr io::Duration max_stretched_ttl = std::chrono::seconds(20);
+
+// etcd counts in whole seconds.
+io::Duration ttl_to_grant(io::Duration wanted, const Endpoints& endpoints) {
+  const io::Duration ttl = std::max(wanted, std::min(endpoints.stretched(wanted), max_stretched_ttl));
+  return std::max<io::Duration>(std::chrono::ceil<std::chrono::seconds>(ttl), std::chrono::seconds(1));
+}
+
 // State shared by an EtcdLease and its renewal task.
 struct LeaseState {
   // The expiry time, in nanoseconds on the monotonic clock.
@@ -21,8 +30,8 @@ struct LeaseState {
 
 class EtcdLease final : public Lease {
  public:
-  EtcdLease(EtcdStore& store, LeaseId id, io::Duration ttl, io::MonotonicTime requested_at)
-      : store_(store), id_(id), ttl_(ttl) {
+  EtcdLease(EtcdStore& store, LeaseId id, io::Duration wanted, io::Duration ttl, io::MonotonicTime requested_at)
+      : store_(store), id_(id), wanted_(wanted), ttl_(ttl) {
     state_->until = (requested_at + ttl).since_origin.count();
   }
   ~EtcdLease() override {
@@ -32,6 +41,10 @@ class EtcdLease final : public Lease {
   LeaseId id() const override { return id_; }
   bool alive() const override {
     return !state_->ended && store_.clock_.monotonic().since_origin.count() < state_->until;
+  }
+  bool is_outdated() const override {
+    const io::Duration now = ttl_to_grant(wanted_, store_.endpoints_);
+    return now > 2 * ttl_ || 2 * now <= ttl_;
   }
 
   void start_renewal() {
@@ -51,7 +64,9 @@ class EtcdLease final : public Lease {
       delay = ttl / keep_alives_per_ttl;
       const io::MonotonicTime requested_at = store->clock_.monotonic();
       const auto channel = store->endpoints_.current();
-      auto renewed = co_await channel->lease_keep_alive(id, std::min(lease_attempt, ttl / attempts_per_ttl));
+      const io::Duration deadline = store->endpoints_.stretched(std::min(lease_attempt, ttl / attempts_per_ttl));
+      auto renewed = co_await store->endpoints_.while_slow(*channel, channel->lease_keep_alive(id, deadline));
+      store->latency_.note_call(requested_at);
       if (renewed) {
         state->until = (requested_at + std::min(*renewed, ttl)).since_origin.count();
       } else if (renewed.error().code == ErrorCode::not_found) {
@@ -67,18 +82,18 @@ class EtcdLease final : public Lease {
 
   EtcdStore& store_;
   LeaseId id_;
+  io::Duration wanted_;
   io::Duration ttl_;
   std::shared_ptr<LeaseState> state_ = std::make_shared<LeaseState>();
 };
 
 io::Task<Result<std::unique_ptr<Lease>>> EtcdStore::lease(io::Duration ttl) {
   HANSA_CO_RETURN_IF_ERROR(co_await wait_until_available());
-  // etcd counts in whole seconds.
-  const io::Duration whole =
-      std::max<io::Duration>(std::chrono::ceil<std::chrono::seconds>(ttl), std::chrono::seconds(1));
+  const io::Duration whole = ttl_to_grant(ttl, endpoints_);
   const io::MonotonicTime requested_at = clock_.monotonic();
   const auto call = [whole](Channel& channel, io::Duration deadline) { return channel.lease_grant(whole, deadline); };
   auto id = co_await endpoints_.read<LeaseId>(call);
+  latency_.note_call(requested_at);
   if (!id && Endpoints::is_retryable(id.error())) {
     set_reachable(false);
     co_return make_error(ErrorCode::unavailable,
@@ -86,7 +101,7 @@ io::Task<Result<std::unique_ptr<Lease>>> EtcdStore::lease(io::Duration ttl) {
   }
   if (!id && id.error().code == ErrorCode::out_of_space) co_return space_.record_refusal();
   if (!id) co_return std::move(id).error();
-  auto lease = std::make_unique<EtcdLease>(*this, *id, whole, requested_at);
+  auto lease = std::make_unique<EtcdLease>(*this, *id, ttl, whole, requested_at);
   lease->start_renewal();
   co_return std::unique_ptr<Lease>(std::move(lease));
 }
@@ -97,7 +112,7 @@ void EtcdStore::end_lease(LeaseId lease) {
   executor_.post([this, lease] {
     if (closed_) return;
     auto revoke = [](EtcdStore* store, LeaseId id) -> io::Task<void> {
-      auto revoked = co_await store->endpoints_.current()->lease_revoke(id, lease_attempt);
+      auto revoked = co_await store->endpoints_.current()->lease_revoke(id, store->stretched(lease_attempt));
       if (!revoked)
         store->log_.debug("failed to revoke a lease; it will expire after its TTL",
                           {{"error", revoked.error().message}});

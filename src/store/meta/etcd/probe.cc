@@ -31,6 +31,7 @@ bool is_refusal(const Error& error) {
 }  // namespace
 
 void EtcdStore::set_reachable(bool reachable) {
+  if (!reachable && latency_.is_undecided()) return;
   bool changed = false;
   {
     const MutexLock guard(health_mutex_);
@@ -81,8 +82,10 @@ io::Task<Result<void>> EtcdStore::wait_until_available() {
 
 io::Task<void> EtcdStore::probe_loop() {
   while (true) {
+    const bool was_slow = endpoints_.is_slow();
     auto probed = co_await probe();
     if (!probed && probed.error().code == ErrorCode::cancelled) co_return;
+    if (!probed && !was_slow && endpoints_.is_slow()) continue;  // Its deadlines were too short.
     set_reachable(probed.has_value());
     if (!probed && is_refusal(probed.error())) {
       const MutexLock guard(health_mutex_);
@@ -111,7 +114,7 @@ io::Task<Result<void>> EtcdStore::wait_for_next_probe(bool healthy) {
       if (requested) break;
       if (step == steps) co_return {};
       const auto channel = endpoints_.current();
-      if (const auto status = co_await channel->status(probe_attempt)) space_.record(*status);
+      if (const auto status = co_await channel->status(endpoints_.stretched(probe_attempt))) space_.record(*status);
     }
   }
   co_return co_await io::sleep_for(options_.probe_interval);
@@ -120,7 +123,9 @@ io::Task<Result<void>> EtcdStore::wait_for_next_probe(bool healthy) {
 // Probes the current endpoint. If it fails, probes all others in parallel, so that one that hangs causes no delay.
 io::Task<Result<void>> EtcdStore::probe() {
   const auto in_use = endpoints_.current();
-  auto answered = co_await probe_at(in_use);
+  const io::MonotonicTime began = clock_.monotonic();
+  auto answered = co_await endpoints_.while_slow(*in_use, probe_at(in_use));
+  latency_.note_call(began);
   if (answered) record_status(*answered);
   if (answered) co_return {};
   if (!Endpoints::is_retryable(answered.error())) co_return std::move(answered).error();
@@ -137,7 +142,7 @@ io::Task<Result<void>> EtcdStore::probe() {
 }
 
 io::Task<void> EtcdStore::probe_into(std::shared_ptr<Channel> channel, ProbeAll* all, io::TaskScope* scope) {
-  auto answered = co_await probe_at(channel);
+  auto answered = co_await endpoints_.while_slow(*channel, probe_at(channel));
   if (all->found) co_return;
   if (answered) {
     all->found = std::move(channel);
@@ -150,13 +155,14 @@ io::Task<void> EtcdStore::probe_into(std::shared_ptr<Channel> channel, ProbeAll*
 
 // Checks that the endpoint serves a linearizable read, and records its version.
 io::Task<Result<StatusReply>> EtcdStore::probe_at(std::shared_ptr<Channel> channel) {
-  HANSA_CO_TRY(StatusReply status, co_await channel->status(probe_attempt));
+  HANSA_CO_TRY(StatusReply status, co_await channel->status(endpoints_.stretched(probe_attempt)));
   const ServerVersion version = parse_version(status.version);
   if (version < oldest_version) {
     co_return make_error(ErrorCode::unsupported, "etcd " + status.version + " is too old; Hansa needs 3.4 or newer");
   }
   endpoints_.set_linearizable(channel, reads_are_linearizable(version));
-  HANSA_CO_RETURN_IF_ERROR(co_await channel->range({.key = key(head_key), .end = {}}, probe_attempt));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await channel->range({.key = key(head_key), .end = {}}, endpoints_.stretched(probe_attempt)));
   co_return status;
 }
 

@@ -27,6 +27,11 @@ EtcdStore::EtcdStore(io::Disk& disk, io::Clock& clock, io::Random& random, Logge
       options_(std::move(options)),
       replica_(std::move(replica)),
       endpoints_(std::move(channels)),
+      latency_({.clock = clock,
+                .endpoints = endpoints_,
+                .empty_write = head_read_via_log(options_.prefix),
+                .members = options_.members,
+                .on_switch = [this] { watch_current_endpoint(); }}),
       feed_(std::make_shared<Feed>(options_.history, options_.history_bytes)),
       feed_thread_(options_.own_thread),
       alarms_(disk, random, log, feed_thread_, options_.view.path + ".alarm"),
@@ -53,6 +58,7 @@ Result<void> EtcdStore::start() {
   }
   executor_.post([this] {
     scope_.spawn("probe", probe_loop());
+    scope_.spawn("latency", latency_.run());
     scope_.spawn("barrier", barrier_loop());
     scope_.spawn("follow", follow_loop());
     scope_.spawn("ends", lease_expiry_loop());
@@ -135,7 +141,8 @@ io::Task<Result<CommitOutcome>> EtcdStore::commit(Commit commit) {
   if (outcome.status == CommitStatus::unknown) update_health([](StoreHealth& health) { ++health.unknown; });
   if (outcome.status == CommitStatus::committed) {
     // Lets the caller read its own write on this node. A lagging view does not make the commit fail.
-    auto seen = co_await io::with_deadline(options_.view_wait, progress_.wait_revision(outcome.revision));
+    auto seen =
+        co_await io::with_deadline(endpoints_.stretched(options_.view_wait), progress_.wait_revision(outcome.revision));
     if (!seen) log_.debug("the view lags behind a commit of this node", {{"revision", outcome.revision}});
   }
   co_return outcome;
@@ -153,7 +160,10 @@ io::Task<Result<CommitOutcome>> EtcdStore::send(Commit commit) {
   Error last = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
   for (std::size_t i = 0; i < endpoints_.size(); ++i) {
     const auto channel = endpoints_.current();
-    auto reply = co_await channel->txn(request, std::min(attempt_deadline, options_.commit_deadline));
+    const io::MonotonicTime began = clock_.monotonic();
+    const io::Duration deadline = endpoints_.stretched(std::min(attempt_deadline, options_.commit_deadline));
+    auto reply = co_await endpoints_.while_slow(*channel, channel->txn(request, deadline));
+    latency_.note_call(began);
     if (reply && reply->succeeded) {
       writer_.observe(writer.key, reply->header.revision);
       co_return CommitOutcome{CommitStatus::committed, reply->header.revision};
@@ -236,6 +246,7 @@ StoreHealth EtcdStore::health() const {
   health.db_used = space.size.used;
   health.db_limit = percent_of(space.quota, push_percent);
   health.space_problem = space_problem(space);
+  if (endpoints_.is_slow()) health.slow_commit = endpoints_.latency();
   return health;
 }
 
@@ -267,6 +278,10 @@ void EtcdStore::set_endpoints(std::vector<ChannelSettings> endpoints) {
   const auto set = endpoints_.set(endpoints);
   if (!set)
     log_.error("failed to update the etcd endpoints; keeping the previous ones", {{"error", set.error().message}});
+  if (!std::ranges::any_of(endpoints, &ChannelSettings::slow) || closed_) return;
+  executor_.post([this] {
+    if (endpoints_.is_avoided(watched_)) watch_current_endpoint();
+  });
 }
 
 io::Task<void> EtcdStore::close() {

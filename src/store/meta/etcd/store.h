@@ -24,7 +24,7 @@
 //
 // Endpoints are tried in turn, and a working one stays in use. A barrier or commit that cannot reach any endpoint fails
 // within its deadline. Later calls fail within `fast_fail`, and after a few seconds immediately, until a background
-// probe succeeds.
+// probe succeeds. The deadlines stretch while etcd is slow and has a quorum (latency_monitor.h).
 //
 // Thread safety: as for MetadataStore.
 #pragma once

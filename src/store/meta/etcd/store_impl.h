@@ -14,6 +14,7 @@
 #include "store/meta/etcd/alarm.h"
 #include "store/meta/etcd/commit_batcher.h"
 #include "store/meta/etcd/endpoints.h"
+#include "store/meta/etcd/latency_monitor.h"
 #include "store/meta/etcd/packed_values.h"
 #include "store/meta/etcd/rules.h"
 #include "store/meta/etcd/space_guard.h"
@@ -28,6 +29,8 @@ namespace hansa::meta::etcd {
 
 // Returns the error for reads while the view is being loaded.
 Error view_loading_error();
+// Returns a transaction that reads `head` through the Raft log and changes nothing.
+TxnRequest head_read_via_log(const std::string& prefix);
 
 // Tracks the position of the view and lets tasks wait for it to advance.
 //
@@ -70,6 +73,9 @@ class EtcdStore final : public Store {
   io::Task<Result<CommitOutcome>> commit(Commit commit) override;
   Result<std::unique_ptr<Subscription>> follow(Revision from, std::function<void(const ChangeSet&)> listener) override;
   io::Task<Result<std::unique_ptr<Lease>>> lease(io::Duration ttl) override;
+  io::Duration stretched(io::Duration base) const override {
+    return latency_.is_undecided() ? base + max_wait_for_latency : endpoints_.stretched(base);
+  }
 
   io::Task<Result<void>> ready() override;
   Result<std::unique_ptr<sqlite::ReadTransaction>> read() override;
@@ -158,6 +164,9 @@ class EtcdStore final : public Store {
   Result<Loaded> load_copy(const std::string& path);
   void interrupt();                        // Cancels the current watch. Call only on the executor.
   void interrupt_older(io::Duration age);  // Cancels the current watch if it is at least `age` old.
+  void watch_current_endpoint() {          // Call only on the executor. A load has no watch, and must not start again.
+    if (watched_ != endpoints_.current() && !progress_.state().loading) interrupt();
+  }
   void publish_position();
   Result<void> observe_view();  // Updates alarms_, writer_ and packs_ from records that no watch has delivered.
   Revision mod_in_view(const std::string& key);
@@ -187,6 +196,7 @@ class EtcdStore final : public Store {
   StoreOptions options_;
   std::unique_ptr<sqlite::Replica> replica_;
   Endpoints endpoints_;
+  LatencyMonitor latency_;
   ViewProgress progress_;
   std::shared_ptr<Feed> feed_;
   FeedThread feed_thread_;

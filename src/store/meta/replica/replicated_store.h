@@ -47,6 +47,7 @@ struct StoreHealth {
   std::uint64_t db_used = 0;       // The bytes of it that count against `db_limit`.
   std::uint64_t db_limit = 0;      // The bytes at which pushes are refused, or 0 if there is no limit.
   std::string space_problem = {};  // How full the store is and how to free space. Empty unless space is short.
+  io::Duration slow_commit{};      // The time of a commit while it stretches deadlines, and otherwise 0.
 };
 
 // Checksums for comparing two views at the same head version (T13). Each is the 128-bit sum of the hashes of (key, mod,

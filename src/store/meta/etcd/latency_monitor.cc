@@ -1,0 +1,117 @@
+#include "store/meta/etcd/latency_monitor.h"
+
+#include <algorithm>
+
+namespace hansa::meta::etcd {
+namespace {
+
+constexpr io::Duration fast_latency = io::nominal_commit_latency / 2;  // One such measurement ends the stretching.
+constexpr std::size_t max_latency_samples = 8;
+constexpr io::Duration max_measured_latency = std::chrono::seconds(20);
+constexpr io::Duration latency_lifetime = std::chrono::seconds(30);  // While measurements fail.
+constexpr io::Duration measurement_pause = std::chrono::seconds(1);
+constexpr std::size_t members_per_measurement_pause = 10;
+constexpr io::Duration leader_check_interval = std::chrono::milliseconds(400);
+
+}  // namespace
+
+struct LatencyMonitor::Race {
+  std::shared_ptr<Channel> current;
+  io::MonotonicTime began;
+  std::optional<io::Duration> fastest = std::nullopt;
+};
+
+void LatencyMonitor::note_call(io::MonotonicTime began) {
+  if (ports_.clock.monotonic() - began > io::nominal_commit_latency) late_.notify();
+}
+
+io::Task<void> LatencyMonitor::run() {
+  io::TaskContext& context = co_await io::current_context();
+  while (!context.cancelled() && co_await late_.wait()) {
+    io::TaskScope scope(context.executor());
+    scope.spawn("etcd quorum", watch_quorum());
+    co_await measure_while_slow();
+    co_await scope.close();
+    has_quorum_ = false;
+  }
+}
+
+io::Task<void> LatencyMonitor::measure_while_slow() {
+  io::MonotonicTime measured_at = ports_.clock.monotonic();
+  if (!failed_) undecided_until_ = measured_at + max_wait_for_latency;
+  do {
+    // A change of the leader loses the write, so a known latency limits the wait for it.
+    const bool known = !failed_ && ports_.endpoints.is_slow();
+    const auto sample = co_await measure(known ? ports_.endpoints.stretched(attempt_deadline) : max_measured_latency);
+    failed_ = !sample;
+    if (sample) {
+      measured_at = ports_.clock.monotonic();
+      samples_.push_back(*sample);
+      if (samples_.size() > max_latency_samples) samples_.pop_front();
+    }
+    if (sample ? *sample < fast_latency : ports_.clock.monotonic() - measured_at > latency_lifetime) samples_.clear();
+    publish();
+    undecided_until_ = io::MonotonicTime();
+    if (sample && samples_.size() == 1) continue;  // A single pause of etcd should stretch deadlines only briefly.
+    const auto pauses = static_cast<int>(1 + ports_.members() / members_per_measurement_pause);
+    if (!co_await io::sleep_for(measurement_pause * pauses)) break;
+  } while (!samples_.empty());
+}
+
+io::Task<std::optional<io::Duration>> LatencyMonitor::measure(io::Duration deadline) {
+  Race race{.current = ports_.endpoints.current(), .began = ports_.clock.monotonic()};
+  io::TaskScope scope((co_await io::current_context()).executor());
+  writes_ = &scope;
+  for (auto& channel : ports_.endpoints.all()) {
+    scope.spawn("etcd latency", write_to(std::move(channel), std::min(deadline, max_measured_latency), &race));
+  }
+  co_await scope.join();
+  writes_ = nullptr;
+  co_return race.fastest;
+}
+
+io::Task<void> LatencyMonitor::write_to(std::shared_ptr<Channel> channel, io::Duration deadline, Race* race) {
+  if (!co_await channel->txn(ports_.empty_write, deadline)) co_return;
+  const bool first = !race->fastest;
+  if (first) race->fastest = ports_.clock.monotonic() - race->began;
+  if (channel != race->current && *race->fastest < fast_latency) {
+    // etcd is fast, so this endpoint replaces the current one unless that responds soon and ends the wait.
+    if (!first || !co_await io::sleep_for(io::nominal_commit_latency)) co_return;
+    ports_.endpoints.use(channel);
+    ports_.on_switch();
+  }
+  writes_->cancel();
+}
+
+io::Task<void> LatencyMonitor::watch_quorum() {
+  do {
+    io::TaskScope scope((co_await io::current_context()).executor());
+    const auto channels = ports_.endpoints.all();
+    std::size_t missing = channels.size() / 2 + 1;
+    for (const auto& channel : channels) scope.spawn("etcd leader", check_leader_at(channel, &missing));
+    co_await scope.join();
+    if (missing == 0) continue;
+    has_quorum_ = false;
+    publish();
+    if (writes_ != nullptr) writes_->cancel();  // The length of an outage is no latency.
+  } while (co_await io::sleep_for(leader_check_interval));
+}
+
+io::Task<void> LatencyMonitor::check_leader_at(std::shared_ptr<Channel> channel, std::size_t* missing) {
+  const auto led = co_await channel->check_leader(attempt_deadline);
+  if (!led && led.error().code == ErrorCode::cancelled) co_return;
+  ports_.endpoints.set_cut_off(channel, !led);
+  if (!led && ports_.endpoints.is_slow() && ports_.endpoints.current() == channel) {
+    ports_.endpoints.fail_over(channel);
+    ports_.on_switch();
+  }
+  if (!led || *missing == 0 || --*missing > 0) co_return;
+  has_quorum_ = true;
+  publish();
+}
+
+void LatencyMonitor::publish() {
+  ports_.endpoints.set_latency(has_quorum_ && !samples_.empty() ? std::ranges::max(samples_) : io::Duration::zero());
+}
+
+}  // namespace hansa::meta::etcd

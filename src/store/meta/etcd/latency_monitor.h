@@ -1,0 +1,59 @@
+// LatencyMonitor tells a slow etcd from a failed endpoint and from a lost quorum. It is idle until a call is late. It
+// then sends an empty write to all endpoints at once, and takes the time of the first response for etcd's latency, by
+// which Endpoints stretches the deadlines. One dead or slow endpoint therefore stretches nothing. The latency counts
+// only while most endpoints have a leader, so an outage is noticed as early as on a fast etcd (P6).
+// See docs/design/deadlines.md.
+//
+// Thread safety: run() needs the store's executor, and the other methods are thread-safe. The ports must outlive it.
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <optional>
+
+#include "base/io/scope.h"
+#include "base/io/wakeup.h"
+#include "store/meta/etcd/endpoints.h"
+
+namespace hansa::meta::etcd {
+
+// How long the store waits for a first measurement before it takes late calls for an outage.
+inline constexpr io::Duration max_wait_for_latency = std::chrono::seconds(5);
+
+class LatencyMonitor {
+ public:
+  struct Ports {
+    io::Clock& clock;
+    Endpoints& endpoints;
+    TxnRequest empty_write;                // Goes through the Raft log and changes nothing.
+    std::function<std::size_t()> members;  // The number of nodes, all of which may be measuring.
+    std::function<void()> on_switch;       // Called after the monitor has replaced the current endpoint.
+  };
+  explicit LatencyMonitor(Ports ports) : ports_(std::move(ports)) {}
+
+  io::Task<void> run();
+  // Starts a measurement if the call that has just ended, with or without success, was late.
+  void note_call(io::MonotonicTime began);
+  // Returns true while etcd has a quorum and the first measurement is running, for at most max_wait_for_latency.
+  bool is_undecided() const { return has_quorum_ && ports_.clock.monotonic() < undecided_until_.load(); }
+
+ private:
+  struct Race;
+  io::Task<void> measure_while_slow();
+  io::Task<std::optional<io::Duration>> measure(io::Duration deadline);
+  io::Task<void> write_to(std::shared_ptr<Channel> channel, io::Duration deadline, Race* race);
+  io::Task<void> watch_quorum();
+  io::Task<void> check_leader_at(std::shared_ptr<Channel> channel, std::size_t* missing);
+  void publish();
+
+  Ports ports_;
+  io::Wakeup late_;
+  std::atomic<bool> has_quorum_ = false;  // Known only during measurements.
+  std::atomic<io::MonotonicTime> undecided_until_;
+  std::deque<io::Duration> samples_;  // The newest measurements since the last fast one.
+  bool failed_ = false;               // The last measurement got no response.
+  io::TaskScope* writes_ = nullptr;   // Of the running measurement.
+};
+
+}  // namespace hansa::meta::etcd
