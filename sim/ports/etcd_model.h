@@ -133,6 +133,8 @@ class EtcdModel {
   void lose(meta::Revision revision) { lost_.insert(revision); }
   void repeat_all() { repeat_all_ = true; }  // The next reply starts with events that were already sent.
 
+  io::Duration commit_time{};  // Added to each transaction, as by slow disks.
+
   // Values reported by the status call.
   std::string version = "3.6.9";
   std::map<std::string, std::string> versions;  // Overrides `version` for single endpoints.

@@ -25,6 +25,7 @@ SECCOMP, FSYNC, FDATASYNC = {'x86_64': (317, 74, 75), 'aarch64': (277, 82, 83)}[
 PR_SET_NO_NEW_PRIVS, SET_MODE_FILTER, SPEC_ALLOW, NEW_LISTENER, WAIT_KILLABLE_RECV = 38, 1, 4, 8, 32
 LOAD_WORD, JUMP_IF_EQUAL, RETURN, ALLOW, NOTIFY = 0x20, 0x15, 0x06, 0x7fff0000, 0x7fc00000
 RECEIVE, SEND, NOTIFICATION_BYTES, CONTINUE = 0xc0502100, 0xc0182101, 80, 1
+START_SYNCS = 300  # A bound of the fsyncs that follow each other while a cluster forms.
 CPU_PERIOD = 0.1  # seconds; the default period of a cgroup's CPU quota
 
 
@@ -164,6 +165,9 @@ class MachineTool(ct.tool.Cluster):
     def init_cluster(self):
         self.nodes[0].machine.call(super().init_cluster)  # The command starts the first etcd.
 
+    def wait_ready(self, seconds=ct.tool.START_SECONDS):
+        super().wait_ready(seconds + START_SYNCS * min(node.machine.delay for node in self.nodes))
+
 
 class SlowCluster(ct.DisposableCluster):
     """A cluster on loopback, which needs no privileges. It supports every fault except `thin_link`."""
@@ -208,5 +212,5 @@ class LinkedCluster(SlowCluster):
         isolation.run('ip', 'addr', 'add', '10.77.0.1/24', 'dev', 'br0')
         super().prepare()
         for node in self.nodes:
-            isolation.Disk(self.case, self.stack, node.data, 32 * 1024 * isolation.MIB)
+            isolation.Disk(self.case, self.stack, node.data, 2048 * isolation.MIB)
         self.stack.callback(self.stop)

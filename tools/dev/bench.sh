@@ -18,6 +18,11 @@ bench() {
     need "etcd 3.4" etcd-server curl && need_go "etcd $ETCD_VERSION" && etcd_clients
     set -- "$1" --etcd /usr/bin/etcd "$CLIENTS/etcd" "${@:2}"
   fi
+  if [ "${1:-}" = slow ]; then need "slow members" etcd-server iproute2 e2fsprogs; fi
+  if [ "${1:-}" = slow ] && [[ " $*" != *" --etcd"* ]]; then
+    need_go "etcd $ETCD_VERSION" && etcd_clients
+    set -- "$@" --etcd /usr/bin/etcd "$CLIENTS/etcd"
+  fi
   if [ "${1:-}" = cluster ]; then
     shift
     python3 bench/cluster_pull.py --layer-mib 64 --both "$@"

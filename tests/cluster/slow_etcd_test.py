@@ -1,0 +1,98 @@
+"""Tests a cluster whose etcd has slow or frozen disks."""
+import concurrent.futures
+import contextlib
+import itertools
+import json
+
+import pytest
+
+import cluster_testing as ct
+import hansa_testing as ht
+import slow_machines
+
+SECONDS = 180
+NUMBERS = itertools.count()
+
+
+def status(node):
+    return json.loads(ct.tool.get(node.url + '/v2/_hansa/cluster', SECONDS)[1])
+
+
+def leaders(node):
+    return [voter['node'] for voter in status(node)['voters']['members'] if voter['leader']]
+
+
+def push_and_pull(nodes, size=1000):
+    """Pushes through all the nodes at once, and pulls each image from another one. No request is repeated."""
+    def one(source, target):
+        tag = f'v{next(NUMBERS)}'
+        with contextlib.closing(ct.Node(source.url, SECONDS)) as client:
+            digest, blobs = client.push_image('app', tag, layers=1, layer_size=size)
+        with contextlib.closing(ct.Node(target.url, SECONDS)) as client:
+            assert client.tag('app', tag) == (digest, False)
+            for blob in blobs:
+                client.blob('app', blob)
+        assert 'no quorum' not in str(status(source)['degraded'])
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(one, nodes, nodes[1:] + nodes[:1]))
+
+
+class OneSlowDiskTest(ct.SharedCluster):
+    kind = slow_machines.SlowCluster
+
+    def roles(self):
+        leader = self.cluster.wait_leader()
+        return leader, [node for node in self.cluster.nodes if node is not leader]
+
+    def test_a_slow_leader_fails_no_push_and_loses_the_leadership(self):
+        slow, others = self.roles()
+
+        def has_moved():
+            push_and_pull(others)
+            return leaders(others[0]) in ([node.id] for node in others)
+        with slow.machine.slow_disk(0.5):
+            ht.wait_for(has_moved, SECONDS, 'another member leads')
+            push_and_pull(others)
+
+    def test_the_status_has_one_leader_while_the_disk_of_the_former_one_is_frozen(self):
+        frozen, others = self.roles()
+        with frozen.machine.frozen_disk():
+            with contextlib.suppress(OSError):  # A write makes the leader wait for its disk.
+                frozen.etcd_call('/v3/maintenance/alarm', {}, timeout=0.5)
+            self.cluster.wait(lambda: set(leaders(others[0])) - {frozen.id}, SECONDS, 'another member leads')
+            assert frozen.id not in leaders(others[0])
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(1500)
+class AllDisksSlowTest(ct.TestCase):
+    def test_disks_that_slow_down_under_load_fail_nothing(self):
+        cluster = self.cluster(kind=slow_machines.SlowCluster)
+        for seconds in (0, 0.5, 0.5, 0.5, 0):
+            cluster.delay_syncs(seconds)
+            push_and_pull(cluster.nodes)
+
+    def test_running_cluster_adapts_its_elections_to_two_seconds_per_fsync(self):
+        cluster = self.cluster(kind=slow_machines.SlowCluster)
+        leader = cluster.wait_leader()
+        others = [node for node in cluster.nodes if node is not leader]
+        cluster.delay_syncs(2)
+        cluster.kill(leader.number, etcd=True)
+        cluster.wait(lambda: push_and_pull(others) is None, 2 * SECONDS, 'pushes work again', pause=1)
+        push_and_pull(others)
+        cluster.hansa('cluster', 'forget', leader.id, others[0].config)
+
+    def test_cluster_forms_serves_and_restarts_with_two_seconds_per_fsync(self):
+        cluster = self.cluster(kind=slow_machines.SlowCluster, sync_delay=2)
+        for size in (1000, 3_000_000, 1000):
+            push_and_pull(cluster.nodes, size)
+        for node in cluster.nodes:
+            seen = status(node)
+            assert node.is_ready() and all(member['alive'] and not member['slow'] for member in seen['members']), seen
+            assert 'etcd has a quorum but is slow' in str(seen['degraded'])
+        follower = next(node for node in cluster.nodes if node.id not in leaders(node))
+        cluster.kill(follower.number, etcd=True)
+        cluster.start(follower.number, wait=False)
+        push_and_pull([node for node in cluster.nodes if node is not follower])
+        cluster.tool.wait_ready()
+        push_and_pull(cluster.nodes)
