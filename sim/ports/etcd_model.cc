@@ -47,8 +47,17 @@ class EtcdModel::ModelChannel final : public meta::etcd::Channel {
   }
   io::Task<Result<TxnReply>> txn(TxnRequest request, io::Duration deadline) override {
     const TxnFate fate = etcd_.draw_fate();
-    return etcd_.call<TxnReply>(
+    auto call = etcd_.call<TxnReply>(
         route_, deadline, [etcd = &etcd_, request = std::move(request)] { return etcd->apply_txn(request); }, fate);
+    if (etcd_.commit_time == io::Duration::zero()) return call;
+    return answer_after(etcd_.commit_time, deadline, std::move(call));
+  }
+  static io::Task<Result<TxnReply>> answer_after(io::Duration delay, io::Duration deadline,
+                                                 io::Task<Result<TxnReply>> call) {
+    HANSA_CO_TRY(TxnReply reply, co_await std::move(call));
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::min(delay, deadline)));
+    if (delay > deadline) co_return make_error(ErrorCode::ambiguous, "the commit took too long");
+    co_return reply;
   }
   io::Task<Result<std::unique_ptr<meta::etcd::Watch>>> watch(std::string key, std::string end, Revision from) override {
     HANSA_CO_RETURN_IF_ERROR(co_await etcd_.call<bool>(route_, open_deadline, [] { return Result<bool>(true); }));
