@@ -42,6 +42,7 @@ io::Task<void> SimMembers::start_node(Machine* machine, std::shared_ptr<Process>
     add_history(options);
     if (busy_) add_quotas(options);
     options.root = data_root;
+    options.measure_speed = measure_speed_;
     options.cluster->read_lease = draw_read_lease();
     options.cluster->on_refusal = [machine, refused = &process->refused](const Error& error) {
       machine->log.warn("the cluster refused the node", {{"error", describe(error)}});

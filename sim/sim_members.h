@@ -55,6 +55,9 @@ class SimMembers {
   void set_busy(bool busy) { busy_ = busy; }
   bool is_busy() const { return busy_; }
 
+  // Makes the members notice and avoid slow ones. Call it before any start.
+  void measure_speed() { measure_speed_ = true; }
+
   // Starts the member's process. The member becomes ready once its node has started. REQUIRES: not running.
   void start(std::size_t i);
   void start_all();  // Skips members that are running.
@@ -186,6 +189,7 @@ class SimMembers {
   read_lease::Settings draw_read_lease();
 
   bool busy_ = false;
+  bool measure_speed_ = false;
   ReadLeases leases_;
   SimRandom lease_random_ = world_.random("read leases of members");
   std::uint64_t earlier_leased_reads_ = 0;  // Of the processes that have ended.

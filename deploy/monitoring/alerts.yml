@@ -33,6 +33,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} fails the health check {{ $labels.check }}.'
           runbook_url: docs/how-to/runbook.md#hansahealthcheckfailing
+      - alert: HansaMemberSlow
+        expr: hansa_cluster_slow == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} is much slower than the other members in {{ $labels.resource }}.'
+          runbook_url: docs/how-to/runbook.md#hansamemberslow
       - alert: HansaServerErrors
         expr: |-
           sum by (namespace, job) (rate(zot_http_requests_total{job=~".*hansa.*", code=~"5.."}[5m]))

@@ -2235,6 +2235,8 @@ components:
         ready: {description: 'Whether its /readyz succeeds, or null if a live member does not report it.'}
         unready_reason: {type: string}
         faults: {type: object, description: The error of each health check that it fails.}
+        slow: {type: array, items: {type: string}, description: The resources in which it is much slower than the others.}
+        slow_reason: {type: string}
         in_layout: {type: boolean}
         zone: {type: string}
         weight: {type: integer}

@@ -113,6 +113,8 @@ Result<void> SimDisk::begin(Call call, const std::string& path) {
         random_.between(static_cast<std::uint64_t>(min_delay_.count()), static_cast<std::uint64_t>(max_delay_.count()));
     world_.charge(io::Duration(time));
   }
+  const bool syncs = call == Call::sync || call == Call::sync_directory;
+  if (syncs && sync_delay_ > io::Duration::zero()) world_.charge(sync_delay_);
   ++counts_[index_of(Call::any)];
   ++counts_[index_of(call)];
   std::optional<ErrorCode> failure;

@@ -99,6 +99,7 @@ class SimDisk final : public io::Disk {
   void set_capacity(std::optional<std::uint64_t> bytes);
   // Makes each call from blocking work take a random amount of virtual time in this range.
   void set_delay(io::Duration min, io::Duration max);
+  void set_sync_delay(io::Duration delay) { sync_delay_ = delay; }  // Adds to each sync of a file or a directory.
   // Flips one bit of the byte at `offset`, in both the cached and the persisted copy. REQUIRES: that byte exists.
   void flip(const std::string& path, std::uint64_t offset);
   // Returns a snapshot of the persisted state.
@@ -147,6 +148,7 @@ class SimDisk final : public io::Disk {
   std::optional<std::uint64_t> capacity_;
   io::Duration min_delay_{};
   io::Duration max_delay_{};
+  io::Duration sync_delay_{};
   UnlinkObserver on_unlink_;
 };
 

@@ -33,6 +33,9 @@ class LinkedSource final : public io::ByteSource {
     ++transit->reading;
     auto got = co_await body->read(out);
     --transit->reading;
+    const std::size_t bytes = got.value_or(0);
+    const io::Duration time = network_.transfer_time(sender_, bytes) + network_.transfer_time(reader_, bytes);
+    if (time > io::Duration::zero()) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(time));
     co_return got;
   }
 
@@ -60,6 +63,12 @@ bool SimNetwork::connected(const io::NodeId& a, const io::NodeId& b) const {
 io::Duration SimNetwork::draw_delay() {
   return io::Duration(random_.between(static_cast<std::uint64_t>(options_.min_delay.count()),
                                       static_cast<std::uint64_t>(options_.max_delay.count())));
+}
+
+io::Duration SimNetwork::transfer_time(const io::NodeId& node, std::size_t bytes) const {
+  const auto rate = rates_.find(node);
+  if (rate == rates_.end() || rate->second == 0) return {};
+  return io::Duration(bytes * io::Duration::period::den / rate->second);
 }
 
 void SimNetwork::send(Message message) {

@@ -59,6 +59,8 @@ class SimNetwork {
   // Undoes isolate(). Links blocked by cut() stay blocked.
   void readmit(const io::NodeId& node) { isolated_.erase(node); }
   void heal();
+  // Limits each body from or to the node to a number of bytes per second. 0 ends the limit, which heal() does not.
+  void set_rate(const io::NodeId& node, std::uint64_t rate) { rates_[node] = rate; }
   // Returns true if both nodes exist and are neither isolated nor cut from each other.
   bool connected(const io::NodeId& a, const io::NodeId& b) const;
 
@@ -81,6 +83,7 @@ class SimNetwork {
     return connected(a, b) && !loses(a, b) && !loses(b, a);
   }
   io::Duration draw_delay();
+  io::Duration transfer_time(const io::NodeId& node, std::size_t bytes) const;
   bool draw(std::uint64_t per_mille) { return random_.below(1000) < per_mille; }
 
   NetworkOptions options_;
@@ -89,6 +92,7 @@ class SimNetwork {
   std::set<std::pair<io::NodeId, io::NodeId>> cuts_;
   std::set<std::pair<io::NodeId, io::NodeId>> lossy_;  // (from, to)
   std::set<io::NodeId> isolated_;
+  std::map<io::NodeId, std::uint64_t> rates_;
 };
 
 // The network endpoint of one node. A restarted node creates a new one with the same id.

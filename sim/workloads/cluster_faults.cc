@@ -71,6 +71,16 @@ void ClusterPushPull::inject_disk_faults() {
     disk.set_delay(io::Duration::zero(), std::chrono::milliseconds(disk_random_.below(slowest_call_ms)));
 }
 
+// This lasts until heal_all(), so that the members have the time to notice it.
+void ClusterPushPull::slow_down_one_member(SimRandom& random) {
+  const std::size_t chosen = random.below(cluster_.size());
+  if (options_.disk_faults && random.one_in(2)) {
+    cluster_.disk(chosen).set_sync_delay(std::chrono::milliseconds(random.between(100, 700)));
+  } else if (options_.partitions) {
+    cluster_.network().set_rate(cluster_.id(chosen), random.between(100, 1000) * KiB);
+  }
+}
+
 void ClusterPushPull::heal_disk(std::size_t member) {
   cluster_.disk(member).clear_faults();
   cluster_.disk(member).set_delay(io::Duration::zero(), io::Duration::zero());
@@ -130,6 +140,8 @@ void ClusterPushPull::heal_all() {
   cluster_.heal();
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     heal_disk(i);
+    cluster_.disk(i).set_sync_delay({});
+    cluster_.network().set_rate(cluster_.id(i), 0);
     if (!cluster_.running(i) && !is_absent(i)) cluster_.start(i);
   }
   world_.run_for(cluster_.end_pauses());

@@ -38,6 +38,9 @@ void ClusterPushPull::check_durable(Client& client, const oci::Digest& digest, i
 
 void ClusterPushPull::run_all() {
   constexpr io::Duration join_timeout = std::chrono::minutes(1);
+  SimRandom slowness = world_.random("slow members");
+  const bool has_slow_member = slowness.one_in(4);
+  if (has_slow_member) cluster_.measure_speed();
   if (churn_ == Churn::joining && cluster_.size() > 1) churned_ = churn_random_.below(cluster_.size());
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     if (!is_absent(i)) cluster_.start(i);
@@ -48,6 +51,7 @@ void ClusterPushPull::run_all() {
   }
   run(world_, executor_, history_.prepare());
   run(world_, executor_, begin_with_leases(clients_.back()));
+  if (has_slow_member) slow_down_one_member(slowness);
   {
     io::TaskScope scope(executor_);
     io::TaskScope operating(executor_);

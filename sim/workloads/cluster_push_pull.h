@@ -53,6 +53,7 @@ class ClusterPushPull : public ClusterClients {
   void inject_member_faults();
   io::Duration longest_pause() const;
   void inject_disk_faults();
+  void slow_down_one_member(SimRandom& random);
   void heal_disk(std::size_t member);
   void inject_network_faults();
   void inject_etcd_faults();

@@ -194,6 +194,7 @@ Result<void> Application::start_node() {
                     .traffic = &traffic_};
   node::Options options = node_options_;
   options.check_health = true;
+  options.measure_speed = true;
   options.open_blobs = limits_.open_blobs;
   options.max_uploads = limits_.limits.uploads;
   options.max_uploads_per_client = limits_.limits.uploads_per_client;

@@ -100,6 +100,7 @@ metrics::NodeNumbers node_numbers(node::Node& node) {
   out.degraded = summary.health != Health::healthy;
   out.down = summary.health == Health::down;
   out.faults = summary.faults;
+  out.slow = summary.slow;
   out.under_replicated_blobs = summary.under_replicated_blobs;
   out.placement = placement_numbers(status, summary);
   return out;

@@ -4,10 +4,12 @@
 // Arguments and results are compact JSON objects with the following fields ("?" means optional):
 //
 //   ping            {} -> {node, boot, sending, leaving, load?, error?, changes?, condition?, reached?,
-//                          reaches_others?}
+//                          reaches_others?, speed?}
 //                   Only stateless nodes add `load`. `error` says why the peer cannot reach the caller. If it can,
 //                   `reached` is the caller's boot nonce. See HeartbeatMonitor::Report for the other fields.
 //                   In a large cluster, `changes` maps the members whose state has just changed to that state.
+//   echo            {} + body -> {} + the same bytes
+//                   Measures the link. See speed/speed_monitor.h.
 //   blob.get        {digest, offset, background, distance} -> {size, distance} + the bytes from `offset` on
 //                   See GetOptions in replication/blob_wire.h. The handler never starts a fetch of its own (T9).
 //   blob.put        {digest, size} + body -> {node, disk, tick}
@@ -37,7 +39,7 @@
 //                   Reports what the peer has of the upload.
 //   upload.adopt    {session, client, algorithm, term, size, state} -> {}
 //                   The peer becomes the owner of an upload of a draining node (registry/upload/session_handover.h).
-//   view.size       {} -> {bytes}
+//   view.size       {} -> {bytes, slow}
 //   view.copy       {} -> {revision, bytes, salt} + a SQLite file (host/node/view_transfer.h)
 //   view.part       {after, to, head, revision, sums} -> {head, revision, sums}
 //                   See host/node/view_exchange.h.

@@ -76,6 +76,24 @@ tests:
       - {series: 'hansa_health_check_failing{job="hansa",instance="a",check="commit"}', values: 0+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaHealthCheckFailing}
+  - name: HansaMemberSlow fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_cluster_slow{job="hansa",instance="a",resource="cpu"}', values: 1+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaMemberSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, instance: a, resource: cpu}
+            exp_annotations:
+              summary: 'a is much slower than the other members in cpu.'
+              runbook_url: docs/how-to/runbook.md#hansamemberslow
+  - name: HansaMemberSlow is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_cluster_slow{job="hansa",instance="a",resource="cpu"}', values: 0+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaMemberSlow}
   - name: HansaServerErrors fires
     interval: 1m
     input_series:

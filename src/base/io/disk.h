@@ -40,6 +40,8 @@ class File {
   virtual Result<void> sync() = 0;
   // Starts asynchronous write-back of a range to shorten a later sync(). This is only a hint.
   virtual void start_writeback(std::uint64_t offset, std::uint64_t length) = 0;
+  // Makes the next read of synced data come from the device. This is only a hint.
+  virtual void drop_cache() {}
   virtual Result<void> truncate(std::uint64_t length) = 0;
   virtual Result<std::uint64_t> size() = 0;
   // Returns the number of hard links, which is 0 if the file has been removed.

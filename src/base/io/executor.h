@@ -25,6 +25,7 @@ enum class Pool : std::uint8_t {
   maintenance,  // Scrubs and sweeps.
   names,        // Host name resolution, which can hang for a long time.
   programs,     // Starting and stopping child processes, and managing their directories.
+  probes,       // Measurements of the disk and the CPU, which must not include a wait for other work.
 };
 
 using Work = std::move_only_function<void()>;

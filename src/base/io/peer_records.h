@@ -1,4 +1,4 @@
-// PeerRecords has one record for each member that responds, including this node: its reported faults, its measured
+// PeerRecords has one record for each member, including this node: its reported faults, its measured
 // speed, and whether it is slow. cluster::SpeedMonitor writes the records, and every choice of a member reads them. They
 // only order such choices, so safety never depends on them. See docs/design/slow-members.md.
 //
@@ -23,6 +23,7 @@ enum class Resource : std::uint8_t { disk_sync, disk_read, cpu, link, bucket };
 using Latencies = std::map<Resource, Duration>;
 
 struct PeerRecord {
+  bool silent = false;        // Its latest pings have failed. After about ten seconds the other fields are empty.
   bool unready = false;       // A fault that a ready member does not have has made it unready.
   bool cannot_store = false;  // It reports that it cannot keep a replica.
   Latencies latencies = {};
@@ -31,7 +32,7 @@ struct PeerRecord {
 
   bool is_slow() const { return !slow.empty(); }
   // Returns true if it should get only the work that no other member can do.
-  bool is_avoided() const { return is_slow() || unready; }
+  bool is_avoided() const { return is_slow() || unready || silent; }
 };
 
 class PeerRecords {

@@ -96,6 +96,13 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
         .gauge("hansa_health_check_failing", "1 if this node fails the health check, otherwise 0", {{"check", check}})
         .set(failing ? 1 : 0);
   }
+  for (const auto& [resource, slow] : now.slow) {
+    registry_
+        .gauge("hansa_cluster_slow",
+               "1 if this node is much slower than the other members in the resource, otherwise 0",
+               {{"resource", resource}})
+        .set(slow ? 1 : 0);
+  }
   for (const auto& [use, expiry] : now.certificate_expiries) {
     registry_
         .gauge("hansa_certificate_expiry_timestamp_seconds",

@@ -140,6 +140,7 @@ struct NodeNumbers {
   bool degraded = false;                                   // Also true if `down` is.
   bool down = false;
   std::map<std::string, bool> faults = {};  // Whether this node lacks each ability, by its name.
+  std::map<std::string, bool> slow = {};    // Whether this node is slow in each resource, by its name.
   std::uint64_t under_replicated_blobs = 0;
   PlacementNumbers placement = {};
   std::optional<VoterNumbers> voters = std::nullopt;

@@ -1,5 +1,7 @@
 #include "catalog/jobs/task_leader.h"
 
+#include "base/io/wait.h"
+
 namespace hansa::jobs {
 namespace {
 
@@ -47,9 +49,21 @@ io::Task<Result<std::optional<catalog::TaskLeadership>>> TaskLeader::hold() {
   co_return held_;
 }
 
+io::Task<Result<std::optional<catalog::TaskLeadership>>> TaskLeader::hold_unless_slow() {
+  if (!catalog_.peer_records().is_self_slow()) co_return co_await hold();
+  release();
+  co_return std::optional<catalog::TaskLeadership>{};
+}
+
 void TaskLeader::release() {
   held_.reset();
   lease_.reset();
+}
+
+io::Task<Result<void>> wait_if_slow(catalog::Catalog& catalog) {
+  constexpr io::Duration head_start = std::chrono::seconds(30);
+  if (!catalog.peer_records().is_self_slow()) co_return {};
+  co_return co_await io::sleep_for(head_start);
 }
 
 }  // namespace hansa::jobs

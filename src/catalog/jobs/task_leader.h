@@ -23,6 +23,9 @@ class TaskLeader {
 
   // Returns the leadership, acquiring it if it is free. Returns std::nullopt while another node is the leader.
   io::Task<Result<std::optional<catalog::TaskLeadership>>> hold();
+  // Like hold(), but leaves the task to the other members while this node is slow. Use it for work that every member
+  // tries periodically, and not for a command.
+  io::Task<Result<std::optional<catalog::TaskLeadership>>> hold_unless_slow();
   // Gives up the leadership so that another node can acquire it. Must not be called while hold() is running.
   void release();
 
@@ -36,5 +39,9 @@ class TaskLeader {
   std::unique_ptr<meta::Lease> lease_;
   std::optional<catalog::TaskLeadership> held_;
 };
+
+// Gives the other members time to take a task first, if this node is slow. Use it for work that they may be unable to
+// do. Fails only with ErrorCode::cancelled.
+io::Task<Result<void>> wait_if_slow(catalog::Catalog& catalog);
 
 }  // namespace hansa::jobs

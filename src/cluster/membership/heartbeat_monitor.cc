@@ -8,6 +8,7 @@
 #include "base/io/wait.h"
 #include "base/json_fields.h"
 #include "cluster/membership/scaling.h"
+#include "cluster/speed/speed_rule.h"
 #include "cluster/status/condition.h"
 
 namespace hansa::cluster {
@@ -88,14 +89,22 @@ std::string HeartbeatMonitor::encode_pong(const io::NodeId& from) {
   if (reaches_any(from)) out["reaches_others"] = true;
   const bool reaches_caller = fresh(from).has_value();
   std::shared_ptr<const Condition> condition;
+  std::shared_ptr<const SpeedReport> speed;
   {
     const MutexLock guard(mutex_);
     condition = condition_;
+    speed = speed_;
     // The boot keeps a restarted caller from taking a ping of its previous run for one of its own.
     if (const Heartbeat* last = last_heartbeat(from); last != nullptr && reaches_caller) out["reached"] = last->boot;
   }
   if (condition) out["condition"] = encode_condition(*condition);
+  if (speed) out["speed"] = encode_speed(*speed);
   return format_json(out);
+}
+
+void HeartbeatMonitor::set_speed(std::shared_ptr<const SpeedReport> speed) {
+  const MutexLock guard(mutex_);
+  speed_ = std::move(speed);
 }
 
 void HeartbeatMonitor::set_condition(std::shared_ptr<const Condition> condition) {
@@ -209,6 +218,8 @@ void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& tex
   if (const auto condition = pong.find("condition"); condition != pong.end() && condition->is_object()) {
     report.condition = std::make_shared<const Condition>(decode_condition(*condition));
   }
+  if (pong.contains("speed"))
+    report.speed = std::make_shared<const SpeedReport>(decode_speed(json_member(pong, "speed")));
   record(id,
          {.at = clock_.monotonic(),
           .validity = heartbeat_validity(std::max<std::size_t>(members_.members().size(), 1) - 1),

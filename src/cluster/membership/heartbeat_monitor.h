@@ -68,7 +68,8 @@ inline constexpr std::uint64_t failed_pings_to_report = 5;
 inline constexpr std::uint64_t max_pings_while_stopping = 15;
 inline constexpr io::Duration follow_duration = std::chrono::seconds(3);  // See HeartbeatMonitor::follow().
 
-struct Condition;  // See cluster/status/condition.h.
+struct SpeedReport;  // See cluster/speed/speed_rule.h.
+struct Condition;    // See cluster/status/condition.h.
 
 class HeartbeatMonitor {
  public:
@@ -104,12 +105,14 @@ class HeartbeatMonitor {
     // The remaining fields are as of its last response, which arrived at `received`.
     io::MonotonicTime received = {};
     std::shared_ptr<const Condition> condition = nullptr;  // Null if it sends none.
+    std::shared_ptr<const SpeedReport> speed = nullptr;    // Likewise.
     bool reaches_this_node = false;                        // Its pings reach this process.
     bool reaches_others = false;                           // Its pings reach a member other than this node.
   };
   Report report(const io::NodeId& id) const;
   // Sets the condition that this node's responses carry.
   void set_condition(std::shared_ptr<const Condition> condition);
+  void set_speed(std::shared_ptr<const SpeedReport> speed);  // Likewise.
   // Returns the condition that the member or this node last reported, or null.
   std::shared_ptr<const Condition> condition_of(const io::NodeId& id) const;
   // Returns true if a member other than this node and `except` is fresh().
@@ -176,6 +179,7 @@ class HeartbeatMonitor {
   std::deque<StateChange> changes_ HANSA_GUARDED_BY(mutex_);           // The latest last.
   std::uint64_t round_ HANSA_GUARDED_BY(mutex_) = 0;
   std::shared_ptr<const Condition> condition_ HANSA_GUARDED_BY(mutex_);
+  std::shared_ptr<const SpeedReport> speed_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::cluster

@@ -85,7 +85,8 @@ RegistrationState Registration::observe() {
   const cluster::MemberList members = ports_.members->members();
   const cluster::MemberState* self = members.find(ports_.members->self());
   const bool draining = self != nullptr && self->record.state == catalog::NodeState::draining;
-  RegistrationState state{.stopping = stopping_ || draining,
+  const bool slow = ports_.catalog.peer_records().is_self_slow();  // Every write would wait for this node.
+  RegistrationState state{.stopping = stopping_ || draining || slow,
                           .used = reads != reads_at_renewal_,
                           .idle = now - last_read_,
                           .remaining = lease_.remaining(ports_.clock.boot())};

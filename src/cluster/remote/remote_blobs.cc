@@ -50,7 +50,7 @@ class RemoteBlobs::Origin final : public blob::BlobOrigin {
 RemoteBlobs::RemoteBlobs(Ports ports, Options options)
     : ports_(ports),
       options_(std::move(options)),
-      replicas_{.peers = ports.peers, .selector = ports.selector, .options = {}},
+      replicas_{.selector = ports.selector, .options = {}},
       cache_(ports.cache, options_.directory,
              {.max_bytes = options_.copies.max_bytes,
               .reserved_bytes = options_.min_free_space,

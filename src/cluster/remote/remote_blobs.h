@@ -27,7 +27,6 @@ class RemoteBlobs {
  public:
   using Opened = Result<std::shared_ptr<blob::BlobReader>>;
   struct Ports {
-    io::PeerNetwork& peers;
     const Membership& members;
     PeerSelector& selector;
     blob::CachePorts cache;

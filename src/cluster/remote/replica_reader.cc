@@ -36,10 +36,10 @@ void ReplicaReader::give_up_on_source(const Error& error) {
 
 io::Task<Result<void>> ReplicaReader::connect(std::uint64_t offset) {
   while (!sources_.empty()) {
-    auto connected = co_await request_from(sources_.front(), offset);
+    auto connected = co_await request_from(offset);
     // The caller's range begins beyond the end, which it learns from the size.
     if (!connected && connected.error().code == ErrorCode::range && !size_) {
-      connected = co_await request_from(sources_.front(), 0);
+      connected = co_await request_from(0);
     }
     if (connected || connected.error().code == ErrorCode::cancelled) co_return connected;
     give_up_on_source(connected.error());
@@ -47,12 +47,12 @@ io::Task<Result<void>> ReplicaReader::connect(std::uint64_t offset) {
   co_return blob_unavailable(request_.digest, failures_);
 }
 
-io::Task<Result<void>> ReplicaReader::request_from(io::NodeId source, std::uint64_t offset) {
+io::Task<Result<void>> ReplicaReader::request_from(std::uint64_t offset) {
   body_.reset();
   const bool expected = offset >= request_.offset && offset - request_.offset < request_.length;
   const wire::GetOptions get{.length = expected ? request_.length - (offset - request_.offset) : 0};
-  HANSA_CO_TRY(auto response, co_await call_peer(context_.peers, context_.options.request_timeout, std::move(source),
-                                                 "blob.get", wire::encode_get_arguments(request_.digest, offset, get)));
+  HANSA_CO_TRY(auto response, co_await context_.selector.get(sources_, context_.options.request_timeout,
+                                                             wire::encode_get_arguments(request_.digest, offset, get)));
   HANSA_CO_TRY(const std::uint64_t size, wire::decode_size(response.result));
   const bool wrongly_empty = size == 0 && oci::Digest::compute(request_.digest.algorithm(), {}) != request_.digest;
   if (wrongly_empty || size != size_.value_or(size) || size < offset) {

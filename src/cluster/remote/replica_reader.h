@@ -26,7 +26,6 @@ namespace hansa::cluster {
 class ReplicaReader final : public blob::BlobReader {
  public:
   struct Context {
-    io::PeerNetwork& peers;
     PeerSelector& selector;
     const ReplicationOptions options;
     std::atomic<std::uint64_t> received_bytes = 0;  // By all readers.
@@ -54,7 +53,7 @@ class ReplicaReader final : public blob::BlobReader {
   void begin_round();
   void give_up_on_source(const Error& error);
   io::Task<Result<void>> connect(std::uint64_t offset);
-  io::Task<Result<void>> request_from(io::NodeId source, std::uint64_t offset);
+  io::Task<Result<void>> request_from(std::uint64_t offset);
   io::Task<Result<std::size_t>> read_some(std::uint64_t offset, Bytes out);
   io::Task<Result<void>> hash(std::uint64_t offset, ConstBytes data);
 

@@ -123,8 +123,8 @@ io::Task<Result<blob::Transfer>> BlobFetcher::PeerOrigin::open(blob::FetchStatus
   if (sources_.empty()) co_return blob_unavailable(digest_, failures_);
   // The peer must be closer to a complete replica than this node. Otherwise the two could wait for each other forever.
   const wire::GetOptions get{.background = bulk_, .distance = status.distance - 1};
-  auto response = co_await call_peer(owner_.ports_.peers, owner_.options_.request_timeout, sources_.front(), "blob.get",
-                                     wire::encode_get_arguments(digest_, status.offset, get));
+  auto response = co_await owner_.selector_.get(sources_, owner_.options_.request_timeout,
+                                                wire::encode_get_arguments(digest_, status.offset, get));
   if (!response) co_return blob::as_origin_error(response.error());
   HANSA_CO_TRY(const auto size, wire::decode_size(response->result));
   auto body = std::move(response->body);
@@ -150,7 +150,8 @@ io::Task<Result<void>> BlobFetcher::PeerOrigin::recover(Error error, blob::Fetch
                 {{"node", sources_.front().value()}, {"digest", digest_.text()}});
     }
     sources_.erase(sources_.begin());
-    if (bulk_ && peer_busy_ && sources_.size() <= unlikely_) sources_.clear();  // The busy peer has the blob.
+    const bool rest_is_worse = sources_.size() <= unlikely_ || owner_.ports_.members.avoids(sources_.front());
+    if (bulk_ && peer_busy_ && rest_is_worse) sources_.clear();  // The busy peer has the blob.
   }
   if (!sources_.empty()) co_return {};
   // Keep the received bytes and continue for as long as each round adds some.

@@ -4,6 +4,8 @@
 #include <span>
 #include <utility>
 
+#include "cluster/replication/blob_transfer.h"
+
 namespace hansa::cluster {
 namespace {
 
@@ -42,6 +44,27 @@ std::vector<MemberState> in_rank_order(std::vector<std::pair<Rank, MemberState>>
   return order;
 }
 
+// The body of a peer's response. It delivers some bytes before it fails, because a fetch that makes progress returns to
+// the same peer if no other has the blob.
+class BodyUntilSlow final : public io::ByteSource {
+ public:
+  BodyUntilSlow(const io::PeerRecords& records, io::NodeId peer, std::shared_ptr<io::ByteSource> body)
+      : records_(records), peer_(std::move(peer)), body_(std::move(body)) {}
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    if (std::exchange(begun_, true) && records_.avoids(peer_) && records_.of(peer_).is_slow()) {
+      co_return make_error(ErrorCode::timeout, "the peer has become slow");
+    }
+    co_return co_await body_->read(out);
+  }
+  std::uint64_t declared_size() const override { return body_->declared_size(); }
+
+ private:
+  const io::PeerRecords& records_;
+  const io::NodeId peer_;
+  const std::shared_ptr<io::ByteSource> body_;
+  bool begun_ = false;
+};
+
 }  // namespace
 
 PeerSelector::ActiveSend::ActiveSend(PeerSelector& selector, io::NodeId peer)
@@ -55,13 +78,31 @@ PeerSelector::ActiveSend::~ActiveSend() {
   if (--selector_.active_sends_[peer_] == 0) selector_.active_sends_.erase(peer_);
 }
 
-void PeerSelector::note_slow(const io::NodeId& id) {
+io::Task<Result<io::PeerResponse>> PeerSelector::get(std::vector<io::NodeId>& sources, io::Duration timeout,
+                                                     std::string arguments) {
+  std::optional<io::NodeId> second;
+  if (sources.size() > 1 && !ports_.members.avoids(sources[1])) second = sources[1];
+  PeerHedger::Ask<io::PeerResponse> request = [&](io::NodeId peer) {
+    return call_peer(ports_.peers, timeout, std::move(peer), "blob.get", arguments);
+  };
+  HANSA_CO_TRY(auto answer, co_await gets_.ask(sources.front(), second, 0, std::move(request)));
+  if (answer.from_second) std::swap(sources[0], sources[1]);
+  if (auto& body = answer.value.body; body && !ports_.members.avoids(sources.front())) {
+    body = std::make_shared<BodyUntilSlow>(ports_.catalog.peer_records(), sources.front(), std::move(body));
+  }
+  co_return std::move(answer.value);
+}
+
+void PeerSelector::note_slow(const io::NodeId& id, std::optional<io::Duration> time) {
   const MutexLock guard(mutex_);
-  slow_until_[id] = ports_.clock.monotonic() + slow_peer_penalty_;
+  slow_until_[id] = std::max(slow_until_[id], ports_.clock.monotonic() + time.value_or(slow_peer_penalty_));
 }
 
 bool PeerSelector::is_slow(const io::NodeId& id) const {
+  const io::PeerRecord record = ports_.catalog.peer_records().of(id);
   const MutexLock guard(mutex_);
+  if (record.is_slow()) slow_until_.erase(id);
+  if (record.is_avoided() || record.cannot_store) return true;
   const auto found = slow_until_.find(id);
   return found != slow_until_.end() && ports_.clock.monotonic() < found->second;
 }
@@ -82,6 +123,7 @@ std::vector<MemberState> PeerSelector::write_targets(const std::optional<oci::Di
   struct Rank {
     bool dead;
     bool full;
+    bool avoided;
     bool slow;
     bool unassigned;   // The replica would have to be handed over.
     bool backfilling;  // The backfill uses up the member's bandwidth.
@@ -97,6 +139,7 @@ std::vector<MemberState> PeerSelector::write_targets(const std::optional<oci::Di
     if (!member.in_layout || member.record.state != catalog::NodeState::active) continue;
     const Rank rank{.dead = !member.alive,
                     .full = member.load.full,
+                    .avoided = ports_.members.avoids(member.id),
                     .slow = is_slow(member.id),
                     .unassigned = !catalog::lists_member(assigned, member.id.value()),
                     .backfilling = member.load.missing_bytes > 0,
@@ -111,6 +154,8 @@ PeerSelector::Sources PeerSelector::ranked_sources(const oci::Digest& digest) {
   struct Rank {
     bool unexpected;
     bool dead;
+    bool fetches;  // Even a slow member that hands a replica over comes before the one that receives it.
+    bool avoided;
     Prospect prospect;
     std::uint64_t load;
     std::uint64_t tie_breaker;
@@ -127,9 +172,12 @@ PeerSelector::Sources PeerSelector::ranked_sources(const oci::Digest& digest) {
   for (const auto& member : members) {
     if (member.id == ports_.members.self()) continue;
     const bool expected = !prospects || (member.alive && prospects->contains(member.id.value()));
+    const Prospect prospect = prospects && expected ? prospects->at(member.id.value()) : Prospect::holds;
     const Rank rank{.unexpected = !expected,
                     .dead = !member.alive,
-                    .prospect = prospects && expected ? prospects->at(member.id.value()) : Prospect::holds,
+                    .fetches = prospect == Prospect::fetches,
+                    .avoided = ports_.members.avoids(member.id),
+                    .prospect = prospect,
                     .load = load_of(member),
                     .tie_breaker = ports_.random.next()};
     ranked.emplace_back(rank, member);

@@ -1,6 +1,6 @@
 // PeerSelector ranks the other members as targets for new replicas and as sources of fetches.
 //
-// Live members come first, and among them the least loaded. Ties are broken at random. A member whose liveness lease
+// Live members come first, and among them the least loaded of those that are not avoided (io::PeerRecord). Ties are broken at random. A member whose liveness lease
 // has expired comes last but is still tried, because the metadata store may be down rather than the member.
 //
 // Thread safety: all methods are thread-safe.
@@ -15,6 +15,7 @@
 
 #include "base/mutex.h"
 #include "catalog/placement/placement.h"
+#include "cluster/replication/peer_hedger.h"
 #include "cluster/replication/replication_options.h"
 
 namespace hansa::cluster {
@@ -53,8 +54,15 @@ class PeerSelector {
   // Returns the placement of the newest layout in this node's view.
   Result<std::shared_ptr<const catalog::Placement>> placement();
 
-  // Treats the peer as slow for the next slow_peer_penalty.
-  void note_slow(const io::NodeId& id);
+  // Sends blob.get to the first of `sources`, and also to the second if the first is late. Moves the one that answered to
+  // the front. Fails with the error of the first. The body fails once its sender has become slow, so that the caller
+  // resumes at another source.
+  io::Task<Result<io::PeerResponse>> get(std::vector<io::NodeId>& sources, io::Duration timeout, std::string arguments);
+
+  // Notes that the peer delayed a request of this node, which its record need not show, because only the path between
+  // the two may be slow. The note lasts for `time`, or else for slow_peer_penalty, or until the record shows it too.
+  void note_slow(const io::NodeId& id, std::optional<io::Duration> time = std::nullopt);
+  // Returns true if the peer has such a note, is avoided, or cannot store a replica.
   bool is_slow(const io::NodeId& id) const;
 
  private:
@@ -63,9 +71,10 @@ class PeerSelector {
   const ReplicationPorts ports_;
   const io::Duration slow_peer_penalty_;
   catalog::PlacementCache placements_;
+  PeerHedger gets_{ports_.clock};
   mutable Mutex mutex_;
   std::map<io::NodeId, std::size_t> active_sends_ HANSA_GUARDED_BY(mutex_);
-  std::map<io::NodeId, io::MonotonicTime> slow_until_ HANSA_GUARDED_BY(mutex_);
+  mutable std::map<io::NodeId, io::MonotonicTime> slow_until_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::cluster

@@ -101,9 +101,9 @@ io::Task<Result<std::vector<catalog::ReplicaReceipt>>> QuorumWriter::replicate(
     }
   }
   while (!quorum.is_complete() && !targets.empty()) {
+    auto receipt = co_await next_receipt(targets, digest, size);
     const MemberState member = std::move(targets.front());
     targets.erase(targets.begin());
-    auto receipt = co_await receipt_from(member, digest, size);
     if (receipt && is_acceptable(member, *receipt)) {
       receipts.push_back(*std::move(receipt));
       quorum.add(member);
@@ -129,15 +129,34 @@ io::Task<Result<std::vector<catalog::ReplicaReceipt>>> QuorumWriter::replicate(
                   stored + quorum.required() - quorum.size(), digest.text(), failures));
 }
 
+// Asks the first of `targets`, and also the second if the first is late. Moves the one whose result it returns to the
+// front. Either completes the same part of the quorum, so this weakens neither W nor the rule for zones.
+io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::next_receipt(std::vector<MemberState>& targets,
+                                                                     oci::Digest digest, std::uint64_t size) {
+  constexpr io::Duration late_peer_penalty =
+      std::chrono::seconds(3);  // Keeps the next pushes from using up the budget.
+  std::optional<io::NodeId> second;
+  if (targets.size() > 1 && targets[1].alive && !targets[1].load.full && !avoids(targets[1].id)) second = targets[1].id;
+  PeerHedger::Ask<catalog::ReplicaReceipt> request = [&](io::NodeId peer) {
+    return receipt_from(std::move(peer), digest, size);
+  };
+  HANSA_CO_TRY(auto answer, co_await hedger_.ask(targets.front().id, second, size, std::move(request)));
+  if (answer.from_second) {
+    selector_.note_slow(targets.front().id, late_peer_penalty);
+    std::swap(targets[0], targets[1]);
+  }
+  co_return std::move(answer.value);
+}
+
 // Sends a small blob at once, and a larger one only if the peer does not have it yet.
-io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::receipt_from(MemberState member, oci::Digest digest,
+io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::receipt_from(io::NodeId peer, oci::Digest digest,
                                                                      std::uint64_t size) {
-  if (auto receipt = co_await small_blobs_.store(member.id, digest, size)) co_return *std::move(receipt);
-  auto response = co_await call_peer(ports_.peers, options_.request_timeout, member.id, "blob.receipt",
+  if (auto receipt = co_await small_blobs_.store(peer, digest, size)) co_return *std::move(receipt);
+  auto response = co_await call_peer(ports_.peers, options_.request_timeout, peer, "blob.receipt",
                                      wire::encode_receipt_arguments(digest));
   if (response) co_return wire::decode_receipt(response->result);
   if (response.error().code != ErrorCode::not_found) co_return response.error();
-  co_return co_await send(member.id, digest, size);
+  co_return co_await send(peer, digest, size);
 }
 
 io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::send(io::NodeId to, oci::Digest digest, std::uint64_t size) {

@@ -23,7 +23,7 @@ class QuorumWriter {
                SmallBlobClient& small_blobs);
 
   // Returns the local receipt `own` and as many receipts of peers as the quorum needs. Sends the blob from the local
-  // store to peers that lack it, and moves on to the next peer if one fails or stalls. `relayed` is the receipt of a
+  // store to peers that lack it, and moves on to the next peer if one fails or is late. `relayed` is the receipt of a
   // peer that already received the blob through a relay (relay.h). Contacts no peer if the local replica is a quorum.
   // Fails with ErrorCode::unavailable if too few peers store the blob, or with out_of_space if they are all full.
   io::Task<Result<std::vector<catalog::ReplicaReceipt>>> replicate(
@@ -36,12 +36,15 @@ class QuorumWriter {
   // Records that the peer delayed an upload. For slow_peer_penalty, other peers are preferred for new replicas.
   void note_slow(const io::NodeId& id) { selector_.note_slow(id); }
   bool is_slow(const io::NodeId& id) const { return selector_.is_slow(id); }
+  bool avoids(const io::NodeId& id) const { return ports_.members.avoids(id); }
 
  private:
   class Quorum;
   Result<Quorum> begin_quorum();
   bool is_acceptable(const MemberState& member, const catalog::ReplicaReceipt& receipt) const;
-  io::Task<Result<catalog::ReplicaReceipt>> receipt_from(MemberState member, oci::Digest digest, std::uint64_t size);
+  io::Task<Result<catalog::ReplicaReceipt>> next_receipt(std::vector<MemberState>& targets, oci::Digest digest,
+                                                         std::uint64_t size);
+  io::Task<Result<catalog::ReplicaReceipt>> receipt_from(io::NodeId peer, oci::Digest digest, std::uint64_t size);
   io::Task<Result<catalog::ReplicaReceipt>> send(io::NodeId to, oci::Digest digest, std::uint64_t size);
 
   const ReplicationPorts ports_;
@@ -49,6 +52,7 @@ class QuorumWriter {
   PeerSelector& selector_;
   SmallBlobClient& small_blobs_;
   io::Semaphore sends_;
+  PeerHedger hedger_{ports_.clock};
 };
 
 }  // namespace hansa::cluster

@@ -24,6 +24,9 @@ std::optional<io::NodeId> Relays::choose(const io::NodeId& except) {
   if (order.size() > 1) std::erase(order, except);
   const auto stays = [this](const io::NodeId& id) { return !ports_.heartbeats.leaving(id); };
   if (std::ranges::any_of(order, stays)) std::erase_if(order, std::not_fn(stays));
+  auto fast = order;
+  std::erase_if(fast, [this](const io::NodeId& id) { return ports_.replication.writer().is_slow(id); });
+  if (!fast.empty()) order = std::move(fast);
   const io::MonotonicTime now = ports_.clock.monotonic();
   const MutexLock guard(mutex_);
   if (order.empty()) return std::nullopt;
@@ -110,10 +113,13 @@ void Relay::start() {
 // Returns true if the client spends most of its time waiting for the peer, and another peer may be faster. All relays
 // usually share the link to one peer, so the rate of this relay is multiplied by their number.
 bool Relay::delays_client() const {
+  const io::Duration took = relays_.ports_.clock.monotonic() - began_;
+  if (2 * waited_ < took) return false;
+  const bool avoided = relays_.ports_.replication.writer().avoids(to_);
+  if (avoided && waited_ >= min_peer_hedge_delay) return relays_.has_faster(to_);
   // Switching would resend all these bytes to another peer while the client waits for its response.
   if (acknowledged_ + feed_->taken() > relays_.options_.max_abandoned_bytes) return false;
-  const io::Duration took = relays_.ports_.clock.monotonic() - began_;
-  if (waited_ < relays_.options_.slow_after || 2 * waited_ < took) return false;
+  if (waited_ < relays_.options_.slow_after) return false;
   const auto seconds = static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::seconds>(took).count());
   const std::uint64_t all = feed_->taken() * relays_.active_relays_;
   return all < relays_.options_.slow_rate * seconds && relays_.has_faster(to_);

@@ -58,7 +58,7 @@ struct ReplicationOptions {
   io::Duration peer_queue_timeout = std::chrono::seconds(1);
   // How long a send or a fetch of this node may wait for its concurrency limit.
   io::Duration local_queue_timeout = std::chrono::seconds(30);
-  // How long a slow peer ranks behind the other live peers as a target for new replicas.
+  // How long a peer that delayed a relay ranks behind the other live peers as a target for new replicas.
   io::Duration slow_peer_penalty = std::chrono::minutes(10);
 };
 

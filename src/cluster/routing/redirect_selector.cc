@@ -49,7 +49,7 @@ bool RedirectSelector::accepts_client(const MemberState& member, const Wanted& w
   if (member.id == members_.self()) return true;
   const std::string& url = member.record.addresses.client;
   return member.alive && may_redirect_to(url, wanted.traits) && urls_.usable(member.id, url) &&
-         heartbeats_.fresh(member.id) && !heartbeats_.leaving(member.id);
+         heartbeats_.fresh(member.id) && !heartbeats_.leaving(member.id) && !members_.avoids(member.id);
 }
 
 std::vector<Source> RedirectSelector::find_sources(const MemberList& members, const catalog::Placement& placement,
@@ -98,6 +98,9 @@ Result<std::optional<RedirectSelector::Candidate>> RedirectSelector::choose(cata
   HANSA_TRY(const auto placement, placements_.of(view));
   HANSA_TRY(const catalog::Revision since, view.referenced_since_estimate(wanted.digest));
   std::vector<Source> sources = find_sources(members, *placement, wanted, since);
+  if (sources.size() > 1 && members_.avoids(members_.self())) {
+    std::erase_if(sources, [this](const Source& source) { return source.id == members_.self(); });
+  }
   const auto now = clock_.monotonic();
   const std::string request_key = fmt::format("{} {} {}", wanted.client, wanted.digest.text(), wanted.offset);
   const MutexLock guard(mutex_);

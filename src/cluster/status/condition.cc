@@ -55,6 +55,10 @@ bool Condition::lacks(Ability ability) const {
   return found != abilities.end() && !found->second.error.empty();
 }
 
+bool Condition::is_faulty() const {
+  return !ready && std::ranges::any_of(abilities, [](const auto& one) { return !one.second.error.empty(); });
+}
+
 Json encode_condition(const Condition& condition) {
   Json out = with_fields({{"abilities", Json::object()}}, condition);
   for (const auto& [ability, state] : condition.abilities) {

@@ -46,6 +46,8 @@ struct Condition {
   std::uint64_t unobtainable_blobs = 0;  // Blobs of its share that no live member has.
 
   bool lacks(Ability ability) const;
+  // Returns true if it is not ready and has a fault, unlike a node that is only starting.
+  bool is_faulty() const;
   // Returns true if it can keep a replica for another member.
   bool can_store() const { return !lacks(Ability::write_view) && !lacks(Ability::store_blobs); }
   // Returns true unless its own faults make pushes through it fail.

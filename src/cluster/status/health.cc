@@ -5,9 +5,10 @@
 #include <algorithm>
 #include <map>
 
-#include "catalog/placement/placement.h"
-
+#include "base/json.h"
 #include "base/strings.h"
+#include "catalog/placement/placement.h"
+#include "cluster/speed/speed_rule.h"
 
 namespace hansa::cluster {
 namespace {
@@ -34,8 +35,7 @@ const std::string& id_of(const MemberFigures& member) {
 // Returns true if the member is not ready and has a fault. A member that is only starting is judged by its replicas and
 // its voter instead.
 bool is_faulty(const MemberFigures& member) {
-  if (!member.condition || member.condition->ready) return false;
-  return std::ranges::any_of(member.condition->abilities, [](const auto& one) { return !one.second.error.empty(); });
+  return member.condition && member.condition->is_faulty();
 }
 
 // Adds a sentence for each fault. Members with the same fault share one, because a common cause affects them all.
@@ -54,6 +54,14 @@ void add_faults(const StatusInput& input, std::vector<std::string>& out) {
     for (std::size_t i = 1; i < members.size(); ++i) subject += ", " + id_of(*members[i]);
     out.push_back(subject + " " + std::string(fault_text(ability)) + ": " +
                   members[0]->condition->abilities.at(ability).error);
+  }
+}
+
+void add_slow_members(const StatusInput& input, std::vector<std::string>& out) {
+  for (const MemberFigures& member : input.members) {
+    if (!member.speed.is_slow()) continue;
+    out.push_back("member " + id_of(member) + " is slow: " + slow_cause(member.speed) +
+                  "; the others avoid it where they can until it recovers; check its machine");
   }
 }
 
@@ -199,12 +207,37 @@ void add_stalled_repairs(const StatusInput& input, std::vector<std::string>& out
   }
 }
 
+// Returns true if `leaver` votes in a managed etcd, and the voters among `others` are no majority.
+bool is_needed_for_majority(const StatusInput& input, const MemberFigures& leaver, const Serving& others) {
+  const Json summary = parse_json(input.voters);
+  std::set<std::string> voters;
+  for (const Json& voter : json_member(summary, "members")) {
+    if (!json_flag(voter, "learner")) voters.insert(json_string(voter, "node"));
+  }
+  const auto votes = [&voters](const MemberFigures* member) { return voters.contains(id_of(*member)); };
+  return votes(&leaver) && 2 * std::ranges::count_if(others, votes) <= std::ssize(voters);
+}
+
+MayStop check_pushes_stay_fast(const StatusInput& input, const MemberFigures& leaver, Serving others) {
+  const auto is_slow = [](const MemberFigures* member) { return member->speed.is_slow(); };
+  const auto slow = std::ranges::find_if(others, is_slow);
+  if (slow == others.end() || is_slow(&leaver)) return {.may = true, .reason = {}};
+  const std::string id = id_of(**slow);
+  std::erase_if(others, is_slow);
+  const bool can_store =
+      input.bucket ? !others.empty() : others.size() >= input.layout.write_copies && !lacks_second_zone(input, others);
+  if (can_store && !is_needed_for_majority(input, leaver, others)) return {.may = true, .reason = {}};
+  return refuse("every push would have to wait for member " + id + ", which is slow; repair or replace that one first");
+}
+
 // A stateless node stores nothing, so only the service matters.
 MayStop may_stop_stateless(const StatusInput& input, const MemberFigures& leaver) {
-  const auto remains = [&](const MemberFigures& other) {
-    return &other != &leaver && other.state.alive && (!other.condition || other.condition->ready);
-  };
-  if (std::ranges::any_of(input.members, remains)) return {.may = true, .reason = {}};
+  Serving others;
+  for (const MemberFigures& other : input.members) {
+    if (&other != &leaver && other.state.alive && (!other.condition || other.condition->ready))
+      others.push_back(&other);
+  }
+  if (!others.empty()) return check_pushes_stay_fast(input, leaver, others);
   return refuse("no other member is alive and ready, so pulls and pushes would fail; no data would be lost");
 }
 
@@ -217,6 +250,7 @@ std::vector<std::string> degraded_stateless(const StatusInput& input) {
                   "move between the two nodes fail until that address is reachable (cluster.node.peer)");
   }
   add_faults(input, out);
+  add_slow_members(input, out);
   out.insert(out.end(), input.also_degraded.begin(), input.also_degraded.end());
   return out;
 }
@@ -257,6 +291,7 @@ MayStop may_stop(std::string_view id, const StatusInput& input) {
                   " required members would be available to store replicas");
   }
   if (lacks_second_zone(input, others)) return refuse("pushes would fail: only one zone could store replicas");
+  if (MayStop fast = check_pushes_stay_fast(input, *leaver, others); !fast.may) return fast;
   if (is_partial(input)) return check_shares_stay_available(input, *leaver, others);
   return check_blobs_stay_available(input, *leaver, others);
 }
@@ -318,6 +353,7 @@ std::vector<std::string> degraded(const StatusInput& input) {
                   (address.empty() ? "" : " (peer address " + address + ")"));
   }
   add_faults(input, out);
+  add_slow_members(input, out);
   const bool cluster = !input.cluster.empty() || input.members.size() > 1;
   const std::size_t alive = serving(input).size();
   if (cluster && alive < input.layout.write_copies) {

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/io/peer_records.h"
 #include "catalog/plan/member_plan.h"
 #include "cluster/membership/member_names.h"
 #include "cluster/membership/membership.h"
@@ -25,6 +26,7 @@ struct MemberFigures {
   std::string error = {};                                  // Why it does not, if that is known.
   bool scanning = false;                                   // See AliveHints.
   std::shared_ptr<const Condition> condition = nullptr;    // Null if it does not respond or reports none.
+  io::PeerRecord speed = {};
 };
 
 struct StatusInput {
@@ -63,6 +65,7 @@ struct MayStop {
 // Checks whether the cluster keeps working without member `id`: pushes reach their write quorum, every blob of that
 // member is available from another one, and etcd keeps its quorum. Members that are down, or not ready because of a
 // fault, do not count, so the failure of a member never turns a refusal into a permission.
+// It also refuses if every push would afterwards have to wait for a slow member.
 MayStop may_stop(std::string_view id, const StatusInput& input);
 
 // Checks whether pushes can continue while member `id` drains, during which its replicas do not count. It does not

@@ -6,6 +6,7 @@
 #include "catalog/plan/format_plan.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/own_record.h"
+#include "cluster/speed/speed_rule.h"
 
 namespace hansa::cluster {
 namespace {
@@ -61,6 +62,12 @@ Json faults_of(const MemberFigures& member) {
   return out;
 }
 
+Json slow_resources_of(const MemberFigures& member) {
+  Json out = Json::array();
+  for (const auto& [resource, others] : member.speed.slow) out.push_back(kind_of(resource).name);
+  return out;
+}
+
 Json member_of(const StatusInput& input, const MemberFigures& member) {
   const MemberState& state = member.state;
   const MayStop stop = may_stop(state.id.value(), input);
@@ -76,6 +83,8 @@ Json member_of(const StatusInput& input, const MemberFigures& member) {
                                      : Json(false)},
           {"unready_reason", member.condition ? member.condition->reason : std::string()},
           {"faults", faults_of(member)},
+          {"slow", slow_resources_of(member)},
+          {"slow_reason", slow_cause(member.speed)},
           {"in_layout", state.in_layout},
           {"zone", state.record.attributes.zone},
           {"weight", state.record.attributes.weight},

@@ -54,7 +54,7 @@ io::Task<Result<void>> Dispatcher::update_term() {
     HANSA_CO_TRY(const bool taken, has_leader(ports_.catalog));
     if (taken) co_return {};
   }
-  const auto held = co_await leader_.hold();
+  const auto held = co_await leader_.hold_unless_slow();
   if (!held && held.error().code == ErrorCode::cancelled) co_return held.error();
   const std::optional<catalog::TaskLeadership> leadership = held.value_or(std::nullopt);
   if (term_ && leadership && leadership->create == term_->leadership().create) co_return {};

@@ -53,6 +53,7 @@ Result<bool> should_lead_updates(catalog::Catalog& catalog, std::span<DatabaseUp
 io::Task<Result<void>> update_due_databases(const Ports& ports, std::span<DatabaseUpdater> updaters) {
   HANSA_CO_TRY(const bool lead, should_lead_updates(ports.catalog, updaters));
   if (!lead) co_return {};
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::wait_if_slow(ports.catalog));
   jobs::TaskLeader leader(ports.store, ports.catalog, std::string(update_task));
   HANSA_CO_TRY(const auto leadership, co_await leader.hold());
   if (!leadership) co_return {};

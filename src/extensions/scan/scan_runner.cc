@@ -59,6 +59,7 @@ Result<bool> ScanRunner::confirm(Job& job) {
 
 io::Task<Result<RunOutcome>> ScanRunner::claim_and_scan(Job& job) {
   const ImageToScan& target = job.request.target;
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::wait_if_slow(ports_.catalog));
   HANSA_CO_TRY(bool due, confirm(job));
   if (!due) co_return RunOutcome::unfinished;
   jobs::TaskLeader leader(ports_.store, ports_.catalog, claim_name(target.digest));

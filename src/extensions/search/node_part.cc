@@ -46,7 +46,8 @@ std::vector<io::NodeId> peers_to_copy_from(const registry::ClusterDependencies& 
   std::vector<io::NodeId> ids;
   for (const cluster::MemberState& member : group.members.members()) {
     if (member.id == group.members.self() || group.heartbeats.leaving(member.id)) continue;
-    ids.insert(group.heartbeats.fresh(member.id) ? ids.begin() : ids.end(), member.id);
+    ids.insert(group.heartbeats.fresh(member.id) && !group.members.avoids(member.id) ? ids.begin() : ids.end(),
+               member.id);
   }
   return ids;
 }

@@ -28,7 +28,7 @@ Result<std::unique_ptr<ClusterRuntime>> ClusterRuntime::open(Parts parts) {
   runtime->boot_ = parts.identity.next;
   HANSA_TRY(runtime->members_, cluster::Members::open(parts.store, parts.catalog, io::NodeId(parts.identity.node)));
   cluster::MemberDriver::Load load = [raw = runtime.get()] { return raw->load(); };
-  cluster::MemberDriver::Lead lead = [raw = runtime.get()] { return raw->layout_task_.hold(); };
+  cluster::MemberDriver::Lead lead = [raw = runtime.get()] { return raw->layout_task_.hold_unless_slow(); };
   runtime->driver_ =
       std::make_unique<cluster::MemberDriver>(parts.store, parts.catalog, parts.ports.log, parts.identity.node,
                                               std::move(load), std::move(lead), parts.options.cluster->repair_delay);
@@ -114,8 +114,7 @@ void ClusterRuntime::attach_remote_blobs() {
   const io::DiskSpace space = ports.disk.space(parts_.options.root).value_or(io::DiskSpace());
   const std::uint64_t min_free = cluster::effective_min_free(space, parts_.options.cluster->min_free_space);
   remote_blobs_ = std::make_unique<cluster::RemoteBlobs>(
-      cluster::RemoteBlobs::Ports{.peers = *ports.peers,
-                                  .members = *members_,
+      cluster::RemoteBlobs::Ports{.members = *members_,
                                   .selector = replication_->selector(),
                                   .cache = {ports.disk, ports.clock, ports.random, ports.log}},
       // No repository of an imported layout can have this name.
@@ -289,6 +288,7 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
     member.silent = !watch_->responds(member.state.id);
     member.state.alive = cluster::is_alive(member.state.alive, !member.silent, health.reachable);
     if (!member.silent) member.condition = heartbeats_->condition_of(member.state.id);
+    member.speed = parts_.catalog.peer_records().of(member.state.id);
   }
   input.metadata_writable = health.reachable && !health.out_of_space;
   input.blobs = blob_counter_->count();

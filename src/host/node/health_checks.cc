@@ -16,11 +16,15 @@ constexpr cluster::ProbeSchedule disk_schedule{.interval = std::chrono::seconds(
 constexpr cluster::ProbeSchedule remote_schedule{.interval = std::chrono::seconds(40), .proved_by_start = true};
 constexpr std::size_t disk_probe_bytes = 4 * KiB;
 constexpr std::uint64_t min_view_space = 256 * KiB;  // Enough for the pages of a large commit.
+// A process with a tenth of the usual period of a CPU quota does not run for this long without a break.
+constexpr io::Duration cpu_probe_sleep = std::chrono::milliseconds(20);
+constexpr io::Duration bucket_probe_limit = std::chrono::seconds(15);
 constexpr std::size_t probe_operation_bytes = 12;
 
 // The file has a name only for a moment, so that neither a crash nor a copy of the directory keeps it.
-Result<std::unique_ptr<io::File>> create_nameless(io::Disk& disk, const std::string& directory) {
-  const std::string path = directory + "/.probe";
+Result<std::unique_ptr<io::File>> create_nameless(io::Disk& disk, const std::string& directory,
+                                                  const char* name = ".probe") {
+  const std::string path = directory + "/" + name;
   HANSA_TRY(auto file, disk.open(path, io::OpenMode::create));
   if (auto removed = disk.remove(path); !removed && removed.error().code != ErrorCode::not_found)
     return removed.error();
@@ -88,7 +92,70 @@ io::Outcomes uploads_of(const std::vector<ProbedBucket>& buckets) {
   return sum;
 }
 
+// Syncs or reads the same block each time, so that it does not wait for the file system's journal, which uploads fill.
+class DiskProbe {
+ public:
+  DiskProbe(const Ports& ports, std::string root, bool reads) : ports_(ports), root_(std::move(root)), reads_(reads) {}
+
+  // The thread takes the time, so that a busy event loop does not count. A simulated clock stands still during blocking
+  // work, and only the task sees the time pass.
+  io::Task<Result<io::Duration>> run() {
+    const io::MonotonicTime began = ports_.clock.monotonic();
+    auto work = [this] { return measure(); };
+    HANSA_CO_TRY(const io::Duration took, co_await io::blocking(io::Pool::probes, std::move(work)));
+    co_return took > io::Duration::zero() ? took : ports_.clock.monotonic() - began;
+  }
+
+ private:
+  Result<void> write(io::File& file) {
+    HANSA_RETURN_IF_ERROR(file.write(0, block_));
+    return file.sync();
+  }
+  Result<io::Duration> measure() {
+    auto file = std::move(file_);  // An error closes it.
+    if (!file) {
+      HANSA_TRY(file, create_nameless(ports_.disk, root_, reads_ ? ".probe-read" : ".probe-sync"));
+      if (reads_) HANSA_RETURN_IF_ERROR(write(*file));
+    }
+    if (reads_) file->drop_cache();
+    const io::MonotonicTime began = ports_.clock.monotonic();
+    if (reads_) {
+      HANSA_RETURN_IF_ERROR(file->read(0, block_));
+    } else {
+      HANSA_RETURN_IF_ERROR(write(*file));
+    }
+    file_ = std::move(file);
+    return ports_.clock.monotonic() - began;
+  }
+
+  const Ports& ports_;
+  const std::string root_;
+  const bool reads_;
+  std::vector<std::byte> block_ = std::vector<std::byte>(disk_probe_bytes, std::byte{'p'});
+  std::unique_ptr<io::File> file_;
+};
+
+io::Task<Result<io::Duration>> time_bucket(const Ports* ports, std::string node) {
+  const io::MonotonicTime began = ports->clock.monotonic();
+  auto request = probe_path(*ports->stores.at(std::string(default_store)), std::move(node));
+  HANSA_CO_RETURN_IF_ERROR(co_await io::with_deadline(bucket_probe_limit, std::move(request)));
+  co_return ports->clock.monotonic() - began;
+}
+
 }  // namespace
+
+cluster::SpeedProbes speed_probes(const Ports& ports, const Options& options) {
+  cluster::SpeedProbes probes;
+  for (const io::Resource resource : {io::Resource::disk_sync, io::Resource::disk_read}) {
+    const auto probe = std::make_shared<DiskProbe>(ports, options.root, resource == io::Resource::disk_read);
+    probes[resource] = [probe] { return probe->run(); };
+  }
+  const auto sleep = [&ports]() -> Result<io::Duration> { return ports.clock.oversleep(cpu_probe_sleep); };
+  probes[io::Resource::cpu] = [sleep] { return io::blocking(io::Pool::probes, sleep); };
+  if (options.bucket)
+    probes[io::Resource::bucket] = [&ports, &options] { return time_bucket(&ports, options.bucket->node); };
+  return probes;
+}
 
 cluster::HealthCheck view_check(io::Disk& disk, std::string root) {
   auto write = [&disk, root = std::move(root)] { return write_like_the_view(disk, root); };

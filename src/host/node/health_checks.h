@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/speed/speed_monitor.h"
 #include "cluster/status/health_monitor.h"
 #include "host/node/node.h"
 #include "host/node/observed_store.h"
@@ -28,5 +29,8 @@ cluster::HealthCheck barrier_check(meta::ReplicatedStore& store, ObservedStore& 
 cluster::HealthCheck commit_check(meta::ReplicatedStore& store, ObservedStore& observed, io::Random& random);
 // Returns the check of the main bucket, and one for those of storage.subPaths if there are any.
 std::vector<cluster::HealthCheck> bucket_checks(const Ports& ports, const BucketOptions& options);
+
+// Returns the probes of the speed of the disk, the CPU and the main bucket. They keep files open in the data directory.
+cluster::SpeedProbes speed_probes(const Ports& ports, const Options& options);
 
 }  // namespace hansa::node

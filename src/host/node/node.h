@@ -232,6 +232,7 @@ struct Options {
   bool restoring = false;
   // Runs the health checks of docs/design/health.md. Without them, a running member is ready unless it drains.
   bool check_health = false;
+  bool measure_speed = false;       // Notices and avoids slow members (docs/design/slow-members.md).
   bool prompt_pull_counts = false;  // Commits pull counts early, for an extension that shows them to users.
   // Each function creates one part (host/node/components.h) of the node that it is given.
   std::vector<std::function<std::unique_ptr<Part>(Node&)>> parts;
@@ -279,6 +280,7 @@ struct HealthSummary {
   std::uint64_t unavailable_blobs = 0;
   std::uint64_t assigned_bytes = 0;         // Of this node.
   std::map<std::string, bool> faults = {};  // Whether this node lacks each ability, by its name.
+  std::map<std::string, bool> slow = {};    // Whether this node is slow in each resource. Empty on a single node.
 };
 
 class Node {

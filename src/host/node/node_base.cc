@@ -203,12 +203,24 @@ cluster::PeerDispatch NodeBase::peer_verbs() {
   cluster::PeerDispatch dispatch;
   registry_->serve(dispatch);
   read_leases_->serve(dispatch);
+  cluster::SpeedMonitor::serve(dispatch);
   for (const auto& part : parts_) part->serve(dispatch);
   return dispatch;
 }
 
 void NodeBase::start_health(meta::ReplicatedStore* store, cluster::HealthMonitor::Peers peers,
                             std::vector<cluster::HealthCheck> checks) {
+  if (options_.measure_speed && peers.members != nullptr) {
+    const cluster::SpeedMonitor::Ports ports{.peers = *ports_.peers,
+                                             .members = *peers.members,
+                                             .heartbeats = *peers.heartbeats,
+                                             .records = catalog_->peer_records(),
+                                             .clock = ports_.clock,
+                                             .log = ports_.log,
+                                             .traffic = ports_.traffic};
+    speed_ = std::make_unique<cluster::SpeedMonitor>(ports, speed_probes(ports_, options_));
+    scope_.spawn("measure the speed", speed_->run(scope_));
+  }
   if (!options_.check_health) return;
   if (options_.bucket) {
     for (auto& check : stateless_view_checks(ports_.disk, options_.root)) checks.push_back(std::move(check));
@@ -247,6 +259,7 @@ io::Task<void> NodeBase::end_work() {
 }
 
 void NodeBase::close_registry() {
+  speed_.reset();
   components_.reset();
   maintenance_.reset();
   for (const auto& part : parts_ | std::views::reverse) part->release();
@@ -273,13 +286,19 @@ HealthSummary NodeBase::health() {
   }
   const auto input = collect_status();
   if (!input) return {.faults = std::move(faults)};
+  std::map<std::string, bool> slow;
+  if (options_.cluster) {
+    const io::PeerRecord own = catalog_->peer_records().of(io::NodeId(input->self));
+    for (const auto& kind : cluster::resource_kinds()) slow.emplace(kind.name, own.slow.contains(kind.resource));
+  }
   const auto share = input->blobs.shares.find(input->self);
   return {.health = cluster::health_of(*input),
           .under_replicated_blobs = cluster::under_replicated_blobs(*input),
           .replicas = input->layout.replicas,
           .unavailable_blobs = cluster::unavailable_blobs(*input),
           .assigned_bytes = share == input->blobs.shares.end() ? 0 : share->second.bytes,
-          .faults = std::move(faults)};
+          .faults = std::move(faults),
+          .slow = std::move(slow)};
 }
 
 Status NodeBase::status() {

@@ -17,6 +17,7 @@
 #include "base/mutex.h"
 #include "catalog/catalog.h"
 #include "cluster/read_lease/service.h"
+#include "cluster/speed/speed_monitor.h"
 #include "cluster/status/health_monitor.h"
 #include "cluster/status/traffic_history.h"
 #include "host/node/components.h"
@@ -122,6 +123,7 @@ class NodeBase : public Node {
   std::atomic<bool> running_ = false;  // From the end of open() until stop().
 
  private:
+  std::unique_ptr<cluster::SpeedMonitor> speed_;  // Null without peers or Options::measure_speed.
   registry::Hooks hooks_;
   std::optional<Components> components_;
   std::vector<std::unique_ptr<Part>> parts_;

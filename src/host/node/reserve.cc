@@ -43,6 +43,7 @@ class FileWithReserve final : public io::File {
   }
   Result<std::size_t> read(std::uint64_t offset, Bytes out) override { return file_->read(offset, out); }
   Result<void> sync() override { return file_->sync(); }  // A failed sync must not be repeated (P1).
+  void drop_cache() override { file_->drop_cache(); }
   void start_writeback(std::uint64_t offset, std::uint64_t length) override { file_->start_writeback(offset, length); }
   Result<std::uint64_t> size() override { return file_->size(); }
   Result<std::uint64_t> links() override { return file_->links(); }

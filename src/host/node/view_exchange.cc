@@ -184,7 +184,8 @@ io::Task<Result<std::uint64_t>> ViewExchange::view_bytes() {
 
 io::Task<Result<io::PeerResponse>> ViewExchange::answer_size() {
   HANSA_CO_TRY(const std::uint64_t bytes, co_await view_bytes());
-  co_return io::PeerResponse{.result = format_json({{"bytes", bytes}}), .body = nullptr};
+  co_return io::PeerResponse{.result = format_json({{"bytes", bytes}, {"slow", members_.avoids(members_.self())}}),
+                             .body = nullptr};
 }
 
 // The returned file is already unlinked, so its space is freed even if the process crashes.

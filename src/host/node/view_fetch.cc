@@ -60,8 +60,12 @@ io::Task<Result<std::string>> ViewFetch::fetch(std::unique_ptr<meta::sqlite::Rea
 io::Task<Result<std::string>> ViewFetch::fetch_from(Request request) {
   make_reachable(request.peers);
   const std::string path = directory_ + "/" + std::string(fetched_view_name);
-  for (const auto& peer : request.peers) {
-    auto copied = co_await copy_from(peer.id, path, request);
+  for (std::size_t i = 0; i < request.peers.size(); ++i) {
+    const Peer peer = request.peers[i];
+    auto copied = co_await copy_from(peer, path, request);
+    if (!copied && copied.error().code == ErrorCode::precondition && !peer.even_if_slow) {
+      request.peers.emplace_back(peer).even_if_slow = true;
+    }
     if (copied) {
       log_.info("copied the view of the metadata from a peer", {{"peer", peer.id.value()}});
       co_return path;
@@ -75,19 +79,23 @@ io::Task<Result<std::string>> ViewFetch::fetch_from(Request request) {
   co_return no_peer_error();
 }
 
-io::Task<Result<std::uint64_t>> ViewFetch::ask_size(io::NodeId peer) {
-  auto call = peers_.call(std::move(peer), {.verb = "view.size", .arguments = "{}", .body = nullptr});
+io::Task<Result<std::uint64_t>> ViewFetch::ask_size(Peer peer) {
+  auto call = peers_.call(peer.id, {.verb = "view.size", .arguments = "{}", .body = nullptr});
   HANSA_CO_TRY(const auto answer, co_await io::with_deadline(view_size_timeout, std::move(call)));
-  co_return find_json_number(parse_json(answer.result), "bytes").value_or(0);
+  const Json result = parse_json(answer.result);
+  if (json_flag(result, "slow") && !peer.even_if_slow) {
+    co_return make_error(ErrorCode::precondition, "the peer is slow, so the others are asked first");
+  }
+  co_return find_json_number(result, "bytes").value_or(0);
 }
 
-io::Task<Result<void>> ViewFetch::copy_from(io::NodeId peer, std::string path, const Request& request) {
+io::Task<Result<void>> ViewFetch::copy_from(Peer peer, std::string path, const Request& request) {
   const auto size = co_await ask_size(peer);
   // An older version lacks that verb. It can still send a copy, but cannot encrypt it.
   if (!size && (size.error().code != ErrorCode::unsupported || !request.secret.current.empty())) co_return size.error();
   if (request.on_progress) request.on_progress(0, size.value_or(0));
   const std::chrono::seconds copying(static_cast<std::int64_t>(size.value_or(0) / min_view_copy_bytes_per_second));
-  auto call = peers_.call(std::move(peer), {.verb = "view.copy", .arguments = "{}", .body = nullptr});
+  auto call = peers_.call(peer.id, {.verb = "view.copy", .arguments = "{}", .body = nullptr});
   HANSA_CO_TRY(const auto answer, co_await io::with_deadline(view_copy_first_byte_timeout + copying, std::move(call)));
   if (!answer.body) co_return make_error(ErrorCode::corrupt, "the peer's response has no body");
   const Json result = parse_json(answer.result);

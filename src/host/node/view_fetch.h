@@ -43,9 +43,10 @@ class ViewFetch {
   struct Peer {
     io::NodeId id;
     std::string address;
+    bool even_if_slow = false;
   };
   struct Request {
-    std::vector<Peer> peers;  // They are asked in this order.
+    std::vector<Peer> peers;  // They are asked in this order, except that a slow one comes last.
     KeyRing secret = {};      // If it is not empty, the copy must be encrypted with it.
     std::function<void(std::uint64_t bytes, std::uint64_t total)> on_progress = nullptr;
   };
@@ -54,8 +55,8 @@ class ViewFetch {
  private:
   Result<std::vector<Peer>> peers_of(std::unique_ptr<meta::sqlite::ReadTransaction> stale) const;
   void make_reachable(const std::vector<Peer>& peers);
-  io::Task<Result<void>> copy_from(io::NodeId peer, std::string path, const Request& request);
-  io::Task<Result<std::uint64_t>> ask_size(io::NodeId peer);
+  io::Task<Result<void>> copy_from(Peer peer, std::string path, const Request& request);
+  io::Task<Result<std::uint64_t>> ask_size(Peer peer);  // Fails with ErrorCode::precondition if it is slow.
 
   io::Disk& disk_;
   Logger& log_;

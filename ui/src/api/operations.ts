@@ -14,6 +14,7 @@ export interface Member {
   alive: boolean;
   ready?: boolean | null;
   unready_reason?: string;
+  slow_reason?: string;
   faults?: Record<string, string>;
   in_layout?: boolean;
   zone?: string;

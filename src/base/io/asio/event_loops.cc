@@ -29,7 +29,8 @@ struct EventLoops::Impl {
         auth("auth", sizes.auth),
         maintenance("maintenance", sizes.maintenance),
         names("names", sizes.names),
-        programs("programs", sizes.programs) {}
+        programs("programs", sizes.programs),
+        probes("probes", sizes.probes) {}
 
   WorkerPool& pool(Pool kind) {
     switch (kind) {
@@ -42,6 +43,7 @@ struct EventLoops::Impl {
       case Pool::maintenance: return maintenance;
       case Pool::names: return names;
       case Pool::programs: return programs;
+      case Pool::probes: return probes;
     }
     HANSA_ASSERT(false, "every Pool value has a worker pool");
   }
@@ -56,6 +58,7 @@ struct EventLoops::Impl {
   WorkerPool maintenance;
   WorkerPool names;
   WorkerPool programs;
+  WorkerPool probes;
   std::vector<std::unique_ptr<Loop>> loops;
   std::vector<std::thread> threads;
   std::optional<Simulation> simulation;
@@ -106,7 +109,7 @@ void EventLoops::prioritize_pulls() {
 void EventLoops::stop() {
   // Stop the pools first, so that the loops still run the completions that the pools post.
   for (WorkerPool* pool : {&impl_->disk, &impl_->sync, &impl_->metadata, &impl_->commit, &impl_->query, &impl_->auth,
-                           &impl_->maintenance, &impl_->names, &impl_->programs}) {
+                           &impl_->maintenance, &impl_->names, &impl_->programs, &impl_->probes}) {
     pool->stop();
   }
   if (impl_->threads.empty()) return;

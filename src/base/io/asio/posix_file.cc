@@ -70,6 +70,10 @@ void PosixFile::start_writeback(std::uint64_t offset, std::uint64_t length) {
   ::sync_file_range(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(length), SYNC_FILE_RANGE_WRITE);
 }
 
+void PosixFile::drop_cache() {
+  ::posix_fadvise(fd_.get(), 0, 0, POSIX_FADV_DONTNEED);
+}
+
 Result<void> PosixFile::truncate(std::uint64_t length) {
   if (retry([&] { return ::ftruncate(fd_.get(), static_cast<off_t>(length)); }) < 0) {
     return path_error("truncate", path_);

@@ -33,6 +33,7 @@ class PosixFile final : public File {
   Result<void> write(std::uint64_t offset, ConstBytes data) override;
   Result<void> sync() override;
   void start_writeback(std::uint64_t offset, std::uint64_t length) override;
+  void drop_cache() override;
   Result<void> truncate(std::uint64_t length) override;
   Result<std::uint64_t> size() override;
   Result<std::uint64_t> links() override;

@@ -2,6 +2,7 @@
 #include <time.h>
 
 #include <cerrno>
+#include <thread>
 
 #include "base/assert.h"
 #include "base/io/asio/event_loops.h"
@@ -20,6 +21,11 @@ class RealClock final : public Clock {
   WallTime wall() const override { return WallTime(read_clock(CLOCK_REALTIME)); }
   MonotonicTime monotonic() const override { return {read_clock(CLOCK_MONOTONIC)}; }
   BootTime boot() const override { return {read_clock(CLOCK_BOOTTIME)}; }
+  Duration oversleep(Duration time) const override {
+    const MonotonicTime due = monotonic() + time;
+    std::this_thread::sleep_for(time);
+    return monotonic() - due;
+  }
 };
 
 class KernelRandom final : public Random {

@@ -20,7 +20,8 @@ constexpr io::Duration roster_timeout = std::chrono::seconds(1);
 constexpr std::size_t max_roster_bytes = max_cache_nodes * 1024;
 
 bool serves_caches(const registry::ClusterDependencies& cluster, const cluster::MemberState& member) {
-  return member.alive && !cluster.heartbeats.leaving(member.id);
+  const bool avoided = member.id != cluster.members.self() && cluster.members.avoids(member.id);
+  return member.alive && !avoided && !cluster.heartbeats.leaving(member.id);
 }
 
 }  // namespace

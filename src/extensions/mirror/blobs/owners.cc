@@ -110,7 +110,8 @@ std::vector<io::NodeId> Owners::before_self(const oci::Digest& digest) const {
   const io::NodeId& self = cluster_->members.self();
   std::vector<cluster::Source> rest = {{.id = self}};
   for (const cluster::MemberState& member : cluster_->members.members()) {
-    if (member.alive && member.id != self && !cluster_->heartbeats.leaving(member.id))
+    if (member.alive && member.id != self && !cluster_->heartbeats.leaving(member.id) &&
+        !cluster_->members.avoids(member.id))
       rest.push_back({.id = member.id});
   }
   const std::string key = cluster::source_key(digest, 0);

@@ -98,7 +98,7 @@ io::Task<Result<void>> Evictor::round() {
   }
   HANSA_CO_TRY(const bool follower, another_node_leads());  // Saves the lease that hold() would ask for.
   if (follower) co_return {};
-  HANSA_CO_TRY(const auto task, co_await leader_.hold());
+  HANSA_CO_TRY(const auto task, co_await leader_.hold_unless_slow());
   if (!task) co_return {};
   if (std::exchange(led_, task->create) != task->create) {
     // The previous leader may have evicted more than the scan saw.

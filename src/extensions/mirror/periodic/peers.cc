@@ -7,7 +7,7 @@ Peers responsive_peers(registry::ClusterDependencies cluster) {
     std::vector<std::string> ids;
     for (const auto& member : cluster.members.members()) {
       if (member.id == cluster.members.self() || cluster.heartbeats.leaving(member.id)) continue;
-      if (cluster.heartbeats.fresh(member.id)) ids.push_back(member.id.value());
+      if (cluster.heartbeats.fresh(member.id) && !cluster.members.avoids(member.id)) ids.push_back(member.id.value());
     }
     return ids;
   };

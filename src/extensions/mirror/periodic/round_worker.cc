@@ -84,6 +84,7 @@ Result<std::optional<RoundRecord>> RoundWorker::due_round() {
 
 Shards RoundWorker::available(const RoundRecord& record) const {
   const bool stalled = ports_.clock.monotonic() - progress_->since >= takeover_delay;
+  if (!stalled && !peers_.empty() && ports_.catalog.peer_records().is_self_slow()) return {};
   return stalled ? ~record.done : shards_of_node(key_, ports_.node, peers_) & ~record.done;
 }
 

@@ -274,7 +274,7 @@ io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& c
   }
   if (taken) co_return co_await watch_leader(rule, {taken->key, taken->create});
   jobs::TaskLeader leader(rule.ports.store, rule.ports.catalog, task);
-  HANSA_CO_TRY(const auto leadership, co_await leader.hold());
+  HANSA_CO_TRY(const auto leadership, co_await leader.hold_unless_slow());
   if (!leadership) co_return {};
   HANSA_CO_TRY(const catalog::Revision newest, co_await newest_revision(rule));
   const auto sign = [&rule, newest, mapping = mapping_of(rule.settings)](RuleRecord& record) {
@@ -291,7 +291,7 @@ io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& c
   WorkerTerm term(rule, backlog, counters, *leadership, (co_await io::current_context()).executor());
   term.start();
   while (epoch.create != 0 && co_await io::sleep_for(worker_tick)) {
-    const auto held = co_await leader.hold();
+    const auto held = co_await leader.hold_unless_slow();
     const auto record = read_rule_record(rule);
     if (!held || !*held || (*held)->create != leadership->create || !record || record->create != epoch.create) break;
     if (record->record.answered_challenges != record->record.challenges && !co_await edit_rule(rule, sign)) break;

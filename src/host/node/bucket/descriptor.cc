@@ -203,6 +203,12 @@ io::Task<Result<void>> probe_access(object_store::ObjectStore& store, std::strin
   co_return {};
 }
 
+io::Task<Result<void>> probe_path(object_store::ObjectStore& store, std::string node) {
+  const auto info = co_await store.head(probe_key(node));
+  if (!info && info.error().code != ErrorCode::not_found) co_return info.error();
+  co_return {};
+}
+
 io::Task<Result<std::optional<Descriptor>>> read_descriptor(object_store::ObjectStore& store,
                                                             MetadataLocation configured) {
   HANSA_CO_TRY(auto descriptor, co_await fetch_descriptor(store, configured));

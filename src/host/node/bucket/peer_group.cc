@@ -113,7 +113,7 @@ bucket::Peers PeerGroup::cache_peers() const {
     for (const auto& member : members_->members()) {
       const bool usable =
           member.id != members_->self() && heartbeats_.fresh(member.id) && !heartbeats_.leaving(member.id);
-      if (usable) ids.push_back(member.id);
+      if (usable && !members_->avoids(member.id)) ids.push_back(member.id);
     }
     return ids;
   };
@@ -188,19 +188,22 @@ cluster::MemberLoad PeerGroup::sample_load() const {
   return load;
 }
 
-// A member that is about to stop comes last, so that the writer changes before it is gone.
+// A member that is about to stop comes last, so that the writer changes before it is gone. A slow one comes
+// just before it, because every commit waits for the writer.
 std::vector<io::NodeId> PeerGroup::ranked_writers() const {
   std::vector<io::NodeId> ids{members_->self()};
   for (const auto& member : members_->members()) {
     if (member.id != members_->self() && heartbeats_.fresh(member.id)) ids.push_back(member.id);
   }
   std::vector<io::NodeId> ranked;
+  std::vector<io::NodeId> avoided;
   std::vector<io::NodeId> leaving;
   std::ranges::sort(ids);
   for (io::NodeId& id : ids) {
-    auto& group = heartbeats_.leaving(id) ? leaving : ranked;
+    auto& group = heartbeats_.leaving(id) ? leaving : members_->avoids(id) ? avoided : ranked;
     group.push_back(std::move(id));
   }
+  ranked.insert(ranked.end(), avoided.begin(), avoided.end());
   ranked.insert(ranked.end(), leaving.begin(), leaving.end());
   heartbeats_.follow(ranked.front());
   return ranked;
@@ -246,6 +249,7 @@ void PeerGroup::add_status(cluster::StatusInput& input) const {
     member.error = std::move(report.error);
     member.state.load = report.load;
     if (member.state.alive) member.condition = heartbeats_.condition_of(id);
+    member.speed = parts_.catalog.peer_records().of(id);
     if (id == members_->self()) {
       registered = true;
       member.state.load.applied = input.newest;

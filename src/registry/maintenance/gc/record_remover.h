@@ -18,7 +18,9 @@ class RecordRemover {
       : store_(store), catalog_(catalog), clock_(clock), leader_(store, catalog, "collect") {}
 
   // Returns the leadership that each plan must compare, or std::nullopt if another node is the leader.
-  io::Task<Result<std::optional<catalog::TaskLeadership>>> hold_leadership() { return leader().hold(); }
+  io::Task<Result<std::optional<catalog::TaskLeadership>>> hold_leadership() {
+    return extra_ ? extra_->hold() : leader_.hold_unless_slow();
+  }
   void release_leadership() { leader_.release(); }
 
   // Between these two calls, this node may remove records although another node leads the task "collect", because it

@@ -275,7 +275,7 @@ io::Task<Result<bool>> Counters::fold() {
   HANSA_CO_TRY(const auto first, ports_.catalog.read(&catalog::Snapshot::pull_batches, 1));
   if (first.empty()) co_return false;
   for (int i = 0; i < max_folds; ++i) {
-    HANSA_CO_TRY(const auto task, co_await leader_.hold());
+    HANSA_CO_TRY(const auto task, co_await leader_.hold_unless_slow());
     if (!task) co_return true;
     catalog::Planner plan = [task](const catalog::Planning& planning) { return plan_fold(planning, *task); };
     HANSA_CO_TRY(const auto folded, co_await ports_.catalog.submit(std::move(plan), catalog::Weight::heavy));

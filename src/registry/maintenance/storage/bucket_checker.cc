@@ -106,7 +106,7 @@ io::Task<Result<io::Duration>> BucketChecker::time_until_turn() {
   const io::Duration poll = first_wait(options_, options_.scrub_interval);
   HANSA_CO_TRY(bool due, is_due());
   if (!due) co_return poll;
-  HANSA_CO_TRY(const auto leadership, co_await leader_.hold());
+  HANSA_CO_TRY(const auto leadership, co_await leader_.hold_unless_slow());
   HANSA_CO_TRY(due, is_due());  // The view may only now show the scrub of the previous leader.
   co_return leadership&& due ? io::Duration::zero() : poll;
 }

@@ -37,14 +37,15 @@ function StateCell({ status, member }: MemberProps) {
   const role = member.role === 'store' ? 'storage member' : member.role;
   const state = member.state === 'active' ? '' : `, ${member.state}`;
   const unready = member.alive && member.ready === false && !state ? ', not ready' : '';
+  const slow = member.alive && member.slow_reason ? ', slow' : '';
   const purpose = member.in_layout || status.bucket ? role : `${role}, stores no replicas`;
   return (
     <Cell
       name="state"
-      tone={`dotted ${!member.alive || hasFault(member) ? 'bad' : state || unready ? 'warn' : 'good'}`}
-      detail={(unready && member.unready_reason) || purpose}
+      tone={`dotted ${!member.alive || hasFault(member) ? 'bad' : state || unready || slow ? 'warn' : 'good'}`}
+      detail={(unready && member.unready_reason) || member.slow_reason || purpose}
     >
-      {(member.alive ? 'alive' : 'dead') + state + unready}
+      {(member.alive ? 'alive' : 'dead') + state + unready + slow}
     </Cell>
   );
 }

@@ -1,0 +1,140 @@
+// Tests that complete members notice a slow disk or link, work around it, and take the member back. Time is simulated.
+#include <gtest/gtest.h>
+
+#include "catalog/jobs/task_leader.h"
+#include "sim/sim_cluster.h"
+#include "sim/workloads/fault_loop.h"
+#include "sim/workloads/image.h"
+
+namespace hansa::sim::slow_members_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+class SlowMembers : public ::testing::Test {
+ protected:
+  void start() {
+    cluster.measure_speed();
+    cluster.start_all();
+    ASSERT_TRUE(cluster.wait_until_joined(1min));
+    world.run_for(10s);
+  }
+  // Counts the members that know the last one to be slow in the resource.
+  std::size_t witnesses(io::Resource resource) {
+    std::size_t count = 0;
+    for (std::size_t i = 0; i < cluster.size(); ++i) count += records(i).of(cluster.id(2)).slow.count(resource);
+    return count;
+  }
+  io::PeerRecords& records(std::size_t i) { return cluster.node(i)->catalog().peer_records(); }
+  bool is_any_slow() { return records(0).is_self_slow() || records(1).is_self_slow() || records(2).is_self_slow(); }
+  // Pushes new blobs through the first member, and returns the longest time that one took.
+  io::Duration longest_push(std::size_t size) {
+    io::Duration longest{};
+    for (int i = 0; i < 8; ++i) {
+      world.run_for(300ms);
+      content = std::to_string(world.events()) + std::string(size, 'x');
+      io::MemorySource source(as_bytes(content));
+      const io::Duration began = world.now();
+      const auto push = [&](registry::Registry& to) { return to.push_blob(client(), app, sha256(content), source); };
+      EXPECT_TRUE(run(world, clients, cluster.call<Result<void>>(0, push)).value());
+      EXPECT_GE(cluster.replica_count(sha256(content)), 2U);
+      longest = std::max(longest, world.now() - began);
+    }
+    return longest;
+  }
+  void expect_avoided(io::Resource resource) {
+    world.run_for(12s);
+    EXPECT_EQ(witnesses(resource), 3U);
+    EXPECT_FALSE(records(0).is_self_slow() || records(1).is_self_slow());
+    EXPECT_EQ(cluster.node(0)->health().health, cluster::Health::degraded);
+    EXPECT_LT(longest_push(30 * KiB), 100ms);
+    EXPECT_LT(longest_push(300 * KiB), 100ms);
+  }
+  void expect_taken_back() {
+    world.run_for(25s);
+    EXPECT_EQ(cluster.node(0)->health().health, cluster::Health::healthy);
+  }
+
+  World world{{.seed = 3, .order = Order::between_executors}};
+  SimExecutor clients{world, "clients"};
+  SimCluster cluster{world, {}};
+  const oci::RepositoryName app = *oci::RepositoryName::parse("team/app");
+  std::string content;
+};
+
+TEST_F(SlowMembers, SlowSyncsAreAvoidedUntilTheyRecover) {
+  start();
+  cluster.disk(2).set_sync_delay(100ms);
+  expect_avoided(io::Resource::disk_sync);
+  EXPECT_EQ(witnesses(io::Resource::disk_read), 0U);
+  cluster.disk(2).set_sync_delay({});
+  expect_taken_back();
+}
+
+TEST_F(SlowMembers, SlowMemberHandsItsTaskOver) {
+  start();
+  jobs::TaskLeader slow(cluster.node(2)->metadata(), cluster.node(2)->catalog(), "job");
+  jobs::TaskLeader good(cluster.node(0)->metadata(), cluster.node(0)->catalog(), "job");
+  EXPECT_TRUE(run(world, cluster.executor(2), slow.hold_unless_slow()).value());
+  cluster.disk(2).set_sync_delay(100ms);
+  world.run_for(12s);
+  EXPECT_FALSE(run(world, cluster.executor(2), slow.hold_unless_slow()).value());
+  world.run_for(1s);
+  EXPECT_TRUE(run(world, cluster.executor(0), good.hold_unless_slow()).value());
+}
+
+TEST_F(SlowMembers, SlowReadsAreNoticed) {
+  start();
+  cluster.disk(2).set_delay(100ms, 100ms);
+  expect_avoided(io::Resource::disk_read);
+}
+
+TEST_F(SlowMembers, FrozenDiskIsAvoided) {
+  start();
+  cluster.disk(2).set_sync_delay(30s);
+  expect_avoided(io::Resource::disk_sync);
+  cluster.disk(2).set_sync_delay({});
+}
+
+TEST_F(SlowMembers, ThinLinkIsAvoidedUntilItRecovers) {
+  start();
+  cluster.network().set_rate(cluster.id(2), 125'000);
+  expect_avoided(io::Resource::link);
+  cluster.network().set_rate(cluster.id(2), 0);
+  expect_taken_back();
+}
+
+TEST_F(SlowMembers, SecondPeerIsAskedBeforeTheMemberIsNoticed) {
+  start();
+  cluster.disk(2).set_sync_delay(2s);
+  const io::Duration longest = longest_push(100);
+  EXPECT_GT(longest, 400ms);
+  EXPECT_LT(longest, 500ms);
+}
+
+TEST_F(SlowMembers, NobodyIsSlowIfAllAreOrAfterAPause) {
+  start();
+  cluster.executor(2).pause(20s);
+  EXPECT_FALSE(world.run_until([this] { return is_any_slow(); }, 30s));
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    cluster.disk(i).set_sync_delay(2s);
+    cluster.network().set_rate(cluster.id(i), 500'000);
+  }
+  EXPECT_FALSE(world.run_until([this] { return is_any_slow(); }, 30s));
+}
+
+TEST_F(SlowMembers, OnlyMemberOfTheOtherZoneStillGetsEveryBlob) {
+  cluster.customise([](std::size_t i, node::Ports&, node::Options& options) {
+    options.cluster->zone = i == 2 ? "b" : "a";
+    options.cluster->replicas = 2;
+  });
+  start();
+  cluster.disk(2).set_sync_delay(300ms);
+  world.run_for(12s);
+  EXPECT_EQ(witnesses(io::Resource::disk_sync), 3U);
+  EXPECT_GE(longest_push(100), 300ms);
+  EXPECT_TRUE(cluster.has_file(2, sha256(content)));
+}
+
+}  // namespace
+}  // namespace hansa::sim::slow_members_test

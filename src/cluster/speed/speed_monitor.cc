@@ -1,0 +1,168 @@
+#include "cluster/speed/speed_monitor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "cluster/status/condition.h"
+
+namespace hansa::cluster {
+namespace {
+
+constexpr std::size_t echo_bytes = 64 * KiB;
+constexpr io::Duration echo_timeout = std::chrono::milliseconds(900);
+// A request waits for an event loop about this often. A node that is merely busy would otherwise seem to have a bad link.
+constexpr int lags_per_request = 8;
+// A thin link fails many pings, so a report stays in use until this many have failed in a row.
+constexpr std::uint64_t failed_pings_to_forget = 12;
+constexpr std::uint64_t failed_pings_to_avoid = 3;
+
+io::Task<Result<io::PeerResponse>> answer_echo(io::NodeId, io::PeerRequest request) {
+  if (!request.body) co_return make_error(ErrorCode::invalid, "the echo request has no body");
+  HANSA_CO_TRY(std::string bytes,
+               co_await io::with_deadline(2 * echo_timeout, io::read_to_end(request.body, echo_bytes)));
+  co_return io::PeerResponse{.result = "{}", .body = std::make_shared<io::BufferedSource>(std::move(bytes))};
+}
+
+io::Task<Result<void>> call_echo(io::PeerNetwork* peers, io::NodeId to) {
+  io::PeerRequest request{
+      .verb = "echo", .arguments = "{}", .body = std::make_shared<io::BufferedSource>(std::string(echo_bytes, 'e'))};
+  HANSA_CO_TRY(const auto response, co_await peers->call(std::move(to), std::move(request)));
+  if (response.body) HANSA_CO_RETURN_IF_ERROR(co_await io::read_to_end(response.body, echo_bytes));
+  co_return {};
+}
+
+io::PeerRecord peer_record_of(const Condition* condition, const SpeedReport* speed) {
+  return {.unready = condition != nullptr && condition->is_faulty(),
+          .cannot_store = condition != nullptr && !condition->can_store(),
+          .latencies = speed != nullptr ? speed->latencies : io::Latencies(),
+          .slow = speed != nullptr ? speed->slow : io::Latencies()};
+}
+
+}  // namespace
+
+SpeedMonitor::SpeedMonitor(Ports ports, SpeedProbes probes)
+    : ports_(ports), echo_after_(ports.members.self()), traffic_at_(ports.clock.monotonic()) {
+  probes[io::Resource::link] = [this] { return probe_link(); };
+  for (auto& [resource, probe] : probes) {
+    const ResourceKind& kind = kind_of(resource);
+    probed_.push_back(
+        {.kind = kind, .probe = std::move(probe), .tracker = SpeedTracker(kind.floor), .rounds = kind.probe_rounds});
+  }
+}
+
+void SpeedMonitor::serve(PeerDispatch& dispatch) {
+  dispatch.on("echo", answer_echo);
+}
+
+io::Task<void> SpeedMonitor::run(io::TaskScope& scope) {
+  while (true) {
+    const io::MonotonicTime due = ports_.clock.monotonic() + speed_round;
+    if (!co_await io::sleep_for(speed_round)) co_return;
+    if (lags_.size() == speed_samples) lags_.pop_front();
+    lags_.push_back(std::max(ports_.clock.monotonic() - due, io::Duration::zero()));
+    round(scope);
+  }
+}
+
+void SpeedMonitor::round(io::TaskScope& scope) {
+  reports_.clear();
+  for (const MemberState& member : ports_.members.members()) {
+    if (member.id == ports_.members.self() || ports_.heartbeats.leaving(member.id)) continue;
+    HeartbeatMonitor::Report report = ports_.heartbeats.report(member.id);
+    const bool heard = report.speed || report.condition;
+    if (heard && report.failed_pings < failed_pings_to_forget) reports_.emplace(member.id, std::move(report));
+  }
+  SpeedReport own;
+  for (Probed& probed : probed_) advance(scope, probed, own);
+  if (const auto cpu = own.latencies.find(io::Resource::cpu); cpu != own.latencies.end()) {
+    lags_.back() = std::max(lags_.back(), cpu->second);
+  }
+  own.lag = std::ranges::max(lags_);
+  publish(std::move(own));
+}
+
+void SpeedMonitor::advance(io::TaskScope& scope, Probed& probed, SpeedReport& own) {
+  const io::Resource resource = probed.kind.resource;
+  SpeedTracker& tracker = probed.tracker;
+  // A peer that is about to call itself slow needs current figures, since all members may have become slow together.
+  bool urgent = tracker.is_unsettled() || tracker.is_suspected();
+  std::vector<io::Duration> latencies;
+  for (const auto& [id, report] : reports_) {
+    if (!report.speed || !report.speed->latencies.contains(resource)) continue;
+    latencies.push_back(report.speed->latencies.at(resource));
+    urgent = urgent || report.speed->suspected.contains(resource);
+  }
+  if (probed.running || !reports_.empty()) ++probed.rounds;
+  if (probed.running) {
+    // The probe of the link has a short deadline, and the peer may be the slow end.
+    if (resource != io::Resource::link) tracker.add_unfinished(probed.rounds * speed_round);
+  } else if (!reports_.empty() && (urgent || probed.rounds >= probed.kind.probe_rounds)) {
+    probed.rounds = 0;
+    probed.running = true;
+    scope.spawn("speed probe", sample(probed));
+  }
+  const auto others = upper_median(std::move(latencies));
+  tracker.judge(others, 2 * static_cast<int>(max_skipped_rounds(reports_.size())));
+  if (const auto latency = tracker.latency()) own.latencies[resource] = *latency;
+  if (others && tracker.is_slow()) own.slow[resource] = *others;
+  if (others && tracker.is_suspected()) own.suspected[resource] = *others;
+}
+
+io::Task<void> SpeedMonitor::sample(Probed& probed) {
+  const auto took = co_await probed.probe();
+  probed.running = false;
+  if (!took) co_return probed.tracker.forget_samples();  // The health checks report what does not work at all.
+  const bool is_request = probed.kind.resource == io::Resource::link || probed.kind.resource == io::Resource::bucket;
+  probed.tracker.add(*took - (is_request ? lags_per_request : 0) * std::ranges::max(lags_));
+}
+
+// Stays with one peer while it answers quickly. Only a node whose own link is slow thus gets many slow samples.
+io::Task<Result<io::Duration>> SpeedMonitor::probe_link() {
+  std::map<io::NodeId, io::Duration> lags;
+  for (const auto& [id, report] : reports_) {
+    if (report.speed && report.failed_pings < failed_pings_to_report) lags.emplace(id, report.speed->lag);
+  }
+  if (lags.empty()) co_return make_error(ErrorCode::unavailable, "no member responds");
+  const auto next = lags.upper_bound(echo_after_);
+  const auto [peer, lag] = next == lags.end() ? *lags.begin() : *next;
+  const io::MonotonicTime began = ports_.clock.monotonic();
+  const auto echoed = co_await io::with_deadline(echo_timeout, call_echo(&ports_.peers, peer));
+  const io::Duration took = ports_.clock.monotonic() - began;
+  if (!echoed || 2 * took >= kind_of(io::Resource::link).floor) echo_after_ = peer;
+  if (!echoed && echoed.error().code != ErrorCode::timeout) co_return echoed.error();
+  co_return std::min(took - lags_per_request * lag, link_time_by_traffic());
+}
+
+// Returns the time in which the node has recently moved as many bytes as a probe does. A probe waits in the queue of a
+// link that clients fill, but such a link is not thin.
+io::Duration SpeedMonitor::link_time_by_traffic() {
+  if (ports_.traffic == nullptr) return echo_timeout;
+  const std::uint64_t total = ports_.traffic->sent() + ports_.traffic->received();
+  const io::MonotonicTime now = ports_.clock.monotonic();
+  const auto probes = static_cast<std::int64_t>((total - std::exchange(traffic_bytes_, total)) / (2 * echo_bytes));
+  return (now - std::exchange(traffic_at_, now)) / std::max<std::int64_t>(probes, 1);
+}
+
+void SpeedMonitor::publish(SpeedReport own) {
+  const io::NodeId& self = ports_.members.self();
+  io::PeerRecords::Map records{{self, peer_record_of(ports_.heartbeats.condition_of(self).get(), &own)}};
+  for (const auto& [id, report] : reports_) {
+    records[id] = peer_record_of(report.condition.get(), report.speed.get());
+  }
+  keep_one_usable(records);
+  for (const MemberState& member : ports_.members.members()) {
+    if (ports_.heartbeats.report(member.id).failed_pings >= failed_pings_to_avoid) records[member.id].silent = true;
+  }
+  const bool was_slow = ports_.records.is_self_slow();
+  if (records[self].is_slow() && !was_slow) {
+    ports_.log.warn("this node is much slower than the other members, which now avoid it",
+                    {{"reason", slow_cause(records[self])}});
+  } else if (!records[self].is_slow() && was_slow) {
+    ports_.log.info("this node is no longer slower than the other members");
+  }
+  ports_.records.replace(self, std::move(records));
+  ports_.heartbeats.set_speed(std::make_shared<const SpeedReport>(std::move(own)));
+}
+
+}  // namespace hansa::cluster
