@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/oci/clients.h"
 #include "base/strings.h"
 #include "net/cloud/url.h"
 
@@ -39,14 +40,9 @@ HostKind host_kind(const std::string& host) {
 
 }  // namespace
 
-// Programs that embed go-containerregistry can replace its User-Agent, and a refused redirect fails their pull. An
-// unknown client therefore counts as refusing.
 bool follows_private_redirects(std::string_view user_agent) {
-  static constexpr std::array<std::string_view, 14> products = {
-      "Buildah", "buildkit", "containerd", "containers", "cri-o",     "curl",   "docker",
-      "Helm",    "libpod",   "oras",       "oras-go",    "regclient", "skopeo", "Wget"};
-  if (user_agent.contains("go-containerregistry")) return false;
-  return std::ranges::find(products, user_agent.substr(0, user_agent.find('/'))) != products.end();
+  return oci::has_quirk(user_agent, oci::ClientQuirk::follows_private_redirects) &&
+         !oci::has_quirk(user_agent, oci::ClientQuirk::refuses_private_redirects);
 }
 
 bool may_redirect_to(std::string_view url, ClientTraits client) {

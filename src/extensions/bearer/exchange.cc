@@ -63,7 +63,11 @@ std::optional<ExchangePlan> plan_for_own(const auth::UserPassword& sent, const E
     return ExchangePlan{Step::check_password, {sent.user, secret}};
   }
   const std::optional<jose::Claims> claims = jose::peek_claims(secret);
-  if (claims && is_one_of(rules.workload_tokens, *claims))
+  // A token for another audience may be meant for the upstream. Without one, the check refuses it and logs the reason.
+  const auto has_issued = [&](const TokenKind& kind) {
+    return !rules.has_upstream && kind.issuer.is_named_by(*claims);
+  };
+  if (claims && (is_one_of(rules.workload_tokens, *claims) || std::ranges::any_of(rules.workload_tokens, has_issued)))
     return ExchangePlan{Step::check_workload_token, {"", secret}};
   if (rules.is_local_user(sent.user)) return ExchangePlan{Step::check_password, sent};
   if (is_own_token(secret) || (claims && is_one_of(rules.browser_tokens, *claims))) return ExchangePlan{};

@@ -106,8 +106,11 @@ Result<void> PullPolicy::enforce(const Rule& rule, const registry::ManifestRead&
   const auto ground = std::to_underlying(objection.ground);
   ++(rule.audit ? audited_ : refused_)[ground];
   if (!rule.audit) {
+    const bool may_be_read_back = objection.ground == Ground::signature && rule.read_back > io::Duration::zero() &&
+                                  read.who.identity().anonymous() && read.who.may_push(read.repository);
+    const char* const advice = may_be_read_back ? "; to read back what it has just pushed, a client needs a login" : "";
     return registry::policy_refusal("the policy of repository " + read.repository.text() + " refuses " +
-                                    read.digest.text() + " because " + objection.reason);
+                                    read.digest.text() + " because " + objection.reason + advice);
   }
   std::string key = approval_key(read, {ground});
   const io::BootTime now = deps_.catalog.boot_time();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/json.h"
+#include "base/oci/clients.h"
 #include "host/api/access_log.h"
 #include "host/api/caller.h"
 #include "host/api/canonical_path.h"
@@ -333,6 +334,11 @@ class Api {
     // The header would open the browser's password dialog, but the web interface handles login itself.
     if (response.status == 401 && services_.authenticator.enabled() && !call.credentials.from_ui) {
       response.headers.add("WWW-Authenticate", services_.authenticator.challenge(call.credentials, refusal));
+    }
+    if (response.status == 403 &&
+        oci::has_quirk(call.credentials.user_agent, oci::ClientQuirk::needs_challenge_with_403)) {
+      response.headers.add("WWW-Authenticate",
+                           services_.authenticator.challenge(call.credentials, auth::Refusal::permission));
     }
     if (response.status >= 500 && !is_local) {
       services_.log.error("request failed", {{"method", http::to_string(request.method)},

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/oci/clients.h"
 #include "host/api/api.h"
 
 namespace hansa::api {
@@ -11,12 +12,20 @@ namespace {
 
 io::Task<Result<http::Response>> issue_token(Call& call) {
   const auto requested = call.request.query.all("scope");
-  std::vector<std::string> scopes(requested.begin(), requested.end());
+  std::vector<std::string> scopes = token_scopes(call, {requested.begin(), requested.end()});
   HANSA_CO_TRY(const auto issued, co_await call.services.authenticator.issue_token(call.caller, std::move(scopes)));
   co_return token_response(issued);
 }
 
 }  // namespace
+
+std::vector<std::string> token_scopes(const Call& call, std::vector<std::string> requested) {
+  if (!oci::has_quirk(call.credentials.user_agent, oci::ClientQuirk::keeps_first_token)) return requested;
+  for (std::string& scope : requested) {
+    if (scope.ends_with(":pull") || scope.ends_with(":push")) scope += ",pull,push";
+  }
+  return requested;
+}
 
 http::Response token_response(const auth::IssuedToken& issued) {
   http::Response response;

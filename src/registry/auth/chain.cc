@@ -1,11 +1,11 @@
 #include "registry/auth/chain.h"
 
 #include <algorithm>
-#include <array>
 #include <string_view>
 #include <utility>
 
 #include "base/io/wait.h"
+#include "base/oci/clients.h"
 #include "registry/auth/admission.h"
 #include "registry/auth/basic.h"
 #include "registry/auth/htpasswd_verifier.h"
@@ -44,14 +44,6 @@ struct AdmissionRules {
   }
 };
 
-// Returns true for clients that send a password only if the ping returned 401. These are docker and the login commands
-// of helm, oras and regctl, which would otherwise accept any password. Other clients include health checks.
-bool logs_in_by_ping(std::string_view user_agent) {
-  constexpr std::array names = {"docker/", "Helm/", "oras", "regclient/"};
-  return std::ranges::any_of(names, [user_agent](const char* name) { return user_agent.starts_with(name); }) ||
-         user_agent.contains("Docker-Client");
-}
-
 // Returns true if an anonymous request gets 401 although the policy admits it, because the client would otherwise never
 // send the login that it has. This concerns the /v2/ ping under a policy that mixes anonymous and authenticated rights.
 bool must_be_asked_to_log_in(const AdmissionRules& rules, const Credentials& credentials) {
@@ -61,7 +53,7 @@ bool must_be_asked_to_log_in(const AdmissionRules& rules, const Credentials& cre
   const bool catalog = credentials.target.kind == Resource::Kind::catalog && settings.own_token_service;
   if ((!ping && !catalog) || !rules.is_mixed()) return false;
   if (settings.token_service) return ping && !credentials.from_ui;
-  return rules.has_passwords() && logs_in_by_ping(credentials.user_agent);
+  return rules.has_passwords() && oci::has_quirk(credentials.user_agent, oci::ClientQuirk::logs_in_by_ping);
 }
 
 // Returns true if a request without any credentials goes on to the policy.
@@ -193,7 +185,7 @@ class Chain::Methods {
   bool needs_current_namespaces(const Credentials& credentials, const Login& login) const {
     if (!credentials.target.operational) return settings.has_methods();
     return settings.has_methods() && credentials.target.kind == Resource::Kind::ping && login.identity.anonymous() &&
-           logs_in_by_ping(credentials.user_agent);
+           oci::has_quirk(credentials.user_agent, oci::ClientQuirk::logs_in_by_ping);
   }
 
   bool may_have_namespaces(const Credentials& credentials, const Login& login) const {

@@ -66,7 +66,8 @@ io::Task<Result<http::Response>> return_own_token(const Call& call, const bearer
     authorization = "Basic " + crypto::base64_encode(plan.credential.user + ":" + plan.credential.password);
   }
   HANSA_CO_TRY(const auth::Admission caller, co_await log_in_with(call, std::move(authorization)));
-  HANSA_CO_TRY(const auto issued, co_await call.services.authenticator.issue_token(caller, request.values("scope")));
+  HANSA_CO_TRY(const auto issued,
+               co_await call.services.authenticator.issue_token(caller, token_scopes(call, request.values("scope"))));
   co_return token_response(issued);
 }
 

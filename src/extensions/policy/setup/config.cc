@@ -149,6 +149,11 @@ void check_policy_feature(const ValidFile& file) {
   if (file.config.http.has_login() || file.config.extensions.get<policy::Settings>().rules.empty()) return;
   for (const Section& rule : file.given.objects("extensions.policy.rules")) {
     rule.warn_unused({"exemptUsers", "exemptGroups"}, "without a way to log in; configure one in http.auth");
+    if (rule.has("requireSignature") && !rule.has("audit") && !rule.has("readBack")) {
+      rule.warn("requireSignature",
+                "refuses clients that read back their own push, as oras cp and cosign do, because that needs a login; "
+                "configure one in http.auth, or set readBack to 0s");
+    }
   }
 }
 

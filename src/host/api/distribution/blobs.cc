@@ -1,3 +1,4 @@
+#include "base/oci/clients.h"
 #include "host/api/access_log.h"
 #include "host/api/api.h"
 
@@ -26,16 +27,20 @@ http::Response blob_response(const registry::BlobHead& head) {
   return response;
 }
 
+bool follows_blob_redirect(const Call& call) {
+  if (call.credentials.from_ui) return false;  // The web UI may not connect to another host.
+  const auto has = [&call](oci::ClientQuirk quirk) { return oci::has_quirk(call.credentials.user_agent, quirk); };
+  const auto& headers = call.request.headers;
+  const bool is_plain_range = headers.get("Range") && headers.get("Accept-Encoding") == "identity";
+  if (is_plain_range && has(oci::ClientQuirk::reads_lazily)) return false;
+  return !has(oci::ClientQuirk::needs_blob_location) && !has(oci::ClientQuirk::is_browser);
+}
+
 // Collects what the registry needs to decide whether to redirect. The blob's size is not known yet.
 registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
   registry::BlobPull pull;
-  // ollama would keep using a redirect's URL after its ticket has expired. It requests the ranges under another
-  // User-Agent, so each of them is redirected on its own. The web UI may not connect to another host, and
-  // a browser would name its download after the other host's URL.
   const auto for_cache = call.request.headers.get(blob_header);
-  const bool from_browser =
-      call.credentials.from_ui || call.request.headers.get("User-Agent").value_or("").starts_with("Mozilla/");
-  pull.may_redirect = !is_from_ollama(call.request) && !from_browser && !for_cache;
+  pull.may_redirect = !for_cache && follows_blob_redirect(call);
   pull.check_only = for_cache == blob_check;
   pull.secure = client_uses_tls(call.request);  // A client that forges this only prevents its own redirects.
   pull.client = call.request.connection.client;
@@ -87,7 +92,7 @@ bool should_hydrate(const Call& call, const Error& error) {
   // Any web page can make a browser send a GET or HEAD with the user's credentials, so a browser's read must not write.
   const auto& headers = call.request.headers;
   if (headers.get("Sec-Fetch-Site") || headers.get("Origin") ||
-      headers.get("User-Agent").value_or("").starts_with("Mozilla/"))
+      oci::has_quirk(call.credentials.user_agent, oci::ClientQuirk::is_browser))
     return false;
   const auto& enabled = call.services.hydrate_blobs;
   return error.code == ErrorCode::not_found && enabled && enabled(call.repository) &&
@@ -114,8 +119,8 @@ ResponseTask get_blob(Call& call) {
     response.status = 304;
     co_return response;
   }
-  // ollama discards this response and downloads ranges from its Location.
-  if (is_from_ollama(call.request)) response.headers.add("Location", blob_path(call.repository, digest));
+  if (oci::has_quirk(call.credentials.user_agent, oci::ClientQuirk::needs_blob_location))
+    response.headers.add("Location", blob_path(call.repository, digest));
   if (headers.get(blob_header) == blob_check && (!content.reader || content.reader->is_partial())) {
     co_return decision(std::move(response), call, content);
   }

@@ -98,10 +98,6 @@ void mark_stale(http::Response& response, bool stale, metrics::ServerMetrics& me
   metrics.stale_answer();
 }
 
-bool is_from_ollama(const http::Request& request) {
-  return request.headers.get("User-Agent").value_or("").starts_with("ollama/");
-}
-
 std::string ollama_upload_url(const http::Request& request, const std::string& external_url, std::string_view path) {
   const std::string_view host = request.headers.get("Host").value_or("");
   if (!external_url.empty() || host.empty()) return external_url + std::string(path);

@@ -47,10 +47,6 @@ void add_next_link(http::Response& response, std::string_view path, std::size_t 
 // stale if it was served without a quorum and may be outdated (P6).
 void mark_stale(http::Response& response, bool stale, metrics::ServerMetrics& metrics);
 
-// Returns true if the client is ollama. It needs additional response headers, without which it can neither push nor
-// pull (docs/adr/0016-lenient-requests.md).
-bool is_from_ollama(const http::Request& request);
-
 // Returns the value of Docker-Upload-Location for the upload at `path`. ollama prefers that header to Location, and
 // cannot resolve a path in either.
 //

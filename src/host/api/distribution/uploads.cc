@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/oci/clients.h"
 #include "host/api/api.h"
 #include "host/api/distribution/common.h"
 #include "host/api/distribution/handlers.h"
@@ -43,8 +44,9 @@ http::Response session_response(const Call& call, const registry::UploadStatus& 
   http::Response response;
   response.status = code;
   const std::string path = upload_path(call.repository, status.session);
-  response.headers.add("Location", path);
-  if (is_from_ollama(call.request)) {
+  const bool is_whole = oci::has_quirk(call.credentials.user_agent, oci::ClientQuirk::needs_whole_location);
+  response.headers.add("Location", is_whole ? call.services.options.external_url + path : path);
+  if (oci::has_quirk(call.credentials.user_agent, oci::ClientQuirk::needs_upload_url)) {
     response.headers.add("Docker-Upload-Location",
                          ollama_upload_url(call.request, call.services.options.external_url, path));
   }

@@ -1,0 +1,27 @@
+// The special cases for clients. One table in clients.cc has all of them, each with a version and a reason, and
+// docs/reference/clients.md repeats it. Any client can send any User-Agent, so no special case may grant a right.
+//
+// Thread safety: the function is pure.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace hansa::oci {
+
+enum class ClientQuirk : std::uint8_t {
+  logs_in_by_ping,            // Its ping gets 401 even if anonymous clients are admitted.
+  keeps_first_token,          // Hansa's own token for a repository covers pulls and pushes.
+  needs_challenge_with_403,   // A 403 has WWW-Authenticate.
+  needs_whole_location,       // The Location of an upload starts with http.externalUrl.
+  needs_upload_url,           // An upload has Docker-Upload-Location.
+  needs_blob_location,        // A blob has its own path as Location, and is not redirected.
+  reads_lazily,               // A range with "Accept-Encoding: identity" is not redirected.
+  is_browser,                 // A blob is neither redirected nor mounted by a read.
+  follows_private_redirects,  // It may be redirected to a private IP address.
+  refuses_private_redirects,  // This overrides the previous one.
+};
+
+bool has_quirk(std::string_view user_agent, ClientQuirk quirk);
+
+}  // namespace hansa::oci
