@@ -45,7 +45,8 @@ class Clock {
   virtual WallTime wall() const = 0;
   virtual MonotonicTime monotonic() const = 0;
   virtual BootTime boot() const = 0;
-  // Blocks the thread for the given time, and returns how much later than that it ran again. A simulated clock does not.
+  // Blocks the thread for the given time, and returns how much later than that it ran again. A simulated clock does
+  // not.
   virtual Duration oversleep(Duration /*time*/) const { return {}; }
 };
 

@@ -1,5 +1,5 @@
-// PeerHedger asks a second peer when the first is late, within a budget (base/io/hedge.h). It covers the seconds until a
-// slow member is noticed, and delays that are too short for that. Use one for each kind of request.
+// PeerHedger asks a second peer when the first is late, within a budget (base/io/hedge.h). It covers the seconds until
+// a slow member is noticed, and delays that are too short for that. Use one for each kind of request.
 //
 // Thread safety: may be used from the thread of any executor.
 #pragma once

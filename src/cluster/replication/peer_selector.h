@@ -1,7 +1,8 @@
 // PeerSelector ranks the other members as targets for new replicas and as sources of fetches.
 //
-// Live members come first, and among them the least loaded of those that are not avoided (io::PeerRecord). Ties are broken at random. A member whose liveness lease
-// has expired comes last but is still tried, because the metadata store may be down rather than the member.
+// Live members come first, and among them the least loaded of those that are not avoided (io::PeerRecord). Ties are
+// broken at random. A member whose liveness lease has expired comes last but is still tried, because the metadata store
+// may be down rather than the member.
 //
 // Thread safety: all methods are thread-safe.
 #pragma once
@@ -54,8 +55,8 @@ class PeerSelector {
   // Returns the placement of the newest layout in this node's view.
   Result<std::shared_ptr<const catalog::Placement>> placement();
 
-  // Sends blob.get to the first of `sources`, and also to the second if the first is late. Moves the one that answered to
-  // the front. Fails with the error of the first. The body fails once its sender has become slow, so that the caller
+  // Sends blob.get to the first of `sources`, and also to the second if the first is late. Moves the one that answered
+  // to the front. Fails with the error of the first. The body fails once its sender has become slow, so that the caller
   // resumes at another source.
   io::Task<Result<io::PeerResponse>> get(std::vector<io::NodeId>& sources, io::Duration timeout, std::string arguments);
 

@@ -11,7 +11,8 @@ namespace {
 
 constexpr std::size_t echo_bytes = 64 * KiB;
 constexpr io::Duration echo_timeout = std::chrono::milliseconds(900);
-// A request waits for an event loop about this often. A node that is merely busy would otherwise seem to have a bad link.
+// A request waits for an event loop about this often. A node that is merely busy would otherwise seem to have a bad
+// link.
 constexpr int lags_per_request = 8;
 // A thin link fails many pings, so a report stays in use until this many have failed in a row.
 constexpr std::uint64_t failed_pings_to_forget = 12;

@@ -1,6 +1,6 @@
-// The pure rules by which a node decides that it is much slower than the other members, and the report in which it tells
-// them. They count rounds instead of time, so that a pause of the process is one bad sample and not a lasting one. See
-// docs/design/slow-members.md.
+// The pure rules by which a node decides that it is much slower than the other members, and the report in which it
+// tells them. They count rounds instead of time, so that a pause of the process is one bad sample and not a lasting
+// one. See docs/design/slow-members.md.
 #pragma once
 
 #include <cstddef>
@@ -79,7 +79,8 @@ class SpeedTracker {
 // Declares nobody slow if every member would be avoided, because somebody must do the work.
 void keep_one_usable(io::PeerRecords::Map& records);
 
-// Returns text such as "a sync of its disk takes 503 ms (other members: 2 ms)", or empty text if the member is not slow.
+// Returns text such as "a sync of its disk takes 503 ms (other members: 2 ms)", or empty text if the member is not
+// slow.
 std::string slow_cause(const io::PeerRecord& record);
 
 }  // namespace hansa::cluster

@@ -1,5 +1,6 @@
-// Hedger sends a second copy of a request that takes much longer than usual. All commits and barriers of a node wait for
-// one request at a time, so a single slow one would delay all of them, and no budget is needed. Private to this module.
+// Hedger sends a second copy of a request that takes much longer than usual. All commits and barriers of a node wait
+// for one request at a time, so a single slow one would delay all of them, and no budget is needed. Private to this
+// module.
 //
 // Thread safety: use it on one executor. Calls may overlap.
 #pragma once
