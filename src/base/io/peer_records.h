@@ -30,6 +30,9 @@ struct PeerRecord {
   // The resources in which it has been much slower than the other members for some time, each with their latency.
   Latencies slow = {};
 
+  Duration sync_time() const {
+    return latencies.contains(Resource::disk_sync) ? latencies.at(Resource::disk_sync) : Duration();
+  }
   bool is_slow() const { return !slow.empty(); }
   // Returns true if it should get only the work that no other member can do.
   bool is_avoided() const { return is_slow() || unready || silent; }
@@ -65,8 +68,12 @@ class PeerRecords {
     const MutexLock guard(mutex_);
     const auto found = records_.find(id);
     if (found == records_.end() || found->second.cannot_store) return base;
-    const auto sync = found->second.latencies.find(Resource::disk_sync);
-    return sync == found->second.latencies.end() ? base : stretch_for_syncs(base, sync->second);
+    const Duration sync = found->second.sync_time();
+    if (found->second.is_slow()) return stretch_for_syncs(base, sync);  // No other member could do the work.
+    // If it is the only one with such a disk, that may have just frozen, and the caller should soon try another member.
+    Duration others{};
+    for (const auto& [other, record] : records_) others = std::max(others, other == id ? others : record.sync_time());
+    return stretch_for_syncs(base, std::min(sync, others));
   }
   void replace(NodeId self, Map records) {
     const MutexLock guard(mutex_);

@@ -21,7 +21,7 @@ inline constexpr io::Duration leader_move_retry_delay = std::chrono::seconds(5);
 // Clears `leader` in a voter whose term has ended. One with a frozen disk never learns of the next election.
 void drop_outdated_leaders(std::vector<Voter>& voters);
 
-// Returns the voter that should replace a slow leader, or null if the leader is not slow or no voter is known to be fit.
+// Returns the voter that should replace a slow leader, or null if the leader is not slow or no other is fit.
 const Voter* successor_of_slow_leader(const ClusterState& cluster, const io::PeerRecords::Map& records);
 
 // Returns the client URLs of the slow voters, or none if no other voter responds.

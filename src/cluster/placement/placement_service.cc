@@ -77,8 +77,9 @@ std::set<std::string> PlacementService::live_peers() const {
 }
 
 io::Task<Result<io::PeerResponse>> PlacementService::ask_for_receipt(std::string member, const oci::Digest& digest) {
-  return call_peer(ports_.peers, ReplicationOptions().request_timeout, io::NodeId(std::move(member)), "blob.receipt",
-                   wire::encode_receipt_arguments(digest));
+  const io::NodeId peer(std::move(member));
+  return call_peer(ports_.peers, ports_.catalog.peer_records().with_syncs(peer, ReplicationOptions().request_timeout),
+                   peer, "blob.receipt", wire::encode_receipt_arguments(digest));
 }
 
 io::Task<bool> PlacementService::member_has(std::string member, oci::Digest digest) {

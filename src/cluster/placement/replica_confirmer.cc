@@ -58,7 +58,8 @@ io::Task<Result<ReplicaConfirmer::Confirmations>> ReplicaConfirmer::ask(io::Node
     arguments["digests"].push_back(blob.digest.text());
     bytes += blob.size;
   }
-  const io::Duration timeout = confirm_timeout + std::chrono::seconds(bytes / slowest_confirm_rate);
+  const io::Duration timeout = ports_.catalog.peer_records().with_syncs(member, confirm_timeout) +
+                               std::chrono::seconds(bytes / slowest_confirm_rate);
   HANSA_CO_TRY(const auto response,
                co_await call_peer(ports_.peers, timeout, member, "blob.confirm", arguments.dump()));
   co_return decode_confirmations(member, response.result);

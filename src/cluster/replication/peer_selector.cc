@@ -83,7 +83,8 @@ io::Task<Result<io::PeerResponse>> PeerSelector::get(std::vector<io::NodeId>& so
   std::optional<io::NodeId> second;
   if (sources.size() > 1 && !ports_.members.avoids(sources[1])) second = sources[1];
   PeerHedger::Ask<io::PeerResponse> request = [&](io::NodeId peer) {
-    return call_peer(ports_.peers, timeout, std::move(peer), "blob.get", arguments);
+    // Opening a blob may wait for the installation of another one.
+    return call_peer(ports_.peers, with_syncs(peer, timeout), peer, "blob.get", arguments);
   };
   HANSA_CO_TRY(auto answer, co_await gets_.ask(sources.front(), second, 0, std::move(request)));
   if (answer.from_second) std::swap(sources[0], sources[1]);

@@ -152,8 +152,8 @@ io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::next_receipt(std::vector
 io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::receipt_from(io::NodeId peer, oci::Digest digest,
                                                                      std::uint64_t size) {
   if (auto receipt = co_await small_blobs_.store(peer, digest, size)) co_return *std::move(receipt);
-  auto response = co_await call_peer(ports_.peers, options_.request_timeout, peer, "blob.receipt",
-                                     wire::encode_receipt_arguments(digest));
+  auto response = co_await call_peer(ports_.peers, selector_.with_syncs(peer, options_.request_timeout), peer,
+                                     "blob.receipt", wire::encode_receipt_arguments(digest));
   if (response) co_return wire::decode_receipt(response->result);
   if (response.error().code != ErrorCode::not_found) co_return response.error();
   co_return co_await send(peer, digest, size);
@@ -166,7 +166,8 @@ io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::send(io::NodeId to, oci:
   auto source = std::make_shared<StoredBlobSource>(std::move(reader), 0, std::nullopt);
   io::PeerRequest request{.verb = "blob.put", .arguments = wire::encode_put_arguments(digest, size), .body = source};
   // This node sees no progress during the peer's fsync, so a longer timeout applies after the last byte.
-  const io::Duration sync = options_.sync_timeout * static_cast<io::Duration::rep>(1 + size / GiB);
+  const io::Duration sync =
+      selector_.with_syncs(to, options_.sync_timeout) * static_cast<io::Duration::rep>(1 + size / GiB);
   io::StallLimit limit = [source, sync, stall = options_.send_stall_timeout] {
     return source->at_end() ? sync : stall;
   };

@@ -207,7 +207,8 @@ io::Task<Result<catalog::ReplicaReceipt>> Relay::finish(oci::Digest digest, std:
   }
   const nlohmann::json what = {{"id", upload_.id}, {"digest", digest.text()}, {"size", size}};
   io::PeerRequest request{.verb = "relay.finish", .arguments = what.dump(), .body = nullptr};
-  const io::Duration limit = relays_.options_.sync_timeout * static_cast<io::Duration::rep>(1 + size / GiB);
+  const io::Duration limit = relays_.ports_.replication.selector().with_syncs(to_, relays_.options_.sync_timeout) *
+                             static_cast<io::Duration::rep>(1 + size / GiB);
   auto response = co_await io::with_deadline(limit, relays_.ports_.peers.call(to_, std::move(request)));
   if (!response) {
     fail(response.error());

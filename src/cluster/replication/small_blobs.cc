@@ -53,8 +53,10 @@ class SmallBlobClient::Peer {
   using Content = std::optional<std::string>;
 
   Peer(const ReplicationPorts& ports, io::NodeId id)
-      : puts(ports.clock, fits_request<OutgoingBlob>, [this](auto batch) { return guard(put(std::move(batch))); }),
-        gets(ports.clock, fits_request<wire::SizedBlob>, [this](auto batch) { return guard(get(std::move(batch))); }),
+      : puts(ports.clock, fits_request<OutgoingBlob>,
+             [this](auto batch) { return guard(put(std::move(batch)), put_timeout()); }),
+        gets(ports.clock, fits_request<wire::SizedBlob>,
+             [this](auto batch) { return guard(get(std::move(batch)), batch_timeout); }),
         ports_(ports),
         id_(std::move(id)) {}
 
@@ -64,10 +66,12 @@ class SmallBlobClient::Peer {
   io::Batcher<wire::SizedBlob, Content> gets;
 
  private:
+  io::Duration put_timeout() const { return ports_.catalog.peer_records().with_syncs(id_, batch_timeout); }
+
   // Limits the duration of a request, and begins the pause if it fails.
   template <class T>
-  io::Task<Result<T>> guard(io::Task<Result<T>> request) {
-    auto result = co_await io::with_deadline(batch_timeout, std::move(request));
+  io::Task<Result<T>> guard(io::Task<Result<T>> request, io::Duration timeout) {
+    auto result = co_await io::with_deadline(timeout, std::move(request));
     if (result || result.error().code == ErrorCode::cancelled) co_return result;
     paused_until_ = ports_.clock.monotonic() + pause_after_failed_batch;
     ports_.log.debug("failed to transfer a batch of small blobs; transferring them one by one",
