@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "registry/permissions.h"
 
@@ -38,10 +39,8 @@ Result<void> require_no_tag_collision(const catalog::Planning& planning, const o
                         tags[1].text() + "; delete the tags first (detectManifestCollision)");
 }
 
-catalog::Author author_of_request(const auth::Access& who) {
-  catalog::Author author = author_of(who.identity(), who.client());
-  if (who.origin() != nullptr) author.relayed = who.origin()->relayed;
-  return author;
+catalog::Author author_of_request(const auth::Access& who, const Hooks* hooks) {
+  return author_of_write(who, hooks != nullptr && hooks->records_actors());
 }
 
 Result<catalog::Plan> made_by(const catalog::Author& author, Result<catalog::Plan> plan) {
@@ -165,6 +164,7 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
 io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::RepositoryName repository,
                                                        oci::Reference reference) {
   std::string client = quota_key(who.identity().user, who.client());
+  const bool is_pull = who.identity().method != auth::Method::site;  // A site reads only to decide about a delete.
   PullHook* const hook = pull_hook(repository);
   HANSA_CO_TRY(const auto found, co_await find(who, repository, reference, Freshness::lease));
   if (hook != nullptr) {
@@ -176,7 +176,7 @@ io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::Re
   }
   HANSA_CO_TRY(auto body,
                co_await deps_.loader.load(repository, found.state->digest, found.state->size, std::move(client)));
-  if (deps_.pulls != nullptr) {
+  if (deps_.pulls != nullptr && is_pull) {
     deps_.pulls->count_pull(repository, found.state->digest, std::get_if<oci::Tag>(&reference));
   }
   co_return ManifestContent{.head = make_manifest_head(*found.state, found.stale), .body = std::move(body)};
@@ -224,9 +224,12 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
   change.credential = credential_of(who.identity());
   change.from_history = push.from_history;
   change.origin_ms = push.origin_ms;
+  catalog::Author author = author_of_request(who, deps_.hooks);
+  if (!author.via.empty()) change.user = author.user;
+  change.actor = std::exchange(author.actor, {});
   set_permission_checks(change, who);
   PlannerFactory make_planner = [change = std::move(change), amendment, allowed = allowed_by(who, repository),
-                                 author = author_of_request(who)](const Durability& durability) {
+                                 author = std::move(author)](const Durability& durability) {
     auto put = change;
     put.receipts = durability.receipts;
     put.object = durability.object;
@@ -250,7 +253,7 @@ io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::Repository
                                                oci::Reference reference) {
   HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::remove, repository));
   const bool detect = who.detects_collisions(repository);
-  catalog::Planner plan = [repository, reference, detect, author = author_of_request(who)](
+  catalog::Planner plan = [repository, reference, detect, author = author_of_request(who, deps_.hooks)](
                               const catalog::Planning& planning) -> Result<catalog::Plan> {
     if (const auto* tag = std::get_if<oci::Tag>(&reference)) {
       return made_by(author, plan_delete_tag(planning, repository, *tag));

@@ -7,6 +7,7 @@
 #include "base/oci/digest.h"
 #include "catalog/internal_repository.h"
 #include "catalog/plan/plan_namespace.h"
+#include "registry/auth/actor.h"
 #include "registry/auth/audit.h"
 
 namespace hansa::registry {
@@ -62,6 +63,22 @@ std::string quota_key(std::string_view user, std::string_view address) {
 catalog::Author author_of(const auth::Identity& caller, std::string_view address) {
   if (address == auth::admin_socket_address) return {.method = "command_line"};
   return {.user = caller.user, .method = std::string(auth::to_string(caller.method)), .credential = caller.credential};
+}
+
+catalog::Author author_of_write(const auth::Access& who, bool with_actor) {
+  catalog::Author author = author_of(who.identity(), who.client());
+  if (who.origin() == nullptr) {
+    if (with_actor) author.actor = auth::encode_actor({.method = std::string(auth::by_operator)});
+    return author;
+  }
+  const auth::Actor* const actor = who.origin()->actor.get();
+  if (actor != nullptr && !actor->site.empty()) {
+    author = {.user = actor->user, .method = actor->method, .via = who.identity().user};
+    if (actor->method != auth::to_string(auth::Method::local)) author.credential = actor->credential;
+  }
+  if (actor != nullptr && (with_actor || !actor->site.empty())) author.actor = auth::encode_actor(*actor);
+  author.relayed = who.origin()->relayed;
+  return author;
 }
 
 std::string credential_of(const auth::Identity& caller) {

@@ -202,6 +202,27 @@ Result<Plan> plan_import_pulls(const Planning& planning, const oci::RepositoryNa
   return std::move(draft).plan();
 }
 
+Result<Plan> plan_merge_last_pulls(const Planning& planning, const oci::RepositoryName& name, const PullCounts& pulls) {
+  HANSA_TRY(PullEditor editor, PullEditor::open(planning, name));
+  HANSA_TRY(const std::int64_t now, planning.view.measured_now());
+  HANSA_TRY(const std::int64_t latest, end_of_tick(planning.view));
+  for (const auto& [id, theirs] : pulls) {
+    if (editor.writes() >= max_fold_writes || editor.bytes() >= max_fold_bytes) break;
+    HANSA_TRY(const PullCount known, editor.count_of(id));
+    // An equal wall-clock time marks a pull that has come back, which must not become younger on each trip. An earlier
+    // one may come from a clock that is behind, so the age decides (P10).
+    if (theirs.last_ms == known.last_ms) continue;
+    if (theirs.last_ms < known.last_ms && now - theirs.measured_ms <= known.measured_ms) continue;
+    HANSA_RETURN_IF_ERROR(
+        editor.add(id, {0, std::max(theirs.last_ms, known.last_ms + 1), latest - theirs.measured_ms}));
+  }
+  if (editor.writes() == 1) return Plan{};
+  editor.mark_site_pulls();
+  Draft draft(planning.operation);
+  HANSA_RETURN_IF_ERROR(std::move(editor).finish(draft));
+  return std::move(draft).plan();
+}
+
 Result<Plan> plan_finish_pull_import(const Planning& planning, std::string_view source) {
   HANSA_TRY(const bool finished, pulls_were_imported(planning.view, source));
   if (finished) return Plan{};

@@ -51,6 +51,9 @@ Result<Plan> plan_sweep_pulls(const Planning& planning, const oci::RepositoryNam
 // Raises the statistics of the existing tags and manifests to the counts of another registry, as far as one commit
 // allows. Repeat it until the plan is empty.
 Result<Plan> plan_import_pulls(const Planning& planning, const oci::RepositoryName& name, const PullCounts& counts);
+// Takes the last pulls of a paired site where they are later, as far as one commit allows, and changes no count. Their
+// `measured_ms` is a lower bound on their age. Repeat it until the plan is empty, as it is in a format without pages.
+Result<Plan> plan_merge_last_pulls(const Planning& planning, const oci::RepositoryName& name, const PullCounts& pulls);
 // Records at imported-pulls/<source> that all counts of `source` were imported. The plan is empty if that is recorded.
 Result<Plan> plan_finish_pull_import(const Planning& planning, std::string_view source);
 Result<bool> pulls_were_imported(Snapshot& view, std::string_view source);

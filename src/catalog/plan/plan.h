@@ -140,6 +140,7 @@ struct ManifestPut {
   // protected them.
   bool from_history = false;
   std::int64_t origin_ms = 0;  // When the tags were pushed at another site (base/oci/push_time.h), or 0.
+  std::string actor = {};      // See TagRecord::actor.
 };
 Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put);
 

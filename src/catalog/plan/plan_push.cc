@@ -319,6 +319,7 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
   record.media_type = media_type;
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
+  record.actor = put.actor;
   // The tag of an attachment is not ranked. It needs a new grace period, in which its subject can follow.
   if (put.from_history && !oci::subject_of(tag.text(), put.digest) && !mutant(Mutant::restored_tag_is_newest)) {
     HANSA_TRY(const PushOrder order, former_order(planning.view, put.repository, put.digest, tag));
@@ -384,6 +385,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   }
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
+  if (record.subject) record.actor = put.actor;
   record.upstream = put.upstream;
   if (put.from_history && !record.subject) HANSA_RETURN_IF_ERROR(keep_former_push(planning.view, put, record));
   draft.replace(key, mod, record);

@@ -30,6 +30,7 @@ class PullEditor {
   std::size_t writes() const { return writes_; }
   std::size_t bytes() const { return bytes_; }
 
+  void mark_site_pulls() { stats_.record.has_site_pulls = true; }
   Result<PullCount> count_of(const std::string& reference);
   Result<void> add(const std::string& reference, const PullCount& count);
   // Removes the entries of content that cannot come back from the first page after the key `after`. Returns the key of

@@ -127,6 +127,7 @@ void for_fields(Is<StatsRecord> auto& record, auto field) {
   field("pulls", record.pulls);
   field("last", record.last_ms);
   field.sparse("forgotten", record.forgotten_ms);
+  field.sparse("sites", record.has_site_pulls);
   field("of", record.entries);
 }
 

@@ -85,6 +85,7 @@ struct StatsRecord : RecordBase {
   // The GC clock time of the latest pull whose entry was evicted although its tag or manifest existed, or 0 if there
   // was none. A tag or manifest without an entry may have been pulled up to this time.
   std::int64_t forgotten_ms = 0;
+  bool has_site_pulls = false;  // Some of the last pulls were made at paired sites.
   PullCounts entries;
 };
 

@@ -133,6 +133,7 @@ struct ManifestRecord : RecordBase {
   // The first push. Both are empty until a later one replaces `pushed_ms` and `pushed_by`.
   std::int64_t created_ms = 0;
   std::string created_by;
+  std::string actor = {};  // As in TagRecord. Only a referrer has it.
   std::int64_t first_push_ms() const { return created_ms != 0 ? created_ms : pushed_ms; }
   const std::string& first_pusher() const { return created_ms != 0 ? created_by : pushed_by; }
   Revision pushed_at(Revision mod) const { return pushed_mod != 0 ? pushed_mod : mod; }
@@ -166,7 +167,8 @@ struct TagRecord : RecordBase {
   std::string pushed_by;
   // If retention removed the tag or it was restored, the revision of the last push; otherwise 0.
   Revision pushed_mod = 0;
-  std::string upstream;  // As in ManifestRecord.
+  std::string upstream;    // As in ManifestRecord.
+  std::string actor = {};  // Who pushed it, for paired sites (registry/auth/actor.h), or empty.
   Revision pushed_at(Revision mod) const { return pushed_mod != 0 ? pushed_mod : mod; }
 };
 

@@ -30,7 +30,10 @@ Json describe_entry(std::string_view key, const catalog::ActivityRecord& entry, 
           {"credential", with_credential ? entry.author.credential : ""},
           {"scope", entry.scope},
           {"object", entry.object},
-          {"detail", entry.author.relayed.empty() ? entry.detail : "from another site: " + entry.author.relayed},
+          {"detail", entry.author.relayed.empty()
+                         ? entry.detail
+                         : "from " + (entry.author.via.empty() ? "another site" : entry.author.via) + ": " +
+                               entry.author.relayed},
           {"changes", std::move(changes)}};
 }
 

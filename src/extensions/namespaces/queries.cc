@@ -158,15 +158,17 @@ Answer show_retention(const Request& request) {
   HANSA_CO_TRY(Edit proposal, parse_proposed_retention(request.body));
   HANSA_CO_TRY(const auto permit, co_await ports.previews.take(max_preview_wait));
   HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
-  const auto evaluate = [&]() -> Result<Json> {
+  const auto compile = [&]() -> Result<maintenance::Retention> {
     HANSA_TRY(const Namespace record, ports.catalog.read(require_namespace, request.name, ""));
     const Json wanted = proposal.retention.value_or(record.retention);
     HANSA_TRY(const Restrictions compiled,
               ports.configured()->compile(request.name, restrictions_document({}, wanted, {})));
     if (wanted != record.retention && compiled.objection) return *compiled.objection;
-    return preview_retention(ports.catalog, ports.maintenance, request.name, compiled.retention);
+    return compiled.retention;
   };
-  Result<Json> answer = co_await io::blocking(io::Pool::query, evaluate);
+  const auto retention = co_await io::blocking(io::Pool::query, compile);
+  Result<Json> answer = retention ? Result<Json>(Json()) : Result<Json>(retention.error());
+  if (retention) answer = co_await preview_retention(ports.catalog, ports.maintenance, request.name, *retention);
   HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.await_stable());
   co_return answer;
 }

@@ -13,9 +13,9 @@ namespace hansa::namespaces {
 inline constexpr std::size_t max_previewed_tags = 1000;  // Further tags are only counted.
 
 // Returns the JSON of docs/reference/openapi.yaml. A repository that no policy of `retention` matches is evaluated
-// under the policy of its store, as in garbage collection. The time is proportional to the number of tags and the
-// function blocks, so call it on a pool thread. It fails like maintenance::expiring_tags().
-Result<Json> preview_retention(catalog::Catalog& catalog, const maintenance::Options& options, const std::string& name,
-                               const maintenance::Retention& retention);
+// under the policy of its store, as in garbage collection. The time is proportional to the number of tags. It
+// fetches the pulls of paired sites, and fails like maintenance::expiring_tags(). The arguments must outlive the task.
+io::Task<Result<Json>> preview_retention(catalog::Catalog& catalog, const maintenance::Options& options,
+                                         const std::string& name, const maintenance::Retention& retention);
 
 }  // namespace hansa::namespaces

@@ -209,9 +209,10 @@ struct Options {
   maintenance::StoreOptions gc = {};  // Garbage collection and retention in the default store.
   // The same for the routes of storage.subPaths. On disks, all routes share one blob store.
   std::map<std::string, maintenance::StoreOptions> sub_paths = {};
-  maintenance::IsImmutable is_immutable = nullptr;  // See maintenance::Options, also for the next two.
+  maintenance::IsImmutable is_immutable = nullptr;  // See maintenance::Options, also for the next three.
   maintenance::FindRetention stored_retention = nullptr;
   maintenance::FindMirrorUse mirror_use = nullptr;
+  std::shared_ptr<maintenance::SitePulls> site_pulls = nullptr;
 
   io::Duration scrub_interval{};                        // 0 disables periodic scrubs.
   std::size_t max_uploads = registry::default_uploads;  // Open upload sessions.

@@ -62,6 +62,7 @@ maintenance::Options NodeBase::maintenance_options() const {
   options.is_immutable = options_.is_immutable;
   options.stored_retention = options_.stored_retention;
   options.mirror_use = options_.mirror_use;
+  options.site_pulls = options_.site_pulls;
   if (options_.bucket) {
     options.upload_lifetime = options_.bucket->upload_lifetime;
     options.orphan_scan_interval = options_.bucket->orphan_scan_interval;

@@ -4,6 +4,7 @@
 
 #include "catalog/catalog.h"
 #include "catalog/records/route.h"
+#include "registry/maintenance/retention/site_pulls.h"
 
 namespace hansa::maintenance {
 namespace {
@@ -42,6 +43,10 @@ Result<RepositoryRetention> Options::retention_of(const oci::RepositoryName& nam
     retention.policy = std::move(keeping);
   }
   return retention;
+}
+
+bool Options::has_paired_sites(catalog::Catalog& catalog) const {
+  return site_pulls && site_pulls->is_paired(catalog);
 }
 
 std::vector<std::string> Options::collected_stores() const {

@@ -15,6 +15,10 @@
 #include "registry/maintenance/gc/time_window.h"
 #include "registry/maintenance/retention/retention.h"
 
+namespace hansa::catalog {
+class Catalog;
+}
+
 namespace hansa::maintenance {
 
 // Shorter grace periods are raised to this value.
@@ -58,12 +62,15 @@ struct MirrorUse {
 using FindMirrorUse = std::function<MirrorUse(const oci::RepositoryName&)>;  // It may be called from any thread.
 inline constexpr io::Duration cache_lifetime = std::chrono::days(30);        // Counted from the last pull or fetch.
 
+class SitePulls;
+
 // The base class has the settings of the default store.
 struct Options : StoreOptions {
   std::map<std::string, StoreOptions> sub_paths = {};  // The other stores, by route.
   IsImmutable is_immutable = nullptr;                  // Retention keeps these tags. Null means that there are none.
   FindRetention stored_retention = nullptr;            // Null if only the stores have policies.
   FindMirrorUse mirror_use = nullptr;                  // Null without a mirror.
+  std::shared_ptr<SitePulls> site_pulls = nullptr;     // Null if the program cannot pair sites.
   io::Duration scrub_interval{};                       // Time between scrubs; 0 disables the periodic scrub.
   std::uint64_t scrub_bytes_per_second = 50 * MiB;     // Rate limit of the periodic scrub.
   // How much of the current GC tick had elapsed when the previous process shut down cleanly. Zero in a cluster, where
@@ -79,6 +86,7 @@ struct Options : StoreOptions {
   // Returns the stored policy, or else that of the store, which is valid as long as this object. Passes on the errors
   // of `stored_retention`.
   Result<RepositoryRetention> retention_of(const oci::RepositoryName& name) const;
+  bool has_paired_sites(catalog::Catalog& catalog) const;  // See SitePulls::is_paired().
   // Returns the names of the stores that are collected periodically.
   std::vector<std::string> collected_stores() const;
 };

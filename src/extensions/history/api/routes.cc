@@ -10,6 +10,7 @@
 #include "extensions/history/purge.h"
 #include "host/api/admin/route.h"
 #include "host/api/api.h"
+#include "registry/auth/actor.h"
 
 namespace hansa::history {
 namespace {
@@ -27,10 +28,15 @@ Result<std::set<std::string>> cache_sites(catalog::Snapshot& view) {
   return sites;
 }
 
-auth::Access as_writer(auth::Access who, const auth::Credentials& credentials, std::string method) {
+auth::Access as_writer(auth::Access who, const api::Call& call, std::string method) {
+  const auth::Credentials& credentials = call.credentials;
   who.set_client(credentials.client);
   who.set_barrier(std::nullopt);
-  who.set_origin({.address = credentials.address, .method = std::move(method), .user_agent = credentials.user_agent});
+  who.set_origin(
+      {.address = credentials.address,
+       .method = std::move(method),
+       .user_agent = credentials.user_agent,
+       .actor = std::make_shared<const auth::Actor>(auth::actor_of(call.caller.login, credentials.address))});
   return who;
 }
 
@@ -41,7 +47,7 @@ class ConditionalAccess {
   explicit ConditionalAccess(api::Call& call) : call_(call) {}
 
   io::Task<Result<auth::Access>> operator()(std::string method, std::string reference) {
-    if (constant_) co_return as_writer(*constant_, call_.credentials, std::move(method));
+    if (constant_) co_return as_writer(*constant_, call_, std::move(method));
     bool conditional = false;
     auth::Credentials credentials = call_.credentials;
     credentials.facts = [&] {
@@ -53,7 +59,7 @@ class ConditionalAccess {
     };
     HANSA_CO_TRY(auth::Admission caller, co_await call_.services.authenticator.authenticate(credentials));
     if (!conditional) constant_ = caller.access;
-    co_return as_writer(std::move(caller.access), call_.credentials, std::move(method));
+    co_return as_writer(std::move(caller.access), call_, std::move(method));
   }
 
  private:

@@ -9,6 +9,7 @@
 #include "extensions/namespaces/space/report.h"
 #include "registry/hooks.h"
 #include "registry/maintenance/retention/last_pulls.h"
+#include "registry/maintenance/retention/site_pulls.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -132,12 +133,22 @@ io::Task<Result<void>> prune_item(const Request& request, const Pruning& pruning
   co_return {};
 }
 
+io::Task<Result<void>> require_site_pulls(const Ports& ports, oci::RepositoryName repository, io::BootTime since) {
+  if (!ports.maintenance.has_paired_sites(ports.catalog)) co_return {};
+  const auto fetched = co_await ports.maintenance.site_pulls->fetch(std::move(repository), since);
+  if (fetched) co_return {};
+  co_return make_error(
+      ErrorCode::wrong_state, Subject::request,
+      fetched.error().message + "; any image may be in use there, so wait for the site, or add --force");
+}
+
 }  // namespace
 
 Answer prune_space(const Request& request) {
   HANSA_CO_TRY(Pruning pruning, parse_pruning(request.body));
   HANSA_CO_RETURN_IF_ERROR(check_space_role(request, auth::Role::maintainer));
   const std::string& name = request.name;
+  const io::BootTime began = request.ports.catalog.boot_time();
   auto list = [&](catalog::Snapshot& view) {
     return catalog::Usage(view).loose_items(pruning.kind, name, pruning.after, max_pruned_per_request);
   };
@@ -151,6 +162,7 @@ Answer prune_space(const Request& request) {
   for (const LooseItem& item : items) {
     if (catalog::is_internal(item.first)) continue;
     if (pruning.depends_on_pulls() && std::exchange(repository, item.first.text()) != item.first.text()) {
+      HANSA_CO_RETURN_IF_ERROR(co_await require_site_pulls(request.ports, item.first, began));
       auto read = [&item](catalog::Snapshot& view) { return maintenance::LastPulls::read(view, item.first); };
       HANSA_CO_TRY(pruning.pulls, co_await request.ports.catalog.read_current(io::Pool::query, std::move(read)));
     }

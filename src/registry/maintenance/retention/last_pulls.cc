@@ -24,6 +24,7 @@ Result<LastPulls> LastPulls::read(catalog::Snapshot& view, const oci::Repository
     out.complete_ = std::chrono::milliseconds(age) >= pull_history_warmup;
   }
   HANSA_TRY(const auto stats, view.stats(name));
+  out.has_site_pulls_ = stats && stats->record.has_site_pulls;
   if (!stats || stats->record.forgotten_ms == 0) return out;
   out.eviction_ = Eviction{.until = std::numeric_limits<catalog::Revision>::max()};
   HANSA_TRY(const std::uint32_t format, catalog::format_of(view));
@@ -66,6 +67,7 @@ Result<bool> LastPulls::may_be_evicted(catalog::Snapshot& view, const oci::Diges
 Result<void> LastPulls::describe(catalog::Snapshot& view, const oci::Digest& digest, const oci::Tag* tag,
                                  Candidate& candidate) const {
   candidate.manifest = digest;
+  candidate.has_site_pulls = has_site_pulls_;
   // Many clients resolve a tag with HEAD and then pull by digest.
   take_if_later(digest.text(), candidate);
   if (tag != nullptr) take_if_later(":" + tag->text(), candidate);

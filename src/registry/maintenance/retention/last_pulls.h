@@ -41,6 +41,7 @@ class LastPulls {
   std::optional<Eviction> eviction_;
   std::int64_t now_ms_ = 0;  // On the GC clock.
   bool complete_ = false;
+  bool has_site_pulls_ = false;
 };
 
 }  // namespace hansa::maintenance

@@ -56,6 +56,7 @@ class RuleEvaluator {
     const auto children = std::ranges::partition(members_, [this](std::size_t i) { return !all_[i].is_child; });
     const std::span images(members_.begin(), children.begin());
     const io::Duration last_rank = keep_top_pulled(images);
+    keep_last_pulled_at_any_site(images);
     keep_top_pushed(images);
     if (rules_.most_recently_pulled != 0) keep_unknown_pulls(images, last_rank);
     for (const std::size_t i : members_) {
@@ -119,6 +120,19 @@ class RuleEvaluator {
     keep_top({others.begin(), others.end()}, left, pulled_later, rule);
     keep_newest_at_origin({others.begin(), others.end()}, left, rule);
     return left == 0 ? last->pulled_ago.value_or(io::Duration::max()) : io::Duration::max();
+  }
+
+  // The age of another site's pull is rounded, so the sites may rank close pulls differently. They agree on the
+  // wall-clock times, which therefore add to what the ages keep.
+  void keep_last_pulled_at_any_site(std::span<std::size_t> of) {
+    if (rules_.most_recently_pulled == 0 || of.empty() || !all_[of.front()].has_site_pulls) return;
+    std::ranges::sort(of, std::greater<>(), [this](std::size_t i) { return all_[i].pulled_ms; });
+    std::set<std::int64_t> times;
+    for (const std::size_t i : of) {
+      times.insert(all_[i].pulled_ms);
+      if (all_[i].pulled_ms == 0 || times.size() > rules_.most_recently_pulled) return;
+      keep(i, fmt::format("mostRecentlyPulledCount {}", rules_.most_recently_pulled));
+    }
   }
 
   void keep_top_pushed(std::span<std::size_t> of) {

@@ -112,6 +112,7 @@ struct Candidate {
   io::Duration maybe_pulled_ago = io::Duration::max();
   io::Duration child_pulled_ago = io::Duration::max();
   catalog::PushTime push_time = {};  // Only of a tag.
+  bool has_site_pulls = false;       // See catalog::StatsRecord::has_site_pulls.
 };
 
 struct Decision {

@@ -6,6 +6,7 @@
 #include "base/oci/attachment.h"
 #include "catalog/plan/plan_retention.h"
 #include "catalog/query/reachability.h"
+#include "registry/maintenance/retention/site_pulls.h"
 #include "registry/maintenance/stats/counters.h"
 
 namespace hansa::maintenance {
@@ -113,12 +114,47 @@ io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryNam
   SweepPolicy out{.rules = rules_for(name, retention.policy.get()), .kept = {}};
   out.keeps_expired_mirrored = mirror_use(name).synced;
   const RetentionPolicy* policy = policy_in(retention, name);
-  if (policy == nullptr || !policy->keep_untagged || !policy->delete_untagged) co_return out;
-  out.keeps_only_mirrored = policy->only_mirrored;
-  auto query = [this, &name, policy, &out](catalog::Snapshot& view) -> Result<std::set<oci::Digest>> {
+  if (policy != nullptr && !policy->delete_untagged) co_return out;
+  const std::optional<KeepRules> rules = policy != nullptr ? policy->keep_untagged : std::nullopt;
+  out.keeps_only_mirrored = rules && policy->only_mirrored;
+  if (!out.keeps_only_mirrored && options_.has_paired_sites(deps_.catalog)) {
+    HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged_with_sites(name, rules, out));
+  } else if (rules) {
+    HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged(name, *rules, out));
+  }
+  co_return out;
+}
+
+io::Task<bool> RetentionEnforcer::fetch_site_pulls(oci::RepositoryName name) {
+  const auto fetched = co_await options_.site_pulls->fetch(name, cycle_began_since_boot_);
+  if (fetched) co_return true;
+  deps_.log.warn("failed to learn the pulls of a paired site; keeping the images that may be in use",
+                 {{"repository", name.text()}, {"error", fetched.error().message}});
+  co_return false;
+}
+
+// A pull by digest renews a manifest only at its own site, so the other sites go by the last pulls.
+io::Task<Result<void>> RetentionEnforcer::evaluate_untagged_with_sites(oci::RepositoryName name,
+                                                                       std::optional<KeepRules> rules,
+                                                                       SweepPolicy& out) {
+  HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged(name, {}, out));  // It keeps all candidates.
+  if (out.kept.empty() || (rules && rules->unconditional())) co_return {};
+  KeepRules wanted = rules.value_or(KeepRules());
+  wanted.pulled_within =
+      std::max(wanted.pulled_within.value_or(io::Duration::zero()), options_.of(name).untagged_grace);
+  SweepPolicy by_known_pulls = out;
+  HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged(name, wanted, by_known_pulls));
+  if (by_known_pulls.kept == out.kept) co_return {};
+  if (!co_await fetch_site_pulls(name)) co_return {};
+  co_return co_await evaluate_untagged(name, std::move(wanted), out);
+}
+
+io::Task<Result<void>> RetentionEnforcer::evaluate_untagged(oci::RepositoryName name, KeepRules rules,
+                                                            SweepPolicy& out) {
+  auto query = [this, &name, &rules, &out](catalog::Snapshot& view) -> Result<std::set<oci::Digest>> {
     out.evaluated_at = view.revision();
     HANSA_TRY(out.evaluated_ms, view.measured_now());
-    return kept_untagged(deps_.catalog, name, *policy->keep_untagged, out.rules.manifest_age);
+    return kept_untagged(deps_.catalog, name, rules, out.rules.manifest_age);
   };
   auto kept = co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query));
   if (kept) {
@@ -130,7 +166,7 @@ io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryNam
   } else {
     co_return kept.error();
   }
-  co_return out;
+  co_return {};
 }
 
 io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_tags(oci::RepositoryName name) {
@@ -150,6 +186,13 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_under(o
   const bool needs_pulls = policy != nullptr && std::ranges::any_of(policy->keep_tags, &KeepRules::depends_on_pulls);
   const bool is_current = !needs_pulls || deps_.counters == nullptr || deps_.counters->has_committed(cycle_began_);
   HANSA_CO_TRY(auto expiring, co_await scan_tags(name, retention));
+  if (std::ranges::any_of(expiring, &Expiring::depends_on_pulls) && options_.has_paired_sites(deps_.catalog)) {
+    if (co_await fetch_site_pulls(name)) {
+      HANSA_CO_TRY(expiring, co_await scan_tags(name, retention));
+    } else {
+      std::erase_if(expiring, [](const Expiring& one) { return one.depends_on_pulls; });
+    }
+  }
   if (is_current || std::ranges::none_of(expiring, &Expiring::depends_on_pulls)) co_return expiring;
   HANSA_CO_TRY(const bool committed, co_await deps_.counters->await_committed(cycle_began_));
   if (committed) {

@@ -56,7 +56,10 @@ class RetentionEnforcer {
 
   // Marks the start of a cycle. A rule that depends on pulls then removes no tag until the pulls served before this
   // call are committed (Counters::has_committed()), so that a tag that was just pulled does not look unused.
-  void begin_cycle() { cycle_began_ = deps_.clock.monotonic(); }
+  void begin_cycle() {
+    cycle_began_ = deps_.clock.monotonic();
+    cycle_began_since_boot_ = deps_.clock.boot();
+  }
 
   // Returns the tags that the repository's policy would remove now.
   io::Task<Result<std::vector<Expiring>>> find_expiring_tags(oci::RepositoryName name);
@@ -80,6 +83,11 @@ class RetentionEnforcer {
   // Returns the policy of `retention`, or that of a cache, or null.
   const RetentionPolicy* policy_in(const RepositoryRetention& retention, const oci::RepositoryName& name) const;
   io::Task<Result<std::vector<Expiring>>> find_expiring_under(oci::RepositoryName name, RepositoryRetention retention);
+  // Returns false if the pulls of a paired site stay unknown.
+  io::Task<bool> fetch_site_pulls(oci::RepositoryName name);
+  io::Task<Result<void>> evaluate_untagged(oci::RepositoryName name, KeepRules rules, SweepPolicy& out);
+  io::Task<Result<void>> evaluate_untagged_with_sites(oci::RepositoryName name, std::optional<KeepRules> rules,
+                                                      SweepPolicy& out);
   io::Task<Result<std::vector<Expiring>>> scan_tags(oci::RepositoryName name, RepositoryRetention retention,
                                                     TagEdits assumed = {});
   io::Task<Result<std::size_t>> remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring,
@@ -88,6 +96,7 @@ class RetentionEnforcer {
   Dependencies deps_;
   const Options& options_;
   io::MonotonicTime cycle_began_;
+  io::BootTime cycle_began_since_boot_;
   std::atomic<std::uint64_t> expired_tags_ = 0;
 };
 
