@@ -50,7 +50,8 @@ the cost of pushes, pulls and pages with a thousand, and less than 512 MiB of pr
 
 
 def features(mirror):
-    config = pm.config(pm.rule(pm.url_of(mirror), content=[{'prefix': '**', 'tags': {'regex': f'^{scale_steps.MIRRORED}'}}]))
+    config = pm.config(pm.rule(pm.url_of(mirror), privateNamespaces=['*'],
+                               content=[{'prefix': '**', 'tags': {'regex': f'^{scale_steps.MIRRORED}'}}]))
     ht.merge(config, ct.tool.WEB_UI)
     return config
 

@@ -53,7 +53,8 @@ def node_config(directory, upstream, target, sink, trivy):
     rights = {'defaultPolicy': ['read'], 'policies': [{'users': ['ci'], 'actions': ht.ALL_ACTIONS}]}
     config = st.config(path=str(trivy))
     ht.merge(config, event_sinks.config(sink))
-    ht.merge(config, pm.config(pm.rule(target, content=[{'prefix': name} for name in (KEPT, COLLECTED, RELEASES)])))
+    ht.merge(config, pm.config(pm.rule(target, privateNamespaces=['*'],
+                                       content=[{'prefix': name} for name in (KEPT, COLLECTED, RELEASES)])))
     ht.merge(config, {
         'log': {'audit': str(directory / 'audit.log')},
         'storage': {'gcDelay': f'{GC_SECONDS}s', 'gcInterval': f'{GC_SECONDS}s', 'maxRepos': 100, 'maxRepoBytes': QUOTA_BYTES,

@@ -1137,7 +1137,25 @@ paths:
                   removed: {type: integer}
                   kept: {type: integer}
                   truncated: {type: boolean, description: True if `tags` does not have all removed tags.}
+                  pullsUnknown: {type: string, description: Why the pulls of a paired site are unknown. Rules by pulls then keep all.}
                   enforced: {type: boolean, description: False while storage.gc is false or storage.retention.dryRun is true.}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/namespaces/{namespace}/push-mirrors:
+    get:
+      operationId: namespacePushMirrorStatus
+      tags: [namespaces]
+      summary: The status of the replication of this namespace. For owners.
+      parameters: [*namespace]
+      responses:
+        '200':
+          description: One entry for each rule. `url` and `node` are empty.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [mirrors]
+                properties:
+                  mirrors: {type: array, items: {$ref: '#/components/schemas/PushMirror'}}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/namespaces/{namespace}/repositories:
     get:
@@ -1509,6 +1527,7 @@ paths:
                 type: object
                 properties:
                   repositories: {type: array, items: {type: string}, description: Those of both sites by their names here.}
+                  site: {type: string, description: 'The name of the target as a paired site, or empty.'}
                   catalogError: {type: string, description: 'Why the repositories of the target are unknown, or empty.'}
                   equal: {type: integer}
                   leftOut: {$ref: '#/components/schemas/PushMirrorLeftOut'}
@@ -1557,7 +1576,8 @@ paths:
                 mirror: {type: string, description: The name of the rule.}
                 keep: {type: string, enum: [source, target]}
                 image: {type: string, description: As the status names it.}
-                all: {type: boolean, description: Instead of `image`.}
+                all: {type: boolean, description: Instead of `image`. It leaves out the refused changes.}
+                refused: {type: boolean, description: Instead of `image`. The changes whose authors lack the right.}
       responses:
         '200':
           description: The number of conflicts that were decided.
@@ -1566,6 +1586,7 @@ paths:
               schema:
                 type: object
                 properties:
+                  refused: {type: integer, description: The refused changes that `all` has left.}
                   count: {type: integer}
         default: {$ref: '#/components/responses/Error'}
 
@@ -1647,6 +1668,7 @@ paths:
                       properties:
                         name: {type: string}
                         state: {type: string, enum: [replicated, unconfirmed, pending, failed, skipped, conflict]}
+                        away: {type: boolean, description: The target cannot be reached.}
         default: {$ref: '#/components/responses/Error'}
 
   /v2/{name}/_hansa/scan/{reference}:
@@ -1962,6 +1984,7 @@ components:
         source: {type: string, nullable: true, description: The digest here.}
         target: {type: string, nullable: true, description: The digest that was last seen at the target.}
         state: {type: string, enum: [conflict, failed, held, skipped]}
+        refused: {type: boolean, description: The conflict is that the author lacks the right.}
         error: {type: string}
     User:
       type: object

@@ -80,6 +80,7 @@ FEATURE_ROUTES = [
     ('POST', '/v2/_hansa/restores', 'its own'), ('POST', '/v2/_hansa/purges', 'its own'),
     ('GET', '/v2/_hansa/admin/push-mirrors', 'admin'), ('POST', '/v2/_hansa/admin/push-mirrors/{operation}', 'admin'),
     ('GET', '/v2/{name}/_hansa/push-mirrors/{reference}', 'its own'),
+    ('GET', '/v2/_hansa/namespaces/{namespace}/push-mirrors', 'login'),
     ('GET', '/v2/_hansa/mirrors', 'metrics'), ('GET', '/v2/_hansa/gc', 'metrics'),
     ('GET', '/v2/{name}/_hansa/scan/{reference}', 'its own'), ('GET', '/v2/_hansa/vulnerabilities', 'its own'),
 ]

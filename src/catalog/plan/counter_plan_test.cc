@@ -278,6 +278,22 @@ TEST_F(PullPages, LastPullStaysWithTheTombstoneAndGoesWithIt) {
   EXPECT_TRUE(fixture.now().range("pulled/", "", 1)->empty());
 }
 
+TEST_F(PullPages, PullsOfAnotherSiteChangeNoCountAndDoNotGrowYoungerWhenTheyComeAgain) {
+  set_format(pull_pages_format);
+  PullCounts theirs;
+  merge_pulls(theirs, push(10).at("app"));
+  for (auto& [id, pull] : theirs) pull = {.pulls = 0, .last_ms = 5000, .measured_ms = 0};
+  const auto merge = [&theirs](const Planning& p) { return plan_merge_last_pulls(p, name("app"), theirs); };
+  for (int commits = 0; changes(merge);) ASSERT_LT(++commits, 10);
+  EXPECT_EQ(recorded().size(), theirs.size());
+  EXPECT_EQ(pulls("app"), 0U);
+  fixture.tick(5);
+  EXPECT_FALSE(changes(merge));
+  theirs.begin()->second.last_ms = 1000;  // A new pull at a site whose clock is behind.
+  EXPECT_TRUE(changes(merge));
+  EXPECT_FALSE(changes(merge));
+}
+
 TEST_F(PullPages, LargeImportTakesSeveralCommits) {
   set_format(pull_pages_format);
   const PullCounts all = push(10).at("app");

@@ -30,6 +30,13 @@ Result<PullCounts> folded_pulls(Snapshot& view, const oci::RepositoryName& name)
   return pulls;
 }
 
+Result<PullCounts> pulls_outside_pages(Snapshot& view, const oci::RepositoryName& name) {
+  PullCounts pulls;
+  HANSA_TRY(const auto stats, view.stats(name));
+  if (stats) merge_pulls(pulls, stats->record.entries);
+  return with_unfolded_pulls(view, name, std::move(pulls));
+}
+
 Result<PullCounts> committed_pulls(Snapshot& view, const oci::RepositoryName& name) {
   HANSA_TRY(PullCounts pulls, folded_pulls(view, name));
   return with_unfolded_pulls(view, name, std::move(pulls));

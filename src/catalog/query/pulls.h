@@ -11,5 +11,7 @@ namespace hansa::catalog {
 Result<PullCounts> folded_pulls(Snapshot& view, const oci::RepositoryName& name);
 // Also includes the batches that wait to be folded.
 Result<PullCounts> committed_pulls(Snapshot& view, const oci::RepositoryName& name);
+// Returns only the pulls of those batches, and those that format 2 has folded.
+Result<PullCounts> pulls_outside_pages(Snapshot& view, const oci::RepositoryName& name);
 
 }  // namespace hansa::catalog

@@ -14,6 +14,8 @@
 #include "extensions/mirror/content_rules.h"
 #include "extensions/mirror/copier.h"
 #include "net/upstream/remote/target.h"
+#include "registry/auth/actor.h"
+#include "registry/auth/namespaces.h"
 #include "registry/plane/blob_plane.h"
 
 namespace hansa::push_mirror {
@@ -22,14 +24,18 @@ struct RuleSettings {
   std::string name;
   upstream::Settings connection = {};  // Has one URL.
   std::vector<mirror::ContentSettings> content = {};
-  bool overwrite = false;                    // A new push here replaces a conflicting value at the target.
-  bool deletes = false;                      // A delete here is repeated at the target.
-  std::uint64_t max_deletes = 0;             // More deletes within delete_window need a confirmation.
-  std::string reverse_user = {};             // The user as whom the target pushes to this registry, or empty.
-  std::uint64_t bytes_per_second = 0;        // 0 means no limit.
-  std::size_t concurrency = 1;               // Images in transfer.
-  io::Duration check_interval = {};          // Between two checks of all that was replicated.
-  std::vector<std::string> site_users = {};  // The reverse users of all rules.
+  bool overwrite = false;                            // A new push here replaces a conflicting value at the target.
+  bool deletes = false;                              // A delete here is repeated at the target.
+  std::uint64_t max_deletes = 0;                     // More deletes within delete_window need a confirmation.
+  std::string reverse_user = {};                     // The user as whom the target pushes to this registry, or empty.
+  std::uint64_t bytes_per_second = 0;                // 0 means no limit.
+  std::size_t concurrency = 1;                       // Images in transfer.
+  io::Duration check_interval = {};                  // Between two checks of all that was replicated.
+  std::vector<std::string> site_users = {};          // The reverse users of all rules.
+  std::vector<std::string> private_namespaces = {};  // Those that an unpaired target shares. "*" stands for all.
+  std::string site = {};                             // The name of the target as a paired site, or empty.
+  // Changes whenever either site joins anew, as after it lost its data. Empty while `site` is not paired at this URL.
+  std::string pairing = {};
   bool operator==(const RuleSettings&) const = default;
 };
 
@@ -42,6 +48,8 @@ struct Ports {
   Logger& log;
   std::string node;
   std::function<std::vector<std::string>()> peers;  // The other members that respond. Null on a single node.
+  auth::Namespaces* namespaces = nullptr;           // Only a Backlog works without these two.
+  auth::ActorJudge* actors = nullptr;
 };
 
 // Thread safety: immutable, and the target may be used from any executor.

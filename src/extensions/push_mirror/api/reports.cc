@@ -21,11 +21,14 @@ constexpr std::size_t parallel_comparisons = 16;
 constexpr io::Duration max_confirmation_wait = std::chrono::seconds(10);
 constexpr io::Duration confirmation_timeout = std::chrono::seconds(45);
 
-Result<Json> describe_problems(catalog::Snapshot& view, const PushMirror& mirror, bool holds_deletes) {
+Result<Json> describe_problems(catalog::Snapshot& view, const PushMirror& mirror, bool holds_deletes,
+                               std::string_view name_space) {
   Json problems = Json::array();
   for (const State state : {State::conflict, State::failed, State::held, State::skipped}) {
     if (state == State::held && !holds_deletes) continue;
-    const auto has_state = [state](const ItemId&, const Backlog::Entry& entry) { return entry.state == state; };
+    const auto has_state = [&](const ItemId& id, const Backlog::Entry& entry) {
+      return entry.state == state && is_within(name_space, id.repository);
+    };
     for (const ItemId& id : mirror.backlog.find(has_state, max_reported_problems - problems.size())) {
       HANSA_TRY(const Item item, ItemReader(view, mirror.rule).read(id));
       if (item.state != state) continue;
@@ -35,6 +38,7 @@ Result<Json> describe_problems(catalog::Snapshot& view, const PushMirror& mirror
            {"source", json_of(item.value())},
            {"target", json_of(state == State::conflict ? item.record.conflicting_value : item.record.last_synced)},
            {"error", item.record.error}});
+      if (is_refused(item)) problems.back()["refused"] = true;
     }
   }
   return problems;
@@ -44,14 +48,14 @@ Json describe_left_out(std::map<LeftOut, std::uint64_t> counts) {
   return {{"cached", counts[LeftOut::cached]}, {"filtered", counts[LeftOut::filtered]}};
 }
 
-Result<Json> describe_mirror(const PushMirror& mirror) {
+Result<Json> describe_mirror(const PushMirror& mirror, std::string_view name_space) {
   const RuleSettings& settings = mirror.rule.settings;
-  const Summary summary = *mirror.backlog.summary();
+  const Summary summary = *mirror.backlog.summary(name_space);
   HANSA_TRY(auto view, mirror.rule.ports.catalog.snapshot());
   HANSA_TRY(const auto stored, read_rule_record(view, settings.name));
   HANSA_TRY(const catalog::Revision task, view.mod_of(catalog::keys::task(task_of(settings.name))));
   const RuleRecord& record = stored.record;
-  HANSA_TRY(Json problems, describe_problems(view, mirror, record.holds_deletes));
+  HANSA_TRY(Json problems, describe_problems(view, mirror, record.holds_deletes, name_space));
   const std::uint64_t held = record.holds_deletes ? summary.of(State::held) : 0;
   return Json{{"name", settings.name},
               {"url", settings.connection.urls.front()},
@@ -135,6 +139,13 @@ io::Task<Result<std::string>> find_incompleteness(const Rule& rule, const Item& 
   co_return std::string(*fetched ? "its upstream had further parts, which are now being sent" : "");
 }
 
+// A busy node does not ask, and so does not take the target for away.
+io::Task<bool> answers_ping(PushMirror& mirror) {
+  const auto permit = co_await mirror.confirmations.take(max_confirmation_wait);
+  if (!permit) co_return true;
+  co_return (co_await io::with_deadline(max_confirmation_wait, mirror.rule.target->ping())).has_value();
+}
+
 io::Task<Result<std::set<ItemId>>> items_at_either_site(const Rule& rule, const oci::RepositoryName& repository) {
   const auto destination = rule.destination(repository);
   if (!destination) co_return std::set<ItemId>();
@@ -147,11 +158,16 @@ io::Task<Result<std::set<ItemId>>> items_at_either_site(const Rule& rule, const 
 
 }  // namespace
 
-io::Task<Result<Json>> report_status(const Mirrors& mirrors) {
+io::Task<Result<Json>> report_status(const Mirrors& mirrors, std::string name_space) {
   Json all = Json::array();
   for (const auto& mirror : mirrors.all()) {
     HANSA_CO_RETURN_IF_ERROR(co_await mirror->backlog.catch_up());
-    HANSA_CO_TRY(Json one, co_await io::blocking(io::Pool::query, [&] { return describe_mirror(*mirror); }));
+    HANSA_CO_TRY(Json one,
+                 co_await io::blocking(io::Pool::query, [&] { return describe_mirror(*mirror, name_space); }));
+    if (!name_space.empty()) {
+      one["url"] = one["node"] = "";
+      if (!json_string(one, "error").empty()) one["error"] = "ask an administrator";
+    }
     all.push_back(std::move(one));
   }
   co_return Json{{"mirrors", std::move(all)}};
@@ -166,11 +182,15 @@ io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Item
     HANSA_CO_TRY(const ImageArrival arrival, co_await io::blocking(io::Pool::query, read));
     if (arrival.state == State::ignored) continue;
     std::string_view state = to_string(arrival.state);
+    HANSA_CO_TRY(const auto stored, read_rule_record(mirror->rule));
+    bool is_away = !stored.record.error.empty();
     if (arrival.state == State::replicated) {
       const auto confirmed = co_await io::with_deadline(confirmation_timeout, confirm_arrival(*mirror, arrival.items));
       if (!confirmed || !*confirmed) state = confirmed ? to_string(State::pending) : "unconfirmed";
+      is_away = !confirmed && (is_away || !co_await answers_ping(*mirror));
     }
     all.push_back({{"name", mirror->rule.settings.name}, {"state", state}});
+    if (is_away) all.back()["away"] = true;
   }
   co_return Json{{"mirrors", std::move(all)}};
 }
@@ -183,7 +203,9 @@ io::Task<Result<Json>> report_repositories(const Rule& rule) {
   for (const oci::RepositoryName& at_target : listed.value_or(std::vector<oci::RepositoryName>())) {
     if (const auto name = rule.content.upstream_name(at_target)) names.insert(*name);
   }
-  co_return Json{{"repositories", json_of(names)}, {"catalogError", listed ? "" : listed.error().message}};
+  co_return Json{{"repositories", json_of(names)},
+                 {"site", rule.settings.site},
+                 {"catalogError", listed ? "" : listed.error().message}};
 }
 
 io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName repository, std::string after) {

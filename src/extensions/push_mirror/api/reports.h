@@ -19,8 +19,9 @@ inline constexpr std::size_t items_per_comparison = 200;   // Each costs a reque
 inline constexpr std::size_t pages_per_comparison = 16;
 inline constexpr io::Duration comparison_page_time = std::chrono::seconds(20);
 
-// Returns the counts, the lag and the problems of every rule.
-io::Task<Result<Json>> report_status(const Mirrors& mirrors);
+// Returns the counts, the lag and the problems of every rule. For a namespace, they are only those of its items, and
+// the addresses of the target and the node are left out.
+io::Task<Result<Json>> report_status(const Mirrors& mirrors, std::string name_space = {});
 
 // Returns for each rule that selects an image whether it has arrived with all its attachments. With `expected`, a tag
 // with another value counts as absent. It names no target, no error and no digest, because any reader may ask.

@@ -45,6 +45,39 @@ api::JsonAnswer get_status(RoutePorts ports, api::AdminCall& /*call*/) {
   return report_status(ports.mirrors);
 }
 
+api::JsonAnswer get_namespace_status(RoutePorts ports, api::AdminCall& call) {
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  const std::string name = call.path("namespace");
+  const auth::Role role = call.access.policy()->role_in(call.access.identity(), name);
+  if (call.caller.privileges.admin || role == auth::Role::owner) co_return co_await report_status(ports.mirrors, name);
+  if (role == auth::Role::none)
+    co_return make_error(ErrorCode::not_found, Subject::request, "you are in no namespace " + name);
+  co_return make_error(ErrorCode::denied, Subject::request, "only an owner of " + name + " may see its replication");
+}
+
+template <class Question>
+Result<Question> question_of_site(const api::AdminCall& call) {
+  const auth::Identity& caller = call.access.identity();
+  if (caller.method != auth::Method::site) {
+    return make_error(caller.anonymous() ? ErrorCode::unauthenticated : ErrorCode::denied, Subject::request,
+                      "only a paired site may ask this");
+  }
+  return decode_fields<Question>(call.text, Strictness::complete);
+}
+
+api::JsonAnswer post_admission(Gate& gate, api::AdminCall& call) {
+  HANSA_CO_TRY(auto change, question_of_site<Proposal>(call));
+  const std::string site = call.access.identity().user.substr(auth::site_prefix.size());
+  HANSA_CO_TRY(const Admission admission, co_await gate.answer(site, std::move(change)));
+  co_return json_of(admission);
+}
+
+api::JsonAnswer post_pulls(PullExchange& pulls, api::AdminCall& call) {
+  HANSA_CO_TRY(auto question, question_of_site<PullsQuestion>(call));
+  HANSA_CO_TRY(const PullsAnswer answer, co_await pulls.answer(std::move(question)));
+  co_return json_of(answer);
+}
+
 // This route is limited by PushMirror::confirmations and takes no turn of the admin API. It waits for the target, so
 // the pipelines that poll during a target's outage would otherwise use up the turns of all users.
 api::JsonAnswer get_arrival(RoutePorts ports, api::AdminCall& call) {
@@ -110,7 +143,10 @@ api::JsonAnswer post_resolve(RoutePorts ports, api::AdminCall& call) {
   const std::string keep = call.body.word("keep");
   if (keep != "source" && keep != "target") call.body.refuse("keep", "must be source or target");
   const std::string image = call.body.text("image").value_or("");
-  if (image.empty() != call.body.flag("all")) call.body.refuse("image", "name one image, or all conflicts");
+  const bool refused = call.body.flag("refused");
+  if (int{!image.empty()} + int{call.body.flag("all")} + int{refused} != 1) {
+    call.body.refuse("image", "name one image, or all conflicts, or the refused changes");
+  }
   HANSA_CO_TRY(const auto mirror, requested_mirror(ports, call));
   HANSA_CO_RETURN_IF_ERROR(co_await mirror->backlog.catch_up());
   std::vector<ItemId> ids;
@@ -121,12 +157,20 @@ api::JsonAnswer post_resolve(RoutePorts ports, api::AdminCall& call) {
     ids.push_back(std::move(id));
   }
   audit_decision(ports, call, "push_mirror_conflicts_decided");
-  HANSA_CO_TRY(const auto count, co_await edit_items(mirror->rule, ids, keep == "source" ? keep_source : keep_target));
+  const auto was_refused = [](const ItemId&, const Backlog::Entry& entry) { return entry.refused; };
+  const std::size_t left = image.empty() && !refused ? mirror->backlog.find(was_refused).size() : 0;
+  const auto edit = [&](const Item& item) -> std::optional<ItemRecord> {
+    if (image.empty() && is_refused(item) != refused) return std::nullopt;
+    return keep == "source" ? keep_source(item) : keep_target(item);
+  };
+  HANSA_CO_TRY(const auto count, co_await edit_items(mirror->rule, ids, edit));
   if (count == 0 && !image.empty()) {
     co_return make_error(ErrorCode::wrong_state, Subject::request, image + " has no conflict; see the status");
   }
   if (count > 0) HANSA_CO_RETURN_IF_ERROR(co_await request_check(mirror->rule));
-  co_return Json{{"count", count}};
+  Json answer{{"count", count}};
+  if (left > 0) answer["refused"] = left;
+  co_return answer;
 }
 
 api::JsonAnswer post_confirm_deletes(RoutePorts ports, api::AdminCall& call) {
@@ -191,6 +235,8 @@ std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog
         std::bind_front(handler, ports));
   };
   return {api::json_route({.pattern = admin_path, .need = api::Need::admin}, std::bind_front(get_status, ports)),
+          api::json_route({.pattern = "/v2/_hansa/namespaces/{namespace}/push-mirrors", .need = api::Need::identity},
+                          std::bind_front(get_namespace_status, ports)),
           post("/v2/_hansa/admin/push-mirrors/compare", post_compare, /*read_only=*/true),
           post("/v2/_hansa/admin/push-mirrors/check", post_check),
           post("/v2/_hansa/admin/push-mirrors/resolve", post_resolve),
@@ -199,6 +245,19 @@ std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog
           api::json_route(
               {.pattern = "/v2/{name}/_hansa/push-mirrors/{reference}", .need = api::Need::read, .takes_turn = false},
               std::bind_front(get_arrival, ports))};
+}
+
+// These take no turns, because the sender limits them and its backlog must not keep administrators waiting.
+std::vector<api::Route> site_routes(Gate& gate, PullExchange& pulls) {
+  const auto route = [](const std::string& path) {
+    return api::AdminRoute{.method = http::Method::post,
+                           .pattern = "/v2/" + path,
+                           .need = api::Need::identity,
+                           .read_only = true,
+                           .takes_turn = false};
+  };
+  return {api::json_route(route(admission_path), std::bind_front(post_admission, std::ref(gate))),
+          api::json_route(route(pulls_path), std::bind_front(post_pulls, std::ref(pulls)))};
 }
 
 }  // namespace hansa::push_mirror

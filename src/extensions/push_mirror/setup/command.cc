@@ -18,8 +18,8 @@ namespace hansa::cli {
 namespace {
 
 constexpr const char* push_mirrors_help =
-    R"(The rules are in extensions.pushMirrors. `wait` needs the right to read the image, and the other
-commands need an administrator. See docs/how-to/replicate-to-other-registries.md.
+    R"(The rules are in extensions.pushMirrors. `wait` needs the right to read the image, `status --namespace`
+an owner, and the other commands an administrator. See docs/how-to/replicate-to-other-registries.md.
 
 Examples:
   hansa push-mirrors status --watch
@@ -35,6 +35,11 @@ void pause_between_polls(io::asio::EventLoops& loops) {
 
 Request push_mirror_request(const Call& call, const std::string& operation) {
   return {.method = "POST", .path = push_mirror::admin_path + ("/" + operation), .body = call.fields()};
+}
+
+Request replication_status_request(const std::string& name_space) {
+  if (name_space.empty()) return {.path = push_mirror::admin_path};
+  return {.path = "/v2/_hansa/namespaces/" + name_space + "/push-mirrors"};
 }
 
 std::string digest_or_absence(const Json& item, const char* site) {
@@ -65,15 +70,18 @@ void print_push_mirror(const Json& mirror) {
   const std::uint64_t replicated = json_number(mirror, "replicated");
   const std::uint64_t total = replicated + items_not_arrived(mirror);
   const std::string node = json_string(mirror, "node");
+  const std::string url = json_string(mirror, "url");  // An owner sees neither.
   std::string text = fmt::format(
-      "{} -> {}\n  {}{} of {} replicated", name, json_string(mirror, "url"),
+      "{}{}\n  {}{} of {} replicated", name, url.empty() ? "" : " -> " + url,
       format_bar(total == 0 ? 1 : static_cast<double>(replicated) / static_cast<double>(total)), replicated, total);
   if (total > replicated) text += ", lag " + seconds_cell(json_member(mirror, "lagSeconds"));
   print_line(text);
   print_line(fmt::format(
-      "  {} pending, {} failed, {}, {} skipped; {}", json_number(mirror, "pending"), json_number(mirror, "failed"),
+      "  {} pending, {} failed, {}, {} skipped{}", json_number(mirror, "pending"), json_number(mirror, "failed"),
       format_count(json_number(mirror, "conflicts"), "conflict", "conflicts"), json_number(mirror, "skipped"),
-      node.empty() ? "no node works on it" : "node " + node + " works on it"));
+      url.empty()    ? ""
+      : node.empty() ? "; no node works on it"
+                     : "; node " + node + " works on it"));
   print_left_out(mirror, "  ");
   if (const auto checked = static_cast<std::int64_t>(json_number(mirror, "checkedAt")); checked > 0) {
     print_line("  the last check of the target began at " + format_time(io::WallTime{std::chrono::seconds(checked)}));
@@ -98,10 +106,10 @@ void print_push_mirror(const Json& mirror) {
 }
 
 // Returns the status once nothing is pending and no requested check is running.
-Result<Json> watch_push_mirrors(Call& call) {
+Result<Json> watch_push_mirrors(Call& call, const Request& request) {
   io::asio::EventLoops loops{1};
   for (ProgressBar bar;; pause_between_polls(loops)) {
-    HANSA_TRY(Json status, call.send({.path = push_mirror::admin_path}));
+    HANSA_TRY(Json status, call.send(request));
     std::uint64_t replicated = 0;
     std::uint64_t pending = 0;
     std::string note;
@@ -118,8 +126,9 @@ Result<Json> watch_push_mirrors(Call& call) {
   }
 }
 
-Result<void> show_push_mirrors(Call& call, bool watch) {
-  HANSA_TRY(const Json status, watch ? watch_push_mirrors(call) : call.send({.path = push_mirror::admin_path}));
+Result<void> show_push_mirrors(Call& call, bool watch, const std::string& name_space = {}) {
+  const Request request = replication_status_request(name_space);
+  HANSA_TRY(const Json status, watch ? watch_push_mirrors(call, request) : call.send(request));
   const Json& mirrors = json_member(status, "mirrors");
   if (call.json()) print_json(status);
   if (!call.json() && mirrors.empty()) print_line("no push mirror is configured; see extensions.pushMirrors");
@@ -132,8 +141,10 @@ Result<void> show_push_mirrors(Call& call, bool watch) {
   return {};
 }
 
-// Returns what is still awaited, or empty text. Fails if waiting cannot help.
-Result<std::string> awaited_mirrors(const Json& arrival, const std::string& image, const std::string& only_mirror) {
+// Returns what is still awaited, or empty text. Fails if waiting cannot help. If `away` is not null, it gets the
+// targets that are away, which are then not awaited.
+Result<std::string> awaited_mirrors(const Json& arrival, const std::string& image, const std::string& only_mirror,
+                                    std::string* away) {
   std::string awaited;
   bool is_selected = false;
   for (const Json& mirror : json_member(arrival, "mirrors")) {
@@ -143,11 +154,12 @@ Result<std::string> awaited_mirrors(const Json& arrival, const std::string& imag
     is_selected = true;
     if (state == "conflict" || state == "skipped") {
       return make_error(ErrorCode::conflict,
-                        fmt::format("{} will not reach {}, where it or a signature has another value "
+                        fmt::format("{} will not reach {}, where it or a signature has another value or was refused "
                                     "({}); ask an administrator",
                                     image, name, state));
     }
-    if (state != "replicated") awaited += fmt::format("{}{} ({})", awaited.empty() ? "" : ", ", name, state);
+    std::string& list = away != nullptr && json_flag(mirror, "away") ? *away : awaited;
+    if (state != "replicated") list += fmt::format("{}{} ({})", list.empty() ? "" : ", ", name, state);
   }
   if (is_selected) return awaited;
   return make_error(ErrorCode::not_found,
@@ -168,10 +180,13 @@ Result<void> wait_for_arrival(Call& call) {
     const auto arrival = call.send(request);
     // A transient error does not end the wait, because the registry may be restarting a node.
     if (!arrival && !io::is_transient(arrival.error().code)) return arrival.error();
+    std::string away;
+    std::string* const skipped = call.has("--unless-away") ? &away : nullptr;
     HANSA_TRY(const std::string awaited,
-              arrival ? awaited_mirrors(*arrival, image, call.text("--mirror")) : arrival.error().message);
+              arrival ? awaited_mirrors(*arrival, image, call.text("--mirror"), skipped) : arrival.error().message);
     if (arrival && awaited.empty()) {
-      call.print(*arrival, image + " has arrived");
+      call.print(*arrival,
+                 image + (away.empty() ? " has arrived" : " will follow to the targets that are away: " + away));
       return {};
     }
     if (clock->monotonic() - began >= timeout) {
@@ -186,6 +201,21 @@ void print_site_differences(const Json& answer) {
   for (const Json& one : differences) print_line(json_string(one, "image") + ": " + describe_difference(one));
   print_line(fmt::format("{} equal, {} different", json_number(answer, "equal"), differences.size()));
   print_left_out(answer, "");
+}
+
+// Equal images do not make a paired site equal if it protects them differently.
+Result<void> add_access_difference(Call& call, const std::string& site, Json& differences) {
+  if (site.empty()) return {};
+  HANSA_TRY(const Json answer, call.send({.path = "/v2/_hansa/sites/compare"}));
+  for (const Json& other : json_member(answer, "sites")) {
+    if (json_string(other, "name") == site && json_flag(other, "equal") && json_member(other, "differingFiles").empty())
+      return {};
+  }
+  differences.push_back({{"image", "(access)"},
+                         {"source", nullptr},
+                         {"target", nullptr},
+                         {"error", "it differs or is unknown; see `hansa sites compare`"}});
+  return {};
 }
 
 Result<void> compare_with_push_mirror(Call& call) {
@@ -208,6 +238,7 @@ Result<void> compare_with_push_mirror(Call& call) {
     }));
   }
   bar.clear();
+  HANSA_RETURN_IF_ERROR(add_access_difference(call, json_string(listing, "site"), differences));
   if (const std::string error = json_string(listing, "catalogError"); !error.empty()) {
     print_note("Repositories that only the target has were not compared: " + error);
   }
@@ -224,6 +255,10 @@ Result<void> check_push_mirror(Call& call) {
 Result<void> resolve_push_mirror_conflicts(Call& call) {
   return call.show(push_mirror_request(call, "resolve"), [](const Json& answer) {
     print_line("resolved " + format_count(json_number(answer, "count"), "conflict", "conflicts"));
+    if (const std::uint64_t left = json_number(answer, "refused"); left > 0) {
+      print_line("left " + format_count(left, "change whose author lacks", "changes whose authors lack") +
+                 " the right; see the status, then decide with --image or --refused");
+    }
   });
 }
 
@@ -245,12 +280,14 @@ void add_push_mirrors_command(Commands& commands) {
   command.details(push_mirrors_help);
   const Option rule = argument("MIRROR", "Name of the rule").field("mirror");
   command.verb("status", "Show the lag, the backlog, the conflicts and the errors")
-      .with({flag("--watch", "Wait until nothing is pending")})
+      .with({flag("--watch", "Wait until nothing is pending"),
+             text_option("--namespace", "NAME", "Show only this namespace, as its owners may")})
       .details("With --watch, the command exits with 1 if something has not arrived, or if there is no rule.")
-      .anywhere([](Call& call) { return show_push_mirrors(call, call.has("--watch")); });
+      .anywhere([](Call& call) { return show_push_mirrors(call, call.has("--watch"), call.text("--namespace")); });
   command.verb("wait", "Wait until an image and its signatures have arrived")
       .with({argument("IMAGE", "REPOSITORY:TAG, REPOSITORY@DIGEST or REPOSITORY:TAG@DIGEST"),
              text_option("--mirror", "MIRROR", "Wait for this rule only (default: all that select the image)"),
+             flag("--unless-away", "Do not wait for a target that cannot be reached"),
              duration_option("--timeout", "The longest time to wait (default: 10m)")})
       .details("The command exits with 1 after the timeout, on a conflict, or if no rule selects the image.")
       .anywhere(wait_for_arrival);
@@ -265,7 +302,8 @@ void add_push_mirrors_command(Commands& commands) {
                           .field("keep");
   command.verb("resolve", "Decide a conflict", {rule, keep})
       .exactly_one_of({text_option("--image", "IMAGE", "The image, as the status names it").field("image"),
-                       flag("--all", "Every conflict of the rule").field("all")})
+                       flag("--all", "Every conflict of the rule, except the refused changes").field("all"),
+                       flag("--refused", "Every change whose author lacks the right").field("refused")})
       .details("--image with --keep target also gives up a copy or a delete that keeps failing.")
       .anywhere(resolve_push_mirror_conflicts);
   command.verb("confirm-deletes", "Decide about the deletes that were held back", {rule})

@@ -237,6 +237,7 @@ void Backlog::track_deleted_referrer(const Item& item) {
 Backlog::Entry Backlog::entry_of(const Item& item) const {
   Entry entry{
       .state = item.state, .pushed = item.pushed(), .last_synced = item.record.last_synced, .since_ms = rule_.now_ms()};
+  entry.refused = is_refused(item);
   if (item.local) entry.order = item.local->order;
   if (item.local) entry.manifests = item.local->manifests;
   if (item.local && (item.record.last_synced != item.value() || item.record.source_push != item.pushed())) {
@@ -332,22 +333,27 @@ io::Task<Result<void>> Backlog::catch_up() {
   co_return {};
 }
 
-std::optional<Summary> Backlog::summary() const {
+std::optional<Summary> Backlog::summary(std::string_view name_space) const {
   const std::int64_t now_ms = rule_.now_ms();
   const MutexLock lock(mutex_);
   if (!first_scan_end_ || finished_scans_ < *first_scan_end_) return std::nullopt;
   Summary summary;
-  for (const auto& [name, hashes] : replicated_) summary.local_items += hashes.size();
+  for (const auto& [name, hashes] : replicated_) {
+    if (is_within(name_space, name)) summary.local_items += hashes.size();
+  }
   summary.counts[State::replicated] = summary.local_items;
   for (const auto& [name, tags] : left_out_) {
+    if (!is_within(name_space, name)) continue;
     for (const auto& [reason, hashes] : tags) summary.left_out[reason] += hashes.size();
   }
   for (const auto& [name, deferred] : deferred_) {
+    if (!is_within(name_space, name)) continue;
     summary.counts[State::pending] += deferred.hashes.size();
     summary.local_items += deferred.hashes.size();
     summary.lag_seconds = std::max({summary.lag_seconds, (now_ms - deferred.since_ms) / 1000, std::int64_t{1}});
   }
   for (const auto& [id, entry] : entries_) {
+    if (!is_within(name_space, id.repository)) continue;
     ++summary.counts[entry.state];
     if (entry.pushed != 0) ++summary.local_items;
     if (entry.state == State::skipped || entry.state < State::kept) continue;

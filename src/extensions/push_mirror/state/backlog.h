@@ -41,6 +41,7 @@ class Backlog {
     ItemValue last_synced = {};
     std::int64_t since_ms = 0;  // The Unix time since which the item has been waiting.
     catalog::PushOrder order = {};
+    bool refused = false;  // See is_refused().
   };
   // `is_fresh` is true if the item has just changed, and false if a scan has found it. Fresh items need not wait for a
   // long backlog.
@@ -59,7 +60,8 @@ class Backlog {
   // if the metadata store is away or the first scan takes long.
   io::Task<Result<void>> catch_up();
   // Returns nullopt before the end of the first scan.
-  std::optional<Summary> summary() const;
+  // With a namespace, it counts only the items of that one.
+  std::optional<Summary> summary(std::string_view name_space = {}) const;
   // Returns at most `limit` of the entries that `wanted` accepts, in their order. Only a pending item may have no
   // entry.
   std::vector<ItemId> find(const std::function<bool(const ItemId&, const Entry&)>& wanted,
@@ -108,6 +110,11 @@ class Backlog {
   std::map<ItemId, std::set<oci::Reference>> deleted_referrers_ HANSA_GUARDED_BY(mutex_);
   std::map<ItemId, oci::Digest> subject_of_deleted_ HANSA_GUARDED_BY(mutex_);
 };
+
+// An empty `name_space` contains every repository.
+inline bool is_within(std::string_view name_space, const oci::RepositoryName& repository) {
+  return name_space.empty() || auth::namespace_of(repository) == name_space;
+}
 
 inline bool is_held(const ItemId& /*id*/, const Backlog::Entry& entry) {
   return entry.state == State::held;

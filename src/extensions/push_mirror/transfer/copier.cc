@@ -52,8 +52,16 @@ io::Task<Result<void>> Copier::make_equal(Item& item) {
   HANSA_CO_RETURN_IF_ERROR(co_await remover_.await_deletion(item.id.repository));
   const io::MonotonicTime looked = rule_.ports.clock.monotonic();
   HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(rule_, item));
-  const Action action = decide(item, at_target, rule_.settings.overwrite);
+  Action action = decide(item, at_target, rule_.settings.overwrite);
+  if (action == Action::report_conflict && !at_target) {
+    HANSA_CO_TRY(const bool has_expired, co_await clearance_.has_expired_at_target(item));
+    const bool was_sent = item.local->from_target || item.standing == Standing::accepted;
+    if (has_expired && was_sent) co_return co_await writer_.save(item, after_keeping(item));
+    if (has_expired) action = Action::write;
+  }
   if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, at_target);
+  HANSA_CO_TRY(const bool is_cleared, co_await clearance_.clear(item, at_target));
+  if (!is_cleared) co_return {};
   if (action == Action::write) {
     HANSA_CO_RETURN_IF_ERROR(co_await write(item, at_target, looked));
   } else if (is_repeated_push(item)) {

@@ -26,14 +26,14 @@ constexpr io::Duration max_upload_wait = std::chrono::hours(24);
 constexpr std::uint64_t pieces_per_second = 200;
 constexpr std::uint64_t min_piece_bytes = KiB;
 
-io::Task<Result<Sender::Manifest>> load_own_manifest(const Rule& rule, const oci::RepositoryName& repository,
-                                                     const oci::Digest& digest) {
+io::Task<Result<Sender::Manifest>> load_own_manifest(const Rule& rule, const Item& item, const oci::Digest& digest) {
+  const oci::RepositoryName& repository = item.id.repository;
   HANSA_CO_TRY(const auto state, rule.ports.catalog.read(&catalog::Snapshot::manifest, repository, digest));
   if (!state) co_return make_error(ErrorCode::precondition, "the manifest " + digest.text() + " was deleted meanwhile");
   registry::ManifestLoader loader(rule.ports.plane, 0);
   HANSA_CO_TRY(const auto body, co_await loader.load(repository, digest, state->size));
   HANSA_CO_TRY(oci::Manifest parsed, co_await registry::parse_manifest_body(state->media_type, body));
-  co_return Sender::Manifest{digest, *body, std::move(parsed)};
+  co_return Sender::Manifest{digest, *body, std::move(parsed), item.statement};
 }
 
 }  // namespace
@@ -71,7 +71,7 @@ Sender::Sender(const Rule& rule, Counters& counters)
       placed_({.weight = remembered_blobs}) {}
 
 io::Task<Result<Sender::Manifest>> Sender::send_references(const Item& item, oci::Digest digest) {
-  HANSA_CO_TRY(Manifest manifest, co_await load_own_manifest(rule_, item.id.repository, digest));
+  HANSA_CO_TRY(Manifest manifest, co_await load_own_manifest(rule_, item, digest));
   HANSA_CO_RETURN_IF_ERROR(co_await send_blobs(item, manifest));
   if (manifest.parsed.children.empty()) co_return manifest;
   std::vector<oci::Digest> images;
@@ -86,7 +86,7 @@ io::Task<Result<Sender::Manifest>> Sender::send_references(const Item& item, oci
   }
   const auto send_child = [&](const oci::Digest& child) -> io::Task<Result<void>> {
     HANSA_CO_TRY(const auto present, co_await rule_.target->find_manifest(item.destination, child));
-    HANSA_CO_TRY(const Manifest loaded, co_await load_own_manifest(rule_, item.id.repository, child));
+    HANSA_CO_TRY(const Manifest loaded, co_await load_own_manifest(rule_, item, child));
     HANSA_CO_RETURN_IF_ERROR(co_await send_blobs(item, loaded));
     if (present) co_return {};
     co_return co_await rule_.target->put_manifest(item.destination, loaded);

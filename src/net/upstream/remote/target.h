@@ -19,7 +19,6 @@
 
 namespace hansa::upstream::remote {
 
-
 inline constexpr std::size_t max_site_answer_bytes = 4 * MiB;
 
 struct ManifestUpload {

@@ -36,6 +36,17 @@ TEST(Retention, WithoutRulesEveryTagIsKept) {
   EXPECT_THAT(kept({}, {tag("a", 9000), tag("b", 0)}), ElementsAre("a", "b"));
 }
 
+TEST(Retention, TheRoundedAgeOfAnotherSitesPullDoesNotDisplaceALaterPull) {
+  KeepRules last = rules({});
+  last.most_recently_pulled = 1;
+  std::vector tags{tag("old", 9, 8), tag("there", 9, 2), tag("here", 9, 3)};
+  for (std::int64_t wall_ms = 0; Candidate & one : tags) {
+    one.pulled_ms = ++wall_ms;
+    one.has_site_pulls = true;
+  }
+  EXPECT_THAT(kept({last}, tags), ElementsAre("there", "here"));
+}
+
 TEST(Retention, PatternWithoutRulesKeepsTagsThatMatchAnywhere) {
   EXPECT_THAT(kept({rules({"^v", "rc"})}, {tag("v1", 1), tag("1-rc2", 1), tag("dev", 1)}), ElementsAre("v1", "1-rc2"));
 }
