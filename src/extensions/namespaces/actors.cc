@@ -30,7 +30,7 @@ io::Task<auth::Verdict> login_of_person(const People& people, const auth::Actor&
   auto found = co_await people.find(actor.user, actor.source, field, field);
   if (!found && found.error().code != ErrorCode::invalid) co_return found.error();
   if (found && !found->subject.empty() && !actor.subject.empty() && found->subject != actor.subject) {
-    co_return auth::unauthenticated_error("the name now belongs to somebody else");
+    co_return auth::unauthenticated_error("the name now belongs to another user");
   }
   const bool lists_users = actor.source.empty() || actor.source == accounts::local_origin ||
                            actor.source == accounts::htpasswd_origin || actor.source == accounts::ldap_origin;

@@ -34,7 +34,7 @@ struct RuleSettings {
   std::vector<std::string> site_users = {};          // The reverse users of all rules.
   std::vector<std::string> private_namespaces = {};  // Those that an unpaired target shares. "*" stands for all.
   std::string site = {};                             // The name of the target as a paired site, or empty.
-  // Changes whenever either site joins anew, as after it lost its data. Empty while `site` is not paired at this URL.
+  // Changes whenever either site joins again, as after it lost its data. Empty while `site` is not paired at this URL.
   std::string pairing = {};
   bool operator==(const RuleSettings&) const = default;
 };

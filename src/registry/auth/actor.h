@@ -1,5 +1,5 @@
 // The original author of a push or a delete, as paired sites state it to each other (docs/design/sites.md). It has no
-// secret, and only the statement of a paired site is believed.
+// secret, and only the statement of a paired site counts.
 //
 // Thread safety: the functions are pure, and an ActorJudge may be used on any executor.
 #pragma once
@@ -15,7 +15,7 @@
 namespace hansa::auth {
 
 inline constexpr std::string_view site_prefix = "site/";  // The user name of a site continues with its name.
-// Further groups of an actor are left out, so a right that depends on them counts as lost.
+// Further groups of an actor are omitted, so a right that depends on them counts as lost.
 inline constexpr std::size_t max_actor_group_bytes = 4096;
 
 // The values of Actor::method that are no login.

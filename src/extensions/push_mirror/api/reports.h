@@ -20,7 +20,7 @@ inline constexpr std::size_t pages_per_comparison = 16;
 inline constexpr io::Duration comparison_page_time = std::chrono::seconds(20);
 
 // Returns the counts, the lag and the problems of every rule. For a namespace, they are only those of its items, and
-// the addresses of the target and the node are left out.
+// the addresses of the target and the node are omitted.
 io::Task<Result<Json>> report_status(const Mirrors& mirrors, std::string name_space = {});
 
 // Returns for each rule that selects an image whether it has arrived with all its attachments. With `expected`, a tag

@@ -65,10 +65,10 @@ Result<Question> question_of_site(const api::AdminCall& call) {
   return decode_fields<Question>(call.text, Strictness::complete);
 }
 
-api::JsonAnswer post_admission(Gate& gate, api::AdminCall& call) {
+api::JsonAnswer post_admission(WriteGuard& guard, api::AdminCall& call) {
   HANSA_CO_TRY(auto change, question_of_site<Proposal>(call));
   const std::string site = call.access.identity().user.substr(auth::site_prefix.size());
-  HANSA_CO_TRY(const Admission admission, co_await gate.answer(site, std::move(change)));
+  HANSA_CO_TRY(const Admission admission, co_await guard.answer(site, std::move(change)));
   co_return json_of(admission);
 }
 
@@ -248,7 +248,7 @@ std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog
 }
 
 // These take no turns, because the sender limits them and its backlog must not keep administrators waiting.
-std::vector<api::Route> site_routes(Gate& gate, PullExchange& pulls) {
+std::vector<api::Route> site_routes(WriteGuard& guard, PullExchange& pulls) {
   const auto route = [](const std::string& path) {
     return api::AdminRoute{.method = http::Method::post,
                            .pattern = "/v2/" + path,
@@ -256,7 +256,7 @@ std::vector<api::Route> site_routes(Gate& gate, PullExchange& pulls) {
                            .read_only = true,
                            .takes_turn = false};
   };
-  return {api::json_route(route(admission_path), std::bind_front(post_admission, std::ref(gate))),
+  return {api::json_route(route(admission_path), std::bind_front(post_admission, std::ref(guard))),
           api::json_route(route(pulls_path), std::bind_front(post_pulls, std::ref(pulls)))};
 }
 

@@ -45,7 +45,7 @@ struct Admission {
 // Asks for the last pulls of a repository, or without one for the repositories that have any.
 struct PullsQuestion {
   std::optional<oci::RepositoryName> repository = {};
-  std::uint64_t since = 0;  // What has not changed after this revision of the answering site may be left out.
+  std::uint64_t since = 0;  // What has not changed after this revision of the answering site may be omitted.
   std::string last = {};    // The `next` of the previous answer.
   std::optional<std::uint32_t> max_age_ms = {};  // If set, the answer must have every pull that is older.
 };

@@ -33,7 +33,7 @@ io::Task<auth::Verdict> SiteLogin::authenticate(const auth::Credentials& credent
   if (!pairing || !pairing->accepts(sent->user.substr(auth::site_prefix.size()), sent->password)) {
     co_return auth::unauthenticated_error("no paired site has this credential");
   }
-  // Only the requests for a manifest have references, and only those pass the Gate.
+  // Only the requests for a manifest have references, and only those pass the WriteGuard.
   const bool names_manifest = credentials.facts && !credentials.facts().references.empty();
   co_return auth::Login{.identity = {.user = sent->user, .groups = {}, .method = auth::Method::site},
                         .rights = auth::Rights::narrowed,

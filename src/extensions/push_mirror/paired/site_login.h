@@ -1,5 +1,5 @@
 // The login of a paired site at the distribution API. It may read every repository, upload blobs, and push and delete
-// manifests, which the Gate judges by their actors. It has no role, no account and no administrative right.
+// manifests, which the WriteGuard judges by their actors. It has no role, no account and no administrative right.
 //
 // Thread safety: may be used on any executor. The catalog must outlive it.
 #pragma once

@@ -111,9 +111,9 @@ class PushMirrorExtension final : public Extension {
                       std::back_inserter(endpoints.routes));
     endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_metrics(registry); });
     host_.services.get<history::Service*>()->set_targets(std::bind_front(&PushMirrorExtension::locations_of, this));
-    std::ranges::move(push_mirror::site_routes(gate_, pulls_), std::back_inserter(endpoints.routes));
+    std::ranges::move(push_mirror::site_routes(guard_, pulls_), std::back_inserter(endpoints.routes));
     const node::Components& parts = host_.node.components();
-    parts.hooks.add(gate_);
+    parts.hooks.add(guard_);
     static_cast<PairedSitePulls&>(*parts.maintenance.site_pulls).exchange = &pulls_;
     HANSA_RETURN_IF_ERROR(wait_for_result(tasks_.executor(), apply(&config.extensions.get<config::PushMirrors>())));
     call_and_wait(tasks_.executor(), [&] {
@@ -213,10 +213,10 @@ class PushMirrorExtension final : public Extension {
   mutable Mutex mutex_;
   std::map<std::string, push_mirror::Counters> counters_ HANSA_GUARDED_BY(mutex_);  // Of every rule so far.
   push_mirror::Mirrors mirrors_;
-  push_mirror::Gate gate_{ports_, mirrors_, host_.node.components().maintenance};
+  push_mirror::WriteGuard guard_{ports_, mirrors_, host_.node.components().maintenance};
   push_mirror::PullExchange pulls_{ports_, host_.node.components().pulls,
                                    std::bind_front(&PushMirrorExtension::connect, this)};
-  io::Semaphore applying_{"changes of the push mirrors", 1};  // Its holder may use the next two.
+  io::Semaphore applying_{"changes of the push mirrors", 1};  // It protects the next two.
   config::PushMirrors settings_;
   catalog::Revision pairing_mod_ = 0;
   io::TaskScope tasks_{host_.loops.executor(0)};

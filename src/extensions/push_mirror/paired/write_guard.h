@@ -1,4 +1,4 @@
-// Gate decides which pushes and deletes of other registries this one takes. A paired site needs an actor who has the
+// WriteGuard decides which pushes and deletes of other registries this one takes. A paired site needs an actor who has the
 // right here. Another push mirror needs a rule's consent for a private namespace.
 //
 // Thread safety: may be used on any executor. The references must outlive it.
@@ -16,9 +16,9 @@ namespace hansa::push_mirror {
 
 inline constexpr std::uint64_t max_remembered_expiries = 100'000;  // Tags. Those of the last repository always stay.
 
-class Gate final : public registry::WriteHook {
+class WriteGuard final : public registry::WriteHook {
  public:
-  Gate(Ports ports, const Mirrors& mirrors, const maintenance::Options& retention)
+  WriteGuard(Ports ports, const Mirrors& mirrors, const maintenance::Options& retention)
       : ports_(std::move(ports)), mirrors_(mirrors), retention_(retention) {}
 
   // Tells the paired site `site` what would become of a change, before it sends any layer.

@@ -1,4 +1,4 @@
-#include "extensions/push_mirror/paired/gate.h"
+#include "extensions/push_mirror/paired/write_guard.h"
 
 #include <fmt/core.h>
 
@@ -40,7 +40,7 @@ Result<PresentItem> read_present_item(catalog::Snapshot& view, const ItemId& id)
 
 }  // namespace
 
-io::Task<Result<Admission>> Gate::judge(const auth::Actor& actor, const Proposal& change) {
+io::Task<Result<Admission>> WriteGuard::judge(const auth::Actor& actor, const Proposal& change) {
   HANSA_CO_TRY(auto reference, oci::parse_reference(change.reference));
   const ItemId id{change.repository, std::move(reference)};
   HANSA_CO_TRY(const PresentItem present, ports_.catalog.read(read_present_item, id));
@@ -53,7 +53,7 @@ io::Task<Result<Admission>> Gate::judge(const auth::Actor& actor, const Proposal
 }
 
 // The sender may have decided long ago, or because of pushes that this site has refused.
-Result<bool> Gate::shared_rules_keep(const oci::RepositoryName& repository, const oci::Tag& tag) {
+Result<bool> WriteGuard::shared_rules_keep(const oci::RepositoryName& repository, const oci::Tag& tag) {
   HANSA_TRY(const auto shared, retention_.stored_retention(repository));
   if (!shared.policy) return false;
   const io::MonotonicTime began = ports_.clock.monotonic();
@@ -70,7 +70,7 @@ Result<bool> Gate::shared_rules_keep(const oci::RepositoryName& repository, cons
   return !found->tags.contains(tag);
 }
 
-io::Task<Result<Admission>> Gate::answer(std::string site, Proposal change) {
+io::Task<Result<Admission>> WriteGuard::answer(std::string site, Proposal change) {
   std::optional<auth::Actor> actor = auth::actor_from_header(change.actor);
   if (!actor) co_return make_error(ErrorCode::invalid, Subject::request, "the actor is malformed");
   actor->site = std::move(site);
@@ -91,7 +91,7 @@ io::Task<Result<Admission>> Gate::answer(std::string site, Proposal change) {
   co_return is_kept ? Admission{Ruling::keep, "the namespace's retention keeps it"} : admission;
 }
 
-io::Task<Result<void>> Gate::check_unpaired(const auth::Access& who, const oci::RepositoryName& repository) {
+io::Task<Result<void>> WriteGuard::check_unpaired(const auth::Access& who, const oci::RepositoryName& repository) {
   bool is_reverse_user = false;
   for (const auto& mirror : mirrors_.all()) {
     const RuleSettings& settings = mirror->rule.settings;
@@ -108,7 +108,7 @@ io::Task<Result<void>> Gate::check_unpaired(const auth::Access& who, const oci::
                   is_reverse_user ? "the receiver's rule with this reverseUser" : "the sender's rule"));
 }
 
-io::Task<Result<void>> Gate::check(const auth::Access& who, Proposal change) {
+io::Task<Result<void>> WriteGuard::check(const auth::Access& who, Proposal change) {
   if (who.identity().method != auth::Method::site) {
     if (who.origin() == nullptr || !who.policy()->has_namespace(auth::namespace_of(change.repository))) co_return {};
     co_return co_await check_unpaired(who, change.repository);
@@ -122,7 +122,7 @@ io::Task<Result<void>> Gate::check(const auth::Access& who, Proposal change) {
   co_return registry::policy_refusal("the original author may not make this change: " + admission.reason);
 }
 
-io::Task<Result<registry::Amendment>> Gate::before_push(registry::ManifestWrite write) {
+io::Task<Result<registry::Amendment>> WriteGuard::before_push(registry::ManifestWrite write) {
   if (write.tags.empty()) {
     HANSA_CO_RETURN_IF_ERROR(co_await check(write.who, {write.repository, write.digest.text(), write.digest, {}}));
   }
@@ -132,7 +132,7 @@ io::Task<Result<registry::Amendment>> Gate::before_push(registry::ManifestWrite 
   co_return registry::Amendment();
 }
 
-io::Task<Result<registry::Amendment>> Gate::before_deletion(registry::ManifestDeletion deletion) {
+io::Task<Result<registry::Amendment>> WriteGuard::before_deletion(registry::ManifestDeletion deletion) {
   HANSA_CO_RETURN_IF_ERROR(
       co_await check(deletion.who, {deletion.repository, oci::to_string(deletion.reference), {}, {}}));
   co_return registry::Amendment();
