@@ -230,6 +230,10 @@ io::Task<Result<meta::CommitOutcome>> Catalog::settle(meta::Commit commit, Revis
     was_slow = limit > settle_within;
     if (clock_.monotonic() - began >= limit) break;
     HANSA_CO_RETURN_IF_ERROR(co_await backoff(attempt));
+    if (was_slow) {  // A slow etcd may give up every attempt, and apply the first one all the same.
+      auto seen = resolve_outcome(commit, planned_at, repeatable);
+      if (seen && seen->status == meta::CommitStatus::committed) co_return seen;
+    }
     const auto again = co_await store_.commit(commit);
     // An error means only that this attempt had no effect. The first submission is still undecided.
     if (!again || again->status == meta::CommitStatus::unknown) continue;

@@ -66,9 +66,9 @@ class OneSlowDiskTest(ct.SharedCluster):
 @pytest.mark.nightly
 @pytest.mark.timeout(1500)
 class AllDisksSlowTest(ct.TestCase):
-    def test_disks_that_slow_down_under_load_fail_nothing(self):
+    def test_disks_that_slow_down_together_fail_nothing(self):
         cluster = self.cluster(kind=slow_machines.SlowCluster)
-        for seconds in (0, 0.5, 0.5, 0.5, 0):
+        for seconds in (0, 2, 2, 0.5, 0):
             cluster.delay_syncs(seconds)
             push_and_pull(cluster.nodes)
 

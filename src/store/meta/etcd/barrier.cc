@@ -134,9 +134,7 @@ io::Task<BarrierQueue::Ticket> EtcdStore::barrier_round(Round round) {
   }
   const io::BootTime began = clock_.boot();
   const auto before = progress_.state();
-  const bool was_slow = endpoints_.is_slow();
   auto head = co_await read_head();
-  if (!head && !was_slow && endpoints_.is_slow()) head = co_await read_head();  // Its deadlines were too short.
   const BarrierQueue::Ticket newest = waiting_.newest();
   update_health([&round](StoreHealth& health) {
     health.barriers += round.last - round.first + 1;

@@ -20,6 +20,8 @@ namespace hansa::meta::etcd {
 
 // The deadline of one attempt on one endpoint of a fast etcd.
 inline constexpr io::Duration attempt_deadline = std::chrono::milliseconds(800);
+// etcd gives up a request after 5 s and two election timeouts, so a read on a slow one is tried this often.
+inline constexpr std::size_t max_slow_attempts = 12;
 
 class Endpoints {
  public:
@@ -70,7 +72,7 @@ class Endpoints {
   io::Task<Result<T>> read(Call call) {
     Error last = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
     const std::size_t tries = size();
-    for (std::size_t i = 0; i < tries; ++i) {
+    for (std::size_t i = 0; i < tries || (is_slow() && i < max_slow_attempts); ++i) {
       const auto channel = current();
       Result<T> reply = co_await while_slow(*channel, call(*channel, stretched(attempt_deadline)));
       if (reply || !is_retryable(reply.error())) co_return reply;

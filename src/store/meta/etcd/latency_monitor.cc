@@ -8,7 +8,7 @@ namespace {
 constexpr io::Duration fast_latency = io::nominal_commit_latency / 2;  // One such measurement ends the stretching.
 constexpr std::size_t max_latency_samples = 8;
 constexpr io::Duration max_measured_latency = std::chrono::seconds(20);
-constexpr io::Duration latency_lifetime = std::chrono::seconds(30);  // While measurements fail.
+constexpr io::Duration latency_lifetime = std::chrono::minutes(1);  // While measurements fail.
 constexpr io::Duration measurement_pause = std::chrono::seconds(1);
 constexpr std::size_t members_per_measurement_pause = 10;
 constexpr io::Duration leader_check_interval = std::chrono::milliseconds(400);

@@ -19,7 +19,7 @@
 namespace hansa::meta::etcd {
 
 // How long the store waits for a first measurement before it takes late calls for an outage.
-inline constexpr io::Duration max_wait_for_latency = std::chrono::seconds(5);
+inline constexpr io::Duration max_wait_for_latency = std::chrono::seconds(8);
 
 class LatencyMonitor {
  public:

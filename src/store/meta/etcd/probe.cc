@@ -31,7 +31,7 @@ bool is_refusal(const Error& error) {
 }  // namespace
 
 void EtcdStore::set_reachable(bool reachable) {
-  if (!reachable && latency_.is_undecided()) return;
+  if (!reachable && (latency_.is_undecided() || endpoints_.is_slow())) return;  // etcd has a quorum.
   bool changed = false;
   {
     const MutexLock guard(health_mutex_);
@@ -82,10 +82,8 @@ io::Task<Result<void>> EtcdStore::wait_until_available() {
 
 io::Task<void> EtcdStore::probe_loop() {
   while (true) {
-    const bool was_slow = endpoints_.is_slow();
     auto probed = co_await probe();
     if (!probed && probed.error().code == ErrorCode::cancelled) co_return;
-    if (!probed && !was_slow && endpoints_.is_slow()) continue;  // Its deadlines were too short.
     set_reachable(probed.has_value());
     if (!probed && is_refusal(probed.error())) {
       const MutexLock guard(health_mutex_);
