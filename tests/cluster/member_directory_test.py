@@ -27,12 +27,14 @@ class MemberDirectory(ct.TestCase):
         self.assertIn('other.json has no "cluster" section', self.assert_refused(cluster.nodes[0], 'serve'))
 
     def test_with_an_external_etcd_and_the_database_of_an_earlier_single_node(self):
-        cluster = external_etcd.ExternalEtcdCluster(self.directory / 'cluster', nodes=1)
+        cluster = external_etcd.ExternalEtcdCluster(self.directory / 'cluster', nodes=2)
         self.addCleanup(cluster.stop)
         cluster.start_etcds()
-        [node] = cluster.nodes
+        node = cluster.nodes[0]
         self.server(root=node.data).stop(signal.SIGINT)
-        cluster.tool.up(bootstrap=False)
+        cluster.start(2)
+        cluster.start(1)
+        cluster.tool.wait_ready()
         blob = ct.Node(node.url, 60).push_image('app', 'v1')[1][0]
         cluster.wait(lambda: json.loads((node.data / 'disk.json').read_text())['marks'], 120, 'a watermark')
         cluster.terminate(1)

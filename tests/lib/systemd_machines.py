@@ -5,6 +5,7 @@ The machines have the test's network, its mounts and a cgroup below its own. Onl
 import hashlib
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -30,7 +31,8 @@ BOOTSTRAP = '''
 
 def debian_image(package):
     """Returns a root directory that has the dependencies of a Debian package."""
-    arguments = [SYSTEM['VERSION_CODENAME'], ht.run('dpkg-deb', '--field', package, 'Depends').stdout.strip()]
+    depends = ht.run('dpkg-deb', '--field', package, 'Depends').stdout.strip()
+    arguments = [SYSTEM['VERSION_CODENAME'], re.sub(r' \(.*?\)', '', depends)]
     image, version = ht.CLIENTS / 'debian', hashlib.sha256(repr([BOOTSTRAP, arguments]).encode()).hexdigest()
     stamp = image.with_suffix('.version')
     if not stamp.exists() or stamp.read_text() != version:
