@@ -112,7 +112,7 @@ TEST_F(SlowMembers, SecondPeerIsAskedBeforeTheMemberIsNoticed) {
   EXPECT_LT(longest, 500ms);
 }
 
-TEST_F(SlowMembers, NobodyIsSlowIfAllAreOrAfterAPause) {
+TEST_F(SlowMembers, NoMemberIsSlowIfAllAreOrAfterAPause) {
   start();
   cluster.executor(2).pause(20s);
   EXPECT_FALSE(world.run_until([this] { return is_any_slow(); }, 30s));

@@ -53,7 +53,7 @@ def good_and_slow(cluster):
     return leader, next(node for node in cluster.nodes if node is not leader)
 
 
-def replica_holders(cluster, node):
+def write_targets(cluster, node):
     """Pushes small, copied and relayed blobs through `node`. Returns the ids of the members whose receipts counted."""
     repository = f'team/{os.urandom(4).hex()}'
     with client_of(node) as client:
@@ -65,7 +65,7 @@ def replica_holders(cluster, node):
 
 class OnDisks(ct.TestCase):
     def assert_avoided(self, cluster, good, slow):
-        self.assertEqual(replica_holders(cluster, good), {node.id for node in cluster.nodes} - {slow.id})
+        self.assertEqual(write_targets(cluster, good), {node.id for node in cluster.nodes} - {slow.id})
 
     def test_member_with_a_slow_disk_is_named_and_avoided(self):
         cluster = self.cluster(kind=slow_machines.SlowCluster)
@@ -112,7 +112,7 @@ class OnDisks(ct.TestCase):
         wait_healthy(cluster)
         cluster.wait_leases()
         cluster.wait(lambda: slow.url in redirect_targets(), SECONDS, 'a redirect to the member', 1)
-        cluster.wait(lambda: slow.id in replica_holders(cluster, good), SECONDS, 'a replica on the member')
+        cluster.wait(lambda: slow.id in write_targets(cluster, good), SECONDS, 'a replica on the member')
 
     @pytest.mark.nightly
     @isolation.isolated
@@ -128,7 +128,7 @@ class OnDisks(ct.TestCase):
             wait_healthy(cluster)
 
     @pytest.mark.nightly
-    def test_load_on_one_member_and_a_slow_client_mark_nobody(self):
+    def test_load_on_one_member_and_a_slow_client_mark_no_member(self):
         cluster = self.cluster(kind=ct.DisposableCluster)
         end = time.monotonic() + 40
 

@@ -76,7 +76,7 @@ class SpeedTracker {
   int relapses_ = 0;
 };
 
-// Declares nobody slow if every member would be avoided, because somebody must do the work.
+// Declares no member slow if every member would be avoided, because one must do the work.
 void keep_one_usable(io::PeerRecords::Map& records);
 
 // Returns text such as "a sync of its disk takes 503 ms (other members: 2 ms)", or empty text if the member is not
