@@ -81,6 +81,8 @@ def run(mutant):
     environment = dict(os.environ, HANSA_MUTANT=mutant.name)
     if mutant.program() == 'hansa_sim':
         return run_seeds([*command, '--seeds', str(mutant.max_seeds), '--from', '1'], environment)
+    if mutant.program() == 'sites_test':
+        return run_seeds(command, dict(environment, HANSA_SEEDS=f'1-{mutant.max_seeds}'))
     return run_test(command, environment)
 
 

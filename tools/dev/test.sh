@@ -167,7 +167,8 @@ run_nightly_stage() { # stage, pattern
       ;;
     mutants) mutants ;;
     seeds)
-      build quick hansa_sim
+      build quick hansa_sim sites_test
+      HANSA_SEEDS=1-500 build/quick/sites_test || die "a seed of three sites failed; it is named above"
       python3 tools/seeds.py --seeds 1000 --from 1000 || die "a seed failed; its command is above"
       python3 tools/seeds.py --cluster --seeds 1000 --from 1000 || die "a seed failed; its command is above"
       python3 tools/seeds.py --bucket --seeds 2000 --from 1000 || die "a seed failed; its command is above"
