@@ -143,8 +143,11 @@ std::string keys::marks(std::string_view name) {
   return "account/marks/" + crypto::sha256_hex(name);
 }
 std::string keys::totals(std::string_view name) {
+  return totals_of_user_key(user(name));
+}
+std::string keys::totals_of_user_key(std::string_view key) {
   static_assert(totals_shards == 16, "the shard is one hexadecimal digit");
-  return "account/totals/" + crypto::sha256_hex(name).substr(0, 1);
+  return std::string("account/totals/").append(key.substr(key.rfind('/') + 1, 1));
 }
 
 static Result<void> compile_stored_scopes(ApiKeyRecord& record) {

@@ -30,6 +30,7 @@ std::string import_marker(std::string_view source);
 std::string user(std::string_view name);
 std::string marks(std::string_view name);
 std::string totals(std::string_view name);
+std::string totals_of_user_key(std::string_view key);  // Takes a result of user().
 }  // namespace keys
 
 // Users are spread over this many TotalsRecords, so that concurrent logins rarely conflict.

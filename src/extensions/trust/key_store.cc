@@ -5,6 +5,7 @@
 #include "base/io/wait.h"
 #include "base/json.h"
 #include "extensions/trust/records.h"
+#include "registry/permissions.h"
 
 namespace hansa::trust {
 
@@ -39,7 +40,9 @@ io::Task<Result<KeyChanges>> KeyStore::store_keys(Store store, std::string conte
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   KeyChanges changes;
   catalog::Planner planner = [&](const catalog::Planning& planning) {
-    return plan_addition(planning, addition, changes);
+    auto plan = plan_addition(planning, addition, changes);
+    if (plan) plan->author = registry::author_of(actor.identity, actor.address);
+    return plan;
   };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner), catalog::Weight::heavy));
   record("trust_key_added", actor, changes.added);

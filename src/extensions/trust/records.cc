@@ -101,6 +101,13 @@ Result<catalog::Plan> plan_suspension(const catalog::Planning& planning, const s
   return commit.finish();
 }
 
+Result<void> note_change(catalog::Snapshot& view, meta::Commit& commit) {
+  const std::string key(version_key);
+  HANSA_TRY(const auto version, catalog::find_for_update<catalog::Marker>(view, key, commit));
+  catalog::put_record(commit, key, version.value_or(catalog::Marker{}));
+  return {};
+}
+
 Result<std::string> read_keys_version(catalog::Snapshot& view) {
   HANSA_TRY(const auto stored, view.get(version_key));
   return stored ? std::move(stored->value) : std::string();

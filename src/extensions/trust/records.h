@@ -23,6 +23,8 @@ std::optional<Key> decode_key(std::string_view value);
 // Stores Key::suspended of stored keys.
 Result<catalog::Plan> plan_suspension(const catalog::Planning& planning, const std::vector<Key>& keys);
 
+// Makes the nodes read the keys again after `commit`, which changes some without the planners of this file.
+Result<void> note_change(catalog::Snapshot& view, meta::Commit& commit);
 // Returns a text that differs after every change of the keys, also across a restore. It is empty before the first.
 Result<std::string> read_keys_version(catalog::Snapshot& view);
 // Returns all keys, ordered by store and id. A record that this version cannot decode is omitted, and so not trusted.

@@ -48,11 +48,11 @@ struct Group : catalog::RecordBase {
   std::string id;
   std::string site;  // The name of the site that stores or sends this record.
   Term term;
-  std::vector<std::string> past;   // The ids of the terms that `term` has replaced, oldest first.
-  std::vector<Term> rivals;        // Terms that neither replace `term` nor are replaced by it.
+  std::vector<std::string> past;   // The ids of the terms that a promotion has replaced, oldest first.
+  std::vector<Term> rivals;        // The other terms that no promotion has replaced.
   std::uint64_t joins = 0;         // Counts the sites that have joined, and so orders the lists of members of a term.
   std::vector<Member> members;     // Including this site.
-  std::vector<std::string> ended;  // The public keys of the sites that were unpaired, oldest first.
+  std::vector<std::string> ended;  // The public keys of the sites that were unpaired.
 
   const Member* find(std::string_view name) const;  // Returns null if there is no such member.
 };
