@@ -1485,6 +1485,142 @@ paths:
         - {name: store, in: query, description: The default is every store., schema: {type: string}}
       responses: *trustKeys
 
+  /v2/_hansa/sites:
+    get:
+      operationId: siteStatus
+      tags: [administration]
+      summary: The role of this site, and what this node knows of the paired ones.
+      responses:
+        '200': {$ref: '#/components/responses/Sites'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/sites/compare:
+    get:
+      operationId: compareSites
+      tags: [administration]
+      summary: Asks all paired sites, and lists the access and the settings that differ.
+      responses:
+        '200':
+          description: One entry for each other site.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  equal: {type: boolean, description: 'There are other sites, and neither access nor files differ.'}
+                  sites:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        equal: {type: boolean, description: Of the stored access.}
+                        error: {type: string}
+                        differences: {type: array, items: {type: string}}
+                        truncated: {type: boolean}
+                        differingFiles: {type: array, items: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/sites/invite:
+    post:
+      operationId: inviteSite
+      tags: [administration]
+      summary: Returns the secret with which a site can join once within an hour.
+      x-local: true
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [site]
+              properties:
+                site: {type: string}
+                name: {type: string, description: The name of this site.}
+                url: {type: string, description: Where the other sites reach this one.}
+                authorities: {type: string, description: PEM certificates to trust for that URL.}
+      responses:
+        '200':
+          description: The invitation.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  invitation: {type: string}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/sites/join:
+    post:
+      operationId: joinSites
+      tags: [administration]
+      summary: Makes this site a secondary.
+      x-local: true
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [invitation, url]
+              properties:
+                invitation: {type: string}
+                url: {type: string, description: Where the other sites reach this one.}
+                authorities: {type: string, description: PEM certificates to trust for that URL.}
+                replace: {type: boolean, description: Gives up the access of this site.}
+      responses:
+        '200': {$ref: '#/components/responses/Sites'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/sites/unpair:
+    post:
+      operationId: unpairSite
+      tags: [administration]
+      summary: Ends the credential of another site, or makes this one leave.
+      x-local: true
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [site]
+              properties:
+                site: {type: string}
+      responses:
+        '200': {$ref: '#/components/responses/Sites'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/sites/promote:
+    post:
+      operationId: promoteSite
+      tags: [administration]
+      summary: Makes this site the primary.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                force: {type: boolean, description: Also if that is known to lose changes.}
+      responses:
+        '200': {$ref: '#/components/responses/Sites'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/sites/disabled:
+    post:
+      operationId: disableAtSite
+      tags: [administration]
+      summary: Disables a credential at this site only, or lifts that.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [kind, name, disabled]
+              properties:
+                kind: {type: string, enum: [user, robot, key]}
+                name: {type: string}
+                disabled: {type: boolean}
+      responses:
+        '200': {$ref: '#/components/responses/Sites'}
+        default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/admin/push-mirrors:
     get:
       operationId: pushMirrorStatus
@@ -1828,6 +1964,38 @@ components:
   parameters:
     user: {name: user, in: query, example: alice, schema: {type: string}}
   responses:
+    Sites:
+      description: The status of paired sites.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              role: {type: string, enum: [unpaired, primary, secondary, restored]}
+              name: {type: string}
+              primary: {type: string}
+              epoch: {type: integer}
+              conflict: {type: boolean, description: Two sites were promoted.}
+              healthy: {type: boolean}
+              problems: {type: array, items: {type: string}}
+              copyAgeSeconds: {type: integer, nullable: true}
+              records: {type: integer, description: Including the deleted ones.}
+              disabled: {type: array, items: {type: string}, description: At this site only.}
+              discarded: {type: array, items: {type: string}, description: Records with a change that did not last.}
+              truncated: {type: boolean}
+              sites:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    name: {type: string}
+                    url: {type: string}
+                    role: {type: string, enum: [primary, secondary]}
+                    connected: {type: boolean}
+                    equal: {type: boolean}
+                    lastContactSeconds: {type: integer, nullable: true}
+                    error: {type: string}
+                    differingFiles: {type: array, items: {type: string}}
     Stream:
       description: One JSON object per line, of which the last has `result` or `error`. See "Long operations" in api.md.
       content: {application/x-ndjson: {schema: {type: string}}}

@@ -93,6 +93,12 @@ ROWS = [
     Row('DELETE', H + '/admin/names', ADMINISTRATOR),
     Row('GET DELETE', H + '/admin/cache-credentials', ADMINISTRATOR),
 
+    # Paired sites
+    *(Row('GET', f'{H}/sites{path}', ADMIN_OR_KEY) for path in ('', '/compare')),
+    *(Row('POST', f'{H}/sites/{path}', ADMINISTRATOR) for path in ('promote', 'disabled')),
+    *(Row('POST', f'{H}/sites/{path}', LOCAL) for path in ('invite', 'join', 'unpair')),
+    Row('POST', H + '/sites/exchange', {'paired site'}, body={'verb': 'state', 'site': 'west', 'password': ''}),
+
     *(Row('GET', f'{H}/local/{path}', LOCAL) for path in (
         'fixed-keys', 'record', 'backup/hold', 'backup/snapshot', 'backup/blob', 'backup/blob-size')),
     *(Row('POST', f'{H}/local/{path}', LOCAL) for path in (

@@ -72,6 +72,13 @@ struct Binding {
   std::string key_stamp = {};    // Of API keys.
 };
 
+// A paired site appends this separator and a text of its own to Binding::login_stamp, so that it can end logins alone.
+inline constexpr char site_stamp_separator = '.';
+// Returns the part of a login stamp that is equal at all sites.
+inline std::string shared_stamp(const std::string& stamp) {
+  return stamp.substr(0, stamp.find(site_stamp_separator));
+}
+
 // Exists while the name has a binding, a session or a key. Every commit that adds or removes one compares and writes
 // this record.
 struct UserRecord : catalog::RecordBase {

@@ -70,7 +70,12 @@ io::Task<auth::Verdict> login_of_actor(const Ports& ports, const Configured& con
     co_return co_await logins.resolver->resolve(login.identity);
   }
   if (logged_in_by(actor, auth::Method::local) && !actor.credential.empty() && logins.stored_users) {
-    login.password_fingerprint = actor.credential;
+    HANSA_CO_TRY(const auto account,
+                 ports.catalog.read(catalog::find_record<accounts::UserRecord>, accounts::keys::user(actor.user)));
+    const accounts::Binding* const user = account ? account->enabled_local_user() : nullptr;
+    if (user == nullptr || accounts::shared_stamp(user->login_stamp) != accounts::shared_stamp(actor.credential))
+      co_return std::nullopt;
+    login.password_fingerprint = user->login_stamp;
     co_return co_await logins.stored_users->refresh(login);
   }
   co_return co_await login_of_person(configured.people, actor);

@@ -20,7 +20,8 @@ io::Task<Result<Json>> send_and_read(io::HttpClient& http, io::HttpExchange exch
   Json body = parse_json(text);
   if (answer.status == 200 && body.is_object()) co_return body;
   const Json& errors = json_member(body, "errors");
-  std::string reason = errors.is_array() && !errors.empty() ? json_string(errors[0], "message") : "";
+  std::string reason =
+      errors.is_array() && !errors.empty() ? json_string(json_member(errors[0], "detail"), "description") : "";
   // A registry that lacks the route asks for a login, or takes the path for the name of a repository.
   if (answer.status < 500 && answer.status != 403 && answer.status != 409 && answer.status != 429)
     reason = "it is no Hansa, or an older version that cannot be paired; check the URL, or upgrade that site";

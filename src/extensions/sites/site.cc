@@ -58,12 +58,30 @@ Error refused_promotion(const std::string& reason) {
 }  // namespace
 
 void Site::start(io::TaskScope& tasks) {
+  tasks.spawn("await a pairing", run(tasks));
+}
+
+io::Task<Result<void>> Site::await_pairing() {
+  jobs::FeedConsumer feed(ports_.store, [](std::string_view key) { return key == group_key; });
+  HANSA_CO_RETURN_IF_ERROR(feed.start(std::nullopt));
+  while (true) {
+    feed.acknowledge(feed.peek(1));
+    HANSA_CO_TRY(const bool is_paired, ports_.catalog.read(catalog::has_record, group_key));
+    if (is_paired) co_return {};
+    HANSA_CO_RETURN_IF_ERROR(co_await feed.wait(std::chrono::hours(1)));
+  }
+}
+
+io::Task<void> Site::run(io::TaskScope& tasks) {
   const auto failure = [this](std::string_view message) {
     return io::OnFailure{ports_.log, LogLevel::warn, message, pause_after_failure};
   };
   const io::Period period = io::now_and_after(supervision_interval);
   tasks.spawn("index access",
               io::every(period, [this] { return index_.follow(); }, failure("failed to read the records of access")));
+  while (!co_await await_pairing()) {  // A registry that was never paired has no periodic work.
+    if (!co_await io::sleep_for(pause_after_failure)) co_return;
+  }
   tasks.spawn("supervise sites", io::every(period, [this, &tasks] { supervise(tasks); }));
   tasks.spawn("revoke unfounded grants", io::every(
                                              period, [this] { return draw_consequences(); },

@@ -50,6 +50,8 @@ class Site {
   io::Task<Result<void>> promote(bool force);
 
  private:
+  io::Task<Result<void>> await_pairing();
+  io::Task<void> run(io::TaskScope& tasks);
   void supervise(io::TaskScope& tasks);
   io::Task<void> run_link(std::string site);
   io::Task<Result<void>> draw_consequences();

@@ -96,14 +96,13 @@ std::vector<api::Route> routes(Site& site) {
     route.first_loop = true;
     all.push_back(api::json_route(std::move(route), std::bind_front(handler, std::ref(site))));
   };
-  const std::string base = sites_path;
-  add({Method::get, base, Need::admin}, get_status);
-  add({Method::get, base + "/compare", Need::admin}, get_comparison);
-  add({Method::post, base + "/invite", Need::local}, post_invitation);
-  add({Method::post, base + "/join", Need::local}, post_join);
-  add({Method::post, base + "/unpair", Need::local}, post_unpairing);
-  add({Method::post, base + "/promote", Need::full_admin}, post_promotion);
-  add({Method::post, base + "/disabled", Need::full_admin}, post_disabled);
+  add({Method::get, sites_path, Need::admin}, get_status);
+  add({Method::get, "/v2/_hansa/sites/compare", Need::admin}, get_comparison);
+  add({Method::post, "/v2/_hansa/sites/invite", Need::local}, post_invitation);
+  add({Method::post, "/v2/_hansa/sites/join", Need::local}, post_join);
+  add({Method::post, "/v2/_hansa/sites/unpair", Need::local}, post_unpairing);
+  add({Method::post, "/v2/_hansa/sites/promote", Need::full_admin}, post_promotion);
+  add({Method::post, "/v2/_hansa/sites/disabled", Need::full_admin}, post_disabled);
   // Neither the queue of anonymous callers nor the rate limit of clients may delay a revocation.
   add({.method = Method::post,
        .pattern = exchange_path,

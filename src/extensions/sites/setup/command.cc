@@ -11,6 +11,7 @@
 #include "extensions/sites/protocol.h"
 #include "extensions/sites/setup/commands.h"
 #include "host/cli/commands.h"
+#include "host/server/main_thread.h"
 #include "net/pki/files.h"
 
 namespace hansa::cli {
@@ -104,7 +105,7 @@ Result<void> invite_a_site(Call& call) {
 Result<void> join_the_sites(Call& call) {
   HANSA_TRY(Json fields, fields_with_authorities(call));
   if (call.text("INVITATION") == "-") {
-    HANSA_TRY(fields["invitation"], read_password("Invitation: "));
+    HANSA_TRY(fields["invitation"], read_password("Invitation"));
   }
   return call.show(sites_request("/join", std::move(fields)), print_site_role);
 }
@@ -145,7 +146,7 @@ Result<void> wait_for_sites(Call& call) {
     if (clock->monotonic() - began >= timeout)
       return make_error(ErrorCode::timeout,
                         "the access has not become equal: " + (awaited ? *awaited : awaited.error().message));
-    HANSA_RETURN_IF_ERROR(io::asio::run_and_wait(loops.executor(0), io::sleep_for(sites_poll_interval)));
+    HANSA_RETURN_IF_ERROR(server::wait_for_result(loops.executor(0), io::sleep_for(sites_poll_interval)));
   }
 }
 

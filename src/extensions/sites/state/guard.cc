@@ -168,6 +168,16 @@ Result<void> end_key_at_secondary(AccessEdit& edit, const Pairing& pairing, bool
   return edit.set_mark(disabled_prefix, entry.key, expires_ms == 0 || std::cmp_greater(expires_ms, edit.now_ms()));
 }
 
+// A disable gives the user a new login stamp. The other sites must still recognize it once the disable is lifted.
+void keep_shared_stamp(const SharedWrite& write, meta::Commit& commit) {
+  const std::string before = json_string(write.before, "loginStamp");
+  const std::string after = json_string(write.after, "loginStamp");
+  if (!write.replaces() || before == after) return;
+  const std::string extended = accounts::shared_stamp(before) + accounts::site_stamp_separator + after;
+  for (meta::Put& put : commit.puts)
+    put.value = strings::replace_all(put.value, format_json(after), format_json(extended));
+}
+
 bool has_suspension(const Json& value) {
   const auto is_marked = [](const Json& object, const char* field) {
     return json_string(object, field).starts_with(namespaces::suspended_mark);
@@ -224,6 +234,7 @@ Result<void> guard_access(const catalog::Planning& planning, catalog::Plan& plan
   for (const SharedWrite& write : writes) {
     HANSA_RETURN_IF_ERROR(pairing->is_primary() ? record_at_primary(edit, pairing->group.term, author, write)
                                                 : check_at_secondary(edit, *pairing, author, write));
+    if (!pairing->is_primary()) keep_shared_stamp(write, commit);
   }
   HANSA_RETURN_IF_ERROR(edit.add_to(commit));
   if (meta::check_limits(commit)) return {};

@@ -82,10 +82,11 @@ Result<void> write_user(AccessEdit& edit, const RecordUpdate& update) {
   HANSA_TRY(const auto stored, record_from<users::User>(update.stored));
   HANSA_TRY(auto user, record_from<users::User>(update.wanted));
   user.disabled = user.disabled || update.disabled_here;
-  // Each site has its own stamp, so that a session which has ended here never becomes valid again.
+  // Each site extends the stamp, so that a session which has ended here never becomes valid again.
   const bool ends_logins = user.login_stamp != json_string(update.former, "loginStamp") || user.id != stored.id ||
                            (user.disabled && !stored.disabled);
-  user.login_stamp = ends_logins ? edit.planning().operation : stored.login_stamp;
+  user.login_stamp =
+      ends_logins ? user.login_stamp + accounts::site_stamp_separator + edit.planning().operation : stored.login_stamp;
   if (user.administers() != stored.administers()) {
     const std::string key(users::administrators_key);
     HANSA_TRY(auto administrators, edit.get_record<users::Administrators>(key));
