@@ -1,4 +1,4 @@
-// A Link fetches from one other site what this site lacks. Every node has its own links, so that no revocation waits for
+// A Link fetches from another site what this site lacks. Every node has its own links, so that no revocation waits for
 // the election of a leader.
 //
 // The coroutines fail like post_to_site() and catalog::Catalog.

@@ -84,7 +84,7 @@ void for_fields(Is<Query> auto& query, auto field) {
 // Returns the URL in its normal form. Fails with ErrorCode::invalid unless it is https or names a loopback address.
 Result<std::string> checked_site_url(const std::string& url);
 
-// Sends one request, and verifies the certificate of the site. Fails like checked_site_url() and io::HttpClient, and with
+// Sends one request, and verifies the certificate. Fails like checked_site_url() and io::HttpClient, and with
 // ErrorCode::wrong_state and the site's own message if it refuses.
 io::Task<Result<Json>> post_to_site(io::HttpClient& http, Member site, Json request);
 

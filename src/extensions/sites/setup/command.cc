@@ -21,7 +21,7 @@ constexpr io::Duration default_sites_timeout = std::chrono::minutes(1);
 constexpr io::Duration sites_poll_interval = std::chrono::milliseconds(250);
 
 constexpr const char* sites_help =
-    R"(Paired sites share local users, identities, namespaces, roles, robots, API keys and trusted keys. Access is changed
+    R"(Paired sites share users, identities, namespaces, roles, robots, API keys and trusted keys. Access is changed
 at the primary, and the secondaries follow it. Push mirrors copy the images.
 
   hansa sites invite west --name east --url https://east.example.com east.json

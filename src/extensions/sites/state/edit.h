@@ -1,4 +1,4 @@
-// AccessEdit collects the writes of one commit. Its reads see its own writes, so that several records can share an index
+// AccessEdit collects the writes of one commit. Its reads see its own writes, so several records can share an index
 // or a counter, and the commit applies only if all that it has read is unchanged.
 //
 // The methods fail with the errors of the store, and with ErrorCode::corrupt for a record that cannot be decoded.

@@ -72,7 +72,7 @@ void summarize_oldest(std::vector<Revocation>& revocations) {
   }
 }
 
-// A namespace as such gives nobody access, and a new stamp only ends keys.
+// A namespace as such gives no access, and a new stamp only ends keys.
 Grants attributed_grants(Shared kind, const Json& before, const Json& after) {
   Grants made = lost_grants(kind, after, before);
   std::erase(made, "keys");

@@ -14,7 +14,7 @@ namespace hansa::sites {
 namespace {
 
 constexpr std::size_t grant_hash_digits = 16;
-constexpr std::string_view role_grant = "role:";  // Continues with the holder and one digit for the level.
+constexpr std::string_view role_grant = "role:";  // Continues with the grantee and one digit for the level.
 constexpr std::string_view expiry_grant = "after:";
 
 using GrantTable = std::map<std::string, std::string>;  // A grant is replaced if its text changes.
@@ -25,11 +25,11 @@ std::string hashed_name(const std::string& name) {
 }
 
 // Each role includes the lower ones, so a demotion revokes only the levels above the new role.
-Grants role_levels(const std::string& holder, const Json& object) {
+Grants role_levels(const std::string& grantee, const Json& object) {
   const auto role = auth::parse_role(json_string(object, "role")).value_or(auth::Role::none);
   Grants levels;
   for (int level = 1; level <= std::to_underlying(role); ++level)
-    levels.push_back(std::string(role_grant) + holder + std::to_string(level));
+    levels.push_back(std::string(role_grant) + grantee + std::to_string(level));
   return levels;
 }
 
@@ -124,11 +124,11 @@ class Revoker {
 
  private:
   // Returns false if no level remains.
-  bool lower_role(Json& holder, const Grants& levels) const {
+  bool lower_role(Json& grantee, const Grants& levels) const {
     const auto first = std::ranges::find_if(levels, [this](const std::string& level) { return ends(level); });
     if (first == levels.end()) return true;
     if (first == levels.begin()) return false;
-    holder["role"] = auth::to_string(static_cast<auth::Role>(first - levels.begin()));
+    grantee["role"] = auth::to_string(static_cast<auth::Role>(first - levels.begin()));
     return true;
   }
 
@@ -198,9 +198,9 @@ std::string group_grant(const std::string& origin, const std::string& group) {
 
 Grants grants_of_member(const Json& member) {
   const std::string name = json_string(member, "name");
-  const std::string holder = json_flag(member, "group") ? "group\n" + strings::lower(name) : "user\n" + name;
-  return role_levels(hashed_name(json_string(member, "source") + "\n" + json_string(member, "subject") + "\n" + holder),
-                     member);
+  const std::string grantee = json_flag(member, "group") ? "group\n" + strings::lower(name) : "user\n" + name;
+  return role_levels(
+      hashed_name(json_string(member, "source") + "\n" + json_string(member, "subject") + "\n" + grantee), member);
 }
 
 Grants lost_grants(Shared kind, const Json& from, const Json& to) {

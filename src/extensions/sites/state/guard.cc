@@ -15,6 +15,7 @@
 #include "extensions/sites/state/edit.h"
 #include "extensions/sites/state/terms.h"
 #include "extensions/users/records.h"
+#include "registry/auth/audit.h"
 
 namespace hansa::sites {
 namespace {

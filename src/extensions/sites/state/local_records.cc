@@ -69,7 +69,7 @@ Result<void> unbind(AccessEdit& edit, UserRecord& account, const std::string& or
   return end_sessions(edit, account, origin);
 }
 
-// A name that somebody has claimed by a login at this site goes to the one to whom the primary has given it.
+// A name that a user has claimed by a login at this site goes to the one to whom the primary has given it.
 Result<void> unbind_all_but(AccessEdit& edit, UserRecord& account, const Json& identity) {
   for (const auto& [origin, binding] : std::map(account.bindings)) {
     if (origin != accounts::local_origin && !json_member(identity, "bindings").contains(origin))

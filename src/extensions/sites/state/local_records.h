@@ -5,7 +5,7 @@
 
 namespace hansa::sites {
 
-// Writes the effective value of `entry`, which replaces `former` or is the same. It keeps what belongs to this site, such
+// Writes the effective value of `entry`, which replaces `former` or is the same. It keeps what is local, such
 // as a local disable. Fails like AccessEdit, and with ErrorCode::wrong_state if a new namespace would give its members
 // the content of an earlier one of that name.
 Result<void> write_local_records(AccessEdit& edit, const Entry& former, const Entry& entry);

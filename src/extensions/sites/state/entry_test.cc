@@ -1,0 +1,111 @@
+#include "extensions/sites/state/entry.h"
+
+#include <gtest/gtest.h>
+
+namespace hansa::sites::entry_test {
+
+const Term east{1, "east", "1-a"};
+const Term west{2, "west", "2-b"};
+
+Entry created(const std::string& key, Json value, const Term& term = east, std::vector<Basis> bases = {}) {
+  Entry entry;
+  entry.key = key;
+  return with_change(entry, std::move(value), term, 1000, std::move(bases));
+}
+
+Entry edited(const Entry& entry, const Term& term, const Json& fields, std::int64_t now_ms = 2000) {
+  Json value = entry.effective();
+  value.merge_patch(fields);
+  return with_change(entry, value, term, now_ms);
+}
+
+Entry merged(const Entry& primary, const Entry& other) {
+  return with_revocations(primary, other.revocations);
+}
+
+Json members(const std::map<std::string, std::string>& roles) {
+  Json list = Json::array();
+  for (const auto& [name, role] : roles) list.push_back({{"name", name}, {"source", "local"}, {"role", role}});
+  return {{"members", list}};
+}
+
+Entry ann() {
+  return created("account/local-user/ann", {{"hash", "one"}, {"admin", true}, {"groups", {"dev", "ops"}}});
+}
+
+TEST(SharedEntry, UnsentRemovalsAndDemotionsApplyToTheNewPrimarysValue) {
+  const Entry base = created("namespace/web", members({{"ann", "owner"}, {"eve", "reader"}}));
+  const Entry unsent = edited(base, east, members({{"ann", "writer"}, {"bob", "reader"}}));
+  const Entry later = edited(base, west, members({{"ann", "owner"}, {"cy", "reader"}, {"eve", "owner"}}), 9000);
+  EXPECT_EQ(merged(later, unsent).effective(), members({{"ann", "writer"}, {"cy", "reader"}}));
+}
+
+TEST(SharedEntry, OnlyAGrantThatKnowsARevocationOverridesIt) {
+  const Entry base = created("namespace/web", {{"public", true}});
+  const Entry unsent = edited(base, east, {{"public", false}});
+  const Entry unaware = merged(edited(edited(base, west, {{"public", false}}), west, {{"public", true}}), unsent);
+  EXPECT_EQ(unaware.effective()["public"], false);
+  EXPECT_EQ(merged(edited(unaware, west, {{"description", "x"}}), unsent).effective()["public"], false);
+  EXPECT_EQ(merged(edited(unaware, west, {{"public", true}}), unsent).effective()["public"], true);
+}
+
+TEST(SharedEntry, AReplacedSecretEndsWithoutItsReplacementArriving) {
+  const Json user = merged(ann(), edited(ann(), east, {{"hash", "two"}, {"groups", {"dev", "new"}}})).effective();
+  EXPECT_EQ(user["hash"], "!");
+  EXPECT_EQ(user["groups"], Json::array({"dev"}));
+  EXPECT_EQ(user["admin"], true);
+}
+
+TEST(SharedEntry, AnEarlierExpiryMerges) {
+  const Entry robot = created("account/robot/web/ci", {{"role", "writer"}, {"expires", 0U}});
+  EXPECT_EQ(merged(robot, edited(robot, east, {{"expires", 5000U}})).effective()["expires"], 5000);
+}
+
+TEST(SharedEntry, MergesCommuteAndCanBeRepeated) {
+  const Entry one = edited(ann(), east, {{"admin", false}});
+  const Entry other = edited(ann(), west, {{"disabled", true}});
+  EXPECT_EQ(entry_json(merged(merged(ann(), one), other)),
+            entry_json(merged(merged(merged(ann(), other), one), other)));
+}
+
+TEST(SharedEntry, ManyRevocationsStayBoundedAndNoneIsForgotten) {
+  const Entry early = edited(ann(), east, {{"admin", false}});
+  Entry entry = early;
+  for (int i = 0; i < 200; ++i) entry = edited(entry, east, {{"hash", std::to_string(i)}});
+  EXPECT_EQ(entry.revocations.size(), max_revocations + 1);
+  EXPECT_EQ(merged(ann(), entry).effective()["admin"], false);
+  EXPECT_EQ(entry_json(merged(entry, early)), entry_json(entry));
+  EXPECT_EQ(merged(entry, edited(entry, east, {{"hash", "next"}})).effective()["groups"].size(), 2U);
+  EXPECT_TRUE(descends_from(entry, early));
+}
+
+TEST(SharedEntry, ARestoredPrimaryIsNoticedEvenAfterItsNextChange) {
+  const Entry copy = edited(ann(), east, {{"admin", false}});
+  const Entry fork = edited(ann(), east, {{"hash", "two"}}, 3000);
+  EXPECT_TRUE(shows_roll_back(ann(), copy, east));
+  EXPECT_TRUE(shows_roll_back(fork, copy, east));
+  EXPECT_FALSE(shows_roll_back(copy, ann(), east));
+  EXPECT_FALSE(shows_roll_back(ann(), copy, west));
+  EXPECT_EQ(merged(fork, copy).effective()["admin"], false);
+}
+
+TEST(SharedEntry, AGrantEndsOnlyWithAnAuthorityThatWasAlreadyRevoked) {
+  const auto robot_by = [](const Entry& user, const Term& term) {
+    return created("account/robot/web/ci", {{"role", "writer"}}, term, {basis_in(user, {"secret"})});
+  };
+  const Entry unsent = edited(ann(), east, {{"hash", "two"}});
+  const Entry robot = robot_by(ann(), west);
+  EXPECT_TRUE(with_revocations(robot, consequences(robot, unsent)).effective().is_null());
+  EXPECT_TRUE(consequences(robot, edited(ann(), east, {{"admin", false}})).empty());
+  EXPECT_TRUE(consequences(robot, edited(ann(), west, {{"hash", "two"}})).empty());
+  EXPECT_TRUE(consequences(robot_by(unsent, west), unsent).empty());
+  EXPECT_TRUE(consequences(robot_by(ann(), east), edited(ann(), west, {{"hash", "two"}})).empty());
+}
+
+TEST(SharedEntry, NoSiteCanSendARecordOfAnotherKind) {
+  EXPECT_TRUE(parse_entry(entry_json(ann())));
+  for (const char* key : {"account/signing-keys", "tag/app:1", "site/group", ""})
+    EXPECT_FALSE(parse_entry({{"key", key}}));
+}
+
+}  // namespace hansa::sites::entry_test
