@@ -221,7 +221,52 @@ Result<void> add_member(Pairing& pairing, const Member& member, const std::strin
   return {};
 }
 
+// Tells registries apart without a write. Only those that have never had a namespace or a pairing look alike.
+Result<std::string> registry_fingerprint(catalog::Snapshot& view) {
+  HANSA_TRY(const auto index, view.get(std::string(namespaces::keys::index)));
+  return index ? crypto::sha256_hex(std::to_string(index->mod) + index->value) : std::string();
+}
+
+// Returns whether the URL of `site` leads to the registry with this fingerprint.
+io::Task<Result<bool>> leads_to(const Ports& ports, Member site, std::string fingerprint) {
+  Json probe = {{"verb", "probe"}, {"registry", std::move(fingerprint)}};
+  HANSA_CO_TRY(const Json answer, co_await post_to_site(ports.http(), std::move(site), std::move(probe)));
+  co_return json_flag(answer, "same");
+}
+
+// Returns whether a registry other than the joining one still acts as the site `name`.
+io::Task<Result<bool>> is_name_in_use(const Ports& ports, std::string name, std::string fingerprint) {
+  HANSA_CO_TRY(const auto pairing, ports.catalog.read(read_pairing));
+  const Member* const holder = pairing ? pairing->find(name) : nullptr;
+  if (holder == nullptr) co_return false;
+  Json request = {{"verb", "state"}, {"site", pairing->name()}, {"password", pairing->password_for(*holder)}};
+  HANSA_CO_RETURN_IF_ERROR(co_await post_to_site(ports.http(), *holder, std::move(request)));
+  HANSA_CO_TRY(const bool is_joining, co_await leads_to(ports, *holder, std::move(fingerprint)));
+  co_return !is_joining;
+}
+
+io::Task<Result<void>> check_address(const Ports& ports, Member member, std::string fingerprint) {
+  const auto reached = co_await io::with_deadline(max_exchange_time / 2, leads_to(ports, member, fingerprint));
+  if (!reached) {
+    co_return refusal(fmt::format("the primary cannot reach the joining site at {}; check --url and --ca: {}",
+                                  member.url, reached.error().message));
+  }
+  if (!*reached)
+    co_return refusal(member.url + " leads to another registry; --url must lead to the joining site alone");
+  // A site that does not answer is lost, and the joining one replaces it.
+  const auto used = co_await io::with_deadline(max_exchange_time / 3, is_name_in_use(ports, member.name, fingerprint));
+  if (!used || !*used) co_return {};
+  co_return refusal(fmt::format(
+      "another registry is paired as {0}; invite another name, or first run `hansa sites unpair {0}` at the primary",
+      member.name));
+}
+
 }  // namespace
+
+Result<Json> answer_probe(const Ports& ports, const Json& request) {
+  HANSA_TRY(const std::string fingerprint, ports.catalog.read(registry_fingerprint));
+  return Json{{"same", fingerprint == json_string(request, "registry")}};
+}
 
 io::Task<Result<std::string>> invite_site(const Ports& ports, std::string site, Member own) {
   HANSA_CO_RETURN_IF_ERROR(check_site_name(site));
@@ -265,6 +310,7 @@ io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Me
   };
   HANSA_CO_TRY(const auto names, co_await ports.catalog.read_current(io::Pool::query, std::move(check)));
   Json request = {{"verb", "join"}, {"password", offer.secret}, {"member", json_of(own)}, {"names", names}};
+  HANSA_CO_TRY(request["registry"], ports.catalog.read(registry_fingerprint));
   const auto answer = co_await post_to_site(ports.http(), offer.primary, std::move(request));
   if (!answer)
     co_return refusal(fmt::format("failed to join the primary at {}: {}", offer.primary.url, answer.error().message));
@@ -299,13 +345,7 @@ io::Task<Result<Json>> admit_site(const Ports& ports, Json request) {
     return check_no_taken_names(view, json_strings(request, "names"));
   };
   HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.read_current(io::Pool::query, std::move(check)));
-  Json probe = {{"verb", "probe"}};
-  const auto reached =
-      co_await io::with_deadline(max_exchange_time / 2, post_to_site(ports.http(), member, std::move(probe)));
-  if (!reached) {
-    co_return refusal(fmt::format("the primary cannot reach the joining site at {}; check --url and --ca: {}",
-                                  member.url, reached.error().message));
-  }
+  HANSA_CO_RETURN_IF_ERROR(co_await check_address(ports, member, json_string(request, "registry")));
   HANSA_CO_RETURN_IF_ERROR(co_await change_pairing(ports.catalog, admit));
   ports.log.info("paired a site", {{"peer", member.name}, {"url", member.url}});
   co_return group;

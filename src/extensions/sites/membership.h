@@ -27,6 +27,8 @@ io::Task<Result<std::string>> invite_site(const Ports& ports, std::string site, 
 io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Member own, bool replace);
 // Answers the request "join" at the primary. A wrong invitation fails with ErrorCode::denied.
 io::Task<Result<Json>> admit_site(const Ports& ports, Json request);
+// Answers the request "probe", with which the primary checks that a URL leads to the joining site.
+Result<Json> answer_probe(const Ports& ports, const Json& request);
 // Ends the credential of another site. With its own name, this site leaves and keeps its copy as its own access.
 io::Task<Result<void>> unpair_site(const Ports& ports, std::string site);
 

@@ -176,7 +176,7 @@ SiteState Site::state_for(const Pairing& pairing, const Json& request) {
 
 io::Task<Result<Json>> Site::answer(Json request) {
   const std::string verb = json_string(request, "verb");
-  if (verb == "probe") co_return Json::object();
+  if (verb == "probe") co_return answer_probe(ports_, request);
   if (verb == "join") co_return co_await admit_site(ports_, std::move(request));
   HANSA_CO_RETURN_IF_ERROR(ports_.catalog.read(authenticated, request));  // A stranger causes no barrier.
   HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());

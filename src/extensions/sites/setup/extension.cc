@@ -45,7 +45,8 @@ class SitesExtension final : public Extension {
 
   Result<void> prepare_logins(const config::Config& config, auth::AuthSettings&) override {
     next_files_ = rules_of(config);
-    std::erase_if(next_files_, [](const auto& rule) { return !rule.first.starts_with("http."); });
+    std::erase_if(next_files_,
+                  [](const auto& rule) { return !rule.first.starts_with("http.") && rule.first != "policies"; });
     return {};
   }
 

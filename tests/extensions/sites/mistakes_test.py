@@ -1,0 +1,30 @@
+"""Tests mistakes that are easy to make while following the guide to a second site."""
+import hansa_testing as ht
+import site_testing as st
+
+
+class Mistakes(ht.TestCase):
+    def test_a_wrong_address_or_name_is_refused_and_other_rules_are_reported(self):
+        policy = {'extensions': {'policy': {'rules': [{'repositories': ['**'], 'immutableTags': ['^v']}]}}}
+        east, west, north = st.start_site(self, 'east', policy), st.start_site(self, 'west'), st.start_site(self, 'north')
+
+        def other_name(site):
+            return site.url.replace('127.0.0.1', 'localhost')
+
+        invitation = st.invite(east, 'west')
+        # The name that clients use leads to the primary.
+        self.assertIn('leads to another registry', st.command(west, 'join', invitation, '--url', other_name(east), code=1))
+        st.command(west, 'join', invitation, '--url', west.url)
+        st.settle(west)
+        self.assertIn('policies', st.command(east, 'compare', code=1))
+
+        invitation = st.invite(east, 'west')
+        self.assertIn('sites unpair west', st.command(north, 'join', invitation, '--url', north.url, code=1))
+        st.settle(east, west)
+        self.assertEqual(st.status(north)['role'], 'unpaired')
+
+        # A site may change its own address, and a lost one may be replaced.
+        st.command(west, 'join', invitation, '--url', other_name(west))
+        west.server.stop()
+        st.command(north, 'join', st.invite(east, 'west'), '--url', north.url)
+        st.settle(north)
