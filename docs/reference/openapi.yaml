@@ -2125,6 +2125,7 @@ components:
       properties:
         name: {type: string}
         url: {type: string}
+        site: {type: string, description: 'The name of the target as a paired site, or empty.'}
         node: {type: string, description: 'The node that has the lease of the rule, or empty.'}
         error: {type: string, description: 'Why the target cannot be reached, or empty.'}
         replicated: {type: integer}

@@ -43,7 +43,7 @@ test('a secondary that is cut off shows the age of its copy, and calls nothing e
   await expect(card(page, 'Disabled at this site')).toContainText('robot web/ci');
   await inspect(page, 'sites-secondary');
   await button(page, 'Compare access').click();
-  await expect(page.getByRole('dialog')).toContainText('east could not be compared');
+  await expect(page.getByRole('dialog')).toContainText('The comparison with east has failed');
 });
 
 test('two promotions are a conflict, with its way out and the differences', async ({ page }) => {

@@ -59,6 +59,7 @@ Result<Json> describe_mirror(const PushMirror& mirror, std::string_view name_spa
   const std::uint64_t held = record.holds_deletes ? summary.of(State::held) : 0;
   return Json{{"name", settings.name},
               {"url", settings.connection.urls.front()},
+              {"site", settings.site},
               {"node", task != 0 ? record.node : ""},
               {"error", record.error},
               {"replicated", summary.of(State::replicated)},

@@ -93,7 +93,7 @@ function Paired({ status }: { status: SiteStatus }) {
     <>
       {status.problems.map((problem) => (
         <Notice key={problem} tone={conflict ? 'bad' : 'warn'}>
-          <WithCode text={sentence(problem)} />
+          <WithCode text={/^\S+:/.test(problem) ? problem : sentence(problem)} />
         </Notice>
       ))}
       <dl class="tiles">
@@ -131,19 +131,21 @@ function Differences({
 }: {
   site: SiteComparison;
 }) {
-  if (error)
-    return (
-      <Notice tone="bad">
-        The site {name} could not be compared: {error}
-      </Notice>
-    );
-  if (equal && differingFiles.length === 0) return <p>The site {name} grants the same access.</p>;
+  const names = [...differences, ...differingFiles];
+  if (equal && names.length === 0) return <p>The site {name} grants the same access.</p>;
   return (
     <>
-      <p>
-        The site {name} differs{truncated && ', among other things,'} in:
-      </p>
-      <Names names={[...differences, ...differingFiles]} />
+      {error && (
+        <Notice tone="bad">
+          The comparison with {name} has failed: <WithCode text={error} />
+        </Notice>
+      )}
+      {(names.length > 0 || !error) && (
+        <p>
+          The site {name} differs{truncated && ', among other things,'} in:
+        </p>
+      )}
+      {names.length > 0 && <Names names={names} />}
     </>
   );
 }
