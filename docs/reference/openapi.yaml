@@ -1666,7 +1666,7 @@ paths:
                   site: {type: string, description: 'The name of the target as a paired site, or empty.'}
                   catalogError: {type: string, description: 'Why the repositories of the target are unknown, or empty.'}
                   equal: {type: integer}
-                  leftOut: {$ref: '#/components/schemas/PushMirrorLeftOut'}
+                  omitted: {$ref: '#/components/schemas/PushMirrorOmitted'}
                   differences: {type: array, items: {$ref: '#/components/schemas/PushMirrorItem'}}
                   next: {type: string, description: Empty on the last page.}
         default: {$ref: '#/components/responses/Error'}
@@ -2134,12 +2134,12 @@ components:
         conflicts: {type: integer}
         heldDeletes: {type: integer}
         skipped: {type: integer}
-        leftOut: {$ref: '#/components/schemas/PushMirrorLeftOut'}
+        omitted: {$ref: '#/components/schemas/PushMirrorOmitted'}
         lagSeconds: {type: integer, description: It is 0 only if everything has arrived or was skipped.}
         checkedAt: {type: integer, description: 'The start of the last complete check in Unix seconds, or 0.'}
         checking: {type: boolean, description: A requested check has not ended.}
         problems: {type: array, maxItems: 100, items: {$ref: '#/components/schemas/PushMirrorItem'}}
-    PushMirrorLeftOut:
+    PushMirrorOmitted:
       type: object
       description: The tags of images in selected repositories that the rule does not send.
       properties:

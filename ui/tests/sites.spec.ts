@@ -12,7 +12,7 @@ test('the primary shows the files that differ, the conflicts and what its rule l
   await expect(card(page, 'west')).toContainText(/secondary.*Accessequal.*different.*htpasswd.*1 of 2 sent 1 conflict/);
   await inspect(page, 'sites-primary');
   await link(page, '1 of 2 sent').click();
-  await expect(card(page, 'west')).toContainText('Left out1 tag by the filter');
+  await expect(card(page, 'west')).toContainText('Omitted1 tag by the filter');
   await inspect(page, 'sites-rule');
   await link(page, 'Namespaces').click();
   await expect(link(page, 'web')).toBeVisible();

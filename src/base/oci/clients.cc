@@ -15,7 +15,7 @@ struct ClientCase {
 
 // Each comment names the versions that were examined.
 constexpr auto client_cases = std::to_array<ClientCase>({
-    // docker 28.2.2, helm 3.19.0, oras 1.3.6 and regctl 0.11.5 send a password only if the ping returned 401. Their login
+    // docker 28.2.2, helm 3.19.0, oras 1.3.6 and regctl 0.11.5 send a password only if the ping got 401. Their login
     // commands would otherwise accept any password. Other clients include health checks, which need the 200.
     {ClientQuirk::logs_in_by_ping, "docker Helm oras* regclient *Docker-Client"},
     // oras-py 0.2.43 gets a token for its first HEAD, and asks for no other when its POST is refused.

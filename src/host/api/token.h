@@ -17,7 +17,7 @@ http::Response token_response(const auth::IssuedToken& issued);
 // Returns the route for GET /v2/_hansa/token?scope=..., which serves authenticated and anonymous clients.
 Route token_route(std::string_view path);
 
-// Returns the scopes for one of Hansa's own tokens. They are wider than requested for a client that would not ask again.
+// Returns the scopes for one of Hansa's own tokens. They are widened for a client that would not ask again.
 std::vector<std::string> token_scopes(const Call& call, std::vector<std::string> requested);
 
 }  // namespace hansa::api

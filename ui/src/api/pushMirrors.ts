@@ -27,7 +27,7 @@ export interface PushMirror {
   heldDeletes: number;
   skipped: number;
   /** The tags of the selected repositories that the rule does not send. */
-  leftOut: { cached: number; filtered: number };
+  omitted: { cached: number; filtered: number };
   lagSeconds: number;
   /** In seconds since 1970, or 0. */
   checkedAt: number;

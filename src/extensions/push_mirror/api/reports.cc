@@ -44,8 +44,8 @@ Result<Json> describe_problems(catalog::Snapshot& view, const PushMirror& mirror
   return problems;
 }
 
-Json describe_left_out(std::map<LeftOut, std::uint64_t> counts) {
-  return {{"cached", counts[LeftOut::cached]}, {"filtered", counts[LeftOut::filtered]}};
+Json describe_omitted(std::map<Omission, std::uint64_t> counts) {
+  return {{"cached", counts[Omission::cached]}, {"filtered", counts[Omission::filtered]}};
 }
 
 Result<Json> describe_mirror(const PushMirror& mirror, std::string_view name_space) {
@@ -68,7 +68,7 @@ Result<Json> describe_mirror(const PushMirror& mirror, std::string_view name_spa
               {"conflicts", summary.of(State::conflict)},
               {"heldDeletes", held},
               {"skipped", summary.of(State::skipped)},
-              {"leftOut", describe_left_out(summary.left_out)},
+              {"omitted", describe_omitted(summary.omitted)},
               {"lagSeconds", summary.lag_seconds},
               {"checkedAt", record.checked_ms / 1000},
               {"checking", record.checks_requested > record.checks_done},
@@ -217,11 +217,11 @@ io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName 
     ids.erase(ids.begin(), ids.upper_bound({repository, std::move(reference)}));
   }
   std::uint64_t equal = 0;
-  std::map<LeftOut, std::uint64_t> left_out;
+  std::map<Omission, std::uint64_t> omitted;
   LossFinder losses(rule);
   std::map<ItemId, Json> differences;
   const auto compare = [&](const Item& item) -> io::Task<Result<void>> {
-    if (item.left_out) ++left_out[*item.left_out];
+    if (item.omitted) ++omitted[*item.omitted];
     if (!item.selected) co_return {};
     HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(rule, item));
     std::string lack;
@@ -252,7 +252,7 @@ io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName 
   Json list = Json::array();
   for (auto& [id, difference] : differences) list.push_back(std::move(difference));
   co_return Json{
-      {"equal", equal}, {"leftOut", describe_left_out(left_out)}, {"differences", std::move(list)}, {"next", next}};
+      {"equal", equal}, {"omitted", describe_omitted(omitted)}, {"differences", std::move(list)}, {"next", next}};
 }
 
 }  // namespace hansa::push_mirror

@@ -58,11 +58,11 @@ std::uint64_t items_not_arrived(const Json& mirror) {
   return count;
 }
 
-void print_left_out(const Json& answer, std::string_view indent) {
-  const std::uint64_t cached = json_number(json_member(answer, "leftOut"), "cached");
-  const std::uint64_t filtered = json_number(json_member(answer, "leftOut"), "filtered");
+void print_omitted(const Json& answer, std::string_view indent) {
+  const std::uint64_t cached = json_number(json_member(answer, "omitted"), "cached");
+  const std::uint64_t filtered = json_number(json_member(answer, "omitted"), "filtered");
   if (cached + filtered == 0) return;
-  print_line(fmt::format("{}left out: {} cached from an upstream, {} by the tag filter", indent, cached, filtered));
+  print_line(fmt::format("{}omitted: {} cached from an upstream, {} by the tag filter", indent, cached, filtered));
 }
 
 void print_push_mirror(const Json& mirror) {
@@ -82,7 +82,7 @@ void print_push_mirror(const Json& mirror) {
       url.empty()    ? ""
       : node.empty() ? "; no node works on it"
                      : "; node " + node + " works on it"));
-  print_left_out(mirror, "  ");
+  print_omitted(mirror, "  ");
   if (const auto checked = static_cast<std::int64_t>(json_number(mirror, "checkedAt")); checked > 0) {
     print_line("  the last check of the target began at " + format_time(io::WallTime{std::chrono::seconds(checked)}));
   }
@@ -200,7 +200,7 @@ void print_site_differences(const Json& answer) {
   const Json& differences = json_member(answer, "differences");
   for (const Json& one : differences) print_line(json_string(one, "image") + ": " + describe_difference(one));
   print_line(fmt::format("{} equal, {} different", json_number(answer, "equal"), differences.size()));
-  print_left_out(answer, "");
+  print_omitted(answer, "");
 }
 
 // Equal images do not make a paired site equal if it protects them differently.
@@ -223,7 +223,7 @@ Result<void> compare_with_push_mirror(Call& call) {
   HANSA_TRY(const Json listing, call.send(request));
   const std::vector<std::string> repositories = json_strings(listing, "repositories");
   std::uint64_t equal = 0;
-  Json left_out = {{"cached", 0U}, {"filtered", 0U}};
+  Json omitted = {{"cached", 0U}, {"filtered", 0U}};
   Json differences = Json::array();
   ProgressBar bar;
   for (std::size_t i = 0; i < repositories.size(); ++i) {
@@ -232,7 +232,7 @@ Result<void> compare_with_push_mirror(Call& call) {
     HANSA_RETURN_IF_ERROR(call.for_each_page(request, [&](const Json& page) {
       equal += json_number(page, "equal");
       for (const char* reason : {"cached", "filtered"})
-        left_out[reason] = json_number(left_out, reason) + json_number(json_member(page, "leftOut"), reason);
+        omitted[reason] = json_number(omitted, reason) + json_number(json_member(page, "omitted"), reason);
       for (const Json& difference : json_member(page, "differences")) differences.push_back(difference);
       return true;
     }));
@@ -242,7 +242,7 @@ Result<void> compare_with_push_mirror(Call& call) {
   if (const std::string error = json_string(listing, "catalogError"); !error.empty()) {
     print_note("Repositories that only the target has were not compared: " + error);
   }
-  call.print({{"equal", equal}, {"leftOut", left_out}, {"differences", differences}}, print_site_differences);
+  call.print({{"equal", equal}, {"omitted", omitted}, {"differences", differences}}, print_site_differences);
   if (!differences.empty()) call.set_exit_code(command_failed);
   return {};
 }

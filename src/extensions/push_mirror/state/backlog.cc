@@ -137,7 +137,7 @@ io::Task<Result<void>> Backlog::process_changes() {
     HANSA_CO_TRY(changes.repositories, co_await list_repositories(rule_));
     const MutexLock lock(mutex_);
     for (const auto& [name, hashes] : replicated_) changes.repositories.insert(name);
-    for (const auto& [name, tags] : left_out_) changes.repositories.insert(name);
+    for (const auto& [name, tags] : omitted_) changes.repositories.insert(name);
     for (const auto& [name, deferred] : deferred_) changes.repositories.insert(name);
     for (const auto& [id, entry] : entries_) changes.repositories.insert(id.repository);
   } else {
@@ -185,7 +185,7 @@ io::Task<Result<void>> Backlog::scan(const oci::RepositoryName& repository) {
     for (; entry != entries_.end() && entry->first.repository == repository; ++entry) ids.insert(entry->first);
   }
   std::unordered_set<std::size_t> replicated;
-  LeftOutTags left_out;
+  OmittedTags omitted;
   Deferred deferred;
   const auto has_entry = [this](const ItemId& id) {
     const MutexLock lock(mutex_);
@@ -201,7 +201,7 @@ io::Task<Result<void>> Backlog::scan(const oci::RepositoryName& repository) {
       }
       if (update(item)) work.push_back(&*ids.find(item.id));
       if (item.state == State::replicated) replicated.insert(hash_of(item.id));
-      if (item.left_out) left_out[*item.left_out].insert(hash_of(item.id));
+      if (item.omitted) omitted[*item.omitted].insert(hash_of(item.id));
     }
     co_return {};
   });
@@ -211,8 +211,8 @@ io::Task<Result<void>> Backlog::scan(const oci::RepositoryName& repository) {
   const MutexLock lock(mutex_);
   replicated_.erase(repository);
   if (!replicated.empty()) replicated_.emplace(repository, std::move(replicated));
-  left_out_.erase(repository);
-  if (!left_out.empty()) left_out_.emplace(repository, std::move(left_out));
+  omitted_.erase(repository);
+  if (!omitted.empty()) omitted_.emplace(repository, std::move(omitted));
   deferred_.erase(repository);
   if (!deferred.hashes.empty()) deferred_.emplace(repository, std::move(deferred));
   if (unscanned_.erase(repository) != 0) {
@@ -247,12 +247,12 @@ Backlog::Entry Backlog::entry_of(const Item& item) const {
   return entry;
 }
 
-// Takes the item out of the counts of those that are pending or left out.
+// Takes the item out of the counts of those that are pending or omitted.
 void Backlog::uncount(const ItemId& id) {
-  if (const auto tags = left_out_.find(id.repository); tags != left_out_.end()) {
+  if (const auto tags = omitted_.find(id.repository); tags != omitted_.end()) {
     for (auto& [reason, hashes] : tags->second) hashes.erase(hash_of(id));
     std::erase_if(tags->second, [](const auto& entry) { return entry.second.empty(); });
-    if (tags->second.empty()) left_out_.erase(tags);
+    if (tags->second.empty()) omitted_.erase(tags);
   }
   if (const auto old = entries_.find(id); old != entries_.end() && old->second.state == State::pending) --pending_;
   const auto deferred = deferred_.find(id.repository);
@@ -267,7 +267,7 @@ bool Backlog::update(const Item& item) {
   const MutexLock lock(mutex_);
   track_deleted_referrer(item);
   uncount(item.id);
-  if (item.left_out) left_out_[item.id.repository][*item.left_out].insert(hash_of(item.id));
+  if (item.omitted) omitted_[item.id.repository][*item.omitted].insert(hash_of(item.id));
   if (item.state == State::pending) ++pending_;
   if (item.state == State::replicated) {
     replicated_[item.id.repository].insert(hash_of(item.id));
@@ -342,9 +342,9 @@ std::optional<Summary> Backlog::summary(std::string_view name_space) const {
     if (is_within(name_space, name)) summary.local_items += hashes.size();
   }
   summary.counts[State::replicated] = summary.local_items;
-  for (const auto& [name, tags] : left_out_) {
+  for (const auto& [name, tags] : omitted_) {
     if (!is_within(name_space, name)) continue;
-    for (const auto& [reason, hashes] : tags) summary.left_out[reason] += hashes.size();
+    for (const auto& [reason, hashes] : tags) summary.omitted[reason] += hashes.size();
   }
   for (const auto& [name, deferred] : deferred_) {
     if (!is_within(name_space, name)) continue;

@@ -23,7 +23,7 @@ inline constexpr std::size_t max_pending_entries = 20'000;
 
 struct Summary {
   std::map<State, std::uint64_t> counts;
-  std::map<LeftOut, std::uint64_t> left_out;
+  std::map<Omission, std::uint64_t> omitted;
   std::uint64_t local_items = 0;  // Those that this site has.
   // Seconds since the oldest change that has not arrived and was not skipped. It is 0 only if there is none.
   std::int64_t lag_seconds = 0;
@@ -103,8 +103,8 @@ class Backlog {
   std::uint64_t finished_scans_ HANSA_GUARDED_BY(mutex_) = 0;  // The number of requests that have left the queue.
   // The replicated items are only counted, so a hash of each reference suffices and saves memory.
   std::map<oci::RepositoryName, std::unordered_set<std::size_t>> replicated_ HANSA_GUARDED_BY(mutex_);
-  using LeftOutTags = std::map<LeftOut, std::unordered_set<std::size_t>>;
-  std::map<oci::RepositoryName, LeftOutTags> left_out_ HANSA_GUARDED_BY(mutex_);
+  using OmittedTags = std::map<Omission, std::unordered_set<std::size_t>>;
+  std::map<oci::RepositoryName, OmittedTags> omitted_ HANSA_GUARDED_BY(mutex_);
   // The deleted referrers that still have a record, by their subject and the reverse. The deletion of the subject makes
   // the record obsolete, and the view no longer connects the two.
   std::map<ItemId, std::set<oci::Reference>> deleted_referrers_ HANSA_GUARDED_BY(mutex_);

@@ -61,7 +61,7 @@ enum class State : std::uint8_t {
 std::string_view to_string(State state);
 
 // Why a rule does not send the tag of an image, although it selects the repository.
-enum class LeftOut : std::uint8_t {
+enum class Omission : std::uint8_t {
   cached,    // It is only cached on demand, or is a copy of the target's own tag.
   filtered,  // The rule's tag filter excludes it.
 };
@@ -81,7 +81,7 @@ struct Item {
   ItemRecord record = {};     // Blank, except for its epoch and its location, if there is no valid one.
   catalog::Revision record_mod = 0;  // 0 if there is no record, not even one of an earlier epoch.
   State state = State::ignored;
-  std::optional<LeftOut> left_out = {};
+  std::optional<Omission> omitted = {};
   auth::Actor actor = {};              // Who made its last push, restore or delete.
   Standing standing = Standing::open;  // Of that change.
   std::string statement = {};          // The value of oci::relay::actor_header, once Clearance has set it.

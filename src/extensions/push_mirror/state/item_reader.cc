@@ -253,7 +253,7 @@ Result<Item> ItemReader::read(const ItemId& id) {
       HANSA_RETURN_IF_ERROR(select_attachment(item, is_mirrored));
     } else {
       item.selected = tag != nullptr && !is_mirrored && rule_.content.selects_tag(id.repository, *tag);
-      if (item.local && !item.selected) item.left_out = is_mirrored ? LeftOut::cached : LeftOut::filtered;
+      if (item.local && !item.selected) item.omitted = is_mirrored ? Omission::cached : Omission::filtered;
       // If only the target has such a tag, it is taken for its index of referrers.
       if (item.selected && !item.local && item.record_mod == 0) item.selected = !is_named_after_digest(*tag);
     }

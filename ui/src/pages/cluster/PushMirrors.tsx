@@ -13,7 +13,7 @@ const pollIntervalMs = 2000;
 /** Asks before it sends an operation. The question keeps the values that were shown when it was opened. */
 type Ask = (verb: string, title: string, consequence: string, send: () => Promise<unknown>) => void;
 
-export const leftOutText = ({ leftOut: { cached, filtered } }: PushMirror) =>
+export const omittedText = ({ omitted: { cached, filtered } }: PushMirror) =>
   [
     cached > 0 && `${counted(cached, 'tag')} cached on demand`,
     filtered > 0 && `${counted(filtered, 'tag')} by the filter`,
@@ -102,7 +102,7 @@ function MirrorCard({ mirror, ask }: { mirror: PushMirror; ask: Ask }) {
               {numberText(failed)} failed, {counted(conflicts, 'conflict')}
             </span>
           </Fact>
-          {leftOutText(mirror) && <Fact name="Left out">{leftOutText(mirror)}</Fact>}
+          {omittedText(mirror) && <Fact name="Omitted">{omittedText(mirror)}</Fact>}
           <Fact name="Last check">
             {mirror.checking ? 'running' : <Time time={mirror.checkedAt * 1000 || null} otherwise="never" />}
           </Fact>

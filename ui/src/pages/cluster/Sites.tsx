@@ -9,7 +9,7 @@ import { WithCode } from '../../components/WithCode';
 import { Async, EmptyState, ErrorNotice, Notice } from '../../components/states';
 import { counted, durationText, numberText, sentence } from '../../lib/format';
 import { useAction, useQuery } from '../../lib/query';
-import { leftOutText } from './PushMirrors';
+import { omittedText } from './PushMirrors';
 import { SectionHead } from './SectionHead';
 
 const pollIntervalMs = 2000;
@@ -26,7 +26,7 @@ const Names = ({ names }: { names: string[] }) => (
 
 function Images({ rule }: { rule: PushMirror }) {
   const total = rule.replicated + rule.pending + rule.failed + rule.conflicts + rule.heldDeletes;
-  const leftOut = leftOutText(rule);
+  const omitted = omittedText(rule);
   return (
     <div>
       <Link to="/cluster/push-mirrors">
@@ -34,7 +34,7 @@ function Images({ rule }: { rule: PushMirror }) {
       </Link>{' '}
       {rule.error && <span class="badge warn">stopped</span>}{' '}
       {rule.conflicts > 0 && <span class="badge warn">{counted(rule.conflicts, 'conflict')}</span>}
-      {leftOut && <span class="detail">Left out: {leftOut}</span>}
+      {omitted && <span class="detail">Omitted: {omitted}</span>}
     </div>
   );
 }
