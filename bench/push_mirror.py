@@ -1,18 +1,15 @@
 #!/usr/bin/env python3
-"""Compares a push mirror with crane and skopeo, over a link with long round trips.
+"""Compares a push mirror with crane over a link with long round trips, and sends a large layer while that link is cut.
 
-It takes more than ten minutes, nearly all of which are skopeo's.
 HANSA_BENCH_QUICK=1 shrinks the sizes, to check the benchmark itself.
 """
 import contextlib
+import json
 import os
-import queue
-import socket
-import socketserver
+import signal
 import statistics
 import subprocess
 import sys
-import threading
 import time
 
 import bucket_testing as bt
@@ -20,55 +17,17 @@ import hansa_testing as ht
 import mirror_testing as mt
 import push_mirror_testing as pm
 import report
+import tcp_link
 
 HEADING = '## Push mirrors'
-ROUNDS, SMALL_IMAGES = (2, 10) if os.environ.get('HANSA_BENCH_QUICK') else (7, 200)
+QUICK = os.environ.get('HANSA_BENCH_QUICK')
+ROUNDS, BACKLOG_ROUNDS, SMALL_IMAGES, LARGE_BYTES = (1, 1, 25, 64 * bt.MIB) if QUICK else (7, 3, 200, 256 * bt.MIB)
+CONCURRENCY, SMALL_LAYERS, CUT_BYTES = 4 if QUICK else 32, 5, 24 * bt.MIB
+QUIET = {'log': {'level': 'warn'}}
 ROUND_TRIP = 0.080  # seconds
 LAYERS, LAYER_BYTES, SMALL_BYTES, SHARED_BYTES, SHARING = 3, bt.MIB, 10 * 1024, 8 * bt.MIB, 10
 POLL = 0.002
 TOOL_SECONDS = 3600
-
-
-class DelayingHandler(socketserver.BaseRequestHandler):
-    def handle(self):
-        time.sleep(ROUND_TRIP)  # The handshake of TCP.
-        with socket.create_connection(('127.0.0.1', self.server.target)) as target:
-            for end in (target, self.request):
-                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            threading.Thread(target=self.carry, args=(target, self.request, []), daemon=True).start()
-            self.carry(self.request, target, self.server.carried)
-
-    @staticmethod
-    def carry(source, sink, sizes):
-        """Delivers each piece half a round trip after it arrived, however many are under way."""
-        pieces = queue.SimpleQueue()
-
-        def receive():
-            with contextlib.suppress(OSError):
-                while data := source.recv(bt.MIB):
-                    sizes.append(len(data))
-                    pieces.put((time.monotonic() + ROUND_TRIP / 2, data))
-            pieces.put(None)
-        threading.Thread(target=receive, daemon=True).start()
-        with contextlib.suppress(OSError):
-            for due, data in iter(pieces.get, None):
-                time.sleep(max(0.0, due - time.monotonic()))
-                sink.sendall(data)
-            sink.shutdown(socket.SHUT_WR)
-
-
-class DistantLink(socketserver.ThreadingTCPServer):
-    """A TCP relay. `carried` has the sizes of the pieces that went to the target."""
-    daemon_threads, allow_reuse_address, request_queue_size = True, True, 1024
-
-    def __init__(self, target):
-        super().__init__(('127.0.0.1', ht.free_port()), DelayingHandler)
-        self.name, self.target, self.carried = f'127.0.0.1:{self.server_address[1]}', target, []
-        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
-
-    def __exit__(self, *_):
-        self.shutdown()
-        self.server_close()
 
 
 def client_of(server):
@@ -106,51 +65,78 @@ def one_image(east, west, link):
     return statistics.median(mirrored), statistics.median(copied)
 
 
-def many_images(east, west, link):
-    """Both start with all images at the source. The mirror's time includes the reload that selects them."""
-    for repository in ('later/many', 'copied/many'):
+def many_images(directory, tls):
+    """Returns the median seconds and connections of the mirror and of crane, which take turns. Each run has an empty
+    target and new connections. The mirror's time includes the reload that adds its rule."""
+    runs = {'mirror': [], 'crane': []}
+    with ht.Server(directory / 'east', config=QUIET) as east:
+        source = client_of(east)
         for number in range(SMALL_IMAGES):
-            pm.push(east, repository, f'v{number}', os.urandom(SMALL_BYTES))
-    client = client_of(west)
+            pm.push(source, 'many', f'v{number}', *(os.urandom(SMALL_BYTES) for _ in range(SMALL_LAYERS)))
 
-    def have_arrived(repository):
-        return client.request('GET', f'/v2/{repository}/tags/list').body.count(b'"v') == SMALL_IMAGES
-    east.config_file.write_text(east.config_file.read_text().replace('mirrored/**', '{mirrored,later}/**'))
-    mirrored = seconds_until(lambda: have_arrived('later/many'), 10 * POLL)
-    copied = seconds_of('skopeo', '--insecure-policy', 'sync', '--src', 'docker', '--dest', 'docker', '--preserve-digests',
-                        '--src-tls-verify=false', '--dest-tls-verify=false', f'{east.name}/copied/many', f'{link.name}/copied')
-    client = client_of(west)
-    assert have_arrived('copied/many')
-    return mirrored, copied
+        def set_rules(*rules):
+            east.config_file.write_text(json.dumps(east.config | pm.config(*rules)))
+            east.process.send_signal(signal.SIGHUP)
+        for number, tool in enumerate([*runs] * BACKLOG_ROUNDS):
+            with ht.Server(directory / f'west{number}', tls=tls, config=QUIET) as west, tcp_link.Link(west.port, ROUND_TRIP) as link:
+                client = client_of(west)
+
+                def have_arrived():
+                    return client.request('GET', '/v2/many/tags/list').body.count(b'"v') == SMALL_IMAGES
+                if tool == 'mirror':
+                    set_rules(pm.rule(f'https://{link.name}', name=f'west{number}', tlsVerify=False, concurrency=CONCURRENCY))
+                    seconds = seconds_until(have_arrived, 10 * POLL)
+                    pm.command(east.config_file, 'status', '--watch')
+                    set_rules()
+                else:
+                    seconds = seconds_of(ht.CLIENTS / 'crane', 'copy', '--insecure', '--all-tags', f'--jobs={CONCURRENCY}',
+                                         f'{east.name}/many', f'{link.name}/many')
+                    assert have_arrived()
+                runs[tool].append((seconds, link.connections))
+    print('seconds and connections:', runs, file=sys.stderr)
+    return [[statistics.median(column) for column in zip(*of_tool)] for of_tool in runs.values()]
+
+
+def cut_layer(east, west, link):
+    """Returns all bytes towards the target, relative to the layer."""
+    before, link.cut_every = link.carried, CUT_BYTES
+    layer = os.urandom(LARGE_BYTES)
+    pm.push(east, 'mirrored/large', 'v1', layer)
+    pm.command(east.config_file, 'wait', 'mirrored/large:v1')
+    assert west.request('GET', f'/v2/mirrored/large/blobs/{ht.sha256(layer)}').body == layer
+    return (link.carried - before) / LARGE_BYTES
 
 
 def shared_layer(east, link):
     """Returns all bytes towards the target, relative to the layer."""
     layer, names = os.urandom(SHARED_BYTES), [f'mirrored/shared{number}' for number in range(SHARING)]
-    before = sum(link.carried)
+    before = link.carried
     mt.together(lambda name: pm.push(east, name, 'v1', layer), names)
     pm.command(east.config_file, 'status', '--watch')
-    return (sum(link.carried) - before) / SHARED_BYTES
+    return (link.carried - before) / SHARED_BYTES
 
 
 def measure(directory):
     with contextlib.ExitStack() as stack:
         west = stack.enter_context(ht.Server(directory / 'west', tls=ht.Certificates(directory / 'tls')))
-        link = stack.enter_context(DistantLink(west.port))
+        link = stack.enter_context(tcp_link.Link(west.port, ROUND_TRIP))
         rule = pm.rule(f'https://{link.name}', tlsVerify=False, content=[{'prefix': 'mirrored/**'}])
         east = stack.enter_context(ht.Server(directory / 'east', config=pm.config(rule)))
         (one, crane), crossings = one_image(east, west, link), shared_layer(east, link)
-        many, skopeo = many_images(east, west, link)
+        resumed = cut_layer(east, west, link)
+    (many, connections), (all_tags, crane_connections) = many_images(directory / 'many', west.tls)
     return f'''{HEADING}
 
 In `./dev bench push-mirror`, one node replicates to another over HTTPS. A relay gives the link round trips of
-{ROUND_TRIP * 1000:.0f} ms, and one more for each new connection. It limits no bandwidth. crane and skopeo run beside the source, and use
-the same link. The first row is the median of {ROUNDS} images with {LAYERS} layers of {LAYER_BYTES // bt.MIB} MiB.
+{ROUND_TRIP * 1000:.0f} ms, and one more for each new connection. A connection has up to 4 MiB under way, which a cut drops. crane runs beside
+the source, and uses the same link. The first row is the median of {ROUNDS} images with {LAYERS} layers of {LAYER_BYTES // bt.MIB} MiB,
+and the second that of {BACKLOG_ROUNDS} runs into an empty target.
 
 | case | push mirror | other | ratio | target |
 |---|---|---|---|---|
 | from the 201 until the target serves the tag | {one:.2f} s | `crane copy`: {crane:.2f} s | {one / crane:.2f} of its time | at most 1.2 |
-| {SMALL_IMAGES} small images | {many:.1f} s | `skopeo sync`: {skopeo:.1f} s | {skopeo / many:.1f} times as fast | at least 3 |
+| {SMALL_IMAGES} images with {SMALL_LAYERS} layers of {SMALL_BYTES // 1024} KiB, {CONCURRENCY} at a time | {many:.1f} s, {connections} connections | `crane copy --all-tags`: {all_tags:.1f} s, {crane_connections} connections | {all_tags / many:.2f} times as fast | at least 1.5 |
+| a layer of {LARGE_BYTES // bt.MIB} MiB, with a cut after every {CUT_BYTES // bt.MIB} MiB | | | crosses {resumed:.2f} times | at most 1.5 |
 | a layer that is pushed to {SHARING} repositories at once | | | crosses {crossings:.2f} times | once |
 '''
 

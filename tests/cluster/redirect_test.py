@@ -104,6 +104,9 @@ class Redirects(ct.TestCase):
         self.clients(cluster, blobs)
         for blob in blobs * 2:  # A browser would name its download after the other node's URL.
             entry.expect(200, 'GET', f'/v2/team/app/blobs/{ht.sha256(blob)}', None, {'User-Agent': 'Mozilla/5.0'})
+        stargz = {'User-Agent': 'Go-http-client/1.1', 'Accept-Encoding': 'identity', 'Range': 'bytes=1-'}
+        for blob in blobs * 2:
+            entry.expect(206, 'GET', f'/v2/team/app/blobs/{ht.sha256(blob)}', None, stargz)
         # No request that arrives after a fault is redirected to the failed node, not even the first.
         third = f'http://localhost:{cluster.nodes[2].ports["http"]}'
 

@@ -115,7 +115,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.server.count(self.server.received, request, size)
         return (self.server.fault or Handler.relay)(self, request)
 
-    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = serve
+    do_GET = do_HEAD = do_PUT = do_POST = do_PATCH = do_DELETE = serve
 
     def send_upstream(self):
         self.upstream.putrequest(self.command, self.path, skip_host=True, skip_accept_encoding=True)

@@ -29,7 +29,6 @@ bench() {
     exec python3 bench/cluster_push.py "$@"
   fi
   if [[ ${1:-} =~ ^(s3|push-mirror)$ ]]; then need_go "the rows with crane" && go_programs "${GO_CLIENTS[0]}"; fi
-  if [ "${1:-}" = push-mirror ]; then need "the row with skopeo" skopeo; fi
   for ((at = 1; at < $#; at++)); do
     if [ "${!at}" != --baseline ]; then continue; fi
     baseline=${*:at+1:1}

@@ -178,6 +178,15 @@ install_test_tools() {
   fi
 }
 
+install_rare_clients() {
+  need "Charliecloud and oras-py" charliecloud-builders charliecloud-runtime python3-venv
+  conda_program apptainer apptainer "$APPTAINER_PACKAGE"
+  /usr/bin/python3 -m venv "$CLIENTS/oras-py"
+  "$CLIENTS/oras-py/bin/pip" install --quiet "$ORAS_PY_PACKAGE" || die "pip could not install $ORAS_PY_PACKAGE"
+  if ! go_is_new_enough; then return; fi
+  (cd tests/stargz-reader && go_compile build -o "$CLIENTS/stargz-reader" .) || die "go build stargz-reader failed"
+}
+
 install_schemathesis() {
   local directory=$CLIENTS/schemathesis requirements=tests/schemathesis/requirements.txt
   if cmp -s $requirements "$directory.version" && [ -d "$directory" ]; then return; fi

@@ -18,6 +18,8 @@ ZOT_VERSION=v2.1.23
 ZOT_TOOLCHAIN=go1.27.3
 OLLAMA_PACKAGE='ollama=0.24.0=cpu*'  # From conda-forge. The builds for GPUs are far larger.
 COSIGN_PACKAGE='cosign=3.0.4'        # From conda-forge.
+APPTAINER_PACKAGE='apptainer=1.4.5'  # From conda-forge.
+ORAS_PY_PACKAGE='oras==0.2.43'       # From PyPI.
 TRIVY_PACKAGE='trivy=0.70.0'        # From conda-forge.
 KUBERNETES_PACKAGE='kubernetes-server=1.34.3'  # From conda-forge.
 KUBECTL_PACKAGE='kubernetes-client=1.34.3'     # From conda-forge.

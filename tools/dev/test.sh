@@ -131,6 +131,7 @@ run_nightly_stage() { # stage, pattern
     full)
       need "the real image" "${IMAGE_PACKAGES[@]}"
       if go_is_new_enough; then zot; fi
+      install_rare_clients
       install_keycloak
       install_schemathesis
       build release

@@ -265,6 +265,11 @@ class WithWorkloads(SharedRegistry):
                 self.assert_invalid(token)
         ht.wait_for(lambda: 'the default namespace is barred' in self.registry.log(), SECONDS, 'the reason is logged')
 
+    def test_the_log_names_the_audience_of_a_long_token_that_is_sent_as_a_password(self):
+        before = len(self.registry.complete_log())
+        self.assertEqual(self.exchange(f'ci:{self.pod_token(aud=["other"], padding="x" * 600)}').status, 401)
+        self.assertIn('audience', self.registry.complete_log()[before:])
+
     def test_a_rotated_key_is_fetched_and_keys_survive_a_reload_during_an_outage(self):
         old = self.rotating.token('job')
         self.assertEqual(self.get('/v2/', old).status, 200)

@@ -99,7 +99,7 @@ class Targets(Case):
         self.arrive()
         self.assertEqual(pm.referrers(self.west, 'app', index), set(map(digest, [*sboms[:2], own])))
 
-        layer = os.urandom(50_000)
+        layer = os.urandom(300_000)
         with self.away():
             for number in range(10):
                 push(self.east, f'shared/{number}', 'v1', layer)
@@ -270,7 +270,7 @@ class Targets(Case):
         file = upstreams.write_credentials(self.directory / 'credentials.json')
         self.start(target, {'extensions': {'pushMirrors': {'credentialsFile': file}}}, allowedHosts=upstreams.TOKEN_SERVICES)
         upstreams.write_credentials(self.directory / 'credentials.json', mt.host_of(self.proxy.url))
-        layer = os.urandom(50_000)
+        layer = os.urandom(300_000)
         for repository in ('first', 'second'):
             push(self.east, repository, 'v1', layer)
             self.command('wait', f'{repository}:v1')
@@ -423,16 +423,16 @@ class Faults(Case):
         away = pm.wait_status(self.east.config_file, lambda now: now['error'], 'away')
         self.assertEqual((away['replicated'], away['pending'], away['failed']), (0, 4, 0))
 
-    def test_the_tags_of_a_backlog_arrive_in_the_order_of_their_pushes(self):
-        self.start()
+    def test_the_tags_of_a_backlog_arrive_in_the_order_of_their_pushes_at_another_registry(self):
+        self.start(upstreams.start(self.enterContext(contextlib.ExitStack()), self.directory / 'west', 'distribution'))
         tags = [f'b{number}' for number in range(1, 13)]
         with self.away():
             for tag in tags:
                 push(self.east, 'app', tag, *[os.urandom(1000) for _ in range(6 if tag == 'b9' else 1)])
                 pm.wait_status(self.east.config_file, lambda status: status['error'])
         self.arrive()
-        entries = json.loads(self.west.request('GET', '/v2/_hansa/activity').body)['entries']
-        self.assertEqual([entry['changes'][0]['tags'][0] for entry in entries], tags[::-1])
+        writes = [one.path.rpartition('/')[2] for one in self.proxy.requests if one.method == 'PUT' and '/manifests/' in one.path]
+        self.assertEqual(writes, tags)
 
     def test_retention_at_the_target_keeps_the_newest_builds_when_old_ones_are_restored(self):
         policy = {'repositories': ['**'], 'keepTags': [{'mostRecentlyPushedCount': 1}]}

@@ -1,0 +1,244 @@
+"""Push mirrors over bad links, with content of upstreams, and with a login for each rule."""
+import contextlib
+import json
+import os
+import threading
+
+import pytest
+
+import hansa_testing as ht
+import mirror_testing as mt
+import policy_testing as pt
+import push_mirror_testing as pm
+import store_proxy
+import tcp_link
+import upstreams
+from push_mirror_testing import digest, push, value
+
+MIB = 1024 * 1024
+
+
+class Case(ht.TestCase):
+    def start(self, url, config=None, **rule):
+        settings = pm.config(pm.rule(url, **rule))
+        ht.merge(settings, config or {})
+        self.east = self.server('east', config=settings)
+
+    def command(self, *words, **options):
+        return pm.command(self.east.config_file, *words, **options)
+
+    def wait_status(self, condition):
+        return pm.wait_status(self.east.config_file, condition)
+
+    def proxy_of(self, url):
+        proxy = store_proxy.Proxy(url)
+        self.addCleanup(proxy.stop)
+        return proxy
+
+
+class Links(Case):
+    def start_target(self, kind, config=None):
+        stack = self.enterContext(contextlib.ExitStack())
+        if kind == 'distribution':
+            self.target = pm.url_of(upstreams.start(stack, self.directory / 'west', kind))
+        else:
+            self.target = mt.Deployment(stack, self.directory / 'west', kind, config).urls[0]
+        return self.target
+
+    def start_link(self, kind, **faults):
+        link = self.enterContext(tcp_link.Link(int(self.start_target(kind).rpartition(':')[2]), **faults))
+        self.start(f'http://{link.name}')
+        return link
+
+    def assert_arrives(self, image):
+        self.command('wait', 'app:v1')
+        self.assertEqual(mt.pull(self.target, 'app', 'v1'), digest(image))
+
+    def check_cuts(self, kind):
+        link = self.start_link(kind, cut_every=8 * MIB)
+        self.assert_arrives(push(self.east, 'app', 'v1', os.urandom(18 * MIB)))
+        self.assertEqual(link.cuts, 2)  # Less than 24 MiB have crossed.
+
+    def test_a_layer_continues_after_each_cut(self):
+        self.check_cuts('single')
+
+    @pytest.mark.nightly
+    def test_a_layer_continues_after_each_cut_at_a_cluster_on_disks(self):
+        self.check_cuts('disks')
+
+    @pytest.mark.nightly
+    def test_a_layer_continues_after_each_cut_at_a_cluster_on_a_bucket(self):
+        self.check_cuts('bucket')
+
+    def test_a_layer_reaches_docker_registry_although_a_cut_ends_its_session(self):
+        self.start_link('distribution', cut_every=3 * MIB, per_connection=True)
+        self.assert_arrives(push(self.east, 'app', 'v1', os.urandom(7 * MIB)))
+
+    def test_a_layer_continues_after_an_outage(self):
+        link = self.start_link('single', cut_every=6 * MIB)
+        link.on_cut = lambda: setattr(link, 'down', True)
+        image = push(self.east, 'app', 'v1', os.urandom(8 * MIB))
+        self.wait_status(lambda status: link.down and status['error'])
+        link.down = False
+        self.assert_arrives(image)
+        self.assertEqual(link.cuts, 1)
+
+    def check_body_limit(self, kind):
+        proxy, refused = self.proxy_of(self.start_target(kind)), []
+
+        def limit(handler, request):
+            if len(handler.body) <= MIB:
+                return handler.relay(request)
+            refused.append(len(handler.body))
+            return mt.respond(413, b'<h1>Request Entity Too Large</h1>')(handler, request)
+        proxy.fault = limit
+        self.start(proxy.url)
+        for _ in range(2):
+            self.assert_arrives(push(self.east, 'app', 'v1', os.urandom(4 * MIB)))
+            self.assertEqual(refused, [4 * MIB, 2 * MIB])
+
+    def test_chunks_pass_the_limit_of_a_proxy_which_is_remembered(self):
+        self.check_body_limit('single')
+
+    def test_chunks_pass_the_limit_of_a_proxy_before_docker_registry(self):
+        self.check_body_limit('distribution')
+
+    def test_a_quota_is_reported_without_chunks_and_a_lost_answer_repeats_no_byte(self):
+        proxy = self.proxy_of(self.start_target('single'))
+        self.start(proxy.url)
+
+        def is_upload(request):
+            return request.method == 'PUT' and '/uploads/' in request.path
+        with proxy.failing(store_proxy.only(is_upload, store_proxy.lose_answer)):
+            self.assert_arrives(push(self.east, 'app', 'v1', os.urandom(MIB)))
+        self.assertLess(sum(proxy.received.values()), 2 * MIB)
+        refusal = json.dumps({'errors': [{'code': 'DENIED', 'message': 'the quota is used up'}]}).encode()
+        proxy.fault = store_proxy.only(is_upload, mt.respond(413, refusal))
+        push(self.east, 'app', 'v2', os.urandom(MIB))
+        self.assertIn('the quota is used up', self.wait_status(lambda status: status['failed'])['problems'][0]['error'])
+        self.assertNotIn('PATCH', {request.method for request in proxy.requests})
+
+    def test_many_parallel_requests_keep_their_connections(self):
+        images, blobs = 8, 16
+        proxy, ports = self.proxy_of(self.start_target('single')), {'HEAD': set(), 'POST': set()}
+        together = {method: threading.Barrier(images * blobs) for method in ports}
+
+        def gather(handler, request):
+            if '/blobs/' in request.path and request.method in ports:
+                ports[request.method].add(handler.client_address[1])
+                together[request.method].wait(pm.SECONDS)
+            handler.relay(request)
+        self.start(proxy.url, responseHeaderTimeout='2m')
+        proxy.fault = gather
+        for number in range(images):
+            push(self.east, 'app', f'v{number}', *(os.urandom(10) for _ in range(blobs - 1)))
+        self.command('status', '--watch')
+        self.assertLessEqual(len(ports['POST'] - ports['HEAD']), images)
+
+    def test_the_tags_of_a_backlog_do_not_wait_for_each_other_at_hansa(self):
+        proxy, together = self.proxy_of(self.start_target('single')), threading.Barrier(3)
+        self.start(proxy.url, content=[{'prefix': 'other'}])
+        for tag in ('first', 'b1', 'b2', 'b3'):
+            push(self.east, 'app', tag)
+
+        def gather(handler, request):
+            with contextlib.suppress(threading.BrokenBarrierError):
+                together.wait(25)  # A tag that waits for its turn gives up after 30 seconds.
+            handler.relay(request)
+        proxy.fault = store_proxy.only(lambda request: request.method == 'PUT' and '/manifests/b' in request.path, gather)
+        pt.reload(self.east, pm.config(pm.rule(proxy.url)))
+        self.command('status', '--watch')
+        self.assertFalse(together.broken)
+
+
+class Upstreams(Case):
+    def setUp(self):
+        super().setUp()
+        self.upstream, self.west = self.server('upstream'), self.server('west')
+        self.proxy = self.proxy_of(pm.url_of(self.upstream))
+
+    def sync(self, **settings):
+        return mt.sync_config({'urls': [self.proxy.url], 'maxRetries': 0, 'content': [{'prefix': 'lib/**'}]} | settings)
+
+    def cache(self, tag):
+        mt.pull(pm.url_of(self.east), 'lib/os', tag)
+
+    def test_a_retagged_image_arrives_with_every_platform_and_attachment_or_not_at_all(self):
+        amd64, arm64 = (push(self.upstream, 'lib/os', None) for _ in range(2))
+        nowhere = push(self.upstream, 'elsewhere', None)
+        index = pm.put(self.upstream, 'lib/os', 'v1', pt.index_of(amd64, arm64, nowhere))
+        sbom, signature = pm.attach(self.upstream, 'lib/os', arm64), push(self.upstream, 'lib/os', pm.signature_tag(index))
+        self.start(pm.url_of(self.west), self.sync(onDemand=True))
+        self.cache('v1')
+        for status, path in [(403, digest(arm64)), (503, digest(arm64)), (500, '/referrers/')]:
+            self.proxy.fault = store_proxy.only(lambda request: path in request.path, mt.respond(status))
+            pm.put(self.east, 'lib/os', 'ours', index)
+            self.assertEqual(pm.settle(self.east.config_file), {'lib/os:ours': 'failed'})
+            self.assertIn('from the upstream', self.command('status'))
+            self.command('wait', 'lib/os:ours', '--timeout', '0s', code=1)
+            self.assertIsNone(value(self.west, 'lib/os', 'ours'))
+        self.proxy.fault = None
+        self.command('check', 'west', code=None)
+        self.command('wait', 'lib/os:ours')
+        mt.pull(pm.url_of(self.west), 'lib/os', digest(arm64))
+        self.assertEqual(pm.referrers(self.west, 'lib/os', arm64), {digest(sbom)})
+        self.assertEqual(value(self.west, 'lib/os', pm.signature_tag(index)), digest(signature))
+        self.assertEqual(self.command('compare', 'west'),
+                         '3 equal, 0 different\nomitted: 1 cached from an upstream, 0 by the tag filter\n')
+
+        # The record says that it has arrived, but now it is unknown whether the third platform exists.
+        with self.proxy.failing(mt.respond(403)):
+            self.assertIn('lib/os:ours: failed to fetch its other platforms', self.command('compare', 'west', code=1))
+            self.command('wait', 'lib/os:ours', '--timeout', '0s', code=1)
+
+    def test_a_late_attachment_of_the_upstream_follows_and_an_own_image_needs_no_upstream(self):
+        layer = os.urandom(100)
+        image = push(self.upstream, 'lib/os', 'v1', layer)
+        self.start(pm.url_of(self.west), self.sync(onDemand=True))
+        self.cache('v1')
+        self.wait_status(lambda status: status['omitted']['cached'])
+        pm.put(self.east, 'lib/os', 'ours', image)
+        self.command('wait', 'lib/os:ours')
+        sbom = pm.attach(self.upstream, 'lib/os', image)
+        self.command('wait', 'lib/os:ours')
+        self.assertEqual(pm.referrers(self.west, 'lib/os', image), {digest(sbom)})
+        with self.proxy.failing(mt.respond(403)):
+            push(self.east, 'lib/os', 'built', layer, os.urandom(100))
+            self.command('wait', 'lib/os:built')
+
+    def test_periodic_copies_arrive_and_what_is_omitted_is_counted(self):
+        image = push(self.upstream, 'lib/os', 'v1')
+        sbom = pm.attach(self.upstream, 'lib/os', image)
+        self.start(pm.url_of(self.west), self.sync(onDemand=True), content=[{'prefix': '**', 'tags': {'excludeRegex': 'dev'}}])
+        self.cache('v1')
+        draft = push(self.east, 'app', 'dev')
+        self.wait_status(lambda status: status['omitted'] == {'cached': 1, 'filtered': 1})
+        self.assertIn('omitted: 1 cached from an upstream, 1 by the tag filter', self.command('status', '--watch'))
+        pm.delete(self.east, 'app', digest(draft))
+        self.assertEqual(pm.status(self.east.config_file)['omitted'], {'cached': 1, 'filtered': 0})
+
+        config = self.sync(pollInterval='1h')
+        rules = [*self.east.config['extensions']['pushMirrors']['registries'], pm.rule(self.proxy.url, name='back')]
+        ht.merge(config, pm.config(*rules))
+        pt.reload(self.east, config)
+        self.assertEqual(self.wait_status(lambda status: status['replicated'] == 2)['omitted']['cached'], 0)
+        self.assertEqual(mt.pull(pm.url_of(self.west), 'lib/os', 'v1'), digest(image))
+        self.assertEqual(pm.referrers(self.west, 'lib/os', image), {digest(sbom)})
+        self.assertEqual(pm.status(self.east.config_file, 'back')['omitted']['cached'], 1)
+        moved = push(self.upstream, 'lib/os', 'v1')
+        ht.run(ht.BINARY, 'sync', 'run', self.east.config_file)
+        self.command('wait', f'lib/os:v1@{digest(moved)}')
+
+
+class Logins(Case):
+    def test_two_rules_for_one_host_have_their_own_logins(self):
+        users = {'web': 'w', 'pay': 'p'}
+        access = {user: {'policies': [{'users': [user], 'actions': ht.ALL_ACTIONS}]} for user in users}
+        url = pm.url_of(self.server('west', users=users, config={'http': {'accessControl': {'repositories': access}}}))
+        files = {user: pm.write_credentials(self.directory / user, url, user, users[user]) for user in users}
+        self.east = self.server('east', config=pm.config(
+            pm.rule(url, name='web', content=[{'prefix': 'web'}]),
+            pm.rule(url, name='pay', content=[{'prefix': 'pay'}], credentialsFile=files['pay']), credentialsFile=files['web']))
+        for repository in users:
+            push(self.east, repository, 'v1')
+            self.command('wait', f'{repository}:v1')
