@@ -13,7 +13,7 @@ import hansa_testing as ht
 from isolation import run
 from release import SYSTEM
 
-PATIENCE = 240  # Seconds.
+TIMEOUT = 240  # Seconds.
 NAMES = ('node1', 'node2', 'node3')
 ADDRESSES = {name: f'10.94.0.{number}' for number, name in enumerate(NAMES, 1)}
 # The machines have no network to a mirror, so the image has the downloads of what the guides install.
@@ -86,19 +86,19 @@ class Machine:
         def has_init():
             assert self.process.poll() is None, self.console.read_text()
             return init.exists() and init.read_text()
-        ht.wait_for(has_init, PATIENCE, 'systemd runs')
+        ht.wait_for(has_init, TIMEOUT, 'systemd runs')
         self.pid = pathlib.Path(f'/proc/{self.process.pid}/task/{self.process.pid}/children').read_text().split()[-1]
         self.wait('systemctl is-active multi-user.target')
 
     def kill(self):
         (self.cgroup / 'cgroup.kill').write_text('1')
         self.process.wait()
-        ht.wait_for(lambda: 'populated 0' in (self.cgroup / 'cgroup.events').read_text(), PATIENCE, 'all has ended')
+        ht.wait_for(lambda: 'populated 0' in (self.cgroup / 'cgroup.events').read_text(), TIMEOUT, 'all has ended')
         run('find', self.cgroup, '-depth', '-type', 'd', '-delete')
 
     def reboot(self):
         self.process.terminate()  # systemd-nspawn asks for an orderly shutdown.
-        self.process.wait(PATIENCE)
+        self.process.wait(TIMEOUT)
         self.kill()
         self.boot()
 
@@ -118,4 +118,4 @@ class Machine:
         return done.stdout.strip()
 
     def wait(self, command):
-        self.shell(f'until out=$({command} 2>&1); do ((SECONDS < {PATIENCE})) || {{ echo "$out"; exit 1; }}; sleep 1; done')
+        self.shell(f'until out=$({command} 2>&1); do ((SECONDS < {TIMEOUT})) || {{ echo "$out"; exit 1; }}; sleep 1; done')

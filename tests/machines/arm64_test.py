@@ -16,7 +16,7 @@ from release import command_of
 
 pytestmark = pytest.mark.nightly
 BUILD = ht.ROOT / 'build/arm64'
-PATIENCE = 300  # Seconds.
+TIMEOUT = 300  # Seconds.
 # The programs that test checksums and stored formats, with their filters.
 UNIT_TESTS = {'base': '*', 'base_oci': '*', 'store_blob': '*', 'store_blob_disk': 'Damage.*:Scrub.*',
               'store_meta_sqlite': 'PageSum.*:ReplicaSums.*:*LogCheck.*:ViewFile.*',
@@ -44,7 +44,7 @@ class Package(ht.TestCase):
 
     def start(self, program):
         server = self.server(program=program, ready=False, config={'extensions': {'search': {'enable': True}}})
-        server.wait_ready(PATIENCE)
+        server.wait_ready(TIMEOUT)
         return server
 
     def test_package_names_its_architecture_and_its_libraries(self):
@@ -60,7 +60,7 @@ class Package(ht.TestCase):
 
     def push_and_check(self, url, images):
         """Adds an image whose layers have checksums of chunks, and pulls all."""
-        client, tag = ct.Node(url, PATIENCE), f'v{len(images)}'
+        client, tag = ct.Node(url, TIMEOUT), f'v{len(images)}'
         images[tag] = client.push_image('app', tag, layer_size=300_001)
         for tag, (digest, blobs) in images.items():
             self.assertEqual(client.tag('app', tag)[0], digest)
@@ -93,5 +93,5 @@ class Package(ht.TestCase):
             for file in node.data.glob('view.db*'):
                 os.unlink(file)
             cluster.start(1, wait=False)
-            cluster.tool.wait_ready(PATIENCE)
+            cluster.tool.wait_ready(TIMEOUT)
             self.push_and_check(node.url, images)

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.nightly
 FIT = ('ext4', 'xfs', 'btrfs')
 CUTS = int(os.environ.get('HANSA_POWER_CUTS', 4))
 WARNING = 'unfit file system'
-PATIENCE = 180  # Seconds.
+TIMEOUT = 180  # Seconds.
 
 
 def make_image(image, kind, gib):
@@ -47,7 +47,7 @@ class Disks:
     def unmount(self):
         for path in reversed(self.images):
             # A loop device releases its image a little after the unmount.
-            ht.wait_for(lambda: 'busy' not in ht.run('env', 'LC_ALL=C', 'umount', path, check=False).stderr, PATIENCE,
+            ht.wait_for(lambda: 'busy' not in ht.run('env', 'LC_ALL=C', 'umount', path, check=False).stderr, TIMEOUT,
                         f'{path} is unmounted')
 
     def cut_power(self):
@@ -71,7 +71,7 @@ class Workload:
         self.urls, self.numbers, self.kept, self.deleted, self.powered = urls, itertools.count(), {}, [], True
 
     def work(self, url):
-        client = ct.Node(url, PATIENCE)
+        client = ct.Node(url, TIMEOUT)
         while self.powered:
             number = next(self.numbers)
             try:
@@ -89,7 +89,7 @@ class Workload:
         with concurrent.futures.ThreadPoolExecutor(len(self.urls)) as pool:
             done = pool.map(self.work, self.urls)
             try:
-                ht.wait_for(lambda: len(self.kept) >= wanted, PATIENCE, 'images were pushed')
+                ht.wait_for(lambda: len(self.kept) >= wanted, TIMEOUT, 'images were pushed')
                 disks.cut_power()
             finally:
                 self.powered = False
@@ -98,8 +98,8 @@ class Workload:
         disks.restore_power()
 
     def check(self, url):
-        with contextlib.closing(ct.Node(url, PATIENCE)) as client:
-            ht.wait_for(lambda: not client.tag('app', min(self.kept))[1], PATIENCE, 'the view is current')
+        with contextlib.closing(ct.Node(url, TIMEOUT)) as client:
+            ht.wait_for(lambda: not client.tag('app', min(self.kept))[1], TIMEOUT, 'the view is current')
             for tag, (digest, blobs) in self.kept.items():
                 assert client.tag('app', tag)[0] == digest, f'{tag} was lost'
                 for blob in blobs:
@@ -125,7 +125,7 @@ class OnFitFileSystem:
         return stack.enter_context(ht.Server(self.directory / 'server', root=self.directory / 'mnt/root', **options))
 
     def assert_blobs_take_their_size(self, server):
-        sizes, client = (3 * MIB, 5 * MIB, 9 * MIB, 18 * MIB), ct.Node(f'http://127.0.0.1:{server.port}', PATIENCE)
+        sizes, client = (3 * MIB, 5 * MIB, 9 * MIB, 18 * MIB), ct.Node(f'http://127.0.0.1:{server.port}', TIMEOUT)
         for size in sizes:
             client.blob('app', client.push_blob('app', os.urandom(size)))
         files = [file.stat() for file in server.root.rglob('*') if len(file.name) >= 64]
@@ -139,7 +139,7 @@ class OnFitFileSystem:
         server.config['storage'] |= {'gcDelay': '2s', 'gcInterval': '1s'}
         server.start()
         ht.wait_for(lambda: not any(files for part in ('blobs', 'trash') for _, _, files in os.walk(server.root / part)),
-                    PATIENCE, 'the blobs are collected')
+                    TIMEOUT, 'the blobs are collected')
         self.assertNotIn(WARNING, server.log())
 
     @isolated
@@ -189,9 +189,9 @@ class Cluster(ct.TestCase):
             workload.run_until_cut(disks, kill)
             for node in cluster.nodes:
                 cluster.start(node.number, wait=False)
-            cluster.tool.wait_ready(PATIENCE)
+            cluster.tool.wait_ready(TIMEOUT)
             workload.check(cluster.urls[cut % len(FIT)])
-        cluster.wait(lambda: cluster.hansa('cluster', 'status', cluster.nodes[0].config), PATIENCE, 'healthy', pause=2)
+        cluster.wait(lambda: cluster.hansa('cluster', 'status', cluster.nodes[0].config), TIMEOUT, 'healthy', pause=2)
         for node in cluster.nodes:
             cluster.hansa('scrub', node.config)
 
@@ -219,6 +219,6 @@ class Unfit(ht.TestCase):
             [store.program, 'mount', '-filer=127.0.0.1:{}.{}'.format(*store.ports[-2:]), f'-dir={mount}',
              f'-cacheDir={store.directory}', f'-localSocket={store.directory}/mount.sock'], cwd=store.directory))
         stack.callback(daemon.kill)
-        ht.wait_for(mount.is_mount, PATIENCE, 'the file system is mounted')
+        ht.wait_for(mount.is_mount, TIMEOUT, 'the file system is mounted')
         stack.callback(run, 'umount', '-l', mount)
         self.assert_restarts_and_warns(mount, 'FUSE')
