@@ -24,10 +24,14 @@ Actor actor_of(const Login& login, std::string_view address) {
   const Identity& who = login.identity;
   Actor actor{.user = who.user, .method = std::string(to_string(who.method)), .credential = who.credential};
   if (who.anonymous() || who.method == Method::robot || who.method == Method::api_key) return actor;
-  if (who.method == Method::local) actor.credential = login.password_fingerprint;
   actor.source = source_of(login);
   actor.subject = login.subject;
-  if (actor.source == to_string(Method::local) || actor.source == to_string(Method::ldap)) return actor;
+  if (actor.source == to_string(Method::local)) {  // No other site knows a session, so its password stands for it.
+    actor.method = actor.source;
+    actor.credential = login.password_fingerprint;
+    return actor;
+  }
+  if (actor.source == to_string(Method::ldap)) return actor;
   std::size_t bytes = 0;
   for (const std::string& group : who.groups) {
     bytes += format_json(group).size() + 1;

@@ -39,6 +39,7 @@ Result<TokenClaims> OwnTokens::claims_for(const Admission& caller) const {
   }
   TokenClaims claims{
       .identity = {}, .password_fingerprint = caller.login.password_fingerprint, .issued = clock_.wall()};
+  if (caller.login.identity.method == Method::session) claims.password_fingerprint.clear();
   // The client presents its certificate with every request, so the token need not stand in for it.
   if (identity.method == Method::certificate) return claims;
   if (identity.method == Method::htpasswd &&

@@ -196,6 +196,25 @@ class PairedImages(ht.TestCase):
         self.assertEqual({item['digest']: item['deleted'] for item in prune().json['items']}, {pinned: False})
 
     @pytest.mark.nightly
+    def test_what_a_stolen_password_or_key_did_at_a_cut_off_site_stays_there(self):
+        east, west = self.start(BOTH_WAYS)
+        key = nt.ok(url(east), 'POST', '/zot/auth/apikey', {}, ANN)
+        st.settle(east)
+        ui = {'X-ZOT-API-CLIENT': 'zot-ui'}
+        cookies = nt.call(url(west), 'GET', '/v2/', None, EVE | ui).headers.get_all('Set-Cookie')
+        stolen = {'password': EVE, 'session': ui | {'Cookie': '; '.join(one.split(';')[0] for one in cookies)},
+                  'key': lt.basic('ann', key['apiKey'])}
+        good = {tag: push(west, tag, credential) for tag, credential in stolen.items()}
+        self.settle()
+        with self.cut():
+            nt.ok(url(east), 'PATCH', USERS + '/eve', {'password': 'another-secret'})
+            nt.ok(url(east), 'DELETE', f'/zot/auth/apikey?id={key["uuid"]}', None, ANN)
+            for tag, credential in stolen.items():
+                push(west, tag, credential)
+        self.settle()
+        self.assertEqual({tag: value(east, tag) for tag in good}, good)
+
+    @pytest.mark.nightly
     def test_the_author_travels_over_every_hop(self):
         east, west, north = self.start(CHAIN)
         for tag in ('a', 'b', 'c'):

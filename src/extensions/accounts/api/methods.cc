@@ -22,6 +22,7 @@ io::Task<auth::Verdict> SessionLogin::by_id(std::string id, std::string client) 
                                      .groups = *std::move(groups),
                                      .method = auth::Method::session,
                                      .credential = std::move(id)},
+                        .password_fingerprint = session.record->password_fingerprint,
                         .barrier = session.barrier,
                         .subject = session.record->subject,
                         .origin = session.record->origin};
