@@ -208,7 +208,9 @@ std::vector<Revocation> consequences(const Entry& entry, const Entry& authority)
     // The source does not depend on the cause, so that grants which authorize each other cause no endless series.
     const std::string source = crypto::sha256_hex(format_json(json_of(grantor))).substr(0, derived_source_digits);
     const auto is_cause = [&](const Revocation& one) {
-      return ends_basis(one, *basis) && (is_child_key || precedes(one, grantor));
+      // A robot that outlived its namespace would have its role in the next one of that name.
+      const bool ends_namespace = authority.kind() == Shared::name_space && lists(one.grants, whole_record);
+      return ends_basis(one, *basis) && (is_child_key || ends_namespace || precedes(one, grantor));
     };
     if (std::ranges::any_of(authority.revocations, is_cause))
       derived.push_back({source, grantor.time_ms, 0, grantor.grants});  // Epoch 0 precedes every use of these grants.

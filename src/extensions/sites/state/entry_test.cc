@@ -102,6 +102,13 @@ TEST(SharedEntry, AGrantEndsOnlyWithAnAuthorityThatWasAlreadyRevoked) {
   EXPECT_TRUE(consequences(robot_by(ann(), east), edited(ann(), west, {{"hash", "two"}})).empty());
 }
 
+TEST(SharedEntry, ARobotEndsWithItsNamespaceInAnyEpoch) {
+  const Entry space = created("namespace/web", {{"public", false}});
+  const Entry robot = created("account/robot/web/ci", {{"role", "writer"}}, east, {basis_in(space, {whole_record})});
+  const Entry removed = with_change(space, nullptr, west, 1);
+  EXPECT_TRUE(with_revocations(robot, consequences(robot, removed)).effective().is_null());
+}
+
 TEST(SharedEntry, NoSiteCanSendARecordOfAnotherKind) {
   EXPECT_TRUE(parse_entry(entry_json(ann())));
   for (const char* key : {"account/signing-keys", "tag/app:1", "site/group", ""})

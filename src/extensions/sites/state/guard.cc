@@ -69,12 +69,19 @@ catalog::Author author_of_plan(const catalog::Plan& plan) {
   return plan.author;
 }
 
+std::string namespace_key_of(const SharedWrite& write) {
+  const std::string name = name_in(write.key);
+  return namespaces::keys::name_space(name.substr(0, name.find('/')));
+}
+
 // Finds the grants on whose authority an author changes a record.
 class BasisFinder {
  public:
   BasisFinder(catalog::Snapshot& view, const catalog::Author& author) : view_(view), author_(author) {}
 
   Result<std::vector<Basis>> find(const SharedWrite& write) && {
+    if (author_.user.empty() && write.kind == Shared::robot && write.before.is_null())
+      HANSA_RETURN_IF_ERROR(add(namespace_key_of(write), {whole_record}));  // It ends with its namespace.
     if (author_.user.empty() || write.after.is_null() || write.kind == Shared::identity) return std::move(bases_);
     if (author_.method == auth::to_string(auth::Method::robot)) {
       const std::string id = author_.user.substr(std::min(auth::robot_prefix.size(), author_.user.size()));
@@ -88,10 +95,8 @@ class BasisFinder {
     if (write.kind != Shared::api_key) of_user_.emplace_back("admin");
     for (const auto& binding : json_member(account_, "bindings").items())
       of_identity_.push_back("source:" + binding.key());
-    if (write.kind == Shared::name_space || write.kind == Shared::robot) {
-      const std::string name = name_in(write.key);
-      HANSA_RETURN_IF_ERROR(add_roles(namespaces::keys::name_space(name.substr(0, name.find('/')))));
-    }
+    if (write.kind == Shared::name_space || write.kind == Shared::robot)
+      HANSA_RETURN_IF_ERROR(add_roles(namespace_key_of(write)));
     HANSA_RETURN_IF_ERROR(add(users::key_of(author_.user), of_user_));
     HANSA_RETURN_IF_ERROR(add(accounts::keys::user(author_.user), of_identity_));
     return std::move(bases_);
