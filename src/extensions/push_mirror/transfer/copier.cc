@@ -8,6 +8,7 @@
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
 #include "catalog/jobs/parallel.h"
+#include "extensions/push_mirror/paired/rights.h"
 #include "extensions/push_mirror/state/item_reader.h"
 #include "extensions/push_mirror/transfer/upstream_parts.h"
 
@@ -22,6 +23,25 @@ constexpr int max_attachment_rounds = 3;  // More may be pushed while the first 
 
 bool is_settled_attachment(const Item& item) {
   return item.state == State::replicated || item.state == State::skipped || item.state == State::ignored;
+}
+
+// Returns the item's value at the target. For a new value, it asks about the blobs in the same round trip, unless the
+// rule may have to keep their digests from the target.
+io::Task<Result<ItemValue>> look_at_target(const Rule& rule, Sender& sender, const Item& item) {
+  const bool is_new = item.state == State::pending && item.record.last_synced != item.value() && !item.local->from_site;
+  ItemValue at_target;
+  const auto look = [&](std::size_t step) -> io::Task<Result<void>> {
+    if (step == 0) {
+      HANSA_CO_TRY(at_target, co_await value_at_target(rule, item));
+      co_return {};
+    }
+    HANSA_CO_TRY(const Protection protection, co_await protection_of(rule.ports, item.id.repository));
+    if (protection == Protection::none || !rule.settings.site.empty())
+      static_cast<void>(co_await sender.look_ahead(item));
+    co_return {};
+  };
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(is_new ? 2 : 1, 2, look));
+  co_return at_target;
 }
 
 }  // namespace
@@ -51,7 +71,7 @@ io::Task<Result<void>> Copier::make_equal(Item& item) {
   if (item.state != State::replicated) HANSA_CO_RETURN_IF_ERROR(co_await fetch_upstream_parts(rule_, item, true));
   HANSA_CO_RETURN_IF_ERROR(co_await remover_.await_deletion(item.id.repository));
   const io::MonotonicTime looked = rule_.ports.clock.monotonic();
-  HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(rule_, item));
+  HANSA_CO_TRY(const ItemValue at_target, co_await look_at_target(rule_, sender_, item));
   Action action = decide(item, at_target, rule_.settings.overwrite);
   if (action == Action::report_conflict && !at_target) {
     HANSA_CO_TRY(const bool has_expired, co_await clearance_.has_expired_at_target(item));

@@ -68,7 +68,22 @@ Sender::Sender(const Rule& rule, Counters& counters)
       counters_(counters),
       bandwidth_(rule.settings.bytes_per_second),
       large_uploads_("uploads of large blobs", parallel_large_blobs),
-      placed_({.weight = remembered_blobs}) {}
+      placed_({.weight = remembered_blobs}),
+      lacking_({.weight = remembered_blobs}) {}
+
+io::Task<Result<void>> Sender::look_ahead(const Item& item) {
+  HANSA_CO_TRY(const auto references,
+               rule_.ports.catalog.read(&catalog::Snapshot::references, item.id.repository, item.local->digest));
+  if (!references) co_return {};
+  const auto ask = [&](std::size_t i) -> io::Task<Result<void>> {
+    const oci::Digest& digest = references->blobs[i];
+    if (placed_.find(digest)) co_return {};
+    HANSA_CO_TRY(const bool present, co_await rule_.target->has_blob(item.destination, digest));
+    (present ? placed_ : lacking_).put(digest, std::make_shared<const oci::RepositoryName>(item.destination), 1);
+    co_return {};
+  };
+  co_return co_await jobs::run_parallel(std::min(references->blobs.size(), parallel_blobs), parallel_blobs, ask);
+}
 
 io::Task<Result<Sender::Manifest>> Sender::send_references(const Item& item, oci::Digest digest) {
   HANSA_CO_TRY(Manifest manifest, co_await load_own_manifest(rule_, item, digest));
@@ -148,7 +163,10 @@ Result<std::vector<oci::RepositoryName>> Sender::likely_places(const Item& item,
 io::Task<Result<oci::RepositoryName>> Sender::place_blob(const Item& item, const oci::Digest& digest) {
   HANSA_CO_TRY(const auto places, likely_places(item, digest));
   std::size_t best = places.size();
+  const auto lacking = placed_.find(digest) ? nullptr : lacking_.find(digest);
+  lacking_.drop(digest);
   const auto ask = [&](std::size_t i) -> io::Task<Result<void>> {
+    if (lacking && *lacking == places[i]) co_return {};
     const auto has = co_await rule_.target->has_blob(places[i], digest);
     if (!has && i == 0) co_return has.error();
     if (has && *has) best = std::min(best, i);

@@ -32,6 +32,8 @@ class Sender {
 
   Sender(const Rule& rule, Counters& counters);
 
+  // Asks which blobs of the item's manifest the target lacks, so that send_references() need not. It writes nothing.
+  io::Task<Result<void>> look_ahead(const Item& item);
   // Sends everything that the manifest `digest` of the item's repository references, and returns the manifest.
   io::Task<Result<Manifest>> send_references(const Item& item, oci::Digest digest);
   // Also sends the manifest, by its digest, unless the target has it.
@@ -52,6 +54,8 @@ class Sender {
   // Both say which repository of the target has a blob.
   io::SingleFlight<oci::Digest, oci::RepositoryName> placing_;
   LruCache<oci::Digest, const oci::RepositoryName> placed_;
+  // A repository of the target that lacked the blob. An outdated entry costs one needless upload.
+  LruCache<oci::Digest, const oci::RepositoryName> lacking_;
 };
 
 }  // namespace hansa::push_mirror
