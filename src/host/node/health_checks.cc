@@ -61,7 +61,9 @@ io::Task<Result<void>> commit_nothing(meta::ReplicatedStore* store, std::string 
                       .deletes = {}};
   const auto outcome = co_await store->commit(std::move(commit));
   if (!outcome && outcome.error().code != ErrorCode::too_many) co_return outcome.error();
-  if (outcome && outcome->status == meta::CommitStatus::unknown) {
+  // A slow etcd gives up some commits, which real work then settles. The status reports its latency instead.
+  if (outcome && outcome->status == meta::CommitStatus::unknown &&
+      store->health().slow_commit == io::Duration::zero()) {
     co_return make_error(ErrorCode::ambiguous, "the metadata store does not confirm commits");
   }
   co_return {};

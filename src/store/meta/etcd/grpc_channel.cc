@@ -1,5 +1,6 @@
 #include "store/meta/etcd/grpc_channel.h"
 
+#include <grpcpp/generic/generic_stub.h>
 #include <openssl/crypto.h>
 
 #include <algorithm>
@@ -145,9 +146,19 @@ class GrpcChannel final : public Channel {
       context->AddMetadata("hasleader", "true");
       return kv->PrepareAsyncRange(context, request, queue);
     };
-    auto reply = co_await unary<pb::RangeResponse>(connection_, std::move(prepare), pb::RangeRequest{}, deadline);
-    if (!reply && reply.error().code != ErrorCode::invalid) co_return std::move(reply).error();
-    co_return {};
+    auto reply = co_await unary<pb::RangeResponse>(connection_, std::move(prepare), pb::RangeRequest{}, deadline / 2);
+    if (reply || reply.error().code == ErrorCode::invalid) co_return {};
+    if (reply.error().code != ErrorCode::ambiguous) co_return std::move(reply).error();
+    // Even that waits while etcd stores a change of its members. A running server still refuses an unknown method.
+    auto unknown = [channel = connection_->channel()](grpc::ClientContext* context, const auto& request,
+                                                      grpc::CompletionQueue* queue) {
+      static const std::string method = "/etcdserverpb.KV/None";  // The call refers to it until it ends.
+      return grpc::TemplatedGenericStub<pb::RangeRequest, pb::RangeResponse>(channel).PrepareUnaryCall(context, method,
+                                                                                                       request, queue);
+    };
+    reply = co_await unary<pb::RangeResponse>(connection_, std::move(unknown), pb::RangeRequest{}, deadline);
+    if (reply || reply.error().code == ErrorCode::unsupported) co_return {};
+    co_return std::move(reply).error();
   }
 
  private:

@@ -1,6 +1,7 @@
 #include "store/meta/etcd/latency_monitor.h"
 
 #include <algorithm>
+#include <set>
 
 namespace hansa::meta::etcd {
 namespace {
@@ -11,6 +12,8 @@ constexpr io::Duration max_measured_latency = std::chrono::seconds(20);
 constexpr io::Duration latency_lifetime = std::chrono::minutes(1);  // While measurements fail.
 constexpr io::Duration measurement_pause = std::chrono::seconds(1);
 constexpr std::size_t members_per_measurement_pause = 10;
+constexpr io::Duration min_read_delay = std::chrono::seconds(1);
+constexpr io::Duration max_read_delay = std::chrono::seconds(5);
 constexpr io::Duration leader_check_interval = std::chrono::milliseconds(400);
 
 }  // namespace
@@ -19,6 +22,7 @@ struct LatencyMonitor::Race {
   std::shared_ptr<Channel> current;
   io::MonotonicTime began;
   std::optional<io::Duration> fastest = std::nullopt;
+  std::set<const Channel*> refused = {};  // Their writes have failed without being slow.
 };
 
 void LatencyMonitor::note_call(io::MonotonicTime began) {
@@ -63,7 +67,8 @@ io::Task<std::optional<io::Duration>> LatencyMonitor::measure(io::Duration deadl
   io::TaskScope scope((co_await io::current_context()).executor());
   writes_ = &scope;
   for (auto& channel : ports_.endpoints.all()) {
-    scope.spawn("etcd latency", write_to(std::move(channel), std::min(deadline, max_measured_latency), &race));
+    scope.spawn("etcd write", write_to(channel, std::min(deadline, max_measured_latency), &race));
+    scope.spawn("etcd read", read_from(channel, std::min(deadline, max_measured_latency), &race));
   }
   co_await scope.join();
   writes_ = nullptr;
@@ -71,7 +76,9 @@ io::Task<std::optional<io::Duration>> LatencyMonitor::measure(io::Duration deadl
 }
 
 io::Task<void> LatencyMonitor::write_to(std::shared_ptr<Channel> channel, io::Duration deadline, Race* race) {
-  if (!co_await channel->txn(ports_.empty_write, deadline)) co_return;
+  const auto reply = co_await channel->txn(ports_.empty_write, deadline);
+  if (!reply && ports_.clock.monotonic() - race->began < min_read_delay) race->refused.insert(channel.get());
+  if (!reply) co_return;
   const bool first = !race->fastest;
   if (first) race->fastest = ports_.clock.monotonic() - race->began;
   if (channel != race->current && *race->fastest < fast_latency) {
@@ -80,6 +87,17 @@ io::Task<void> LatencyMonitor::write_to(std::shared_ptr<Channel> channel, io::Du
     ports_.endpoints.use(channel);
     ports_.on_switch();
   }
+  writes_->cancel();
+}
+
+// etcd gives up a write after about seven seconds, so none may ever succeed. A linearizable read that ends while the
+// write is unanswered shows that etcd works, and that a commit takes at least this long.
+io::Task<void> LatencyMonitor::read_from(std::shared_ptr<Channel> channel, io::Duration deadline, Race* race) {
+  const io::Duration delay = std::clamp(2 * ports_.endpoints.latency(), min_read_delay, max_read_delay);
+  if (!co_await io::sleep_for(delay) || race->refused.contains(channel.get())) co_return;
+  RangeRequest request{.key = ports_.empty_write.success.front().key, .end = {}};
+  if (!co_await channel->range(std::move(request), deadline) || race->fastest) co_return;
+  race->fastest = ports_.clock.monotonic() - race->began;
   writes_->cancel();
 }
 

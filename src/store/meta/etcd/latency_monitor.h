@@ -43,6 +43,7 @@ class LatencyMonitor {
   io::Task<void> measure_while_slow();
   io::Task<std::optional<io::Duration>> measure(io::Duration deadline);
   io::Task<void> write_to(std::shared_ptr<Channel> channel, io::Duration deadline, Race* race);
+  io::Task<void> read_from(std::shared_ptr<Channel> channel, io::Duration deadline, Race* race);
   io::Task<void> watch_quorum();
   io::Task<void> check_leader_at(std::shared_ptr<Channel> channel, std::size_t* missing);
   void publish();

@@ -28,7 +28,7 @@ class SlowEtcdTest : public ::testing::Test {
   void slow_down() {
     etcd_.commit_time = 4s;
     EXPECT_FALSE(commits());
-    world_.run_for(5s);
+    world_.run_for(10s);
   }
   bool commits() {
     Commit put{.operation = random_.hex(8), .compares = {}, .puts = {{"key", "value"}}, .deletes = {}};
