@@ -5,6 +5,7 @@ import itertools
 import json
 import os
 import time
+import urllib.parse
 
 import pytest
 
@@ -63,6 +64,11 @@ def write_targets(cluster, node):
     return {member.id for member in cluster.nodes if member.id in links}
 
 
+class RedirectingCluster(slow_machines.SlowCluster):
+    class node_class(slow_machines.MachineNode, ct.NamedNode):
+        """A node whose URL has a host name, without which no client is redirected to it."""
+
+
 class OnDisks(ct.TestCase):
     def assert_avoided(self, cluster, good, slow):
         self.assertEqual(write_targets(cluster, good), {node.id for node in cluster.nodes} - {slow.id})
@@ -88,7 +94,7 @@ class OnDisks(ct.TestCase):
 
     @pytest.mark.nightly
     def test_member_with_little_cpu_gets_no_replicas_or_pulls_until_it_recovers(self):
-        cluster = self.cluster(kind=slow_machines.SlowCluster)
+        cluster = self.cluster(kind=RedirectingCluster)
         wait_healthy(cluster)
         slow, good, other = cluster.nodes
         with client_of(good) as client:
@@ -97,12 +103,12 @@ class OnDisks(ct.TestCase):
         def redirect_targets():
             with client_of(good) as client:
                 answers = [client.request('GET', f'/v2/app/blobs/{digest}') for digest in digests * 6]
-            return {answer.headers['Location'].split('/v2/')[0] for answer in answers if answer.status == 307}
-        cluster.wait(lambda: slow.url in redirect_targets(), SECONDS, 'a redirect to the member', 1)
+            return {urllib.parse.urlsplit(answer.headers['Location']).port for answer in answers if answer.status == 307}
+        cluster.wait(lambda: slow.ports['http'] in redirect_targets(), SECONDS, 'a redirect to the member', 1)
         with slow.machine.little_cpu(0.1):
             wait_slow(cluster, slow, 'cpu')
             self.assert_avoided(cluster, good, slow)
-            self.assertLessEqual(redirect_targets(), {other.url})
+            self.assertLessEqual(redirect_targets(), {other.ports['http']})
             browser = Browser()
             self.addCleanup(browser.stop)
             browser.start()
@@ -111,7 +117,7 @@ class OnDisks(ct.TestCase):
                          f'[data-member="{slow.id}"] .cell-state', what='the page names the cause', seconds=SECONDS)
         wait_healthy(cluster)
         cluster.wait_leases()
-        cluster.wait(lambda: slow.url in redirect_targets(), SECONDS, 'a redirect to the member', 1)
+        cluster.wait(lambda: slow.ports['http'] in redirect_targets(), SECONDS, 'a redirect to the member', 1)
         cluster.wait(lambda: slow.id in write_targets(cluster, good), SECONDS, 'a replica on the member')
 
     @pytest.mark.nightly
