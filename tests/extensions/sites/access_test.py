@@ -79,7 +79,7 @@ class SingleNodes(Team, ht.TestCase):
         self.assertEqual(logs_in(west, self.key, session), [False, True])
         ok(west.url, 'PATCH', USERS + '/ann', {'disabled': True})
         st.command(west, 'disable', 'robot', 'web/ci')
-        ok(east.url, 'PATCH', USERS + '/ann', {'groups': ['dev']})
+        ok(east.url, 'PATCH', USERS + '/ann', {'password': 'ann-secret', 'keepApiKeys': True})
         ok(east.url, 'PATCH', WEB + '/robots/ci', {'role': 'reader'})
         ok(east.url, 'PATCH', WEB, {'visibility': 'private'})
         nt.create_namespace(east.url, 'pay')
@@ -102,7 +102,7 @@ class SingleNodes(Team, ht.TestCase):
         self.assertIn('differs at west: namespace web', st.command(east, 'compare', code=1))
 
     def test_unsent_revocations_hold_after_a_promotion_and_end_what_was_made_without_them(self):
-        east, west = self.paired('east', 'west')
+        east, west = self.paired('east', 'west', config={'extensions': {'metrics': {'enable': True}}})
         west.server.stop()
         ok(east.url, 'DELETE', USERS + '/eve')
         ok(east.url, 'DELETE', f'/zot/auth/apikey?id={self.key_id}', None, ANN)
