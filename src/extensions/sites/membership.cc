@@ -237,11 +237,11 @@ io::Task<Result<bool>> leads_to(const Ports& ports, Member site, std::string fin
 // Returns whether a registry other than the joining one still acts as the site `name`.
 io::Task<Result<bool>> is_name_in_use(const Ports& ports, std::string name, std::string fingerprint) {
   HANSA_CO_TRY(const auto pairing, ports.catalog.read(read_pairing));
-  const Member* const holder = pairing ? pairing->find(name) : nullptr;
-  if (holder == nullptr) co_return false;
-  Json request = {{"verb", "state"}, {"site", pairing->name()}, {"password", pairing->password_for(*holder)}};
-  HANSA_CO_RETURN_IF_ERROR(co_await post_to_site(ports.http(), *holder, std::move(request)));
-  HANSA_CO_TRY(const bool is_joining, co_await leads_to(ports, *holder, std::move(fingerprint)));
+  const Member* const paired = pairing ? pairing->find(name) : nullptr;
+  if (paired == nullptr) co_return false;
+  Json request = {{"verb", "state"}, {"site", pairing->name()}, {"password", pairing->password_for(*paired)}};
+  HANSA_CO_RETURN_IF_ERROR(co_await post_to_site(ports.http(), *paired, std::move(request)));
+  HANSA_CO_TRY(const bool is_joining, co_await leads_to(ports, *paired, std::move(fingerprint)));
   co_return !is_joining;
 }
 

@@ -248,7 +248,7 @@ class SingleNodes(Team, ht.TestCase):
         ok(west.url, 'GET', '/v2/signed/app/manifests/v1', None, key)
         sessions = [lt.start_session(west.url, nt.password_of(name)) for name in ('lea', 'max')]
         backup_testing.hansa('auth', 'release', '--user', 'lea', east.config_file)
-        backup_testing.hansa('trust', 'remove', trusted, east.config_file)
+        backup_testing.hansa('trust', 'remove', '--id', trusted, east.config_file)
         st.settle(west)
         self.assertEqual(logs_in(west, key, *sessions), [False, False, True])
         self.assertEqual(call(west.url, 'GET', '/v2/signed/app/manifests/v1').status, 403)

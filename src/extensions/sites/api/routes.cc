@@ -6,6 +6,8 @@
 #include "extensions/sites/membership.h"
 #include "extensions/users/records.h"
 #include "host/api/admin/route.h"
+#include "host/api/body.h"
+#include "host/api/spec_error.h"
 #include "registry/auth/namespaces.h"
 
 namespace hansa::sites {
@@ -82,8 +84,12 @@ api::JsonAnswer post_disabled(Site& site, api::AdminCall& call) {
 }
 
 // Unknown fields are ignored, because the other site may have a later version.
-api::JsonAnswer post_exchange(Site& site, api::AdminCall& call) {
-  return site.answer(call.body.json());
+io::Task<Result<http::Response>> post_exchange(Site& site, api::AdminCall& call) {
+  const Result<Json> answer = co_await site.answer(call.body.json());
+  if (answer) co_return api::json_response(format_json(*answer));
+  // As an error, this would become a request to log in, which hides the reason.
+  if (answer.error().code == ErrorCode::denied) co_return api::error_response(answer.error());
+  co_return answer.error();
 }
 
 }  // namespace
@@ -104,14 +110,15 @@ std::vector<api::Route> routes(Site& site) {
   add({Method::post, "/v2/_hansa/sites/promote", Need::full_admin}, post_promotion);
   add({Method::post, "/v2/_hansa/sites/disabled", Need::full_admin}, post_disabled);
   // Neither the queue of anonymous callers nor the rate limit of clients may delay a revocation.
-  add({.method = Method::post,
-       .pattern = exchange_path,
-       .need = Need::nothing,
-       .body_limit = max_message_bytes,
-       .read_only = true,
-       .logged = false,
-       .takes_turn = false},
-      post_exchange);
+  all.push_back(api::response_route({.method = Method::post,
+                                     .pattern = exchange_path,
+                                     .need = Need::nothing,
+                                     .body_limit = max_message_bytes,
+                                     .read_only = true,
+                                     .first_loop = true,
+                                     .logged = false,
+                                     .takes_turn = false},
+                                    std::bind_front(post_exchange, std::ref(site))));
   all.back().rate_limited = false;
   return all;
 }
