@@ -227,6 +227,11 @@ Result<std::string> registry_fingerprint(catalog::Snapshot& view) {
   return index ? crypto::sha256_hex(std::to_string(index->mod) + index->value) : std::string();
 }
 
+// The key and its value are those by which members compare their logins (host/server/shared_rules.h).
+bool admits_everyone(const Ports& ports) {
+  return ports.files()["http.auth"] == "none";
+}
+
 // Returns whether the URL of `site` leads to the registry with this fingerprint.
 io::Task<Result<bool>> leads_to(const Ports& ports, Member site, std::string fingerprint) {
   Json probe = {{"verb", "probe"}, {"registry", std::move(fingerprint)}};
@@ -310,6 +315,7 @@ io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Me
   };
   HANSA_CO_TRY(const auto names, co_await ports.catalog.read_current(io::Pool::query, std::move(check)));
   Json request = {{"verb", "join"}, {"password", offer.secret}, {"member", json_of(own)}, {"names", names}};
+  request["open"] = admits_everyone(ports);
   HANSA_CO_TRY(request["registry"], ports.catalog.read(registry_fingerprint));
   const auto answer = co_await post_to_site(ports.http(), offer.primary, std::move(request));
   if (!answer)
@@ -345,6 +351,8 @@ io::Task<Result<Json>> admit_site(const Ports& ports, Json request) {
     return check_no_taken_names(view, json_strings(request, "names"));
   };
   HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.read_current(io::Pool::query, std::move(check)));
+  if (json_flag(request, "open") && !admits_everyone(ports))
+    co_return refusal("the joining site has no logins, so anyone could pull from it; give it the primary's http.auth");
   HANSA_CO_RETURN_IF_ERROR(co_await check_address(ports, member, json_string(request, "registry")));
   HANSA_CO_RETURN_IF_ERROR(co_await change_pairing(ports.catalog, admit));
   ports.log.info("paired a site", {{"peer", member.name}, {"url", member.url}});

@@ -12,6 +12,8 @@ class Mistakes(ht.TestCase):
             return site.url.replace('127.0.0.1', 'localhost')
 
         invitation = st.invite(east, 'west')
+        unprotected = st.site_of('west', self.server('unprotected'))
+        self.assertIn('has no logins', st.command(unprotected, 'join', invitation, '--url', unprotected.url, code=1))
         # The name that clients use leads to the primary.
         self.assertIn('leads to another registry', st.command(west, 'join', invitation, '--url', other_name(east), code=1))
         st.command(west, 'join', invitation, '--url', west.url)
