@@ -39,7 +39,7 @@ Request push_mirror_request(const Call& call, const std::string& operation) {
 
 Request replication_status_request(const std::string& name_space) {
   if (name_space.empty()) return {.path = push_mirror::admin_path};
-  return {.path = "/v2/_hansa/namespaces/" + name_space + "/push-mirrors"};
+  return {.path = "/v2/_hansa/namespaces/{namespace}/push-mirrors", .names = {name_space}};
 }
 
 std::string digest_or_absence(const Json& item, const char* site) {
