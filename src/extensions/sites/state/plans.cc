@@ -45,7 +45,19 @@ Result<void> take_value(AccessEdit& edit, const Term& term, const Entry& own, co
   if (merged.versions != own.versions || merged.value != own.value)
     HANSA_RETURN_IF_ERROR(edit.set_mark(discarded_prefix, own.key, loses_change(own, merged)));
   HANSA_RETURN_IF_ERROR(edit.put_entry(merged));
-  return write_local_records(edit, own, merged);
+  const Result<void> written = write_local_records(edit, own, merged);
+  if (written || written.error().code != ErrorCode::wrong_state || own.kind() != Shared::name_space ||
+      own.effective().is_null() || descends_from(merged, own)) {
+    return written;
+  }
+  // Two primaries have each created this namespace, and the one here has content. It must close, because the robots of
+  // the other arrive, and because a secondary can remove only a closed one. The next round reports the error.
+  Entry closed = merged;
+  closed.value = nullptr;
+  closed.versions.clear();
+  closed.grantors.clear();
+  HANSA_RETURN_IF_ERROR(edit.put_entry(closed));
+  return write_local_records(edit, own, closed);
 }
 
 // Stops before the commit is full, and sets `done` to the number of keys that it covers.
