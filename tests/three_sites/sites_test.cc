@@ -26,15 +26,15 @@ constexpr int steps = 60;
 constexpr int max_repairs = 12;
 constexpr std::uint64_t max_pause_ms = 1200;
 constexpr io::Duration time_for_images = std::chrono::seconds(3);
-constexpr int ticks_until_expiry = 5;  // Covers release_time and the delay with which pulls may be recorded.
+constexpr int ticks_until_expiry = 4;  // Covers release_time and the delay with which pulls may be recorded.
 
 class Scenario {
  public:
-  Scenario(std::uint64_t seed, Trace trace) : sites_(seed, trace) {}
+  Scenario(std::uint64_t seed, Trace shown) : sites_(seed, shown) {}
 
   // Returns a hash of all events. Throws a Violation.
   std::uint64_t run() {
-    for (int i = 0; i < 2; ++i) images_.push(0, teams_.pipeline(), "prod/releases");
+    for (const char* name : {"prod/releases", "prod/releases", "prod/builds"}) images_.push(0, teams_.pipeline(), name);
     wait();
     for (const SiteId site : all_sites) administrator_.back_up(site);
     for (int i = 0; i < steps; ++i) {
@@ -173,9 +173,11 @@ std::string setting(const char* name, const char* otherwise) {
   return value != nullptr ? value : otherwise;
 }
 
+const auto trace = static_cast<Trace>(std::stoi(setting("HANSA_TRACE", "0")));
+
 TEST(ThreeSites, KeepAccessAndImagesThroughCutsPromotionsAndRestores) {
   const std::string seeds = setting("HANSA_SEEDS", "1-6");
-  const auto trace = static_cast<Trace>(std::stoi(setting("HANSA_TRACE", "0")));
+
   const std::uint64_t last = std::stoull(seeds.substr(seeds.contains('-') ? seeds.find('-') + 1 : 0));
   for (std::uint64_t seed = std::stoull(seeds); seed <= last; ++seed) {
     try {
@@ -185,6 +187,29 @@ TEST(ThreeSites, KeepAccessAndImagesThroughCutsPromotionsAndRestores) {
                                    violation.what());
     }
   }
+}
+
+// Seeds rarely have all of these steps.
+TEST(ThreeSites, ANamespaceThatTwoPrimariesCreatedClosesAtTheFormerOne) {
+  Deployment sites(1, trace);
+  Administrator administrator(sites);
+  sites.wait_for_revocations();
+  for (auto& links : sites.links) links.fill(Link::down);
+  administrator.promote(1, false);
+  const auto create_lab = [&](SiteId site) {
+    sites.admin(site, "POST", "namespaces", {{"name", "lab"}});
+    const Reply robot = sites.admin(site, "POST", "namespaces/lab/robots", {{"name", "ci"}, {"role", "writer"}});
+    return "robot/lab/ci:" + json_string(robot.json(), "secret");
+  };
+  Images(sites).push(0, create_lab(0), "lab/app");
+  const std::string robot = create_lab(1);
+  sites.links = {};
+  sites.wait_for_revocations();
+  EXPECT_EQ(sites.client(0, robot, {"GET", "/v2/lab/app/tags/list"}).status, 403);
+  EXPECT_EQ(sites.client(1, robot, {"GET", "/v2/lab/app/tags/list"}).status, 404);
+  EXPECT_FALSE(administrator.repair_access());
+  sites.wait_for_revocations();
+  EXPECT_TRUE(administrator.repair_access());
 }
 
 TEST(ThreeSites, ASeedRepeatsExactly) {

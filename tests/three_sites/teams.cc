@@ -35,6 +35,7 @@ Teams::Teams(Deployment& sites) : sites_(sites) {
     create_namespace(0, space);
     create_robot(0, space, "ci");
     set_role(0, space, "ann", roles.size());
+    if (sites_.random.one_in(3)) break;  // Two primaries may then each create lab.
   }
 }
 
@@ -89,7 +90,8 @@ void Teams::change_user(SiteId site, const std::string& name) {
 
 // A key can be revoked at any site.
 void Teams::change_key(SiteId site) {
-  const std::string text = any_login(site);
+  std::string text = any_login(site);
+  for (int tries = 0; tries < 4 && text.starts_with("robot/"); ++tries) text = any_login(site);
   const Login login = *std::ranges::find(logins_, text, &Login::text);
   if (!login.key_id.empty() && !sites_.random.one_in(4)) {
     site = sites_.any_site();
@@ -108,7 +110,10 @@ void Teams::change_key(SiteId site) {
 void Teams::create_namespace(SiteId site, const std::string& name, const Json& retention) {
   const Reply made =
       sites_.admin(site, "POST", "namespaces", {{"name", name}, {"retention", retention}, {"confirm", true}});
-  if (!made.ok()) return;
+  if (made.ok()) note_opening(site, name, made);
+}
+
+void Teams::note_opening(SiteId site, const std::string& name, const Reply& made) {
   const std::string open = "namespace " + name;
   created_[site][open] = json_string(made.json(), "createdAt");
   set_right(site, open, true);
@@ -119,8 +124,8 @@ void Teams::change_namespace(SiteId site, const std::string& name) {
   const std::string path = "namespaces/" + name;
   const std::string open = "namespace " + name;
   if (!allowed_[site].contains(open)) {
-    if (sites_.admin(site, "PATCH", path, {{"deleted", false}}).ok()) return set_right(site, open, true);
-    return create_namespace(site, name);
+    const Reply restored = sites_.admin(site, "PATCH", path, {{"deleted", false}});
+    return restored.ok() ? note_opening(site, name, restored) : create_namespace(site, name);
   }
   if (name == "lab" && !sites_.random.one_in(3)) {
     const bool purges = sites_.random.one_in(2);

@@ -53,6 +53,7 @@ class Teams {
 
   // Returns a name that a later user or namespace of the same name does not have.
   std::string instance_of(SiteId site, const std::string& name) { return name + " of " + created_[site][name]; }
+  void note_opening(SiteId site, const std::string& name, const Reply& made);
   void note_creation(SiteId site, const std::string& owner);
   void note_deletion(SiteId site, const std::string& owner);
   void issue(SiteId site, Login login);
