@@ -54,8 +54,8 @@ test('an owner finds and describes a repository, and sees what is private and im
   await inspect(page, 'demo-repository');
   await page.getByLabel('Select v1.0').check();
   await button(page, 'Delete').click();
-  await expect(dialog(page)).toContainText('A rule protects v1.0.');
-  await submit(page, 'Close');
+  await expect(dialog(page)).toContainText('cannot be deleted: v1.0.');
+  await submit(page, 'Cancel');
 });
 
 test('a new secret is copied for Kubernetes', async ({ page, context, request, baseURL }) => {

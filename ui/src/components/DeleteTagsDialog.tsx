@@ -2,8 +2,7 @@ import { deleteTag } from '../api/content';
 import { fetchImmutable } from '../api/namespaces';
 import { counted } from '../lib/format';
 import { refreshQueries, useQuery } from '../lib/query';
-import { ConfirmDialog, Dialog } from './Dialog';
-import { Notice } from './states';
+import { ConfirmDialog } from './Dialog';
 import { toast } from './Toasts';
 
 interface Props {
@@ -30,20 +29,15 @@ export function DeleteTagsDialog({ repository, tags, onDeleted, onClose }: Props
       refreshQueries();
     }
   }
-  if (immutable?.length) {
-    return (
-      <Dialog title="Immutable tags cannot be deleted" onClose={onClose}>
-        <Notice tone="warn">A rule protects {immutable.join(', ')}.</Notice>
-        <div class="dialog-actions">
-          <button class="button" onClick={onClose}>
-            Close
-          </button>
-        </div>
-      </Dialog>
-    );
-  }
+  const refusal = immutable?.length ? `Immutable tags cannot be deleted: ${immutable.join(', ')}.` : '';
   return (
-    <ConfirmDialog title={`Delete ${what} of ${repository}?`} verb="Delete" action={deleteAll} onClose={onClose}>
+    <ConfirmDialog
+      title={`Delete ${what} of ${repository}?`}
+      verb="Delete"
+      refusal={refusal}
+      action={deleteAll}
+      onClose={onClose}
+    >
       <ul class="chips">
         {tags.map((tag) => (
           <li key={tag} class="chip">

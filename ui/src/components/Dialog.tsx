@@ -1,7 +1,7 @@
 import type { ComponentChildren, FunctionComponent, VNode } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useAction } from '../lib/query';
-import { ErrorNotice } from './states';
+import { ErrorNotice, Notice } from './states';
 
 interface DialogProps {
   title: string;
@@ -28,14 +28,15 @@ export function Dialog({ title, onClose, children }: DialogProps) {
 
 /**
  * Asks before an operation that cannot be undone. Stays open with the error if the operation fails. The signal of
- * `action` is aborted if the user cancels or leaves the page while it runs.
+ * `action` is aborted if the user cancels or leaves the page while it runs. `refusal` says why it is not offered.
  */
 export function ConfirmDialog({
   verb,
+  refusal,
   action,
   children,
   ...dialog
-}: DialogProps & { verb: string; action: (cancelled: AbortSignal) => Promise<void> }) {
+}: DialogProps & { verb: string; refusal?: string; action: (cancelled: AbortSignal) => Promise<void> }) {
   const [closed] = useState(() => new AbortController());
   useLayoutEffect(() => () => closed.abort(), []);
   const { run, busy, error } = useAction(async () => {
@@ -44,15 +45,17 @@ export function ConfirmDialog({
   });
   return (
     <Dialog {...dialog}>
-      {children}
+      {refusal ? <Notice tone="warn">{refusal}</Notice> : children}
       <ErrorNotice error={error} />
       <div class="dialog-actions">
         <button class="button" autofocus onClick={dialog.onClose}>
           Cancel
         </button>
-        <button class="button danger" aria-disabled={busy} onClick={() => run()}>
-          {verb}
-        </button>
+        {!refusal && (
+          <button class="button danger" aria-disabled={busy} onClick={() => run()}>
+            {verb}
+          </button>
+        )}
       </div>
     </Dialog>
   );

@@ -57,7 +57,11 @@ export function SpaceFacts({ space: { bytes, remedies, limits, allUploads, metad
         .filter((part) => part !== 'mirrored' || bytes.mirrored > 0)
         .map((part) => (
           <Fact key={part} name={labels[part] + (part === 'uploads' && !allUploads ? ' on this node' : '')}>
-            <Amount used={bytes[part]} limit={limitOf[part]?.limit} />
+            <Amount
+              used={bytes[part]}
+              limit={limitOf[part]?.limit}
+              text={(size) => sizeText(size, limits.quota?.limit)}
+            />
             {advised.includes(part) && remedies[part] && <Remedy text={remedies[part]} />}
           </Fact>
         ))}
