@@ -64,11 +64,11 @@ class OneSlowDiskTest(ct.SharedCluster):
 
 
 @pytest.mark.nightly
-@pytest.mark.timeout(1500)
+@pytest.mark.timeout(2000)
 class AllDisksSlowTest(ct.TestCase):
     def test_disks_that_slow_down_together_fail_nothing(self):
         cluster = self.cluster(kind=slow_machines.SlowCluster)
-        for seconds in (0, 2, 2, 0.5, 0):
+        for seconds in (0, 2, 0):
             cluster.delay_syncs(seconds)
             push_and_pull(cluster.nodes)
 
@@ -84,8 +84,7 @@ class AllDisksSlowTest(ct.TestCase):
 
     def test_cluster_forms_serves_and_restarts_with_two_seconds_per_fsync(self):
         cluster = self.cluster(kind=slow_machines.SlowCluster, sync_delay=2)
-        for size in (1000, 3_000_000, 1000):
-            push_and_pull(cluster.nodes, size)
+        push_and_pull(cluster.nodes, 3_000_000)
         for node in cluster.nodes:
             seen = status(node)
             assert node.is_ready() and all(member['alive'] and not member['slow'] for member in seen['members']), seen

@@ -23,12 +23,26 @@ io::Task<Result<void>> archive_stuck_voter(EtcdProcess& process, Logger& log) {
   co_return co_await io::blocking(io::Pool::programs, std::move(archive));
 }
 
-// Restarts an etcd whose disk has become too slow for its elections. No voter has a leader, so it interrupts nothing.
-io::Task<Result<void>> lengthen_elections(EtcdProcess& process, Logger& log, std::function<bool()> is_leaderless) {
-  if (!is_leaderless()) co_return {};
+// etcd gives up a request after five seconds and two election timeouts.
+constexpr io::Duration latency_near_etcd_limit = std::chrono::seconds(5);
+
+// Without a leader, a restart interrupts nothing. Otherwise only the follower with the lowest id restarts, and only if
+// the others keep the quorum. One is enough, because nodes stay with an endpoint on which their requests succeed.
+bool may_lengthen_elections(const ClusterState& cluster, const std::string& node, bool writes_time_out) {
+  const auto& voters = cluster.voters;
+  if (std::ranges::none_of(voters, &Voter::has_leader)) return std::ranges::any_of(voters, &Voter::responding);
+  const auto votes = [](const Voter& voter) { return voter.responding && voter.has_leader && !voter.learner; };
+  if (!writes_time_out || voters.size() < 3 || !std::ranges::all_of(voters, votes)) return false;
+  const auto rank = [](const Voter& voter) { return std::pair(voter.leader, voter.id); };
+  return std::ranges::min_element(voters, {}, rank)->name == node;
+}
+
+// Restarts an etcd whose disk has become too slow for its election timeout.
+io::Task<Result<void>> lengthen_elections(EtcdProcess& process, Logger& log, std::function<bool()> may_restart) {
+  if (!may_restart()) co_return {};
   co_return co_await io::blocking(io::Pool::programs, [&]() -> Result<void> {
-    if (process.has_slow_elections() || !process.has_slow_disk() || !is_leaderless()) return {};
-    log.warn("restarting etcd with a longer election timeout because its disk is too slow to elect a leader");
+    if (process.has_slow_elections() || !process.has_slow_disk() || !may_restart()) return {};
+    log.warn("restarting etcd with a longer election timeout because its disk has become slow");
     HANSA_RETURN_IF_ERROR(process.stop(io::Duration::zero()));
     return process.start(EtcdStart::restart, {});
   });
@@ -241,12 +255,13 @@ io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
   process_running_ = state.ours && state.running;
   // Do this before reading the catalog, which may be loading its view and waiting for this etcd.
   if (state.ours && !state.running) co_return co_await restart_or_archive(*state.marker);
-  const auto is_leaderless = [this] {
+  const bool writes_time_out =
+      stretched(election_timeout) >= io::stretch_for_commits(election_timeout, latency_near_etcd_limit);
+  const auto may_restart = [this, writes_time_out] {
     const MutexLock guard(mutex_);
-    return std::ranges::any_of(cluster_.voters, &Voter::responding) &&
-           std::ranges::none_of(cluster_.voters, &Voter::has_leader);
+    return may_lengthen_elections(cluster_, options_.node, writes_time_out);
   };
-  if (state.ours) HANSA_CO_RETURN_IF_ERROR(co_await lengthen_elections(process_, ports_.log, is_leaderless));
+  if (state.ours) HANSA_CO_RETURN_IF_ERROR(co_await lengthen_elections(process_, ports_.log, may_restart));
   if (state.ours && stuck_member_) {
     HANSA_CO_RETURN_IF_ERROR(
         co_await poll_voters());  // The other voters must have a quorum now, not only at the last poll.

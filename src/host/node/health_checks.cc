@@ -63,7 +63,7 @@ io::Task<Result<void>> commit_nothing(meta::ReplicatedStore* store, std::string 
   if (!outcome && outcome.error().code != ErrorCode::too_many) co_return outcome.error();
   // A slow etcd gives up some commits, which real work then settles. The status reports its latency instead.
   if (outcome && outcome->status == meta::CommitStatus::unknown &&
-      store->health().slow_commit == io::Duration::zero()) {
+      store->stretched(cluster::fault_after) == cluster::fault_after) {
     co_return make_error(ErrorCode::ambiguous, "the metadata store does not confirm commits");
   }
   co_return {};
