@@ -2,6 +2,7 @@
 import json
 import os
 import shutil
+import time
 
 import pytest
 
@@ -137,7 +138,7 @@ class SingleNodes(Team, ht.TestCase):
         self.assertEqual(st.status(east)['role'], 'unpaired')
         proxy = store_proxy.Proxy(east.url)
         self.addCleanup(proxy.stop)
-        invitation = st.invite(st.Site('east', f'http://127.0.0.1:{proxy.server_port}', east.config_file), 'west')
+        invitation = st.invite(st.Site('east', proxy.url, east.config_file), 'west')
 
         def refusal(text=invitation, url=west.url):
             output = st.command(west, 'join', text, '--url', url, code=1)
@@ -239,7 +240,7 @@ class SingleNodes(Team, ht.TestCase):
         ldap = self.enterContext(slapd.Slapd(self.directory / 'ldap', {'lea': 'lea-secret', 'max': 'max-secret'}, {}))
         east, west = self.paired('east', 'west', config={'http': {'auth': {'ldap': ldap.config()}}, 'extensions': {'trust': {'cosign': True}}})
         key, signer = lt.create_key(east.url, 'lea', nt.password_of('lea'))[1], tt.new_key()
-        nt.create_namespace(east.url, 'signed', {'lea': 'reader'}, rules=[{'requireSignature': True}])
+        nt.create_namespace(east.url, 'signed', {'lea': 'reader', 'ann': 'reader'}, rules=[{'requireSignature': True}])
         trusted = json.loads(lt.request('POST', east.url + tt.COSIGN, ROOT, tt.public_pem(signer)).body)['keys'][0]['id']
         st.settle(west)
         nt.push(west.url, 'signed/app')
@@ -251,21 +252,31 @@ class SingleNodes(Team, ht.TestCase):
         backup_testing.hansa('trust', 'remove', '--id', trusted, east.config_file)
         st.settle(west)
         self.assertEqual(logs_in(west, key, *sessions), [False, False, True])
-        self.assertEqual(call(west.url, 'GET', '/v2/signed/app/manifests/v1').status, 403)
+        self.assertEqual(call(west.url, 'GET', '/v2/signed/app/manifests/v1', None, ANN).status, 403)
         st.command(west, 'promote')
         st.settle(west)
         st.command(west, 'compare')
 
     @pytest.mark.nightly
     def test_a_revocation_overtakes_a_backlog(self):
-        east, west = self.paired('east', 'west')
+        def distant(handler, request):
+            time.sleep(0.2)
+            handler.relay(request)
+        east, west = st.start_site(self, 'east'), st.start_site(self, 'west')
+        proxy = store_proxy.Proxy(east.url)
+        self.addCleanup(proxy.stop)
+        self.enterContext(proxy.failing(distant))
+        self.create_team(east)
+        st.pair(st.Site('east', proxy.url, east.config_file), west)
         west.server.stop()
         for start in range(0, 3000, 500):
             add_users(east, *(f'user{number}' for number in range(start, start + 500)))
         west.server.start()
         ht.wait_for(lambda: st.status(west)['records'] > 50, st.SECONDS, 'the start of the copy')
         ok(east.url, 'DELETE', WEB + '/robots/ci')
+        began = time.monotonic()
         await_refusal(west, self.robot)
+        print(f'the revocation took {time.monotonic() - began:.1f} s')
         self.assertLess(st.status(west)['records'], 3000)
         st.settle(west)
         self.assertEqual(logs_in(west, lt.basic('user2999', 'user-secret')), [True])
