@@ -14,9 +14,11 @@ constexpr io::Duration time_to_tick = std::chrono::milliseconds(300);
 constexpr std::uint64_t max_latency_ns = 40'000'000;
 constexpr std::uint64_t max_clock_error_s = 120;
 
-// The import of OCI layouts looks for the root directory on the real disk.
+// The import of OCI layouts looks for the root directory on the real disk. No seed meets the window for periodic
+// collections: a collection counts the pulls from before its start, and skip_tick() would suspend it for an hour.
 std::string config_of(SiteId site, bool has_own_retention) {
-  Json config = parse_json(R"({"storage": {"rootDirectory": "/nonexistent", "gcDelay": "8h", "gcInterval": "1000h"},
+  Json config = parse_json(R"({"storage": {"rootDirectory": "/nonexistent", "gcDelay": "8h", "gcInterval": "1000h",
+      "gcTimeWindow": "23:40-23:41"},
       "http": {"address": "127.0.0.1", "port": "5000", "auth": {"localUsers": true, "apikey": true}}})");
   if (has_own_retention) {
     config["storage"]["retention"] = parse_json(
