@@ -77,7 +77,8 @@ Result<void> check_joined(const ClusterEnvironment& environment, const config::C
   return make_error(ErrorCode::conflict, Subject::config,
                     "the join URL belongs to a different cluster than this machine. To stay in the current cluster, "
                     "start without the URL. To join the URL's cluster, move " +
-                        root + "/cluster and " + root + "/etcd away first");
+                        root + "/cluster and " + root +
+                        "/etcd away first. That cluster will delete the blobs here that its images do not use");
 }
 
 }  // namespace hansa::bootstrap

@@ -63,7 +63,7 @@ io::Task<Result<bool>> DiskNode::resume_without_writes() {
   observed_store_->hold_commits(true);
   HANSA_CO_RETURN_IF_ERROR(open_cluster_runtime());
   if (from_old_view) {
-    ports_.log.warn("starting from the local view because etcd has no quorum; serving only pulls until it has one");
+    ports_.log.warn("starting from the local view because etcd has not answered yet; serving only pulls until it does");
   } else {
     ports_.log.warn("starting without a registration because etcd is full; serving only pulls until it has space");
   }

@@ -9,7 +9,7 @@ namespace {
 constexpr io::Duration fast_latency = io::nominal_commit_latency / 2;  // One such measurement ends the stretching.
 constexpr std::size_t max_latency_samples = 8;
 constexpr io::Duration max_measured_latency = std::chrono::seconds(20);
-constexpr io::Duration latency_lifetime = std::chrono::minutes(1);  // While measurements fail.
+constexpr io::Duration latency_lifetime = std::chrono::minutes(1);  // Lets the latency outlast an election.
 constexpr io::Duration measurement_pause = std::chrono::seconds(1);
 constexpr std::size_t members_per_measurement_pause = 10;
 constexpr io::Duration min_read_delay = std::chrono::seconds(1);
@@ -43,10 +43,17 @@ io::Task<void> LatencyMonitor::run() {
 io::Task<void> LatencyMonitor::measure_while_slow() {
   io::MonotonicTime measured_at = ports_.clock.monotonic();
   if (!failed_) undecided_until_ = measured_at + max_wait_for_latency;
+  io::Duration unanswered{};  // The time of the measurements that have failed in a row although etcd had a leader.
   do {
     // A change of the leader loses the write, so a known latency limits the wait for it.
     const bool known = !failed_ && ports_.endpoints.is_slow();
-    const auto sample = co_await measure(known ? ports_.endpoints.stretched(attempt_deadline) : max_measured_latency);
+    const io::Duration attempt = std::min(ports_.endpoints.stretched(attempt_deadline), max_measured_latency);
+    // Voters with frozen disks still name a leader, so only this limit ends the stretching for them (P6).
+    const io::Duration limit = ports_.endpoints.is_slow() ? attempt + max_wait_for_latency : max_measured_latency;
+    const io::MonotonicTime began = ports_.clock.monotonic();
+    const auto sample = co_await measure(known ? attempt : std::max(limit - unanswered, max_wait_for_latency));
+    unanswered = sample || !has_quorum_ ? io::Duration::zero() : unanswered + (ports_.clock.monotonic() - began);
+    if (unanswered >= limit) samples_.clear();
     failed_ = !sample;
     if (sample) {
       measured_at = ports_.clock.monotonic();
