@@ -1,4 +1,4 @@
-// WriteGuard decides which pushes and deletes of other registries this one takes. A paired site needs an actor who has the
+// WriteGuard decides which changes of other registries this one takes. A paired site needs an actor who has the
 // right here. Another push mirror needs a rule's consent for a private namespace.
 //
 // Thread safety: may be used on any executor. The references must outlive it.
