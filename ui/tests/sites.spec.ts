@@ -5,11 +5,13 @@ import { button, expect, field, inspect, link, logIn, submit, tab, test } from '
 const card = (page: Page, name: string) => page.getByRole('region', { name, exact: true });
 const tiles = (page: Page) => page.locator('.tiles');
 
-test('the primary shows the files that differ, the conflicts and what its rule leaves out', async ({ page }) => {
+test('the primary shows the files that differ, the conflicts and what its rule omits', async ({ page }) => {
   await logIn(page, 'root', 'root-secret', '/cluster');
   await tab(page, 'Sites').click();
   await expect(tiles(page)).toContainText('This siteeastprimary');
-  await expect(card(page, 'west')).toContainText(/secondary.*Accessequal.*different.*htpasswd.*1 of 2 sent 1 conflict/);
+  await expect(card(page, 'west')).toContainText(
+    /secondary.*Accessequal.*different.*htpasswd.*1 of 2 sent +1 conflict/,
+  );
   await inspect(page, 'sites-primary');
   await link(page, '1 of 2 sent').click();
   await expect(card(page, 'west')).toContainText('Omitted1 tag by the filter');

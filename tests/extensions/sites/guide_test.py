@@ -226,13 +226,14 @@ class Guide(ct.TestCase):
         ht.wait_for(lambda: statuses(OTHER[primary]) == {401}, REVOCATION_SECONDS, 'the secondary refuses the robot')
         print(f'the revocation at {primary} took {time.monotonic() - revoked:.1f} s')
 
-    def expect_retention(self, site):
+    def expect_retention(self):
         old, new = (f'build-{next(self.numbers)}' for _ in range(2))
         for tag in (old, new):
             self.crane('tag', f'{self.app}:latest', tag)
         self.follow(CHECK)
-        # The command is refused while a periodic cycle is running.
-        ht.wait_for(lambda: self.hansa(site, 'gc', check=False).returncode == 0, pm.SECONDS, 'a collection')
+        for name in OTHER:  # East's retention spares at west what west has sent to refill it.
+            # The command is refused while a periodic cycle is running.
+            ht.wait_for(lambda: self.hansa(name, 'gc', check=False).returncode == 0, pm.SECONDS, 'a collection')
         self.follow(CHECK)
         for name in OTHER:
             tags = json.loads(self.as_user('ann', self.any_node(name)).request('GET', '/v2/web/app/tags/list').body)['tags']
@@ -255,7 +256,7 @@ class Guide(ct.TestCase):
         self.expect_service()
         self.release(tag)
         self.expect_primary('east')
-        self.expect_retention('east')
+        self.expect_retention()
 
     def test_one_login_works_through_an_outage_and_through_the_loss_of_all_data(self):
         self.start_empty('east')
