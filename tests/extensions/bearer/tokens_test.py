@@ -266,9 +266,12 @@ class WithWorkloads(SharedRegistry):
         ht.wait_for(lambda: 'the default namespace is barred' in self.registry.log(), SECONDS, 'the reason is logged')
 
     def test_the_log_names_the_audience_of_a_long_token_that_is_sent_as_a_password(self):
-        before = len(self.registry.complete_log())
-        self.assertEqual(self.exchange(f'ci:{self.pod_token(aud=["other"], padding="x" * 600)}').status, 401)
-        self.assertIn('audience', self.registry.complete_log()[before:])
+        # The shared registry would forward such a token to its upstream token server.
+        settings = {key: self.registry.config['http']['auth']['bearer'][key] for key in ('realm', 'service', 'oidc')}
+        server = self.server(users={'alice': 'local'}, config={'http': {'auth': {'bearer': settings}}}, run_as=self.registry.run_as)
+        login = f'ci:{self.pod_token(aud=["other"], padding="x" * 600)}'
+        ht.wait_for(lambda: server.request('GET', '/zot/auth/token', user=login).status == 401, SECONDS, 'it is refused')
+        self.assertIn('another audience', server.complete_log())
 
     def test_a_rotated_key_is_fetched_and_keys_survive_a_reload_during_an_outage(self):
         old = self.rotating.token('job')
