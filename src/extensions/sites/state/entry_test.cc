@@ -56,6 +56,19 @@ TEST(SharedEntry, AReplacedSecretEndsWithoutItsReplacementArriving) {
   EXPECT_EQ(user["admin"], true);
 }
 
+TEST(SharedEntry, ManyAuthorsDisplaceOnlyOldOnes) {
+  Entry team = created("namespace/web", members({}));
+  std::map<std::string, std::string> roles;
+  const auto add_member = [&](std::size_t number, std::int64_t now_ms) {
+    roles["member" + std::to_string(number)] = "reader";
+    team = with_change(team, members(roles), west, now_ms, {{.key = "author" + std::to_string(number)}});
+  };
+  for (std::size_t number = 0; number < 2 * max_grantors; ++number) add_member(number, 2000);
+  EXPECT_TRUE(team.authorities().contains("author0"));
+  add_member(2 * max_grantors, 31LL * 24 * 3600 * 1000);
+  EXPECT_EQ(team.grantors.size(), max_grantors);
+}
+
 TEST(SharedEntry, AnEarlierExpiryMerges) {
   const Entry robot = created("account/robot/web/ci", {{"role", "writer"}, {"expires", 0U}});
   EXPECT_EQ(merged(robot, edited(robot, east, {{"expires", 5000U}})).effective()["expires"], 5000);
