@@ -36,7 +36,10 @@ io::Task<auth::Verdict> login_of_person(const People& people, const auth::Actor&
                            actor.source == accounts::htpasswd_origin || actor.source == accounts::ldap_origin;
   if (!lists_users && std::ranges::count(people.user_sources(), actor.source) > 0) {
     // Such a source cannot be asked, and its user may never have logged in at this site.
-    found = auth::Login{.identity = {.user = actor.user, .groups = actor.groups, .method = auth::Method::session},
+    std::vector<std::string> groups = actor.groups;
+    if (found && api::is_provider(actor.source))  // The groups of certificates and workloads are not stored.
+      std::erase_if(groups, [&](const auto& group) { return std::ranges::count(found->identity.groups, group) == 0; });
+    found = auth::Login{.identity = {.user = actor.user, .groups = std::move(groups), .method = auth::Method::session},
                         .subject = actor.subject,
                         .origin = actor.source};
   }
@@ -88,6 +91,10 @@ io::Task<Result<std::string>> Actors::objection(auth::Actor actor, auth::Action 
   const auto configured = ports_.configured();
   HANSA_CO_TRY(const auto current, co_await ports_.directory.current(std::nullopt));
   auth::Verdict login = co_await login_of_actor(ports_, *configured, actor);
+  if (login && *login && configured->logins.stored_users) {
+    const Result<void> valid = co_await configured->logins.stored_users->check_not_ended(**login);
+    if (!valid) login = valid.error();
+  }
   if (!login && login.error().code != ErrorCode::unauthenticated) co_return login.error();
   if (!login) co_return login.error().message;
   if (!*login) co_return std::string("the user or the credential has been removed, disabled or replaced");

@@ -34,11 +34,14 @@ io::Task<Result<Json>> Link::call(const char* verb, Json request) {
 }
 
 io::Task<Result<SiteState>> Link::ask_state() {
+  seems_lost_ = false;
   HANSA_CO_RETURN_IF_ERROR(co_await index_.catch_up());
   HANSA_CO_TRY(const Pairing before, pairing());
   Json request = {{"group", fingerprint_of(before.group)}, {"total", index_.total()}};
-  HANSA_CO_TRY(const Json answer, co_await call("state", std::move(request)));
-  HANSA_CO_TRY(SiteState state, parse_message<SiteState>(answer));
+  const Result<Json> answer = co_await call("state", std::move(request));
+  seems_lost_ = !answer && answer.error().code != ErrorCode::too_many;
+  if (!answer) co_return answer.error();
+  HANSA_CO_TRY(SiteState state, parse_message<SiteState>(*answer));
   if (!state.group) co_return state;
   state.group->site = site_;
   const auto learn = [&](Pairing& own) -> Result<void> {

@@ -38,6 +38,8 @@ class Link {
   io::Task<Result<std::set<std::string>>> differences(Sums other);
 
   const SiteState& last_state() const { return state_; }
+  // Returns true if the last ask_state() failed because the site is silent or no longer acts as a paired one.
+  bool seems_lost() const { return seems_lost_; }
   bool is_connected() const { return contact_ && error_.empty(); }
   std::optional<io::BootTime> last_contact() const { return contact_; }
   // Returns the latest time at which the site, as the primary of `now`, had nothing that this site lacks now.
@@ -76,6 +78,7 @@ class Link {
   SiteState state_;
   std::array<Pass, 2> passes_;  // By Aspect.
   bool has_progressed_ = false;
+  bool seems_lost_ = false;
   std::string error_;
   std::optional<io::BootTime> contact_;
   std::optional<io::BootTime> current_;  // When the latest complete pass of all that this link fetches began.

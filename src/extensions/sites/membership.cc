@@ -20,6 +20,7 @@ namespace hansa::sites {
 namespace {
 
 constexpr std::string_view invitation_prefix = "hsi_";
+constexpr io::Duration unknown_join_interval = std::chrono::seconds(1);
 constexpr std::size_t site_secret_bytes = 32;
 constexpr std::size_t max_named_collisions = 50;  // Of each kind.
 
@@ -334,7 +335,16 @@ io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Me
   co_return {};
 }
 
-io::Task<Result<Json>> admit_site(const Ports& ports, Json request) {
+io::Task<Result<Json>> admit_site(const Ports& ports, const Json& request, io::BootTime& next_unknown) {
+  HANSA_CO_TRY(const auto seen, ports.catalog.read(read_pairing));
+  const std::string hash = crypto::sha256_hex(json_string(request, "password").substr(0, 2 * site_secret_bytes + 1));
+  const auto is_open = [&](const Invitation& one) {
+    return one.hash == hash && io::unix_ms(ports.clock.wall()) < one.expires_ms;
+  };
+  if (!seen || std::ranges::none_of(seen->self.invitations, is_open)) {  // Another node may have just stored it.
+    if (ports.clock.boot() < next_unknown) co_return invalid_invitation();
+    next_unknown.since_boot = ports.clock.boot().since_boot + unknown_join_interval;
+  }
   HANSA_CO_TRY(Member member, parse_message<Member>(json_member(request, "member")));
   HANSA_CO_TRY(member, checked_member(std::move(member)));
   Json group;

@@ -26,7 +26,9 @@ io::Task<Result<std::string>> invite_site(const Ports& ports, std::string site, 
 // Makes this site a secondary that the others reach at the URL of `own`. With `replace`, it gives up its own access.
 io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Member own, bool replace);
 // Answers the request "join" at the primary. A wrong invitation fails with ErrorCode::denied.
-io::Task<Result<Json>> admit_site(const Ports& ports, Json request);
+// One that the view lacks causes a barrier only from the time `next_unknown`, which is then advanced. All arguments
+// must outlive the task.
+io::Task<Result<Json>> admit_site(const Ports& ports, const Json& request, io::BootTime& next_unknown);
 // Answers the request "probe", with which the primary checks that a URL leads to the joining site.
 Result<Json> answer_probe(const Ports& ports, const Json& request);
 // Ends the credential of another site. With its own name, this site leaves and keeps its copy as its own access.

@@ -25,7 +25,9 @@ io::Task<Result<Json>> send_and_read(io::HttpClient& http, io::HttpExchange exch
   // A registry that lacks the route asks for a login, or takes the path for the name of a repository.
   if (answer.status < 500 && answer.status != 403 && answer.status != 409 && answer.status != 429)
     reason = "it is no Hansa, or an older version that cannot be paired; check the URL, or upgrade that site";
-  co_return make_error(ErrorCode::wrong_state,
+  // A proxy in front of a lost site also answers 503, but without a registry's list of errors.
+  const bool is_busy = answer.status == 429 || (answer.status >= 500 && errors.is_array());
+  co_return make_error(is_busy ? ErrorCode::too_many : ErrorCode::wrong_state,
                        fmt::format("{} (status {})", reason.substr(0, max_refusal_bytes), answer.status));
 }
 

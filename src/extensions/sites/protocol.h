@@ -36,6 +36,7 @@ struct Ports {
   Logger& log;
   std::function<io::HttpClient&()> http;
   std::function<Files()> files;
+  std::function<bool(const std::string& name)> may_be_external_user;  // Of any source but the local users.
 };
 
 // The answer to "state". The request has the sender's "group" (a fingerprint) and "total".
@@ -85,7 +86,8 @@ void for_fields(Is<Query> auto& query, auto field) {
 Result<std::string> checked_site_url(const std::string& url);
 
 // Sends one request, and verifies the certificate. Fails like checked_site_url() and io::HttpClient, and with
-// ErrorCode::wrong_state and the site's own message if it refuses.
+// ErrorCode::wrong_state and the site's own message if it refuses. The code is too_many if the site runs, but
+// cannot answer now.
 io::Task<Result<Json>> post_to_site(io::HttpClient& http, Member site, Json request);
 
 // Fails with ErrorCode::invalid.

@@ -67,6 +67,7 @@ io::Task<Result<void>> Site::await_pairing() {
   while (true) {
     feed.acknowledge(feed.peek(1));
     HANSA_CO_TRY(const bool is_paired, ports_.catalog.read(catalog::has_record, group_key));
+    may_be_paired_ = is_paired;
     if (is_paired) co_return {};
     HANSA_CO_RETURN_IF_ERROR(co_await feed.wait(std::chrono::hours(1)));
   }
@@ -174,10 +175,10 @@ SiteState Site::state_for(const Pairing& pairing, const Json& request) {
   return state;
 }
 
-io::Task<Result<Json>> Site::answer(Json request) {
+io::Task<Result<Json>> Site::answer(const Json& request) {
   const std::string verb = json_string(request, "verb");
   if (verb == "probe") co_return answer_probe(ports_, request);
-  if (verb == "join") co_return co_await admit_site(ports_, std::move(request));
+  if (verb == "join") co_return co_await admit_site(ports_, request, next_unknown_join_);
   HANSA_CO_RETURN_IF_ERROR(ports_.catalog.read(authenticated, request));  // A stranger causes no barrier.
   HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());
   HANSA_CO_RETURN_IF_ERROR(co_await index_.catch_up());
@@ -199,11 +200,17 @@ io::Task<Result<void>> Site::check_promotion(Pairing pairing) {
   if (!pairing.group.rivals.empty()) co_return refused_promotion("two sites were promoted");
   if (pairing.self.rolled_back) co_return refused_promotion(not_the_primary(pairing).message);
   if (!pairing.has_copy()) co_return refused_promotion("this site has no complete copy yet; run `hansa sites wait`");
+  if (pairing.find(pairing.group.term.primary) == nullptr) co_return {};
   Link primary(ports_, index_, pairing.group.term.primary);
   const io::BootTime began = ports_.clock.boot();
   while (copied_at(pairing) < began) {
+    HANSA_CO_RETURN_IF_ERROR(co_await index_.catch_up());  // It must not use up the time of the primary.
     const auto state = co_await io::with_deadline(max_promotion_wait, primary.ask_state());
-    if (!state || state->restored || !state->sums) break;
+    if (state ? state->restored || !state->sums : primary.seems_lost()) break;
+    if (!state) {
+      co_return refused_promotion("the primary does not seem lost, but asking for its last changes failed: " +
+                                  state.error().message + "; try again");
+    }
     if (ports_.clock.boot() - began > max_promotion_wait)
       co_return refused_promotion("the primary has changes that this site lacks; run `hansa sites wait`");
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(supervision_interval));

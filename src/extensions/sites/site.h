@@ -3,9 +3,10 @@
 //
 // The coroutines fail like catalog::Catalog.
 //
-// Thread safety: use it on one executor, except for health().
+// Thread safety: use it on one executor, except for health() and may_be_paired().
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <map>
 #include <memory>
@@ -38,10 +39,12 @@ class Site {
   const Ports& ports() const { return ports_; }
 
   // Answers another site (protocol.h). Fails with ErrorCode::denied unless the request has a valid credential.
-  io::Task<Result<Json>> answer(Json request);
+  // `request` must outlive the task.
+  io::Task<Result<Json>> answer(const Json& request);
 
   // Returns what this node knew at most a second ago. It may be called on any thread.
   Health health() const;
+  bool may_be_paired() const { return may_be_paired_; }
   // Reports what the links have last seen, and also answers while the metadata store is unavailable.
   io::Task<Result<Json>> status();
   // Asks all sites now. A site that does not answer is not equal.
@@ -70,6 +73,8 @@ class Site {
   const Ports ports_;
   EntryIndex index_;
   std::map<std::string, Link> links_;
+  std::atomic<bool> may_be_paired_ = true;
+  io::BootTime next_unknown_join_ = {};
   bool is_drawing_ = false;
   std::string drawing_error_;
   mutable Mutex mutex_;

@@ -101,6 +101,7 @@ class NamespaceService final : public Extension {
   Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& settings) override {
     settings.namespaces = &directory_;
     next_logins_ = settings;
+    if (const auto* later = host_.services.get<namespaces::LaterLoginChecks*>()) later->add_to(next_logins_);
     next_claims_ = claims_of(config);
     next_workloads_ = workload_sources_of(config);
     next_compile_ = std::bind_front(config::read_restrictions, config::policy_evidence_of(config));

@@ -74,8 +74,9 @@ api::JsonAnswer post_disabled(Site& site, api::AdminCall& call) {
   if (!prefixes.contains(kind)) call.body.refuse("kind", "must be user, robot or key");
   HANSA_CO_RETURN_IF_ERROR(call.finish());
   const std::string key = std::string(prefixes.at(kind)) + name;
+  const bool is_external = kind == "user" && site.ports().may_be_external_user(name);
   catalog::Planner planner = [&](const catalog::Planning& planning) {
-    return plan_local_disable(planning, key, disabled);
+    return plan_local_disable(planning, key, disabled, is_external);
   };
   HANSA_CO_RETURN_IF_ERROR(co_await site.ports().catalog.barrier());  // No commit checks a plan that is empty.
   HANSA_CO_RETURN_IF_ERROR(co_await site.ports().catalog.submit(std::move(planner), catalog::Weight::heavy));

@@ -4,7 +4,11 @@
 #include <memory>
 #include <utility>
 
+#include "extensions/accounts/node_part.h"
+#include "extensions/accounts/setup/account_service.h"
+#include "extensions/namespaces/actors.h"
 #include "extensions/sites/api/routes.h"
+#include "extensions/sites/local_disables.h"
 #include "extensions/sites/setup/commands.h"
 #include "extensions/sites/state/guard.h"
 #include "host/server/extension.h"
@@ -39,11 +43,14 @@ class SitesExtension final : public Extension {
   explicit SitesExtension(Host& host)
       : host_(host),
         site_({host.node.metadata(), host.node.catalog(), host.clock, host.random, host.log,
-               std::bind_front(&SitesExtension::http_client, this), std::bind_front(&SitesExtension::files, this)}) {
+               std::bind_front(&SitesExtension::http_client, this), std::bind_front(&SitesExtension::files, this),
+               std::bind_front(&SitesExtension::may_be_external_user, this)}) {
     host.services.set<sites::Site*>(&site_);
+    host.services.set(&login_checks_);
   }
 
-  Result<void> prepare_logins(const config::Config& config, auth::AuthSettings&) override {
+  Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& settings) override {
+    add_local_disables(settings);
     next_files_ = rules_of(config);
     std::erase_if(next_files_,
                   [](const auto& rule) { return !rule.first.starts_with("http.") && rule.first != "policies"; });
@@ -66,9 +73,23 @@ class SitesExtension final : public Extension {
   void stop() override { close_and_wait(tasks_.executor(), tasks_); }
 
  private:
+  void add_local_disables(auth::AuthSettings& settings) const {
+    settings.stored_users =
+        std::make_shared<sites::LocalDisables>(site_, accounts::of(host_.node).reader(), settings.stored_users);
+  }
+
   io::HttpClient& http_client() {
     if (!http_) http_ = http::curl::make_client(host_.loops);
     return *http_;
+  }
+
+  // The other sources have no list of their users.
+  bool may_be_external_user(const std::string& name) const {
+    const auto is_unlisted = [](const std::string& origin) {
+      return origin != accounts::local_origin && origin != accounts::htpasswd_origin;
+    };
+    return host_.users.password_fingerprint(name) ||
+           std::ranges::any_of(host_.services.get<AccountService*>()->sources().origins, is_unlisted);
   }
 
   sites::Files files() const {
@@ -82,6 +103,7 @@ class SitesExtension final : public Extension {
   mutable Mutex mutex_;
   sites::Files files_ HANSA_GUARDED_BY(mutex_);
   sites::Site site_;
+  namespaces::LaterLoginChecks login_checks_{std::bind_front(&SitesExtension::add_local_disables, this)};
   io::TaskScope tasks_{host_.loops.executor(0)};
 };
 

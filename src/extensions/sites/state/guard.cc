@@ -53,7 +53,12 @@ Result<std::vector<SharedWrite>> shared_writes_of(catalog::Snapshot& view, const
     HANSA_TRY(const auto stored, view.get(key));
     SharedWrite write{key, kind, shared_part(kind, stored ? parse_json(stored->value) : Json()),
                       shared_part(kind, parse_json(value))};
-    if (write.before != write.after) writes.push_back(std::move(write));
+    bool changes = write.before != write.after;
+    if (!changes && kind == Shared::robot && json_flag(write.after, "disabled")) {  // It may be disabled only here.
+      HANSA_TRY(const Entry entry, read_entry(view, key));
+      changes = !lost_grants(kind, entry.effective(), write.after).empty();
+    }
+    if (changes) writes.push_back(std::move(write));
     return {};
   };
   for (const meta::Put& put : commit.puts) HANSA_RETURN_IF_ERROR(add(put.key, put.value));
@@ -174,6 +179,33 @@ Result<void> end_key_at_secondary(AccessEdit& edit, const Pairing& pairing, bool
   return edit.set_mark(disabled_prefix, entry.key, expires_ms == 0 || std::cmp_greater(expires_ms, edit.now_ms()));
 }
 
+// Shares what an identity provider has told this site. Every site asks its own files and its own directory.
+Result<void> revoke_from_identity(AccessEdit& edit, const Pairing& pairing, const SharedWrite& write) {
+  HANSA_TRY(const Entry entry, edit.entry(write.key));
+  HANSA_TRY(const Json stored, edit.peek(write.key));
+  const Json granted = entry.effective();
+  const Grants lost = lost_grants(write.kind, write.before, write.after);
+  Grants ended;
+  for (const auto& [origin, binding] : json_member(granted, "bindings").items()) {
+    const Json& own = json_member(json_member(stored, "bindings"), origin);
+    if (!origin.starts_with(accounts::openid_origin_prefix) ||
+        json_string(own, "subject") != json_string(binding, "subject"))
+      continue;
+    // Without a token, this site has released the name without asking the provider.
+    if (std::ranges::count(lost, "source:" + origin) > 0 && json_string(own, "refresh").empty()) continue;
+    // The other sites keep the binding as a withdrawn one, because keys without a binding stay valid for some time.
+    if (!json_flag(binding, "withdrawn")) ended.push_back("confirmed:" + origin);
+    for (const std::string& group : json_strings(json_member(granted, "groups"), origin))
+      ended.push_back(group_grant(origin, group));
+  }
+  std::erase_if(ended, [&](const std::string& grant) { return std::ranges::count(lost, grant) == 0; });
+  if (ended.empty()) return {};
+  // One source for each site lets its old revocations be summarized.
+  Revocation revocation{"site " + pairing.name(), edit.now_ms(), pairing.group.term.epoch, std::move(ended)};
+  if (!entry.revocations.empty()) revocation.time_ms = std::max(edit.now_ms(), entry.revocations.back().time_ms + 1);
+  return edit.put_entry(with_revocations(entry, {revocation}));
+}
+
 // A disable gives the user a new login stamp. The other sites must still recognize it once the disable is lifted.
 void keep_shared_stamp(const SharedWrite& write, meta::Commit& commit) {
   const std::string before = json_string(write.before, "loginStamp");
@@ -195,7 +227,8 @@ bool has_suspension(const Json& value) {
 
 Result<void> check_at_secondary(AccessEdit& edit, const Pairing& pairing, const catalog::Author& author,
                                 const SharedWrite& write) {
-  if (write.kind == Shared::identity || mutant(Mutant::site_grants_as_secondary)) return {};
+  if (write.kind == Shared::identity) return revoke_from_identity(edit, pairing, write);
+  if (mutant(Mutant::site_grants_as_secondary)) return {};
   HANSA_TRY(const Entry entry, edit.entry(write.key));
   const Json granted = entry.effective();
   if (write.after.is_null() && granted.is_null()) return {};

@@ -180,10 +180,28 @@ Result<void> write_robot(AccessEdit& edit, const RecordUpdate& update) {
   return edit.put_record(update.key, robot);
 }
 
-Result<void> require_no_content(catalog::Snapshot& view, const std::string& name) {
+Result<bool> has_content_under(catalog::Snapshot& view, const std::string& name) {
   HANSA_TRY(const auto repositories, namespaces::repositories_in(view, name, "", 1));
   HANSA_TRY(const std::uint64_t kept, catalog::History(view).kept_weight(name));
-  if (repositories.empty() && kept == 0) return {};
+  return !repositories.empty() || kept != 0;
+}
+
+// The join has decided about the first copy, and a restored site has only what the namespaces had covered before.
+Result<void> check_take_over(AccessEdit& edit, const RecordUpdate& update) {
+  if (!update.stored.is_null() || json_flag(update.wanted, "takesOver")) return {};
+  HANSA_TRY(const auto pairing, edit.pairing());
+  if (!pairing || !pairing->has_copy() || pairing->is_restored()) return {};
+  HANSA_TRY(const bool has_content, has_content_under(edit.planning().view, name_in(update.key)));
+  if (!has_content) return {};
+  return make_error(ErrorCode::wrong_state,
+                    fmt::format("it would take over repositories of the secondary; at the primary, run either `hansa "
+                                "namespaces update {0} --confirm` or `hansa namespaces delete {0} --purge`",
+                                name_in(update.key)));
+}
+
+Result<void> require_no_content(catalog::Snapshot& view, const std::string& name) {
+  HANSA_TRY(const bool has_content, has_content_under(view, name));
+  if (!has_content) return {};
   return make_error(ErrorCode::wrong_state,
                     fmt::format("an earlier namespace of this name still has content; delete its images at the "
                                 "secondary, and run `hansa namespaces delete {} --purge` there",
@@ -222,6 +240,7 @@ Result<void> write_local_records(AccessEdit& edit, const Entry& former, const En
     case Shared::user: return write_user(edit, update);
     case Shared::identity: return write_identity(edit, update);
     case Shared::name_space:
+      if (entry.versions != former.versions) HANSA_RETURN_IF_ERROR(check_take_over(edit, update));
       return write_namespace(edit, update, !former.versions.empty() || update.stored.contains("deleted"));
     case Shared::robot: return write_robot(edit, update);
     case Shared::api_key: return write_api_key(edit, update);

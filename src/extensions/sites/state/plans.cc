@@ -173,12 +173,13 @@ io::Task<Result<bool>> run_step_on_all(catalog::Catalog& catalog, KeyStep step) 
   co_return changed;
 }
 
-Result<catalog::Plan> plan_local_disable(const catalog::Planning& planning, const std::string& key, bool disabled) {
+Result<catalog::Plan> plan_local_disable(const catalog::Planning& planning, const std::string& key, bool disabled,
+                                         bool is_external) {
   AccessEdit edit(planning);
   HANSA_RETURN_IF_ERROR(require_pairing(edit));
   HANSA_TRY(const Entry entry, edit.entry(key));
   HANSA_TRY(const bool is_disabled, edit.has_mark(disabled_prefix, key));
-  if (!is_disabled && entry.effective().is_null())
+  if (!is_disabled && !is_external && entry.effective().is_null())
     return make_error(ErrorCode::not_found, Subject::request, "there is no " + label_of(key));
   if (is_disabled == disabled) return catalog::Plan{};
   HANSA_RETURN_IF_ERROR(edit.set_mark(disabled_prefix, key, disabled));

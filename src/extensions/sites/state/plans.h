@@ -45,7 +45,9 @@ Result<void> revoke_unfounded(AccessEdit& edit, const Pairing& pairing, const st
 io::Task<Result<bool>> run_step(catalog::Catalog& catalog, KeyStep step, std::span<const std::string> keys);
 io::Task<Result<bool>> run_step_on_all(catalog::Catalog& catalog, KeyStep step);
 
-// Disables a user, robot or API key at this site, or lifts that. Fails with ErrorCode::not_found.
-Result<catalog::Plan> plan_local_disable(const catalog::Planning& planning, const std::string& key, bool disabled);
+// Disables a user, robot or API key at this site, or lifts that. Fails with ErrorCode::not_found, unless
+// `is_external` says that the name may be that of a user without a record.
+Result<catalog::Plan> plan_local_disable(const catalog::Planning& planning, const std::string& key, bool disabled,
+                                         bool is_external);
 
 }  // namespace hansa::sites
