@@ -1004,6 +1004,8 @@ paths:
                     Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror
                     destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a
                     change that removes or demotes the last owner.
+                    From an administrator, at the creation or in a PATCH without `members`, it also lets the namespace
+                    cover the repositories of paired sites.
       responses:
         '201': {$ref: '#/components/responses/Namespace'}
         default: {$ref: '#/components/responses/Error'}
