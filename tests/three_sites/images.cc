@@ -9,7 +9,7 @@ namespace hansa::three_sites {
 std::optional<std::string> Images::any_tag(SiteId site, const std::string& repository) {
   std::vector<std::string> tags;
   for (const auto& [tag, image] : images_) {
-    if (image.repository == repository && image.holders.contains(site)) tags.push_back(tag);
+    if (image.repository == repository && image.stored_at.contains(site)) tags.push_back(tag);
   }
   return tags.empty() ? std::nullopt : std::optional(sim::drawn_from(tags, sites_.random));
 }
@@ -50,7 +50,7 @@ void Images::delete_tag(SiteId site, const std::string& login) {
 void Images::note_loss(SiteId site) {
   for (auto& [tag, image] : images_) {
     if (image.origin == site) image.origin.reset();
-    image.holders.erase(site);
+    image.stored_at.erase(site);
     image.last_pulls.erase(site);
   }
 }
@@ -68,12 +68,12 @@ void Images::check(SiteId site) {
     for (const std::string& tag : json_strings(list.json(), "tags")) tags.insert(tag);
   }
   for (auto& [tag, image] : images_) {
-    if (tags.contains(tag) == image.holders.contains(site)) continue;
+    if (tags.contains(tag) == image.stored_at.contains(site)) continue;
     const std::string what =
         fmt::format("{} has {} {}:{}", name_of(site), tags.contains(tag) ? "got" : "lost", image.repository, tag);
     sites_.note(what);
-    if (image.holders.insert(site).second) continue;
-    image.holders.erase(site);
+    if (image.stored_at.insert(site).second) continue;
+    image.stored_at.erase(site);
     if (is_in_use(image)) throw Violation("pulls: " + what + ", which is in use");
     const bool has_retention = image.repository == "prod/releases" ||
                                (image.repository == "prod/builds" && site == sites_.site_with_own_retention);
@@ -84,12 +84,12 @@ void Images::check(SiteId site) {
 
 std::optional<std::string> Images::find_difference() {
   for (const auto& [tag, image] : images_) {
-    if (image.has_expired || image.holders.empty()) continue;
+    if (image.has_expired || image.stored_at.empty()) continue;
     Names values;
-    for (const SiteId site : image.holders) {
+    for (const SiteId site : image.stored_at) {
       values.insert(sites_.admin(site, "GET", "/v2/" + image.repository + "/manifests/" + tag).body);
     }
-    if (image.holders.size() < site_count || values.size() > 1) return image.repository + ":" + tag;
+    if (image.stored_at.size() < site_count || values.size() > 1) return image.repository + ":" + tag;
   }
   return std::nullopt;
 }

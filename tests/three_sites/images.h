@@ -35,8 +35,8 @@ class Images {
  private:
   struct Image {
     std::string repository;
-    std::optional<SiteId> origin;   // Unset once a client or a loss may have removed it there.
-    std::set<SiteId> holders = {};  // The sites that had it at their last check.
+    std::optional<SiteId> origin;     // Unset once a client or a loss may have removed it there.
+    std::set<SiteId> stored_at = {};  // The sites that had it at their last check.
     std::map<SiteId, io::Duration> last_pulls = {};
     bool has_expired = false;  // A site has removed it while it was not in use.
   };

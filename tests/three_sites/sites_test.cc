@@ -6,7 +6,7 @@
 //   origin        An image stays where it was pushed, whatever another site's own retention removes.
 //   pulls         An image that the namespace keeps for its pulls at one site stays at all sites.
 //   convergence   Once the links are up and the administrator has followed the status, all sites have the same access
-//                 and tags, including the access that they all had earlier and that nobody has revoked.
+//                 and tags, including the access that they all had earlier and that no site has revoked.
 //
 // HANSA_SEEDS=7 or HANSA_SEEDS=1-500 selects the seeds. HANSA_TRACE=1 prints the steps, and HANSA_TRACE=2 also the
 // logs and all messages between the sites.

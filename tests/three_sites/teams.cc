@@ -7,11 +7,11 @@
 namespace hansa::three_sites {
 namespace {
 
-// A level is the number of these that somebody has. Each role includes the earlier ones.
+// A level is the number of these that a member has. Each role includes the earlier ones.
 constexpr std::array<const char*, 3> roles = {"reader", "writer", "maintainer"};
 
-std::string role_right(const std::string& holder, const std::string& space, const char* role) {
-  return fmt::format("{} is {} of {}", holder, role, space);
+std::string role_right(const std::string& member, const std::string& space, const char* role) {
+  return fmt::format("{} is {} of {}", member, role, space);
 }
 
 std::string robot_login(const Reply& reply) {
@@ -231,8 +231,8 @@ void Teams::set_right(SiteId site, const std::string& right, bool granted) {
   std::erase_if(agreed_, [&](const auto& one) { return one.first == right || one.second.contains(right); });
 }
 
-void Teams::set_level(SiteId site, const std::string& holder, const std::string& space, std::size_t level) {
-  for (std::size_t i = 0; i < roles.size(); ++i) set_right(site, role_right(holder, space, roles[i]), i < level);
+void Teams::set_level(SiteId site, const std::string& member, const std::string& space, std::size_t level) {
+  for (std::size_t i = 0; i < roles.size(); ++i) set_right(site, role_right(member, space, roles[i]), i < level);
 }
 
 std::string Teams::any_login(SiteId site) {
@@ -258,9 +258,9 @@ void Teams::read_namespace(SiteId site, const std::string& name, Allowed& allowe
   allowed[open] = {};
   allowed[instance_of(site, open)] = {open};
   if (json_string(space, "visibility") == "public") allowed[name + " is public"] = {open};
-  const auto add_roles = [&](const std::string& holder, const Json& entry) {
+  const auto add_roles = [&](const std::string& member, const Json& entry) {
     for (const char* role : roles) {
-      allowed[role_right(holder, name, role)] = {open};
+      allowed[role_right(member, name, role)] = {open};
       if (json_string(entry, "role") == role) break;
     }
   };

@@ -59,7 +59,7 @@ class Teams {
   void issue(SiteId site, Login login);
   void revoke_secrets(SiteId site, const std::string& owner);
   void set_right(SiteId site, const std::string& right, bool granted);
-  void set_level(SiteId site, const std::string& holder, const std::string& space, std::size_t level);
+  void set_level(SiteId site, const std::string& member, const std::string& space, std::size_t level);
   void read_namespace(SiteId site, const std::string& name, Allowed& allowed);
 
   Deployment& sites_;
