@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+import cluster_testing as ct
 import hansa_testing as ht
 import login_testing as lt
 import namespace_testing as nt
@@ -22,7 +23,7 @@ def logs_in(site, *credentials):
 
 
 @pytest.mark.nightly
-class Revocations(ht.TestCase):
+class Revocations(ct.TestCase):
     def paired(self):
         sites = [st.start_site(self, name, users={'fay': 'fay-secret'}) for name in ('east', 'west')]
         return self.pair(store_proxy.Proxy(sites[0].url), *sites)
@@ -86,7 +87,7 @@ class Revocations(ht.TestCase):
             st.command(west, 'promote')
 
     def test_the_joins_of_strangers_share_barriers(self):
-        url = pm.url_of(self.server(config={'extensions': {'metrics': {'enable': True}}}))
+        url = self.cluster('east', extra={'extensions': {'metrics': {'enable': True}}}).nodes[0].url
 
         def barriers():
             return int(re.search(rb'\nhansa_metadata_barriers_total (\d+)', lt.request('GET', url + '/metrics', {}).body)[1])
