@@ -20,7 +20,8 @@ GAUGES = {'zot_up', 'zot_info', 'process_resident_memory_bytes'} | {'hansa_' + n
     voters_responding voters_wanted metadata_reachable metadata_alarm metadata_size_bytes metadata_snapshot_age_seconds
     metadata_used_bytes metadata_limit_bytes
     replicas unavailable_blobs assigned_bytes surplus_bytes member_full extra_copy_bytes read_lease_held
-    read_lease_readers view_lag_revisions health_check_failing certificate_expiry_timestamp_seconds'''.split()}
+    read_lease_readers view_lag_revisions health_check_failing certificate_expiry_timestamp_seconds cluster_slow
+    sites_copy_age_seconds sites_epoch sites_healthy sites_primary'''.split()}
 
 
 def expiry_of(file):
