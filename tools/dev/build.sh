@@ -1,6 +1,12 @@
 # shellcheck shell=bash
 # Builds, packages, checks and runs Hansa.
 
+# What build/quick costs with an empty compiler cache. README.md gives the same times.
+QUICK_PRODUCT_CPU_MINUTES=16
+QUICK_TESTS_CPU_MINUTES=15
+# The largest compilation unit takes this long, however many cores there are.
+QUICK_MIN_MINUTES=3
+
 # Runs a script of ui/package.json.
 ui_script() {
   need_node
@@ -17,6 +23,19 @@ configure() {
     || { tail -n 30 "build/configure-$1.log" >&2; die "cmake failed; the full log is build/configure-$1.log"; }
 }
 
+# Says how long the parts of build/quick take that have never been built.
+estimate_quick_build() { # targets
+  local cpu_minutes=0 cores minutes
+  if [[ " ${*:-hansa} " == *" hansa "* && ! -e build/quick/hansa ]]; then cpu_minutes=$QUICK_PRODUCT_CPU_MINUTES; fi
+  if [[ $# -eq 0 && ! -e build/quick/base_test ]]; then cpu_minutes=$((cpu_minutes + QUICK_TESTS_CPU_MINUTES)); fi
+  ((cpu_minutes > 0)) || return 0
+  cores=$(nproc)
+  if ((JOBS > 0 && JOBS < cores)); then cores=$JOBS; fi
+  minutes=$(((cpu_minutes + cores - 1) / cores))
+  if ((minutes < QUICK_MIN_MINUTES)); then minutes=$QUICK_MIN_MINUTES; fi
+  say "this first build takes about $minutes minutes here ($cpu_minutes CPU minutes), or less with a filled compiler cache"
+}
+
 build() { # preset, targets
   local preset=$1
   shift
@@ -24,6 +43,7 @@ build() { # preset, targets
   # Without targets, everything is built. The simulator and the fuzz targets do not contain the web UI.
   if [[ " ${*:-hansa} " == *" hansa "* ]]; then need_node; fi
   say "building $preset"
+  if [ "$preset" = quick ]; then estimate_quick_build "$@"; fi
   if [ -t 1 ]; then
     ninja -C "build/$preset" -j "$JOBS" "$@"
   else
