@@ -10,10 +10,11 @@ from bulk_load import LARGE, NAMESPACES, SMALL
 PAGE = 20  # A registry with 1,000 images fills a page of this size in every list.
 STATE = ('SignatureInfo {Status KeyName Reason} '
          'Vulnerabilities {Status Count CriticalCount HighCount MediumCount LowCount UnknownCount}')
-REPOSITORY = ('Name Description LastUpdated Size TagCount DownloadCount StarCount Platforms {Os Arch} '
+REPOSITORY = ('Name Description LastUpdated Size TagCount DownloadCount StarCount IsPublic Platforms {Os Arch} '
               f'NewestImage {{Tag Kind ArtifactType Description {STATE}}}')
 IMAGE = (f'RepoName Tag Digest Kind ArtifactType Size DownloadCount TaggedTimestamp TaggedBy {STATE} '
-         'Manifests {Digest Size Platform {Os Arch}}')
+         'LastPullTimestamp Manifests {Digest Size Platform {Os Arch}}')
+FIGURES = 'Name Description Size TagCount DownloadCount LastPushTimestamp LastPullTimestamp'
 TOTALS = 'Catalog {RepoCount TagCount Size Platforms {Os Arch} IndexState}'
 
 
@@ -30,14 +31,20 @@ def tags(repository, order='PUSH_TIME', text=''):
     return paged('Tags', f'repo: "{repository}", query: "{text}"', order)
 
 
-def repository_page(name):
-    return [f'Repository(name: "{name}") {{{REPOSITORY} IsStarred IsBookmarked Permissions {{Delete}}}}', tags(name)]
+def repositories_of(namespace, order, text=''):
+    return paged('GlobalSearch', f'query: "{text}", filter: {{Namespace: "{namespace}"}}', order, f'Repos {{{FIGURES}}}')
+
+
+def repository_page(name, tag):
+    return [f'Repository(name: "{name}") {{{REPOSITORY} IsStarred IsBookmarked LastPullTimestamp Permissions {{Delete}}}}',
+            tags(name), f'/v2/_hansa/tags?repository={name}&names={",".join([tag] * PAGE)}']
 
 
 def groups(image, other):
     """Returns {row: requests}, given two images of the repository LARGE."""
     named, namespace = f'image: "{LARGE}:{image.tag}"', f'/v2/_hansa/namespaces/{NAMESPACES[0]}'
     referrers, activity = f'/v2/{LARGE}/referrers/{image.manifest.digest}', f'/v2/_hansa/activity?n={PAGE}'
+    permissions = f'Repository(name: "{LARGE}") {{Permissions {{Create Delete}}}}'
     return {
         'list: tags': [f'/v2/{LARGE}/tags/list?n={PAGE}&last=8'],
         'list: repositories': [f'/v2/_catalog?n={PAGE}&last={SMALL}'],
@@ -48,21 +55,23 @@ def groups(image, other):
         'page: explore by platform': [search('', 'UPDATE_TIME', 'Os: ["linux"], Arch: ["amd64"]')],
         'page: explore by tag': [search(f':{image.tag[:12]}', 'RELEVANCE')],
         'page: explore by digest': [search(image.manifest.digest, 'RELEVANCE')],
-        'page: small repository': repository_page(SMALL),
-        'page: large repository': repository_page(LARGE),
-        'page: tags in other orders': [tags(LARGE, order) for order in ('ALPHABETIC_ASC', 'DOWNLOADS', 'SIZE')],
+        'page: small repository': repository_page(SMALL, image.tag),
+        'page: large repository': repository_page(LARGE, image.tag),
+        'page: tags in other orders': [tags(LARGE, order) for order in ('NATURAL_ASC', 'PULL_TIME', 'DOWNLOADS', 'SIZE')],
         'page: filtered tags': [tags(LARGE, text=image.tag[:12])],
-        'page: untagged images': [f'/v2/_hansa/untagged?n={PAGE}&repository={LARGE}'],
-        'page: image': [f'Image({named}) {{{IMAGE} Description PushedBy PushTimestamp LastPullTimestamp IsDeletable}}',
-                        referrers, f'/v2/{LARGE}/blobs/{image.blobs[0].digest}'],
+        'page: untagged images': [f'/v2/_hansa/untagged?n={PAGE}&repository={LARGE}', permissions],
+        'page: image': [f'Image({named}) {{{IMAGE} Description PushedBy PushTimestamp IsDeletable}}',
+                        referrers, f'/v2/{LARGE}/blobs/{image.blobs[0].digest}', permissions,
+                        f'/v2/_hansa/tags?repository={LARGE}&digest={image.manifest.digest}'],
         'page: base images': [paged('BaseImageList', named, 'UPDATE_TIME')],
         'page: derived images': [paged('DerivedImageList', named, 'UPDATE_TIME')],
         'page: compare': [f'Image(image: "{LARGE}:{one.tag}") {{Manifests {{Digest ConfigDigest Layers {{Digest Size}}}}}}'
                           for one in (image, other)],
         'page: history of a tag': [f'{activity}&repository={LARGE}&tag={image.tag}'],
         'page: activity': [activity],
-        'page: namespaces': ['/v2/_hansa/namespaces'],
-        'page: namespace': [namespace, f'{namespace}/repositories?n={PAGE}'],
+        'page: namespaces': [f'/v2/_hansa/namespaces?n={PAGE}', *(repositories_of(one, 'PUSH_TIME') for one in NAMESPACES)],
+        'page: namespace': [namespace, repositories_of(NAMESPACES[0], 'ALPHABETIC_ASC')],
+        'page: namespace by size and name': [repositories_of(NAMESPACES[0], 'SIZE', text) for text in ('', 'app-00001')],
         'page: space': [f'{namespace}/space'],
         'page: cluster': ['/v2/_hansa/cluster'],
         'page: storage': ['/v2/_hansa/gc', search('', 'SIZE')],

@@ -5,20 +5,23 @@ import { ApiError, request, requestJson } from './http';
 import type { Space } from './space';
 
 export type Role = 'reader' | 'writer' | 'maintainer' | 'owner';
+export type Visibility = 'private' | 'internal' | 'public';
 
 export interface NamespaceSummary {
   name: string;
-  visibility: 'private' | 'public';
+  visibility: Visibility;
   description: string;
   /** The caller's. Administrators are owners. */
   role: Role | 'none';
+  /** The role of the member that the request asks about. */
+  memberRole?: Role;
   /** Only administrators see a deleted namespace. */
   deletedAt?: string;
   /** Absent without a role. */
   space?: Space;
 }
 
-/** Has either `user` or `group`. */
+/** Has either `user` or `group`. A robot of another namespace is a user of the source "robot". */
 export interface Member {
   user?: string;
   group?: string;
@@ -53,6 +56,7 @@ export interface NamespaceListing {
   /** False if the registry has no logins. */
   available: boolean;
   mayCreate: boolean;
+  pushOnlyToNamespaces: boolean;
   userSources: string[];
   groupSources: string[];
 }
@@ -69,6 +73,8 @@ export interface Robot {
   expired: boolean;
   suspended: boolean;
   secretSetAt: string;
+  /** At this site, exact to an hour. */
+  lastUsedAt?: string;
   version: string;
 }
 
@@ -108,8 +114,10 @@ const previewTimeoutMs = 300_000;
 
 export const namespaceOf = (repository: string) => repository.split('/')[0]!;
 
-export const fetchNamespaces = (filter: { prefix?: string; last?: string; n?: number }, signal: AbortSignal) =>
-  requestJson<NamespaceListing>(withQuery(namespacesPath, filter), { signal });
+export const fetchNamespaces = (
+  filter: { prefix?: string; member?: string; last?: string; n?: number },
+  signal: AbortSignal,
+) => requestJson<NamespaceListing>(withQuery(namespacesPath, filter), { signal });
 
 export const fetchNamespace = (name: string, signal?: AbortSignal) => requestJson<Namespace>(pathOf(name), { signal });
 
@@ -165,7 +173,7 @@ export const deleteRobot = (namespace: string, { name }: Robot) =>
 export const fetchRepositories = (
   namespace: string,
   filter: { last?: string; repository?: string; n?: number },
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ) =>
   requestJson<{ repositories: DescribedRepository[]; next?: string }>(
     withQuery(pathOf(namespace, 'repositories'), filter),
@@ -173,7 +181,7 @@ export const fetchRepositories = (
   );
 
 /** Fails with status 404 if the repository is in no namespace. */
-export const fetchDescription = async (repository: string, signal: AbortSignal) =>
+export const fetchDescription = async (repository: string, signal?: AbortSignal) =>
   (await fetchRepositories(namespaceOf(repository), { repository }, signal)).repositories[0] ?? null;
 
 export const describeRepository = ({ name, version }: DescribedRepository, description: string) =>
@@ -193,11 +201,3 @@ export const previewRetention = (namespace: string, retention: Entry[], signal?:
 /** `as` names another user or a robot, for administrators and the owners of its namespace. */
 export const fetchDecision = (question: { action: string; repository: string; as: string }) =>
   requestJson<Decision>(withQuery('/v2/_hansa/can-i', question));
-
-/** Returns those of `tags` that a rule keeps from `action`. The registry tells only a caller who has that right. */
-export async function fetchImmutable(repository: string, tags: string[], action: 'overwrite' | 'delete') {
-  const decisions = await Promise.all(
-    tags.map((tag) => fetchDecision({ action, repository: `${repository}:${tag}`, as: '' })),
-  );
-  return tags.filter((_, i) => decisions[i]!.rule === 'immutable');
-}

@@ -8,7 +8,17 @@ import { ApiError, errorIn, request } from './http';
 
 export type Kind = 'image' | 'chart' | 'artifact';
 export type SortOrder =
-  'RELEVANCE' | 'UPDATE_TIME' | 'PUSH_TIME' | 'ALPHABETIC_ASC' | 'DOWNLOADS' | 'STARS' | 'SIZE' | 'SEVERITY';
+  | 'RELEVANCE'
+  | 'UPDATE_TIME'
+  | 'PUSH_TIME'
+  | 'PULL_TIME'
+  | 'ALPHABETIC_ASC'
+  | 'NATURAL_ASC'
+  | 'NATURAL_DSC'
+  | 'DOWNLOADS'
+  | 'STARS'
+  | 'SIZE'
+  | 'SEVERITY';
 
 export interface Platform {
   Os: string;
@@ -43,6 +53,7 @@ export interface RepositorySummary {
   TagCount: number;
   DownloadCount: number;
   StarCount: number;
+  IsPublic: boolean;
   Platforms: Platform[] | null;
   NewestImage: {
     Tag: string;
@@ -54,10 +65,13 @@ export interface RepositorySummary {
   } | null;
 }
 
+export type Permissions = Record<'Create' | 'Delete', boolean>;
+
 export interface Repository extends RepositorySummary {
   IsStarred: boolean;
   IsBookmarked: boolean;
-  Permissions: { Delete: boolean };
+  LastPullTimestamp: string | null;
+  Permissions: Pick<Permissions, 'Delete'>;
   NewestImage:
     | (RepositorySummary['NewestImage'] &
         Record<'Licenses' | 'Vendor' | 'Authors' | 'Source' | 'Documentation', string>)
@@ -74,6 +88,7 @@ export interface ImageSummary {
   DownloadCount: number;
   TaggedTimestamp: string | null;
   TaggedBy: string;
+  LastPullTimestamp: string | null;
   SignatureInfo: SignatureState[] | null;
   Vulnerabilities: Scan;
   Manifests: { Digest: string; Size: string; Platform: Platform | null }[] | null;
@@ -83,7 +98,6 @@ export interface Image extends ImageSummary {
   Description: string;
   PushedBy: string;
   PushTimestamp: string | null;
-  LastPullTimestamp: string | null;
   IsDeletable: boolean;
   SignatureInfo: Signature[] | null;
   Scans: { Digest: string; Vulnerabilities: ScanDetails }[] | null;
@@ -117,10 +131,10 @@ interface Paginated<T> {
 
 const signatureFields = 'SignatureInfo { Status KeyName Reason }';
 const scanFields = 'Status Count CriticalCount HighCount MediumCount LowCount UnknownCount';
-const repositoryFields = `Name Description LastUpdated Size TagCount DownloadCount StarCount Platforms { Os Arch }
+const repositoryFields = `Name Description LastUpdated Size TagCount DownloadCount StarCount IsPublic Platforms { Os Arch }
   NewestImage { Tag Kind ArtifactType Description ${signatureFields} Vulnerabilities { ${scanFields} } }`;
 export const imageFields = `RepoName Tag Digest Kind ArtifactType Size DownloadCount TaggedTimestamp TaggedBy
-  ${signatureFields} Manifests { Digest Size Platform { Os Arch } } Vulnerabilities { ${scanFields} }`;
+  LastPullTimestamp ${signatureFields} Manifests { Digest Size Platform { Os Arch } } Vulnerabilities { ${scanFields} }`;
 
 /** Is set when the node answers before its index has caught up. */
 export const indexWasLate = createStore(false);
@@ -179,7 +193,7 @@ export const fetchRepository = (name: string, signal: AbortSignal) =>
   graphql<Repository | null>(
     `query ($name: String!) {
       result: Repository(name: $name) {
-        ${repositoryFields} IsStarred IsBookmarked Permissions { Delete }
+        ${repositoryFields} IsStarred IsBookmarked LastPullTimestamp Permissions { Delete }
         NewestImage { Licenses Vendor Authors Source Documentation }
       }
     }`,
@@ -187,18 +201,52 @@ export const fetchRepository = (name: string, signal: AbortSignal) =>
     signal,
   );
 
-export type RepositoryFigures = Pick<RepositorySummary, 'Size' | 'TagCount' | 'DownloadCount' | 'LastUpdated'>;
+/** Returns null if the repository has no images. */
+export const fetchPermissions = (name: string, signal: AbortSignal) =>
+  graphql<{ Permissions: Permissions } | null>(
+    'query ($name: String!) { result: Repository(name: $name) { Permissions { Create Delete } } }',
+    { name },
+    signal,
+  ).then((repository) => repository?.Permissions ?? null);
+
+export interface RepositoryFigures extends Pick<
+  RepositorySummary,
+  'Name' | 'Description' | 'Size' | 'TagCount' | 'DownloadCount'
+> {
+  LastPushTimestamp: string | null;
+  LastPullTimestamp: string | null;
+}
+
+const figureFields = 'Name Description Size TagCount DownloadCount LastPushTimestamp LastPullTimestamp';
+
+/** Lists the repositories of a namespace that match `text`, also those with only untagged images. */
+export const searchNamespace = (namespace: string, text: string, page: PageRequest, signal: AbortSignal) =>
+  graphql<Paginated<RepositoryFigures>>(
+    `query ($text: String!, $filter: Filter, $page: PageInput) {
+      result: GlobalSearch(query: $text, filter: $filter, requestedPage: $page) {
+        Page { TotalCount } Results: Repos { ${figureFields} }
+      }
+    }`,
+    { text, filter: { Namespace: namespace }, page },
+    signal,
+  ).then(pageOf);
 
 /** A query may have this many top-level fields. */
 export const maxFigures = 25;
 
-/** Returns the figures of at most `maxFigures` repositories by their names. */
-export async function fetchFigures(names: string[], signal: AbortSignal) {
+/** Returns the number of repositories and the last push of at most `maxFigures` namespaces by their names. */
+export async function fetchNamespaceFigures(names: string[], signal: AbortSignal) {
   const fields = names.map(
-    (name, i) => `r${i}: Repository(name: ${JSON.stringify(name)}) { Size TagCount DownloadCount LastUpdated }`,
+    (name, i) => `n${i}: GlobalSearch(query: "", filter: { Namespace: ${JSON.stringify(name)} },
+      requestedPage: { limit: 1, sortBy: PUSH_TIME }) { Page { TotalCount } Results: Repos { LastPushTimestamp } }`,
   );
-  const found = names.length > 0 ? await fieldsOf<RepositoryFigures | null>(`{ ${fields.join(' ')} }`, {}, signal) : {};
-  return new Map(names.map((name, i) => [name, found[`r${i}`]]));
+  const found = await fieldsOf<Paginated<{ LastPushTimestamp: string | null }>>(`{ ${fields.join(' ')} }`, {}, signal);
+  return new Map(
+    names.map((name, i) => {
+      const { items, total } = pageOf(found[`n${i}`]!);
+      return [name, { repositories: total, lastPush: items[0]?.LastPushTimestamp }];
+    }),
+  );
 }
 
 export const fetchTags = (repository: string, text: string, page: PageRequest, signal: AbortSignal) =>
@@ -218,7 +266,7 @@ export async function fetchImage(reference: Reference, signal: AbortSignal): Pro
     const image = await graphql<Image>(
       `query ($image: String!) {
         result: Image(image: $image) {
-          ${imageFields} Description PushedBy PushTimestamp LastPullTimestamp IsDeletable
+          ${imageFields} Description PushedBy PushTimestamp IsDeletable
           SignatureInfo { Tool Digest Author }
           Scans: Manifests { Digest Vulnerabilities { ${scanFields} Reason Warning ScanTime DatabaseTime } }
         }

@@ -1,5 +1,5 @@
 import { deleteTag } from '../api/content';
-import { fetchImmutable } from '../api/namespaces';
+import { fetchImmutable } from '../api/images';
 import { counted } from '../lib/format';
 import { refreshQueries, useQuery } from '../lib/query';
 import { ConfirmDialog } from './Dialog';
@@ -14,7 +14,9 @@ interface Props {
 
 export function DeleteTagsDialog({ repository, tags, onDeleted, onClose }: Props) {
   const what = counted(tags.length, 'tag');
-  const immutable = useQuery(['undeletable', repository, tags], () => fetchImmutable(repository, tags, 'delete')).data;
+  const immutable = useQuery(['immutable', repository, tags], (signal) =>
+    fetchImmutable(repository, tags, signal),
+  ).data;
   async function deleteAll(cancelled: AbortSignal) {
     let deleted = 0;
     try {

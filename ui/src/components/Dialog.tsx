@@ -29,14 +29,21 @@ export function Dialog({ title, onClose, children }: DialogProps) {
 /**
  * Asks before an operation that cannot be undone. Stays open with the error if the operation fails. The signal of
  * `action` is aborted if the user cancels or leaves the page while it runs. `refusal` says why it is not offered.
+ * Its button is disabled until `ready`.
  */
 export function ConfirmDialog({
   verb,
   refusal,
+  ready = true,
   action,
   children,
   ...dialog
-}: DialogProps & { verb: string; refusal?: string; action: (cancelled: AbortSignal) => Promise<void> }) {
+}: DialogProps & {
+  verb: string;
+  refusal?: string;
+  ready?: boolean;
+  action: (cancelled: AbortSignal) => Promise<void>;
+}) {
   const [closed] = useState(() => new AbortController());
   useLayoutEffect(() => () => closed.abort(), []);
   const { run, busy, error } = useAction(async () => {
@@ -52,7 +59,7 @@ export function ConfirmDialog({
           Cancel
         </button>
         {!refusal && (
-          <button class="button danger" aria-disabled={busy} onClick={() => run()}>
+          <button class="button danger" aria-disabled={busy} disabled={!ready} onClick={() => run()}>
             {verb}
           </button>
         )}

@@ -1,7 +1,7 @@
 // Rows of repositories and images, as the start page, the search and the related images show them.
 import { Link } from 'wouter-preact';
 import type { ImageSummary, RepositorySummary } from '../api/search';
-import { compactText, counted, partsOfDescription, shortDigest, sizeText } from '../lib/format';
+import { compactText, counted, numberText, partsOfDescription, shortDigest, sizeText } from '../lib/format';
 import { paths } from '../lib/paths';
 import { platformNames } from '../model/manifest';
 import { KindEmblem, Platforms, RepositoryName, Time } from './display';
@@ -35,6 +35,18 @@ export function Count({ icon, count, unit }: { icon: IconName; count: number; un
   );
 }
 
+/** The content of a table's cell: the number of pulls, and below it the time of the last one. */
+export function Pulls({ of }: { of: { DownloadCount: number; LastPullTimestamp: string | null } }) {
+  return (
+    <>
+      {numberText(of.DownloadCount)}
+      <span class="detail">
+        <Time time={of.LastPullTimestamp} otherwise="" />
+      </span>
+    </>
+  );
+}
+
 function RepositoryRow({ repository }: { repository: RepositorySummary }) {
   const newest = repository.NewestImage;
   const description = partsOfDescription(repository.Description).summary || newest?.Description;
@@ -46,6 +58,11 @@ function RepositoryRow({ repository }: { repository: RepositorySummary }) {
           <Link to={paths.repository(repository.Name)}>
             <RepositoryName name={repository.Name} />
           </Link>
+          {!repository.IsPublic && (
+            <span class="count quiet" role="img" aria-label="Not public" title="Not public">
+              <Icon name="lock" />
+            </span>
+          )}
           {newest && <SignatureBadge signatures={newest.SignatureInfo} />}
         </div>
         {description && <p class="row-description">{description}</p>}

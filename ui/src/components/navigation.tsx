@@ -64,7 +64,7 @@ export function Pagination({
 }
 
 interface SortSelectProps {
-  orders: Record<string, { label: string; sortBy: string }>;
+  orders: Record<string, { label: string; sortBy?: string }>;
   value: string;
   /** Whether the listed items have scans, without which they cannot be sorted by severity. */
   withScans?: boolean;
@@ -106,6 +106,12 @@ export function FilterField({ label, placeholder = label }: { label: string; pla
       />
     </div>
   );
+}
+
+/** Returns the items of a complete list that match the text of its FilterField. */
+export function useFiltered<T>(items: T[], textOf: (item: T) => string) {
+  const wanted = useLocation().query.get('q')?.trim().toLowerCase() ?? '';
+  return items.filter((item) => textOf(item).toLowerCase().includes(wanted));
 }
 
 /** Pages a list by a cursor, which takes the place of the page number. `current` is empty on the first page. */

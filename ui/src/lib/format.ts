@@ -30,6 +30,10 @@ export function durationText(seconds: number): string {
   return `${Number((seconds / 3600).toFixed(1))} h`;
 }
 
+/** Returns a period that may be long, rounded down to days if it is. */
+export const daysText = (seconds: number) =>
+  seconds < secondsPer.day ? durationText(seconds) : counted(Math.floor(seconds / secondsPer.day), 'day');
+
 /** Returns the date of an RFC 3339 time or of milliseconds since 1970. Zero times, which mean "never", have none. */
 export function dateOf(time: string | number | null | undefined): Date | undefined {
   const date = new Date(time ?? 0);

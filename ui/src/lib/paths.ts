@@ -13,6 +13,7 @@ export const paths = {
   login: (next: string) => withQuery('/login', { next: next === '/' ? '' : next }),
   namespace: (name: string, section = '') => `/namespaces/${name}${section && `/${section}`}`,
   namespaces: '/namespaces',
+  namespacesOf: (member: string) => withQuery('/namespaces', { member }),
   vulnerabilities: '/explore/cve',
   apiKeys: '/user/apikey',
   trustedKeys: '/admin/trust',

@@ -36,17 +36,18 @@ export function refreshQueries() {
 /**
  * Calls `load` whenever `key` changes. The key must name everything that the result depends on. With `keepPrevious`,
  * the result for the previous key stays until the new one arrives. With `pollIntervalMs`, it is loaded again and again
- * while the page is visible, and a later visit does not show the old result.
+ * while the page is visible, and a later visit does not show the old result, as with `forget`.
  */
 export function useQuery<T>(
   key: unknown[],
   load: (signal: AbortSignal) => Promise<T>,
-  { keepPrevious = false, pollIntervalMs = 0 } = {},
+  { keepPrevious = false, pollIntervalMs = 0, forget = false } = {},
 ): Query<T> {
   const query = useCachedQuery({
     queryKey: key,
     queryFn: ({ signal }) => load(signal),
     placeholderData: keepPrevious ? keepPreviousData : undefined,
+    ...(forget && { gcTime: 0 }),
     ...(pollIntervalMs > 0 && { refetchInterval: pollIntervalMs, gcTime: 0 }),
   });
   const data = query.isError ? undefined : query.data;

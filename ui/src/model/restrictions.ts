@@ -14,6 +14,14 @@ export const wordsOf = (value: unknown) => [value ?? []].flat().map(String);
 export const keepRulesOf = (policy: Entry) => asList(policy.keepTags).map(asObject);
 const isOn = (value: unknown) => /^(1|t|true)$/i.test(String(value));
 
+const artifactNames: Record<string, string> = { image: 'images', chart: 'Helm charts', other: 'other artifacts' };
+const allArtifacts = Object.keys(artifactNames);
+const artifactsIn = (value: unknown) => allArtifacts.filter((kind) => wordsOf(value).includes(kind));
+const covers = (rule: Entry, kind: string) => wordsOf(rule.kinds).length === 0 || wordsOf(rule.kinds).includes(kind);
+
+export const artifactsText = (list: string[]) =>
+  new Intl.ListFormat('en-GB').format(list.map((kind) => artifactNames[kind]!));
+
 /** Returns a duration of the registry with whole days in the unit "d". A number without a unit counts nanoseconds. */
 export function withDays(duration: unknown): string {
   const text = String(duration ?? '');
@@ -35,6 +43,10 @@ export const kinds = {
     show: (value: unknown) => wordsOf(value).join(' '),
     read: (text: string) => (text ? text.split(/\s+/) : undefined),
   },
+  artifacts: {
+    show: (value: unknown) => artifactsIn(value).join(' '),
+    read: (text: string) => (text ? text.split(' ') : undefined),
+  },
   count: { show: (value: unknown) => String(Number(value) || ''), read: (text: string) => Number(text) || undefined },
   duration: { show: withDays, read: (text: string) => withoutDays(text) || undefined },
   severity: { show: (value: unknown) => String(value ?? '').toUpperCase(), read: (text: string) => text || undefined },
@@ -53,6 +65,7 @@ export type Shape = Record<string, Kind>;
 export const policyShape = { repositories: 'words', deleteUntagged: 'optOut' } satisfies Shape;
 export const keepShape = {
   patterns: 'words',
+  kinds: 'artifacts',
   mostRecentlyPushedCount: 'count',
   mostRecentlyPulledCount: 'count',
   pushedWithin: 'duration',
@@ -127,27 +140,35 @@ function furtherSettings(entry: Entry, shown: string[]): string[] {
 
 export const scopeText = ({ repositories }: Entry) => clause('Repositories', repositories) || 'All repositories';
 
-function keepSentence(rule: Entry, isFirst: boolean): string {
+function keepSentence(rule: Entry, earlier: Entry[]): string {
   const matchesAll = wordsOf(rule.patterns).includes('.*');
   // A tag belongs to the first entry that matches it.
-  const tags = (isFirst ? 'tags' : 'other tags') + (matchesAll ? '' : clause(' that match', rule.patterns, ' or '));
+  const isFirst = !earlier.some((other) => allArtifacts.some((kind) => covers(other, kind) && covers(rule, kind)));
+  const artifacts = artifactsIn(rule.kinds);
+  const tags =
+    (isFirst ? 'tags' : 'other tags') +
+    (artifacts.length > 0 ? ` of ${artifactsText(artifacts)}` : '') +
+    (matchesAll ? '' : clause(' that match', rule.patterns, ' or '));
   const kept = [
     Number(rule.mostRecentlyPushedCount) > 0 && `the ${rule.mostRecentlyPushedCount} last pushed`,
     Number(rule.mostRecentlyPulledCount) > 0 && `the ${rule.mostRecentlyPulledCount} last pulled`,
     rule.pushedWithin != null && `those pushed within ${periodText(rule.pushedWithin)}`,
     rule.pulledWithin != null && `those pulled within ${periodText(rule.pulledWithin)}`,
   ].filter(Boolean);
-  return kept.length > 0 ? `Of all ${tags}, keep ${kept.join(' and ')}.` : `Keep all ${tags}.`;
+  const each = artifacts.length > 1 ? ' of each kind' : '';
+  return kept.length > 0 ? `Of all ${tags}, keep ${kept.join(' and ')}${each}.` : `Keep all ${tags}.`;
 }
 
 export function policySentences(policy: Entry): string[] {
   const rules = keepRulesOf(policy);
+  const uncovered = allArtifacts.filter((kind) => !rules.some((rule) => covers(rule, kind)));
   const untagged = policy.keepUntagged ? 'Remove some untagged images.' : 'Remove untagged images.';
   return [
     ...rules.flatMap((rule, index) => [
-      keepSentence(rule, index === 0),
+      keepSentence(rule, rules.slice(0, index)),
       ...furtherSettings(rule, Object.keys(keepShape)),
     ]),
+    ...(rules.length > 0 && uncovered.length > 0 ? [`Keep all tags of ${artifactsText(uncovered)}.`] : []),
     rules.length > 0 ? 'Remove every tag that is not kept.' : 'Keep all tags.',
     isOn(policy.deleteUntagged ?? true) ? untagged : 'Keep untagged images.',
     ...furtherSettings(policy, [...Object.keys(policyShape), 'keepTags']),

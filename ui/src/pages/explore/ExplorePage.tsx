@@ -21,6 +21,7 @@ type Orders = Record<string, { label: string; sortBy: SortOrder }>;
 const imageOrders: Orders = {
   relevance: { label: 'Best match', sortBy: 'RELEVANCE' },
   updated: { label: 'Recently updated', sortBy: 'UPDATE_TIME' },
+  pulled: { label: 'Recently pulled', sortBy: 'PULL_TIME' },
   pulls: { label: 'Most pulled', sortBy: 'DOWNLOADS' },
   size: { label: 'Largest', sortBy: 'SIZE' },
   severity: { label: 'Most vulnerable', sortBy: 'SEVERITY' },

@@ -5,7 +5,7 @@ import { fetchActivity, type ActivityEntry, type RepositoryHistory, type TagChan
 import { RepositoryName } from '../../components/display';
 import { Icon } from '../../components/Icon';
 import { Async } from '../../components/states';
-import { counted, durationText, shortDigest } from '../../lib/format';
+import { daysText, shortDigest } from '../../lib/format';
 import { useTitle } from '../../lib/hooks';
 import { useQuery } from '../../lib/query';
 import { useLocation } from '../../lib/router';
@@ -15,12 +15,9 @@ import { RepositoryTabs } from './RepositoryTabs';
 import { ImageRestoreDialog, PointInTimeDialog } from './RestoreDialog';
 import { UntaggedList } from './UntaggedList';
 
-const secondsPerDay = 86_400;
-
 function keptText({ keepContentSeconds: seconds }: RepositoryHistory) {
   if (seconds === 0) return 'Replaced and deleted images are not kept. A tag can be restored while its image exists.';
-  const time = seconds < secondsPerDay ? durationText(seconds) : counted(Math.floor(seconds / secondsPerDay), 'day');
-  return `Replaced and deleted images are kept for ${time}.`;
+  return `Replaced and deleted images are kept for ${daysText(seconds)}.`;
 }
 
 interface ViewProps {

@@ -1,13 +1,17 @@
 import type { ComponentChildren } from 'preact';
 import { Link } from 'wouter-preact';
 import { fetchUntagged, type UntaggedImage } from '../../api/history';
+import { fetchPermissions } from '../../api/search';
+import { DeletionDialog } from '../../components/DeletionDialog';
+import { useDialog } from '../../components/Dialog';
 import { Card, Table, Time } from '../../components/display';
 import { CursorPagination } from '../../components/navigation';
 import { Async, EmptyState } from '../../components/states';
-import { shortDigest } from '../../lib/format';
+import { shortDigest, sizeText } from '../../lib/format';
 import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { useLocation } from '../../lib/router';
+import { RowButton } from '../namespaces/parts';
 
 const pageSize = 25;
 const imageConfigType = /\.(image\.config|container\.image)\.v1\+json$/;
@@ -32,7 +36,8 @@ function UntaggedRow({ repository, actions, image }: UntaggedProps & { image: Un
         {image.pullable && <span class="badge">pullable by digest</span>}{' '}
         {image.kept && <span class="badge good">kept</span>}
       </td>
-      <td class="quiet">
+      <td class="number">{image.size === undefined ? '–' : sizeText(image.size)}</td>
+      <td class="quiet wide-only">
         <Time time={image.pushedAt} />
         {image.pushedBy && <span class="detail">by {image.pushedBy}</span>}
       </td>
@@ -41,9 +46,24 @@ function UntaggedRow({ repository, actions, image }: UntaggedProps & { image: Un
   );
 }
 
-export function UntaggedList(props: UntaggedProps) {
-  const filter = { repository: props.repository, last: useLocation().query.get('page') ?? '', n: pageSize };
+export function UntaggedList({ repository, actions }: UntaggedProps) {
+  const filter = { repository, last: useLocation().query.get('page') ?? '', n: pageSize };
   const listing = useQuery(['untagged', filter], (signal) => fetchUntagged(filter, signal), { keepPrevious: true });
+  const may = useQuery(['permissions', repository], (signal) => fetchPermissions(repository, signal)).data;
+  const [dialog, open] = useDialog();
+  const buttons = (image: UntaggedImage) => (
+    <>
+      {actions(image)}{' '}
+      {may?.Delete && image.pullable && (
+        <RowButton
+          verb="Delete"
+          object={shortDigest(image.digest)}
+          destructive
+          onClick={() => open(DeletionDialog, { scope: { repository, digest: image.digest, untagged: true } })}
+        />
+      )}
+    </>
+  );
   return (
     <Card title="Untagged images">
       <Async query={listing}>
@@ -58,13 +78,18 @@ export function UntaggedList(props: UntaggedProps) {
                     <th scope="col">Digest</th>
                     <th scope="col">Last tag</th>
                     <th scope="col">State</th>
-                    <th scope="col">Pushed</th>
+                    <th scope="col" class="number">
+                      Size
+                    </th>
+                    <th scope="col" class="wide-only">
+                      Pushed
+                    </th>
                     <td />
                   </tr>
                 </thead>
                 <tbody>
                   {images.map((image) => (
-                    <UntaggedRow key={image.digest} image={image} {...props} />
+                    <UntaggedRow key={image.digest} image={image} repository={repository} actions={buttons} />
                   ))}
                 </tbody>
               </Table>
@@ -73,6 +98,7 @@ export function UntaggedList(props: UntaggedProps) {
           </>
         )}
       </Async>
+      {dialog}
     </Card>
   );
 }

@@ -4,6 +4,7 @@ import { addMember, changeNamespace, fetchNamespaces, removeMember, type Member 
 import { ConfirmDialog, useDialog } from '../../components/Dialog';
 import { Card, Table } from '../../components/display';
 import { Field, FormDialog, Select, textIn, verbatim } from '../../components/Form';
+import { FilterField, useFiltered } from '../../components/navigation';
 import { Async, EmptyState } from '../../components/states';
 import { toast } from '../../components/Toasts';
 import { refreshQueries, useQuery } from '../../lib/query';
@@ -15,6 +16,7 @@ type MemberDialogProps = NamespaceDialogProps & { member: Member };
 type MemberKind = 'user' | 'group';
 
 const nameOf = (member: Member) => member.user ?? `the group ${member.group}`;
+const isRobot = ({ source }: Member) => source === 'robot';
 
 const owns = ({ role, stale, suspended }: Member) => role === 'owner' && !stale && !suspended;
 const isLastOwner = (member: Member, all: Member[]) => owns(member) && all.filter(owns).length === 1;
@@ -36,11 +38,13 @@ function SourceField({ kind }: { kind: MemberKind }) {
 }
 
 function AddDialog({ namespace, onClose }: NamespaceDialogProps) {
-  const [kind, setKind] = useState<MemberKind>('user');
+  const [choice, setChoice] = useState('user');
+  const forRobot = choice === 'robot';
+  const kind = choice === 'group' ? 'group' : 'user';
   async function action(fields: FormData) {
     const member = {
       [kind]: textIn(fields, kind),
-      source: textIn(fields, 'source') || undefined,
+      source: forRobot ? 'robot' : textIn(fields, 'source') || undefined,
       role: roleIn(fields),
     } as Member;
     // The registry would change the role of that member, which this form does not announce.
@@ -52,7 +56,11 @@ function AddDialog({ namespace, onClose }: NamespaceDialogProps) {
   }
   return (
     <FormDialog title="Add a member" verb="Add the member" action={action} onClose={onClose}>
-      <Field name={kind} label="Name">
+      <Field
+        name={kind}
+        label="Name"
+        hint={forRobot && 'Such as robot/web/ci. The owners of its namespace can then use this role too.'}
+      >
         <input {...verbatim} required />
       </Field>
       <div class="field-row">
@@ -61,13 +69,14 @@ function AddDialog({ namespace, onClose }: NamespaceDialogProps) {
             options={[
               ['user', 'User'],
               ['group', 'Group'],
+              ['robot', 'Robot of another namespace'],
             ]}
-            onChoose={(chosen) => setKind(chosen as MemberKind)}
+            onChoose={setChoice}
           />
         </Field>
-        <SourceField kind={kind} />
+        {!forRobot && <SourceField kind={kind} />}
       </div>
-      <RoleField />
+      <RoleField key={forRobot} role={forRobot ? 'reader' : 'writer'} forRobot={forRobot} />
     </FormDialog>
   );
 }
@@ -82,7 +91,7 @@ function RoleDialog({ namespace, member, onClose }: MemberDialogProps) {
   }
   return (
     <FormDialog title={`Change the role of ${nameOf(member)}`} verb="Save" action={action} onClose={onClose}>
-      <RoleField role={member.role} />
+      <RoleField role={member.role} forRobot={isRobot(member)} />
       {isLast && <p>This is the last owner. With another role, only administrators can manage the namespace.</p>}
     </FormDialog>
   );
@@ -104,14 +113,16 @@ function RemoveDialog({ namespace, member, onClose }: MemberDialogProps) {
 
 function MemberList({ namespace }: SectionProps) {
   const { members = [], may } = namespace;
+  const matches = useFiltered(members, (member) => `${member.user ?? member.group} ${member.role}`);
   const [dialog, open] = useDialog();
   const row = (member: Member) => (
     <tr key={`${member.source} ${nameOf(member)}`}>
       <th scope="row">
-        {member.user ?? member.group} {member.stale && <span class="badge warn">no longer this user</span>}
+        {member.user ?? member.group}{' '}
+        {member.stale && <span class="badge warn">no longer this {isRobot(member) ? 'robot' : 'user'}</span>}
         {member.suspended && <span class="badge warn">suspended by a restore</span>}
         <span class="detail">
-          {member.user ? 'user' : 'group'}, {member.source}
+          {isRobot(member) ? 'robot of another namespace' : `${member.user ? 'user' : 'group'}, ${member.source}`}
         </span>
       </th>
       <td>
@@ -119,7 +130,7 @@ function MemberList({ namespace }: SectionProps) {
         <span class="detail wide-only">{roleRights[member.role]}</span>
       </td>
       {may.manage && (
-        <td class="control">
+        <td class="control many">
           <RowButton verb="Edit" object={nameOf(member)} onClick={() => open(RoleDialog, { namespace, member })} />{' '}
           <RowButton
             verb="Remove"
@@ -136,7 +147,12 @@ function MemberList({ namespace }: SectionProps) {
       title="Members"
       aside={may.manage && <AddButton onClick={() => open(AddDialog, { namespace })}>Add a member</AddButton>}
     >
-      {members.length > 0 ? (
+      {members.length > 0 && (
+        <div class="toolbar">
+          <FilterField label="Filter members" placeholder="Filter by name or role" />
+        </div>
+      )}
+      {matches.length > 0 ? (
         <Table label="Table of members">
           <thead>
             <tr>
@@ -145,8 +161,10 @@ function MemberList({ namespace }: SectionProps) {
               {may.manage && <td />}
             </tr>
           </thead>
-          <tbody>{members.map(row)}</tbody>
+          <tbody>{matches.map(row)}</tbody>
         </Table>
+      ) : members.length > 0 ? (
+        <EmptyState icon="search" title="No member matches" />
       ) : (
         <EmptyState icon="user" title="There are no members">
           <p>Only administrators can push here. Add an owner, who can then add the others.</p>

@@ -1,20 +1,36 @@
 import { useState } from 'preact/hooks';
 import { Link } from 'wouter-preact';
 import { problemOf, refusedField } from '../../api/http';
-import { createNamespace, fetchNamespaces, type NamespaceListing } from '../../api/namespaces';
+import { createNamespace, fetchNamespaces, type NamespaceListing, type NamespaceSummary } from '../../api/namespaces';
+import { fetchNamespaceFigures, maxFigures } from '../../api/search';
 import { useDialog } from '../../components/Dialog';
-import { Table } from '../../components/display';
+import { Table, Time } from '../../components/display';
 import { Field, FormDialog, textIn, verbatim } from '../../components/Form';
-import { CursorPagination, FilterField } from '../../components/navigation';
+import { CursorPagination, FilterField, Pagination, SortSelect, usePaging } from '../../components/navigation';
 import { Amount } from '../../components/Space';
 import { Async, EmptyState, Notice } from '../../components/states';
-import { sentence } from '../../lib/format';
+import { numberText, sentence } from '../../lib/format';
 import { useDebounced, useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
-import { navigate, useLocation } from '../../lib/router';
+import { chosen, navigate, useLocation } from '../../lib/router';
 import { GeneralFields, generalIn, QuotaFields, quotaIn } from './fields';
 import { AddButton, VisibilityBadge } from './parts';
+
+const pageSize = maxFigures;
+/** The registry lists namespaces only by name, so the other orders apply to its largest page. */
+const maxSorted = 1000;
+
+const bytesOf = ({ space }: NamespaceSummary) => (space ? space.bytes.tagged + space.bytes.untagged : 0);
+
+const orders = {
+  name: { label: 'Name', keyOf: undefined },
+  size: { label: 'Largest', keyOf: bytesOf },
+  quota: {
+    label: 'Fullest quota',
+    keyOf: (one: NamespaceSummary) => bytesOf(one) / (one.space?.limits.quota?.limit || Infinity),
+  },
+};
 
 function NewNamespaceDialog({ onClose }: { onClose: () => void }) {
   // What the namespace would cover. The confirmation ends when the name is edited.
@@ -72,24 +88,33 @@ function NoNamespaces({ listing, filtered }: { listing: NamespaceListing; filter
   );
 }
 
-function NamespaceTable({ namespaces }: NamespaceListing) {
+function NamespaceTable({ namespaces, member }: { namespaces: NamespaceSummary[]; member: string }) {
+  const names = namespaces.map(({ name }) => name);
+  // The table is of use without the figures, for example while the search builds its index.
+  const figures = useQuery(['figures', names], (signal) => fetchNamespaceFigures(names, signal)).data;
   return (
     <Table label="Table of namespaces">
       <thead>
         <tr>
           <th scope="col">Namespace</th>
           <th scope="col">Visibility</th>
-          <th scope="col">Your role</th>
+          <th scope="col">{member ? 'Role' : 'Your role'}</th>
+          <th scope="col" class="number wide-only">
+            Repositories
+          </th>
           <th scope="col" class="number">
             Images
           </th>
           <th scope="col" class="number wide-only">
             History
           </th>
+          <th scope="col" class="number wide-only">
+            Pushed
+          </th>
         </tr>
       </thead>
       <tbody>
-        {namespaces.map(({ name, description, visibility, deletedAt, role, space }) => (
+        {namespaces.map(({ name, description, visibility, deletedAt, role, memberRole, space }) => (
           <tr key={name}>
             <th scope="row">
               <Link to={paths.namespace(name)}>{name}</Link>
@@ -98,12 +123,16 @@ function NamespaceTable({ namespaces }: NamespaceListing) {
             <td>
               <VisibilityBadge visibility={visibility} deletedAt={deletedAt} />
             </td>
-            <td>{role}</td>
+            <td>{memberRole ?? role}</td>
+            <td class="number wide-only">{figures ? numberText(figures.get(name)!.repositories) : '–'}</td>
             <td class="number">
               {space && <Amount used={space.bytes.tagged + space.bytes.untagged} limit={space.limits.quota?.limit} />}
             </td>
             <td class="number wide-only">
               {space && <Amount used={space.bytes.kept} limit={space.limits.history?.limit} />}
+            </td>
+            <td class="number quiet wide-only">
+              <Time time={figures?.get(name)!.lastPush} />
             </td>
           </tr>
         ))}
@@ -114,32 +143,57 @@ function NamespaceTable({ namespaces }: NamespaceListing) {
 
 export function NamespacesPage() {
   const { query } = useLocation();
-  const filter = { prefix: useDebounced(query.get('q')?.trim() ?? ''), last: query.get('page') ?? '' };
+  const member = query.get('member') ?? '';
+  const order = chosen(query.get('sort'), orders);
+  const { keyOf } = orders[order];
+  const paging = usePaging(pageSize);
+  const range = keyOf ? { last: '', n: maxSorted } : { last: query.get('page') ?? '', n: pageSize };
+  const filter = { prefix: useDebounced(query.get('q')?.trim() ?? ''), member, ...range };
+  const shownOf = (all: NamespaceSummary[]) =>
+    (keyOf ? all.toSorted((a, b) => keyOf(b) - keyOf(a)).slice(paging.range.offset) : all).slice(0, pageSize);
+  const title = member ? `Namespaces of ${member}` : 'Namespaces';
   const listing = useQuery(['namespaces', filter], (signal) => fetchNamespaces(filter, signal), { keepPrevious: true });
   const [dialog, open] = useDialog();
-  useTitle('Namespaces');
+  useTitle(title);
   return (
     <>
       <div class="page-head">
         <div>
-          <h1>Namespaces</h1>
-          <p class="subtitle">Each has the repositories of one team, with its members, robots, quota and rules.</p>
+          <h1>{title}</h1>
+          <p class="subtitle">
+            {member
+              ? 'Roles through groups are included. The rights of an administrator are not.'
+              : 'Each has the repositories of one team, with its members, robots, quota and rules.'}
+            {!member && listing.data?.pushOnlyToNamespaces && ' Pushes to other names are refused.'}
+          </p>
         </div>
-        {listing.data?.mayCreate && <AddButton onClick={() => open(NewNamespaceDialog, {})}>New namespace</AddButton>}
+        {!member && listing.data?.mayCreate && (
+          <AddButton onClick={() => open(NewNamespaceDialog, {})}>New namespace</AddButton>
+        )}
       </div>
       <div class="card" aria-busy={listing.loading}>
         <div class="toolbar">
           <FilterField label="Start of the name" />
+          <SortSelect orders={orders} value={order} />
         </div>
         <Async query={listing}>
           {(page) => (
             <>
-              {page.namespaces.length > 0 ? (
-                <NamespaceTable {...page} />
-              ) : (
-                <NoNamespaces listing={page} filtered={Boolean(filter.prefix || filter.last)} />
+              {keyOf && page.next && !listing.loading && (
+                <p class="card-note">
+                  Only the first {numberText(maxSorted)} names are sorted. Use the filter for the others.
+                </p>
               )}
-              <CursorPagination current={filter.last} next={page.next} />
+              {page.namespaces.length > 0 ? (
+                <NamespaceTable namespaces={shownOf(page.namespaces)} member={member} />
+              ) : (
+                <NoNamespaces listing={page} filtered={Boolean(filter.prefix || filter.last || member)} />
+              )}
+              {keyOf ? (
+                <Pagination paging={paging} total={page.namespaces.length} />
+              ) : (
+                <CursorPagination current={filter.last} next={page.next} />
+              )}
             </>
           )}
         </Async>

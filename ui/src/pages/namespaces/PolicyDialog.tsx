@@ -41,7 +41,10 @@ function KeepRuleFields({
       >
         <Icon name="trash" />
       </button>
-      {field('patterns', 'Tags that match', { placeholder: number > 1 ? 'All other tags' : 'All tags' })}
+      <div class="field-row">
+        {field('patterns', 'Tags that match', { placeholder: number > 1 ? 'All other tags' : 'All tags' })}
+        {field('kinds', 'Kinds')}
+      </div>
       <div class="field-row">
         {field('mostRecentlyPushedCount', 'Keep last pushed')}
         {field('mostRecentlyPulledCount', 'Keep last pulled')}
@@ -104,7 +107,7 @@ export function PolicyDialog({ namespace, index, onClose }: NamespaceDialogProps
       ))}
       <p class="detail">
         {rules.length > 0
-          ? 'A tag belongs to the first rule whose regular expressions match it, and is removed if there is none. It is kept if any number or time (30d, 12h) of that rule keeps it, or if the rule has none.'
+          ? 'A tag belongs to the first rule whose kinds and regular expressions match it. If there is none, it is removed, unless no rule is for its kind. It is kept if any number or time (30d, 12h) of that rule keeps it, or if the rule has none.'
           : 'Without a rule, all tags are kept.'}
       </p>
       <div class="actions spread">

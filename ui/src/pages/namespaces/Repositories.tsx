@@ -1,20 +1,36 @@
 import { Link } from 'wouter-preact';
-import { describeRepository, fetchRepositories, namespaceOf, type DescribedRepository } from '../../api/namespaces';
-import { fetchFigures, maxFigures, search } from '../../api/search';
+import {
+  describeRepository,
+  fetchDescription,
+  fetchRepositories,
+  type DescribedRepository,
+} from '../../api/namespaces';
+import { searchNamespace, type RepositoryFigures, type SortOrder } from '../../api/search';
 import { useDialog } from '../../components/Dialog';
 import { Card, RepositoryName, Table, Time } from '../../components/display';
 import { Field, FormDialog, textIn } from '../../components/Form';
-import { ResultList } from '../../components/lists';
-import { CursorPagination, FilterField } from '../../components/navigation';
-import { Async, EmptyState } from '../../components/states';
-import { numberText, partsOfDescription, sizeText } from '../../lib/format';
+import { Pulls } from '../../components/lists';
+import { CursorPagination, FilterField, Pagination, SortSelect, usePaging } from '../../components/navigation';
+import { Async, EmptyState, Notice } from '../../components/states';
+import { toast } from '../../components/Toasts';
+import { counted, numberText, partsOfDescription, sentence, sizeText } from '../../lib/format';
 import { useDebounced } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
-import { useLocation } from '../../lib/router';
+import { chosen, useLocation } from '../../lib/router';
 import { RowButton, type SectionProps } from './parts';
 
-const pageSize = maxFigures;
+const pageSize = 25;
+
+const orders = {
+  name: { label: 'Name', sortBy: 'ALPHABETIC_ASC' },
+  pushed: { label: 'Recently pushed', sortBy: 'PUSH_TIME' },
+  pulled: { label: 'Recently pulled', sortBy: 'PULL_TIME' },
+  pulls: { label: 'Most pulled', sortBy: 'DOWNLOADS' },
+  size: { label: 'Largest', sortBy: 'SIZE' },
+} satisfies Record<string, { label: string; sortBy: SortOrder }>;
+
+type Row = Pick<RepositoryFigures, 'Name' | 'Description'> | RepositoryFigures;
 
 function DescribeDialog({ repository, onClose }: { repository: DescribedRepository; onClose: () => void }) {
   async function action(fields: FormData) {
@@ -34,30 +50,34 @@ function DescribeDialog({ repository, onClose }: { repository: DescribedReposito
   );
 }
 
-function RepositoryTable({ repositories, mayDescribe }: { repositories: DescribedRepository[]; mayDescribe: boolean }) {
-  const names = repositories.map(({ name }) => name);
-  // The table is of use without the figures, for example while the search builds its index.
-  const allFigures = useQuery(['figures', names], (signal) => fetchFigures(names, signal)).data;
+function RepositoryTable({ repositories, mayDescribe }: { repositories: Row[]; mayDescribe: boolean }) {
   const [dialog, open] = useDialog();
-  function row(repository: DescribedRepository) {
-    const figures = allFigures?.get(repository.name);
+  // The search does not have the version of a description, which protects it from a concurrent change.
+  const describe = (name: string) =>
+    fetchDescription(name).then(
+      (repository) => (repository ? open(DescribeDialog, { repository }) : toast(`${name} no longer exists.`)),
+      (error) => toast(sentence(error.message)),
+    );
+  function row(repository: Row) {
+    const { Name, Description } = repository;
+    const figures = 'Size' in repository ? repository : undefined;
     return (
-      <tr key={repository.name}>
+      <tr key={Name}>
         <th scope="row">
-          <Link to={paths.repository(repository.name)}>
-            <RepositoryName name={repository.name} />
+          <Link to={paths.repository(Name)}>
+            <RepositoryName name={Name} />
           </Link>
-          <span class="detail">{partsOfDescription(repository.description).summary}</span>
+          <span class="detail">{partsOfDescription(Description).summary}</span>
         </th>
         <td class="number wide-only">{figures ? numberText(figures.TagCount) : '–'}</td>
-        <td class="number">{figures ? sizeText(figures.Size) : '–'}</td>
-        <td class="number wide-only">{figures ? numberText(figures.DownloadCount) : '–'}</td>
+        <td class="number">{figures?.TagCount ? sizeText(figures.Size) : '–'}</td>
+        <td class="number wide-only">{figures ? <Pulls of={figures} /> : '–'}</td>
         <td class="number quiet wide-only">
-          <Time time={figures?.LastUpdated} />
+          <Time time={figures?.LastPushTimestamp} />
         </td>
         {mayDescribe && (
           <td class="control">
-            <RowButton verb="Describe" object={repository.name} onClick={() => open(DescribeDialog, { repository })} />
+            <RowButton verb="Describe" object={Name} onClick={() => describe(Name)} />
           </td>
         )}
       </tr>
@@ -79,7 +99,7 @@ function RepositoryTable({ repositories, mayDescribe }: { repositories: Describe
               Pulls
             </th>
             <th scope="col" class="number wide-only">
-              Updated
+              Pushed
             </th>
             {mayDescribe && <td />}
           </tr>
@@ -91,8 +111,10 @@ function RepositoryTable({ repositories, mayDescribe }: { repositories: Describe
   );
 }
 
-function AllRepositories({ namespace: { name, may } }: SectionProps) {
-  const last = useLocation().query.get('page') ?? '';
+/** Lists the names without the search, which fails while it builds its index. */
+function PlainList({ namespace: { name, may }, error }: SectionProps & { error: Error }) {
+  const page = useLocation().query.get('page') ?? '';
+  const last = page.startsWith(name) ? page : '';
   const listing = useQuery(['repositories', name, last], (signal) =>
     fetchRepositories(name, { last, n: pageSize }, signal),
   );
@@ -100,13 +122,13 @@ function AllRepositories({ namespace: { name, may } }: SectionProps) {
     <Async query={listing}>
       {({ repositories, next }) => (
         <>
-          {repositories.length > 0 ? (
-            <RepositoryTable repositories={repositories} mayDescribe={may.describe} />
-          ) : (
-            <EmptyState icon="image" title="There are no repositories">
-              <p>The first push to a name creates its repository.</p>
-            </EmptyState>
-          )}
+          <div class="card-body">
+            <Notice tone="warn">Sizes, sorting and the filter need the search. {sentence(error.message)}</Notice>
+          </div>
+          <RepositoryTable
+            repositories={repositories.map((one) => ({ Name: one.name, Description: one.description }))}
+            mayDescribe={may.describe}
+          />
           <CursorPagination current={last} next={next} />
         </>
       )}
@@ -114,45 +136,44 @@ function AllRepositories({ namespace: { name, may } }: SectionProps) {
   );
 }
 
-function Matches({ prefix }: { prefix: string }) {
+export function Repositories({ namespace }: SectionProps) {
+  const { query } = useLocation();
+  // With a colon, the search would look for tags.
+  const text = useDebounced(query.get('q')?.split(':')[0]!.trim() ?? '');
+  const order = chosen(query.get('sort'), orders);
+  const paging = usePaging(pageSize);
+  const page = { ...paging.range, sortBy: orders[order].sortBy };
   const found = useQuery(
-    ['matches', prefix],
-    (signal) => search(prefix, {}, { limit: pageSize, sortBy: 'RELEVANCE' }, signal),
+    ['repositories of', namespace.name, text, page],
+    (signal) => searchNamespace(namespace.name, text, page, signal),
     { keepPrevious: true },
   );
+  const count = found.data && <span class="quiet">{counted(found.data.total, 'repository', 'repositories')}</span>;
   return (
-    <Async query={found}>
-      {({ repositories, total }) => {
-        const own = repositories.filter(({ Name }) => namespaceOf(Name) === namespaceOf(prefix));
-        if (own.length === 0 && total <= pageSize)
-          return <EmptyState icon="search" title="No repository with tags matches" />;
-        return (
-          <>
-            <ResultList repositories={own} />
-            {total > pageSize && (
-              <p class="card-note">
-                <Link to={paths.explore({ q: prefix })}>Show all matches</Link>
-              </p>
-            )}
-          </>
-        );
-      }}
-    </Async>
-  );
-}
-
-export function Repositories({ namespace }: SectionProps) {
-  const text = useDebounced(useLocation().query.get('q')?.trim() ?? '');
-  const start = `${namespace.name}/`;
-  return (
-    <Card title="Repositories">
+    <Card title="Repositories" aside={count}>
       <div class="toolbar">
-        <FilterField label="Filter repositories" placeholder="Filter by the start of the name" />
+        <FilterField label="Filter repositories" />
+        <SortSelect orders={orders} value={order} />
       </div>
-      {text ? (
-        <Matches prefix={text.startsWith(start) ? text : start + text} />
+      {found.error ? (
+        <PlainList namespace={namespace} error={found.error} />
       ) : (
-        <AllRepositories namespace={namespace} />
+        <Async query={found}>
+          {({ items, total }) =>
+            total > 0 ? (
+              <>
+                <RepositoryTable repositories={items} mayDescribe={namespace.may.describe} />
+                <Pagination paging={paging} total={total} />
+              </>
+            ) : text ? (
+              <EmptyState icon="search" title="No repository matches" />
+            ) : (
+              <EmptyState icon="image" title="There are no repositories">
+                <p>The first push to a name creates its repository.</p>
+              </EmptyState>
+            )
+          }
+        </Async>
       )}
     </Card>
   );

@@ -1,16 +1,27 @@
 import { useState } from 'preact/hooks';
+import { Link } from 'wouter-preact';
 import { changeRobot, createRobot, deleteRobot, fetchRobots, rotateRobot, type Robot } from '../../api/namespaces';
 import { ConfirmDialog, Dialog, useDialog } from '../../components/Dialog';
 import { Card, Table, Time } from '../../components/display';
 import { Field, Form, FormDialog, textIn, verbatim } from '../../components/Form';
+import { FilterField, SortSelect, useFiltered } from '../../components/navigation';
 import { NewSecret } from '../../components/NewSecret';
 import { Async, EmptyState, Notice } from '../../components/states';
 import { toast } from '../../components/Toasts';
+import { dateOf } from '../../lib/format';
+import { paths } from '../../lib/paths';
 import { refreshQueries, useQuery } from '../../lib/query';
+import { chosen, useLocation } from '../../lib/router';
 import { RoleField, roleIn } from './fields';
 import { AddButton, RowButton, type NamespaceDialogProps, type SectionProps } from './parts';
 
 type RobotDialogProps = NamespaceDialogProps & { robot: Robot };
+
+const orders = {
+  name: { label: 'Name', keyOf: () => 0 },
+  unused: { label: 'Longest unused', keyOf: (robot: Robot) => dateOf(robot.lastUsedAt)?.getTime() ?? 0 },
+  expiry: { label: 'Next to expire', keyOf: (robot: Robot) => dateOf(robot.expiresAt)?.getTime() ?? Number.MAX_VALUE },
+};
 
 const expiryDayOf = (robot?: Robot) => (robot?.expiresAt ? new Date(robot.expiresAt).toISOString().split('T')[0] : '');
 
@@ -108,6 +119,11 @@ function DeleteRobotDialog({ namespace, robot, onClose }: RobotDialogProps) {
 
 export function Robots({ namespace }: SectionProps) {
   const listing = useQuery(['robots', namespace.name], (signal) => fetchRobots(namespace.name, signal));
+  const order = chosen(useLocation().query.get('sort'), orders);
+  const { keyOf } = orders[order];
+  const matches = useFiltered(listing.data ?? [], ({ username, description }) => `${username} ${description}`).sort(
+    (a, b) => keyOf(a) - keyOf(b),
+  );
   const [dialog, open] = useDialog();
   const row = (robot: Robot) => (
     <tr key={robot.name}>
@@ -117,11 +133,19 @@ export function Robots({ namespace }: SectionProps) {
         {robot.suspended && <span class="badge warn">suspended: rotate the secret</span>}
         <span class="detail">{robot.description}</span>
       </th>
-      <td>{robot.role}</td>
+      <td>
+        {robot.role}
+        <Link class="detail" aria-label={`All roles of ${robot.name}`} to={paths.namespacesOf(robot.username)}>
+          all roles
+        </Link>
+      </td>
+      <td>
+        <Time time={robot.lastUsedAt} />
+      </td>
       <td class="wide-only">
         <Time time={robot.secretSetAt} />
       </td>
-      <td>
+      <td class="wide-only">
         <Time time={robot.expiresAt} otherwise="never" />
       </td>
       <td class="control many">
@@ -138,23 +162,36 @@ export function Robots({ namespace }: SectionProps) {
   );
   return (
     <Card title="Robots" aside={<AddButton onClick={() => open(NewRobotDialog, { namespace })}>New robot</AddButton>}>
+      {Boolean(listing.data?.length) && (
+        <div class="toolbar">
+          <FilterField label="Filter robots" />
+          <SortSelect orders={orders} value={order} />
+        </div>
+      )}
       <Async query={listing}>
         {(robots) =>
-          robots.length > 0 ? (
+          matches.length > 0 ? (
             <Table label="Table of robots">
               <thead>
                 <tr>
                   <th scope="col">Robot</th>
                   <th scope="col">Role</th>
+                  <th scope="col" title="At this site, exact to an hour">
+                    Last used
+                  </th>
                   <th scope="col" class="wide-only">
                     Secret set
                   </th>
-                  <th scope="col">Expires</th>
+                  <th scope="col" class="wide-only">
+                    Expires
+                  </th>
                   <td />
                 </tr>
               </thead>
-              <tbody>{robots.map(row)}</tbody>
+              <tbody>{matches.map(row)}</tbody>
             </Table>
+          ) : robots.length > 0 ? (
+            <EmptyState icon="search" title="No robot matches" />
           ) : (
             <EmptyState icon="robot" title="There are no robots">
               <p>A robot is a login for a pipeline or a runtime. It belongs to the namespace and not to a person.</p>

@@ -1,16 +1,16 @@
-import { changeNamespace, deleteNamespace } from '../../api/namespaces';
-import { ConfirmDialog, useDialog } from '../../components/Dialog';
+import { changeNamespace, deleteNamespace, fetchNamespace } from '../../api/namespaces';
+import { DeletionDialog } from '../../components/DeletionDialog';
+import { useDialog } from '../../components/Dialog';
 import { Card, Fact, Time } from '../../components/display';
 import { Field, FormDialog, textIn } from '../../components/Form';
 import { Notice } from '../../components/states';
-import { toast } from '../../components/Toasts';
 import { sizeText } from '../../lib/format';
 import { paths } from '../../lib/paths';
-import { refreshQueries } from '../../lib/query';
 import { navigate } from '../../lib/router';
+import { useViewer } from '../../lib/viewer';
 import { periodText, withDays } from '../../model/restrictions';
 import { durationInput } from './entries';
-import { GeneralFields, generalIn, QuotaFields, quotaIn } from './fields';
+import { GeneralFields, generalIn, QuotaFields, quotaIn, visibilityTexts } from './fields';
 import type { NamespaceDialogProps, SectionProps } from './parts';
 
 function SettingsDialog({ namespace, onClose }: NamespaceDialogProps) {
@@ -38,28 +38,26 @@ function SettingsDialog({ namespace, onClose }: NamespaceDialogProps) {
 }
 
 function DeleteNamespaceDialog({ namespace, onClose }: NamespaceDialogProps) {
-  async function action() {
-    try {
-      await deleteNamespace(namespace);
-      navigate(paths.namespaces);
-      toast(`Deleted ${namespace.name}.`);
-    } finally {
-      refreshQueries();
-    }
+  async function onDeleted() {
+    // Its images are gone by now, so a change of its settings meanwhile is no reason to stop.
+    await deleteNamespace(await fetchNamespace(namespace.name));
+    navigate(paths.namespaces);
   }
   return (
-    <ConfirmDialog title={`Delete ${namespace.name}?`} verb="Delete" action={action} onClose={onClose}>
+    <DeletionDialog scope={{ namespace: namespace.name }} onDeleted={onDeleted} onClose={onClose}>
       <p>
         Its members and robots lose their access. An administrator can restore it within the minimum time of its
         history, if it has one. Then it is removed with its robots, descriptions and history.
       </p>
-    </ConfirmDialog>
+    </DeletionDialog>
   );
 }
 
 export function Settings({ namespace }: SectionProps) {
   const { description, visibility, history, quota, createdAt, may, warnings = [] } = namespace;
   const [dialog, open] = useDialog();
+  // A secondary site would delete the images, and then refuse to delete the namespace.
+  const isSecondary = Boolean(useViewer().caller?.primary);
   const edit = (
     <button class="button" onClick={() => open(SettingsDialog, { namespace })}>
       Edit the settings
@@ -75,9 +73,7 @@ export function Settings({ namespace }: SectionProps) {
       <Card title="Settings" aside={edit}>
         <dl class="properties">
           <Fact name="Description">{description || '–'}</Fact>
-          <Fact name="Visibility">
-            {visibility === 'public' ? 'Public: anyone may pull' : 'Private: only members and robots may pull'}
-          </Fact>
+          <Fact name="Visibility">{visibilityTexts[visibility]}</Fact>
           <Fact name="Overwritten and deleted images">
             {history?.keepContentFor === '0s' ? 'Not kept' : `Kept for ${periodText(history?.keepContentFor)}`}
           </Fact>
@@ -90,9 +86,9 @@ export function Settings({ namespace }: SectionProps) {
           </Fact>
         </dl>
       </Card>
-      {may.deleteNamespace && (
+      {may.deleteNamespace && !isSecondary && (
         <div class="card card-body actions spread">
-          <p>A namespace can be deleted once it has no images.</p>
+          <p>Deleting the namespace also deletes its repositories. You see a preview first.</p>
           <button class="button destructive" onClick={() => open(DeleteNamespaceDialog, { namespace })}>
             Delete the namespace
           </button>

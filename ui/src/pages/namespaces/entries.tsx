@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { Field, Select, verbatim } from '../../components/Form';
 import { WithCode } from '../../components/WithCode';
-import { kinds, scopeText, type Entry, type Kind } from '../../model/restrictions';
+import { artifactsText, kinds, scopeText, type Entry, type Kind } from '../../model/restrictions';
 import { severities, severityNames } from '../../model/vulnerabilities';
 
 /** `children` are the buttons. */
@@ -43,6 +43,17 @@ const severityOptions = severities.map(
   (severity, index) => [severity, severityNames[severity] + (index > 0 ? ' or above' : '')] as const,
 );
 
+const artifactOptions = [
+  ['', 'All, counted together'] as const,
+  ...['image', 'chart', 'other', 'image chart', 'image other', 'chart other', 'image chart other'].map(
+    (words) =>
+      [
+        words,
+        `Tags of ${artifactsText(words.split(' '))}${words.includes(' ') ? ', counted separately' : ''}`,
+      ] as const,
+  ),
+];
+
 function controlFor(kind: Kind, text: string, placeholder?: string) {
   switch (kind) {
     case 'words':
@@ -53,6 +64,8 @@ function controlFor(kind: Kind, text: string, placeholder?: string) {
       return <input {...durationInput} placeholder="time" defaultValue={text} />;
     case 'severity':
       return <Select options={[['', 'Never'], ...severityOptions]} initial={text} />;
+    case 'artifacts':
+      return <Select options={artifactOptions} initial={text} />;
     case 'flag':
     case 'optOut':
       return <input type="checkbox" defaultChecked={text !== ''} />;

@@ -1,5 +1,5 @@
 // The fields that several forms about namespaces share, each with the function that reads them.
-import type { Namespace, Role } from '../../api/namespaces';
+import type { Namespace, Role, Visibility } from '../../api/namespaces';
 import { Field, Select, textIn } from '../../components/Form';
 import { isBinary } from '../../lib/format';
 
@@ -21,14 +21,20 @@ export function RoleField({ role = 'writer', forRobot = false }: { role?: Role; 
 
 export const roleIn = (fields: FormData) => fields.get('role') as Role;
 
+export const visibilityTexts: Record<Visibility, string> = {
+  private: 'Private: only members and robots may pull',
+  internal: 'Internal: all who are logged in may pull',
+  public: 'Public: anyone may pull, without a login',
+};
+
 export function GeneralFields({ namespace }: { namespace?: Namespace }) {
   return (
     <>
       <Field name="description" label="Description">
         <textarea rows={2} defaultValue={namespace?.description} />
       </Field>
-      <Field name="visibility" label="Public: anyone may pull, even without a login">
-        <input type="checkbox" defaultChecked={namespace?.visibility === 'public'} />
+      <Field name="visibility" label="Visibility">
+        <Select options={Object.entries(visibilityTexts)} initial={namespace?.visibility} />
       </Field>
     </>
   );
@@ -36,7 +42,7 @@ export function GeneralFields({ namespace }: { namespace?: Namespace }) {
 
 export const generalIn = (fields: FormData) => ({
   description: textIn(fields, 'description'),
-  visibility: fields.has('visibility') ? ('public' as const) : ('private' as const),
+  visibility: fields.get('visibility') as Visibility,
 });
 
 const bytesPer = { TB: 1e12, GB: 1e9, MB: 1e6, kB: 1e3, TiB: 2 ** 40, GiB: 2 ** 30, MiB: 2 ** 20 };

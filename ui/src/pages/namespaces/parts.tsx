@@ -2,6 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import type { Namespace, NamespaceSummary } from '../../api/namespaces';
 import { Icon } from '../../components/Icon';
+import { visibilityTexts } from './fields';
 
 export interface SectionProps {
   namespace: Namespace;
@@ -15,8 +16,8 @@ export interface NamespaceDialogProps extends SectionProps {
 export function VisibilityBadge({ visibility, deletedAt }: Pick<NamespaceSummary, 'visibility' | 'deletedAt'>) {
   if (deletedAt) return <span class="badge">deleted</span>;
   return (
-    <span class="badge">
-      {visibility === 'private' && <Icon name="lock" />} {visibility}
+    <span class="badge" title={visibilityTexts[visibility]}>
+      {visibility !== 'public' && <Icon name={visibility === 'internal' ? 'team' : 'lock'} />} {visibility}
     </span>
   );
 }

@@ -1,6 +1,8 @@
 import { Link, Redirect } from 'wouter-preact';
 import { fetchDescription, fetchNamespace, namespaceOf, type Namespace } from '../../api/namespaces';
 import { fetchRepository, fetchTags, type ImageSummary, type Repository } from '../../api/search';
+import { DeletionDialog } from '../../components/DeletionDialog';
+import { useDialog } from '../../components/Dialog';
 import { Card, Fact, KindEmblem, Platforms, RepositoryName, Time } from '../../components/display';
 import { Markdown } from '../../components/Markdown';
 import { PullCommand } from '../../components/PullCommand';
@@ -10,6 +12,7 @@ import { numberText, partsOfDescription, sizeText } from '../../lib/format';
 import { useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
+import { navigate } from '../../lib/router';
 import { hasLogins, useViewer } from '../../lib/viewer';
 import { platformNames } from '../../model/manifest';
 import { parseZotReference } from '../../model/reference';
@@ -43,6 +46,9 @@ function About({ repository, namespace }: { repository: Repository; namespace?: 
           <Time time={repository.LastUpdated} />
         </Fact>
         <Fact name="Pulls">{numberText(repository.DownloadCount)}</Fact>
+        <Fact name="Last pull">
+          <Time time={repository.LastPullTimestamp} />
+        </Fact>
         <Fact name="Size of all tags">{sizeText(repository.Size)}</Fact>
         {platforms.length > 0 && (
           <Fact name="Platforms">
@@ -59,6 +65,19 @@ function About({ repository, namespace }: { repository: Repository; namespace?: 
         )}
       </dl>
     </Card>
+  );
+}
+
+function DeleteButton({ repository, namespace }: { repository: string; namespace?: Namespace }) {
+  const [dialog, open] = useDialog();
+  const onDeleted = () => navigate(namespace ? paths.namespace(namespace.name) : paths.explore(), { replace: true });
+  return (
+    <>
+      <button class="button destructive" onClick={() => open(DeletionDialog, { scope: { repository }, onDeleted })}>
+        Delete the repository
+      </button>
+      {dialog}
+    </>
   );
 }
 
@@ -86,7 +105,7 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
           </h1>
           {description && <p class="subtitle">{description}</p>}
         </div>
-        {namespace && <VisibilityBadge visibility={namespace.visibility} />}
+        {(namespace || !repository.IsPublic) && <VisibilityBadge visibility={namespace?.visibility ?? 'private'} />}
         <Marks repository={repository} />
       </div>
       {lastPushed && (
@@ -95,14 +114,17 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
       <RepositoryTabs name={repository.Name} current="tags" />
       <div class="with-sidebar narrow">
         <div class="stack">
-          <TagList repository={repository.Name} mayDelete={repository.Permissions.Delete} namespace={namespace} />
+          <TagList repository={repository.Name} mayDelete={repository.Permissions.Delete} />
           {markdown && (
             <Card title="Description">
               <Markdown text={markdown} />
             </Card>
           )}
         </div>
-        <About repository={repository} namespace={namespace} />
+        <div class="stack">
+          <About repository={repository} namespace={namespace} />
+          {repository.Permissions.Delete && <DeleteButton repository={repository.Name} namespace={namespace} />}
+        </div>
       </div>
     </>
   );

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { Link } from 'wouter-preact';
-import { fetchImmutable, type Namespace } from '../../api/namespaces';
+import { fetchImmutable } from '../../api/images';
 import { fetchTags, type ImageSummary, type SortOrder } from '../../api/search';
 import { DeleteTagsDialog } from '../../components/DeleteTagsDialog';
 import { Icon } from '../../components/Icon';
@@ -18,7 +18,9 @@ const pageSize = 25;
 
 const orders = {
   pushed: { label: 'Recently pushed', sortBy: 'PUSH_TIME' },
-  name: { label: 'Name', sortBy: 'ALPHABETIC_ASC' },
+  pulled: { label: 'Recently pulled', sortBy: 'PULL_TIME' },
+  name: { label: 'Name', sortBy: 'NATURAL_ASC' },
+  reversed: { label: 'Name, descending', sortBy: 'NATURAL_DSC' },
   pulls: { label: 'Most pulled', sortBy: 'DOWNLOADS' },
   size: { label: 'Largest', sortBy: 'SIZE' },
   severity: { label: 'Most vulnerable', sortBy: 'SEVERITY' },
@@ -39,10 +41,9 @@ function CompareLink({ repository, selected }: { repository: string; selected: I
 interface TagListProps {
   repository: string;
   mayDelete: boolean;
-  namespace?: Namespace;
 }
 
-export function TagList({ repository, mayDelete, namespace }: TagListProps) {
+export function TagList({ repository, mayDelete }: TagListProps) {
   const { query } = useLocation();
   const paging = usePaging(pageSize);
   const text = useDebounced(query.get('q')?.trim() ?? '');
@@ -51,10 +52,8 @@ export function TagList({ repository, mayDelete, namespace }: TagListProps) {
   const tags = useQuery(['tags', repository, text, page], (signal) => fetchTags(repository, text, page, signal), {
     keepPrevious: true,
   });
-  // Each tag takes a request, so they are sent only where some can be expected to be immutable.
-  const hasRule = namespace?.may.push && namespace.rules?.some((rule) => rule.immutableTags);
-  const asked = (hasRule && tags.data?.items.map(({ Tag }) => Tag)) || [];
-  const immutable = useQuery(['immutable', repository, asked], () => fetchImmutable(repository, asked, 'overwrite'));
+  const names = tags.data?.items.map(({ Tag }) => Tag) ?? [];
+  const immutable = useQuery(['immutable', repository, names], (signal) => fetchImmutable(repository, names, signal));
   const [checked, setChecked] = useState<string[]>([]);
   const [deleting, setDeleting] = useState<string[]>();
   // Only visible tags count as selected, so that a deletion never includes a tag that a filter hides.

@@ -2,10 +2,10 @@ import { Link } from 'wouter-preact';
 import type { ImageSummary } from '../../api/search';
 import { CopyButton } from '../../components/Copy';
 import { Platforms, Table, Time } from '../../components/display';
-import { imagePath, imagePlatforms, pullSizeText } from '../../components/lists';
+import { imagePath, imagePlatforms, Pulls, pullSizeText } from '../../components/lists';
 import { preferredPullCommand } from '../../components/PullCommand';
 import { ScanBadges, showsScan } from '../../components/Severity';
-import { numberText, shortDigest } from '../../lib/format';
+import { shortDigest } from '../../lib/format';
 import { kindNames } from '../../model/manifest';
 import { SignatureBadge } from '../../components/SignatureBadge';
 
@@ -45,7 +45,9 @@ function TagRow({ image, withScans, immutable, checked, onToggle }: RowProps) {
         )}
       </td>
       <td class="number">{pullSizeText(image)}</td>
-      <td class="number wide-only">{numberText(image.DownloadCount)}</td>
+      <td class="number wide-only">
+        <Pulls of={image} />
+      </td>
       <td class="number quiet">
         <Time time={image.TaggedTimestamp} />
         {image.TaggedBy && <span class="detail">by {image.TaggedBy}</span>}

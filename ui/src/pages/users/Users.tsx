@@ -1,11 +1,13 @@
 import type { FunctionComponent, VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { Link } from 'wouter-preact';
 import { fetchUsers, type LocalUser } from '../../api/users';
 import { Table, Time } from '../../components/display';
 import { Icon } from '../../components/Icon';
 import { CursorPagination, FilterField } from '../../components/navigation';
 import { Async, EmptyState } from '../../components/states';
 import { useDebounced } from '../../lib/hooks';
+import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { useLocation } from '../../lib/router';
 import {
@@ -43,6 +45,9 @@ function UserRow({ user, open }: { user: LocalUser; open: OpenDialog }) {
         <Time time={user.passwordSetAt} />
       </td>
       <td class="control">
+        <Link class="button" aria-label={`Namespaces of ${user.name}`} to={paths.namespacesOf(user.name)}>
+          Namespaces
+        </Link>{' '}
         <button class="button" aria-label={`Edit ${user.name}`} onClick={() => open(EditDialog, user)}>
           Edit
         </button>{' '}

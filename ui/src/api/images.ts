@@ -1,0 +1,78 @@
+// Tags, promotions and deletions of images.
+import { withQuery } from '../lib/router';
+import { requestJson } from './http';
+
+export interface CopyRequest {
+  repository: string;
+  reference: string;
+  toRepository?: string;
+  tag?: string;
+}
+
+export interface CopyResult {
+  repository: string;
+  tag: string | null;
+  digest: string;
+  /** The other image that the tag has, or had. */
+  replaced: string | null;
+  manifests: number;
+  attachments: number;
+  bytes: number;
+}
+
+export type DeletionScope = { repository: string; digest?: string; untagged?: true } | { namespace: string };
+
+/** Only a preview has `bytes` and `names`. */
+export interface Deletion {
+  repositories: number;
+  manifests: number;
+  tags: number;
+  bytes: number;
+  /** Some repositories of a namespace, or else some tags. */
+  names: string[];
+  keepContentSeconds: number;
+}
+
+const changeTimeoutMs = 300_000;
+const maxShownNames = 20;
+
+export const copyImage = (body: CopyRequest & { replace?: boolean; dryRun?: boolean }) =>
+  requestJson<CopyResult>('/v2/_hansa/copies', { method: 'POST', body, timeoutMs: changeTimeoutMs });
+
+/** Sends one request after another until all is deleted or counted. `onProgress` receives the manifests so far. */
+export async function deleteImages(
+  request: DeletionScope & { dryRun?: boolean },
+  signal: AbortSignal,
+  onProgress?: (manifests: number) => void,
+) {
+  const total: Deletion = { repositories: 0, manifests: 0, tags: 0, bytes: 0, names: [], keepContentSeconds: Infinity };
+  let last: string | undefined;
+  do {
+    const page = await requestJson<Deletion & { next?: string }>('/v2/_hansa/deletions', {
+      method: 'POST',
+      body: { ...request, last },
+      signal,
+      timeoutMs: changeTimeoutMs,
+    });
+    for (const key of ['repositories', 'manifests', 'tags', 'bytes'] as const) total[key] += page[key];
+    total.names = [...new Set([...total.names, ...page.names])].slice(0, maxShownNames);
+    total.keepContentSeconds = Math.min(total.keepContentSeconds, page.keepContentSeconds);
+    onProgress?.(total.manifests);
+    last = page.next;
+  } while (last);
+  return total;
+}
+
+/** Returns the tags of one image, or those of the comma-separated `names` that exist, in natural order. */
+export const fetchTagMarks = (filter: { repository: string; digest?: string; names?: string }, signal: AbortSignal) =>
+  requestJson<{ tags: { name: string; immutable: boolean }[]; truncated: boolean }>(
+    withQuery('/v2/_hansa/tags', filter),
+    { signal },
+  );
+
+/** Returns those of `names` that a rule keeps from being moved or deleted. */
+export async function fetchImmutable(repository: string, names: string[], signal: AbortSignal) {
+  if (names.length === 0) return [];
+  const { tags } = await fetchTagMarks({ repository, names: names.join(',') }, signal);
+  return tags.filter(({ immutable }) => immutable).map(({ name }) => name);
+}
