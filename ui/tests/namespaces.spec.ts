@@ -199,7 +199,7 @@ test('each caller sees only what it may do', async ({ page }) => {
   await expect(button(page, 'Delete the namespace')).toHaveCount(0);
   await button(page, 'Edit the settings').click();
   await expect(field(page, 'Quota')).toHaveCount(0);
-  await page.getByLabel('Public').check();
+  await field(page, 'Visibility').selectOption('public');
   await page.getByLabel('Keep overwritten').fill('30d');
   await submit(page, 'Save');
   await expect(main(page)).toContainText(/Kept for 30 days.*10.0 kB/);
@@ -210,7 +210,7 @@ test('each caller sees only what it may do', async ({ page }) => {
   await expect(tabs(page)).toHaveCount(0);
 });
 
-test('an administrator sets the quota, and deletes only an empty namespace', async ({ page }) => {
+test('an administrator sets the quota, and deletes, restores and purges a namespace', async ({ page }) => {
   await logIn(page, 'root', 'root-secret', '/namespaces/shop/settings');
   await button(page, 'Edit the settings').click();
   await field(page, 'Quota').fill('');
@@ -219,8 +219,8 @@ test('an administrator sets the quota, and deletes only an empty namespace', asy
   await expect(main(page)).toContainText('No limit');
   await expectUsable(page);
   await button(page, 'Delete the namespace').click();
-  await button(page, 'Delete').click();
-  await expect(page.getByRole('alert')).toContainText('shop/orders');
+  await expect(page.getByRole('dialog')).toContainText(/immutable/);
+  await expect(button(page, 'Delete')).toHaveCount(0);
 
   await page.request.post('v2/_hansa/namespaces', { headers, data: { name: 'empty' } });
   await page.goto('namespaces/empty/settings');
