@@ -64,6 +64,25 @@ class OneSlowDiskTest(ct.SharedCluster):
 
 
 @pytest.mark.nightly
+class FrozenDisksTest(ct.TestCase):
+    def test_pulls_are_stale_before_stretched_deadlines_end(self):
+        cluster = self.cluster(kind=slow_machines.SlowCluster)
+        for before, count in ((0, 3), (0, 2), (0.5, 3)):
+            cluster.delay_syncs(before)
+            cluster.wait(lambda: push_and_pull(cluster.nodes) is None, SECONDS, 'pushes work', pause=1)
+            with contextlib.ExitStack() as stack:
+                client = stack.enter_context(contextlib.closing(ct.Node(cluster.urls[-1], SECONDS)))
+                digest, _ = client.push_image('app', 'kept', layers=1)
+                for node in cluster.nodes[:count]:
+                    stack.enter_context(node.machine.frozen_disk())
+                with contextlib.suppress(OSError):  # A write makes the voters wait for their disks.
+                    cluster.nodes[0].etcd_call('/v3/maintenance/alarm', {}, timeout=0.5)
+                ht.wait_for(lambda: client.tag('app', 'kept') == (digest, True), SECONDS, 'pulls are stale')
+                # The reason shows that the disks have ended the wait, and no deadline.
+                assert b'its disks do not respond' in client.expect(503, 'GET', '/v2/app/manifests/absent').body
+
+
+@pytest.mark.nightly
 @pytest.mark.timeout(2000)
 class AllDisksSlowTest(ct.TestCase):
     def test_disks_that_slow_down_together_fail_nothing(self):

@@ -120,6 +120,8 @@ class ManagedEtcd {
   std::string status_json() const;
   // Counts the voters of the latest poll, without learners. Returns nullopt before the first poll.
   std::optional<VoterCount> voter_count() const;
+  // Returns the nodes of those voters.
+  std::vector<std::string> voter_nodes() const;
   // Returns a description of each problem with the voters.
   std::vector<std::string> degraded() const;
   // Returns the nodes whose voters are needed for a quorum.

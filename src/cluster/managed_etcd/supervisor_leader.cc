@@ -398,6 +398,15 @@ std::optional<VoterCount> ManagedEtcd::voter_count() const {
   return count;
 }
 
+std::vector<std::string> ManagedEtcd::voter_nodes() const {
+  const MutexLock guard(mutex_);
+  std::vector<std::string> nodes;
+  for (const auto& voter : cluster_.voters) {
+    if (!voter.learner) nodes.push_back(voter.name);
+  }
+  return nodes;
+}
+
 std::vector<std::string> ManagedEtcd::degraded() const {
   const MutexLock guard(mutex_);
   return managed_etcd::degraded(cluster_);

@@ -163,6 +163,7 @@ void ClusterBootstrap::prepare_metadata() {
   options.check_space = [headroom](std::uint64_t bytes) { return headroom.check(bytes); };
   etcd_reserve_.emplace(env_.disk, env_.clock, env_.log, options.etcd.data_dir);
   options.before_restart = [this] { etcd_reserve_->before_start(); };
+  voter_disks_ = std::make_unique<managed_etcd::VoterDisks>(env_.disk, env_.clock, options.node, options.etcd.data_dir);
   etcd_ = std::make_unique<managed_etcd::ManagedEtcd>(
       managed_etcd::ManagedEtcd::Ports{.disk = env_.disk,
                                        .clock = env_.clock,
@@ -235,6 +236,8 @@ Result<void> ClusterBootstrap::open_peers() {
   HANSA_TRY(peers_, peer::HttpPeers::make(env_.loops, env_.random, std::move(options),
                                           [this](const io::NodeId& id) { return peer_directory_.find(id); }));
   serve_address_checks(*peers_);
+  const auto report_disk = [this](io::NodeId, io::PeerRequest) { return voter_disks_->answer(); };
+  if (etcd_) peers_->serve_always(managed_etcd::voter_disk_verb, report_disk);
   peer::JoinHandler join = [this](std::string request, std::string client) {
     return handle_join(std::move(request), std::move(client));
   };
@@ -255,6 +258,7 @@ node::ClusterOptions ClusterBootstrap::options() const {
   }
   if (etcd_) out.voters = [supervisor = etcd_.get()] { return voter_status_of(*supervisor); };
   if (etcd_) out.own_voter = [supervisor = etcd_.get()] { return own_voter_of(*supervisor); };
+  if (etcd_) out.disks_frozen = [this] { return voter_disks_->prevent_quorum(*peers_, etcd_->voter_nodes()); };
   out.url = config_.cluster.url;
   out.peer = config_.cluster.peer;
   if (directory_) out.cluster = directory_->cluster;

@@ -14,6 +14,7 @@
 #include "base/io/scope.h"
 #include "base/metrics/server_metrics.h"
 #include "cluster/managed_etcd/supervisor.h"
+#include "cluster/managed_etcd/voter_disks.h"
 #include "host/bootstrap/address_check.h"
 #include "host/bootstrap/cluster_join.h"
 #include "host/bootstrap/cluster_settings.h"
@@ -90,6 +91,7 @@ class ClusterBootstrap final : public MemberBootstrap {
   std::unique_ptr<meta::etcd::GrpcRuntime> runtime_;
   std::optional<EtcdReserve> etcd_reserve_;  // Only with a managed etcd.
   std::unique_ptr<managed_etcd::ManagedEtcd> etcd_;
+  std::unique_ptr<managed_etcd::VoterDisks> voter_disks_;
   node::PeerDirectory peer_directory_;
   std::unique_ptr<peer::HttpPeers> peers_;
   std::unique_ptr<HttpUrlProber> url_prober_;

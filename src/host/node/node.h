@@ -133,6 +133,7 @@ struct ClusterOptions {
   std::map<std::string, std::string> rules;                                  // See host/server/shared_rules.h.
   std::function<VoterSummary()> voters = nullptr;                            // Null if etcd is managed externally.
   std::function<OwnVoter()> own_voter = nullptr;                             // Likewise.
+  std::function<io::Task<bool>()> disks_frozen = nullptr;                    // Likewise. See meta::etcd::StoreOptions.
   io::Duration stop_delay{};  // The least time for which a draining node stays a member while it reports not ready.
   // Optional. Runs once the metadata store responds and before the node writes to it. An error ends the start.
   std::function<io::Task<Result<void>>()> admit = nullptr;

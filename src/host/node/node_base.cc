@@ -77,6 +77,7 @@ meta::etcd::StoreOptions NodeBase::etcd_options() const {
   options.prefix = options_.cluster->prefix;
   options.quota_bytes = options_.cluster->quota;
   options.managed = options_.cluster->voters != nullptr;
+  options.disks_frozen = options_.cluster->disks_frozen;
   options.view.path = options_.root + "/view.db";
   options.own_thread = options_.own_metadata_thread;
   options.history_bytes = options_.history_bytes;

@@ -31,6 +31,7 @@ bool ObservedStore::note_attempt(const Result<meta::BarrierResult>& result) {
   const io::MonotonicTime now = clock_.monotonic();
   const io::Duration gap = std::min(now - std::exchange(last_failure_, now), max_counted_gap);
   failed_for_ = failing_.exchange(true) ? failed_for_ + gap : io::Duration::zero();
+  if (failed_for_ < outage_after && store_.health().frozen) failed_for_ = outage_after;
   return failed_for_ < outage_after;
 }
 

@@ -28,7 +28,7 @@ struct PoolSizes {
   std::size_t maintenance = 1;
   std::size_t names = 4;
   std::size_t programs = 1;
-  std::size_t probes = 3;  // One for each kind, because a probe may hang.
+  std::size_t probes = 4;  // One for each kind, because a probe may hang.
 };
 
 class Loop;  // Defined in native.h.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 namespace hansa::meta::etcd {
 namespace {
@@ -15,6 +16,7 @@ constexpr std::size_t members_per_measurement_pause = 10;
 constexpr io::Duration min_read_delay = std::chrono::seconds(1);
 constexpr io::Duration max_read_delay = std::chrono::seconds(5);
 constexpr io::Duration leader_check_interval = std::chrono::milliseconds(400);
+constexpr io::Duration disk_check_interval = std::chrono::milliseconds(200);
 
 }  // namespace
 
@@ -34,21 +36,23 @@ io::Task<void> LatencyMonitor::run() {
   while (!context.cancelled() && co_await late_.wait()) {
     io::TaskScope scope(context.executor());
     scope.spawn("etcd quorum", watch_quorum());
+    if (ports_.disks_frozen) scope.spawn("etcd disks", watch_disks());
     co_await measure_while_slow();
     co_await scope.close();
     has_quorum_ = false;
+    frozen_ = false;
   }
 }
 
 io::Task<void> LatencyMonitor::measure_while_slow() {
-  io::MonotonicTime measured_at = ports_.clock.monotonic();
-  if (!failed_) undecided_until_ = measured_at + max_wait_for_latency;
+  measured_at_ = ports_.clock.monotonic();
+  if (!failed_) undecided_until_ = measured_at_ + max_wait_for_latency;
   io::Duration unanswered{};  // The time of the measurements that have failed in a row although etcd had a leader.
   do {
     // A change of the leader loses the write, so a known latency limits the wait for it.
     const bool known = !failed_ && ports_.endpoints.is_slow();
     const io::Duration attempt = std::min(ports_.endpoints.stretched(attempt_deadline), max_measured_latency);
-    // Voters with frozen disks still name a leader, so only this limit ends the stretching for them (P6).
+    // Voters with frozen disks still name a leader, so on an external etcd only this limit ends the stretching.
     const io::Duration limit = ports_.endpoints.is_slow() ? attempt + max_wait_for_latency : max_measured_latency;
     const io::MonotonicTime began = ports_.clock.monotonic();
     const auto sample = co_await measure(known ? attempt : std::max(limit - unanswered, max_wait_for_latency));
@@ -56,17 +60,17 @@ io::Task<void> LatencyMonitor::measure_while_slow() {
     if (unanswered >= limit) samples_.clear();
     failed_ = !sample;
     if (sample) {
-      measured_at = ports_.clock.monotonic();
+      measured_at_ = ports_.clock.monotonic();
       samples_.push_back(*sample);
       if (samples_.size() > max_latency_samples) samples_.pop_front();
     }
-    if (sample ? *sample < fast_latency : ports_.clock.monotonic() - measured_at > latency_lifetime) samples_.clear();
+    if (sample ? *sample < fast_latency : ports_.clock.monotonic() - measured_at_ > latency_lifetime) samples_.clear();
     publish();
     undecided_until_ = io::MonotonicTime();
     if (sample && samples_.size() == 1) continue;  // A single pause of etcd should stretch deadlines only briefly.
     const auto pauses = static_cast<int>(1 + ports_.members() / members_per_measurement_pause);
     if (!co_await io::sleep_for(measurement_pause * pauses)) break;
-  } while (!samples_.empty());
+  } while (!samples_.empty() || frozen_);
 }
 
 io::Task<std::optional<io::Duration>> LatencyMonitor::measure(io::Duration deadline) {
@@ -115,10 +119,7 @@ io::Task<void> LatencyMonitor::watch_quorum() {
     std::size_t missing = channels.size() / 2 + 1;
     for (const auto& channel : channels) scope.spawn("etcd leader", check_leader_at(channel, &missing));
     co_await scope.join();
-    if (missing == 0) continue;
-    has_quorum_ = false;
-    publish();
-    if (writes_ != nullptr) writes_->cancel();  // The length of an outage is no latency.
+    if (missing > 0) lose_quorum();
   } while (co_await io::sleep_for(leader_check_interval));
 }
 
@@ -131,8 +132,27 @@ io::Task<void> LatencyMonitor::check_leader_at(std::shared_ptr<Channel> channel,
     ports_.on_switch();
   }
   if (!led || *missing == 0 || --*missing > 0) co_return;
-  has_quorum_ = true;
+  has_quorum_ = !frozen_;
   publish();
+}
+
+io::Task<void> LatencyMonitor::watch_disks() {
+  bool suspected = false;  // After a pause of the voters' machines, any fsync seems overdue for a moment.
+  while (co_await io::sleep_for(disk_check_interval)) {
+    if (writes_ == nullptr && samples_.empty() && !failed_ && !frozen_) continue;  // etcd has proved to be fast.
+    const bool reported = co_await ports_.disks_frozen();
+    const bool confirmed = std::exchange(suspected, reported) && reported;
+    frozen_ = confirmed && ports_.clock.monotonic() - measured_at_ >= frozen_after;
+    if (!frozen_) continue;
+    lose_quorum();
+    ports_.on_frozen();
+  }
+}
+
+void LatencyMonitor::lose_quorum() {
+  has_quorum_ = false;
+  publish();
+  if (writes_ != nullptr) writes_->cancel();  // The length of an outage is no latency.
 }
 
 void LatencyMonitor::publish() {

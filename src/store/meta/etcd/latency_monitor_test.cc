@@ -20,6 +20,7 @@ class SlowEtcdTest : public ::testing::Test {
     for (const char* name : {"one", "two", "three"}) options_.endpoints.emplace_back().endpoint = name;
     options_.view.path = "/data/view.db";
     options_.own_thread = false;
+    options_.disks_frozen = [this]() -> io::Task<bool> { co_return frozen_; };
     store_ = Store::open(disk_, clock_, random_, log_, executor_, etcd_.channels(), options_, {}).value();
     ASSERT_TRUE(sim::run(world_, executor_, store_->ready()));
   }
@@ -44,6 +45,7 @@ class SlowEtcdTest : public ::testing::Test {
   sim::SimRandom random_{4};
   NullLogger log_;
   sim::EtcdModel etcd_{world_};
+  bool frozen_ = false;
   StoreOptions options_;
   std::unique_ptr<Store> store_;
 };
@@ -69,6 +71,29 @@ TEST_F(SlowEtcdTest, LostQuorumFailsABarrierWithinTheFixedDeadline) {
   EXPECT_FALSE(passes_barrier());
   EXPECT_LE(world_.now() - began, options_.barrier_deadline);
   EXPECT_EQ(store_->health().slow_commit, 0s);
+}
+
+TEST_F(SlowEtcdTest, FrozenDisksEndTheStretchingAlthoughTheVotersNameALeader) {
+  slow_down();
+  etcd_.commit_time = 1h;
+  frozen_ = true;
+  const auto began = world_.now();
+  EXPECT_FALSE(commits());
+  EXPECT_FALSE(passes_barrier());
+  EXPECT_TRUE(store_->health().frozen);
+  EXPECT_LE(world_.now() - began, frozen_after + 3 * attempt_deadline);
+  world_.run_for(5min);
+  EXPECT_TRUE(store_->health().frozen);
+  etcd_.commit_time = {};
+  frozen_ = false;
+  world_.run_for(2s);
+  EXPECT_TRUE(commits());
+}
+
+TEST_F(SlowEtcdTest, ReportOfFrozenDisksDoesNotCountWhileEtcdCommits) {
+  etcd_.commit_time = 500ms;
+  frozen_ = true;
+  for (int i = 0; i < 20; ++i) EXPECT_TRUE(commits());
 }
 
 TEST_F(SlowEtcdTest, FrozenEndpointStretchesNothing) {

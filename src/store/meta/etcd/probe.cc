@@ -23,6 +23,10 @@ constexpr std::string_view corrupt_store =
 // pull.
 constexpr io::Duration short_outage = std::chrono::seconds(5);
 
+Error frozen_disks_error() {
+  return make_error(ErrorCode::unavailable, "etcd has no quorum because its disks do not respond; try again later");
+}
+
 bool is_refusal(const Error& error) {
   return error.code == ErrorCode::unsupported || error.code == ErrorCode::unauthenticated ||
          error.code == ErrorCode::denied;
@@ -51,6 +55,11 @@ void EtcdStore::set_reachable(bool reachable) {
   if (changed && !reachable) log_.warn("the metadata store is unreachable");
 }
 
+void EtcdStore::fail_on_frozen_disks() {
+  set_reachable(false);
+  waiting_.answer(0, waiting_.newest(), frozen_disks_error());
+}
+
 void EtcdStore::wake_probe() {
   const MutexLock guard(health_mutex_);
   probe_requested_ = true;
@@ -59,6 +68,7 @@ void EtcdStore::wake_probe() {
 
 std::optional<Result<void>> EtcdStore::known_availability() const {
   if (closed_) return make_error(ErrorCode::unavailable, "this node is stopping");
+  if (latency_.is_frozen()) return frozen_disks_error();
   const MutexLock guard(health_mutex_);
   if (refusal_) return *refusal_;
   if (health_.reachable) return Result<void>{};

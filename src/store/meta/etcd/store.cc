@@ -31,7 +31,9 @@ EtcdStore::EtcdStore(io::Disk& disk, io::Clock& clock, io::Random& random, Logge
                 .endpoints = endpoints_,
                 .empty_write = head_read_via_log(options_.prefix),
                 .members = options_.members,
-                .on_switch = [this] { watch_current_endpoint(); }}),
+                .on_switch = [this] { watch_current_endpoint(); },
+                .disks_frozen = options_.disks_frozen,
+                .on_frozen = [this] { fail_on_frozen_disks(); }}),
       feed_(std::make_shared<Feed>(options_.history, options_.history_bytes)),
       feed_thread_(options_.own_thread),
       alarms_(disk, random, log, feed_thread_, options_.view.path + ".alarm"),
@@ -238,6 +240,7 @@ StoreHealth EtcdStore::health() const {
   const SpaceState space = space_.state();
   const MutexLock guard(health_mutex_);
   StoreHealth health = health_;
+  health.frozen = latency_.is_frozen();
   health.alarm = std::move(alarm);
   health.diverged = std::move(diverged);
   health.out_of_space = space.full;

@@ -20,6 +20,7 @@ namespace hansa::meta {
 
 struct StoreHealth {
   bool reachable = false;     // The last barrier or probe succeeded.
+  bool frozen = false;        // etcd's disks have been frozen for so long that the outage needs no confirmation.
   bool passed_once = false;   // This process has completed a barrier.
   io::BootTime last_barrier;  // When the last successful barrier began.
   Revision applied = 0;       // The revision of the view.
