@@ -1,4 +1,5 @@
 """Tests a cluster whose etcd has slow or frozen disks."""
+import base64
 import concurrent.futures
 import contextlib
 import itertools
@@ -90,6 +91,25 @@ class AllDisksSlowTest(ct.TestCase):
         for seconds in (0, 2, 0):
             cluster.delay_syncs(seconds)
             push_and_pull(cluster.nodes)
+
+    def test_restart_outwaits_a_lease_that_slow_disks_have_lengthened(self):
+        cluster = self.cluster(kind=slow_machines.SlowCluster)
+        leader = cluster.wait_leader()
+        followers = [node for node in cluster.nodes if node is not leader]
+
+        def lease_of(node):
+            key = base64.b64encode(f'hansa/alive/{node.id}'.encode()).decode()
+            found = leader.etcd_call('/v3/kv/range', {'key': key, 'serializable': True}, timeout=SECONDS)
+            return {'ID': found['kvs'][0]['lease'] if 'kvs' in found else 0}
+
+        def has_long_lease(node):
+            return int(leader.etcd_call('/v3/lease/timetolive', lease_of(node), timeout=SECONDS).get('TTL', 0)) > 17
+        for node, etcd in zip(followers, (False, True)):
+            cluster.delay_syncs(2)
+            cluster.wait(lambda: has_long_lease(node), SECONDS, 'the lease is long', pause=0.5)
+            cluster.kill(node.number, etcd=etcd)
+            cluster.delay_syncs(0)
+            cluster.start(node.number)
 
     def test_running_cluster_adapts_its_elections_to_two_seconds_per_fsync(self):
         cluster = self.cluster(kind=slow_machines.SlowCluster)

@@ -182,7 +182,7 @@ Result<Plan> plan_bootstrap(const Planning& planning, std::string_view id, const
 // new disk or was gone. A draining node keeps draining. Fails with ErrorCode::conflict while another process is alive
 // as `id`, and with ErrorCode::denied if this disk was drained.
 Result<Plan> plan_node_start(const Planning& planning, std::string_view id, const NodeRecord& node,
-                             meta::LeaseId lease = 0);
+                             meta::LeaseId lease = 0, io::Duration added_ttl = {});
 // Begins the tick after `current`. The plan is empty if another node already did. REQUIRES: `tick_length` has passed on
 // the caller's monotonic clock.
 Result<Plan> plan_tick(const Planning& planning, TickNumber current, io::Duration tick_length);

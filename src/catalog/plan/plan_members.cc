@@ -65,8 +65,8 @@ Result<Plan> plan_bootstrap(const Planning& planning, std::string_view id, const
   return std::move(draft).plan();
 }
 
-Result<Plan> plan_node_start(const Planning& planning, std::string_view id, const NodeRecord& node,
-                             meta::LeaseId lease) {
+Result<Plan> plan_node_start(const Planning& planning, std::string_view id, const NodeRecord& node, meta::LeaseId lease,
+                             io::Duration added_ttl) {
   HANSA_TRY(const Revision alive, planning.view.mod_of(keys::alive(id)));
   if (alive != 0) {
     return make_error(ErrorCode::conflict, "the liveness lease of node " + std::string(id) +
@@ -94,6 +94,7 @@ Result<Plan> plan_node_start(const Planning& planning, std::string_view id, cons
   HANSA_RETURN_IF_ERROR(claim_addresses(planning, id, node.addresses, draft));
   AliveRecord first;
   first.boot = node.boot;
+  first.added_ttl_ms = io::milliseconds_in(added_ttl);
   if (record.state == NodeState::draining) first.may_leave_at = 0;  // This process has not consented to leave yet.
   draft.replace(keys::alive(id), 0, first, lease);
   // A node that left, or has a new disk, returns as a new member, so its old watermark is invalid.

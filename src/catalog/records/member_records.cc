@@ -85,6 +85,7 @@ void for_fields(Is<AliveRecord> auto& record, auto field) {
   field("sent", record.sent);
   field("received", record.received);
   field.sparse("may_leave_at", record.may_leave_at);
+  field.sparse("added_ttl_ms", record.added_ttl_ms);
   field.sparse("full", record.full);
   field.sparse("surplus", record.surplus);
   field.sparse("surplus_bytes", record.surplus_bytes);

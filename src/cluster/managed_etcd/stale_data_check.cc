@@ -1,5 +1,7 @@
 #include "cluster/managed_etcd/stale_data_check.h"
 
+#include <algorithm>
+
 #include "base/io/wait.h"
 #include "catalog/records/member_records.h"
 #include "catalog/records/records.h"
@@ -25,6 +27,8 @@ io::Task<Result<NodeRecords>> read_node_records(meta::etcd::Channel* channel, st
   HANSA_CO_TRY(seen.watermark, co_await read_one(channel, prefix + catalog::keys::watermark(id), deadline));
   HANSA_CO_TRY(const auto lease, co_await read_one(channel, prefix + catalog::keys::alive(id), deadline));
   seen.alive = lease.has_value();
+  if (lease)
+    seen.added_ttl = catalog::decode<catalog::AliveRecord>(lease->value).value_or(catalog::AliveRecord()).added_ttl();
   co_return seen;
 }
 
@@ -38,8 +42,8 @@ io::Task<Result<bool>> confirm_lease_with_quorum(Channels others, std::string al
   co_return false;
 }
 
-io::Task<Result<DataVerdict>> check_once(Channels others, std::string prefix, LocalIdentity own,
-                                         io::Duration deadline) {
+io::Task<Result<DataVerdict>> check_once(Channels others, std::string prefix, LocalIdentity own, io::Duration deadline,
+                                         io::Duration* added_ttl) {
   const std::string alive = prefix + catalog::keys::alive(own.node);
   bool old = false;
   bool lease_exists = false;
@@ -48,6 +52,7 @@ io::Task<Result<DataVerdict>> check_once(Channels others, std::string prefix, Lo
     if (!seen && seen.error().code == ErrorCode::cancelled) co_return seen.error();
     if (!seen) continue;
     lease_exists = lease_exists || seen->alive;
+    *added_ttl = std::max(*added_ttl, seen->added_ttl);
     HANSA_CO_TRY(const DataVerdict verdict,
                  classify_data(own, {.node = seen->node, .watermark = seen->watermark, .alive = false}));
     old = old || verdict == DataVerdict::old_copy;
@@ -75,9 +80,11 @@ Result<DataVerdict> classify_data(const LocalIdentity& own, const NodeRecords& s
 io::Task<Result<DataVerdict>> check_with_voters(Channels others, std::string prefix, LocalIdentity own,
                                                 bool slow_disk) {
   const int factor = slow_disk ? slow_stale_check_factor : 1;
+  io::Duration added_ttl{};
   for (io::Duration waited{};; waited += recheck_interval) {
-    HANSA_CO_TRY(const DataVerdict verdict, co_await check_once(others, prefix, own, stale_check_deadline * factor));
-    if (verdict != DataVerdict::in_use || waited >= lease_expiry_timeout * factor) co_return verdict;
+    HANSA_CO_TRY(const DataVerdict verdict,
+                 co_await check_once(others, prefix, own, stale_check_deadline * factor, &added_ttl));
+    if (verdict != DataVerdict::in_use || waited >= lease_expiry_timeout * factor + added_ttl) co_return verdict;
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(recheck_interval));
   }
 }

@@ -25,7 +25,7 @@
 namespace hansa::managed_etcd {
 
 inline constexpr io::Duration stale_check_deadline = std::chrono::seconds(1);  // The deadline of each read.
-// How long to wait for the liveness lease of this node's previous process to expire.
+// How long to wait for the liveness lease of this node's previous process to expire, plus AliveRecord::added_ttl().
 inline constexpr io::Duration lease_expiry_timeout = std::chrono::seconds(12);
 // Both are this many times longer if the local disk is slow, because those of the other voters may be slow too.
 inline constexpr int slow_stale_check_factor = 10;
@@ -48,6 +48,7 @@ struct NodeRecords {
   std::optional<meta::KeyValue> node;
   std::optional<meta::KeyValue> watermark;
   bool alive = false;
+  io::Duration added_ttl{};  // See catalog::AliveRecord.
 };
 
 enum class DataVerdict : std::uint8_t {

@@ -1,5 +1,7 @@
 #include "cluster/membership/member_driver.h"
 
+#include <algorithm>
+
 #include "base/io/wait.h"
 #include "cluster/membership/scaling.h"
 
@@ -74,13 +76,16 @@ MemberDriver::MemberDriver(meta::MetadataStore& store, catalog::Catalog& catalog
 io::Task<Result<void>> MemberDriver::start(catalog::NodeRecord record) {
   record_ = OwnRecord(std::move(record));
   io::Duration waited{};
+  io::Duration limit = registration_timeout;
   while (true) {
+    const auto previous = catalog_.read(&catalog::Snapshot::alive, id_);
+    if (previous && *previous) limit = std::max(limit, registration_timeout + (*previous)->record.added_ttl());
     auto started = co_await try_start();
     const auto is_transient = [](ErrorCode code) {
       return code == ErrorCode::conflict || code == ErrorCode::unavailable || code == ErrorCode::ambiguous;
     };
     const bool may_retry = !started && is_transient(started.error().code);
-    if (!may_retry || waited > registration_timeout) co_return started;
+    if (!may_retry || waited > limit) co_return started;
     if (waited == io::Duration::zero()) {
       log_.info("waiting to register this node with the cluster", {{"error", started.error().message}});
     }
@@ -91,8 +96,9 @@ io::Task<Result<void>> MemberDriver::start(catalog::NodeRecord record) {
 
 io::Task<Result<void>> MemberDriver::try_start() {
   HANSA_CO_TRY(lease_, co_await store_.lease(alive_ttl));
-  catalog::Planner plan = [id = id_, record = record_.get(), lease = lease_->id()](const catalog::Planning& planning) {
-    return plan_node_start(planning, id, record, lease);
+  catalog::Planner plan = [id = id_, record = record_.get(), lease = lease_->id(),
+                           added = lease_->added_ttl()](const catalog::Planning& planning) {
+    return plan_node_start(planning, id, record, lease, added);
   };
   auto started = co_await catalog_.submit(std::move(plan));
   // The lease may have been granted before the store knew how slow it is.
@@ -186,6 +192,7 @@ io::Task<Result<void>> MemberDriver::publish_liveness(bool force) {
     HANSA_CO_TRY(auto granted, co_await store_.lease(alive_ttl));
     previous = std::exchange(lease_, std::move(granted));
   }
+  load.added_ttl_ms = io::milliseconds_in(lease_->added_ttl());
   catalog::Planner plan = [this, load, lease = lease_->id()](const catalog::Planning& planning) {
     return plan_alive(planning, id_, load, lease);
   };

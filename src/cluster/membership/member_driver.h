@@ -31,7 +31,8 @@ inline constexpr io::Duration alive_ttl = std::chrono::seconds(2);
 // How often the load figures are published, if they have changed. It is scaled in a large cluster (scaling.h).
 inline constexpr io::Duration alive_interval = std::chrono::seconds(2);
 inline constexpr io::Duration layout_interval = std::chrono::milliseconds(500);
-// How long start() retries, which lets the liveness lease of the previous run expire.
+// How long start() retries, which lets the liveness lease of the previous run expire. AliveRecord::added_ttl()
+// lengthens it.
 inline constexpr io::Duration registration_timeout = std::chrono::seconds(12);
 
 class MemberDriver {

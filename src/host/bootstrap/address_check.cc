@@ -124,8 +124,9 @@ io::Task<Result<bool>> AddressCheck::examine_until_decided() {
     }
     if (objection->kind == Objection::Kind::failed_probe) ++failed_probes;
     const io::Duration waited = ports_.clock.monotonic() - began;
-    const bool exhausted = unattended_ ? waited > cached_name_lifetime
-                                       : failed_probes == max_failed_probes || waited > address_check_timeout;
+    const bool exhausted =
+        unattended_ ? waited > cached_name_lifetime
+                    : failed_probes == max_failed_probes || waited > address_check_timeout + roster->added_ttl;
     if (objection->kind == Objection::Kind::certain || exhausted) {
       co_return make_error(ErrorCode::conflict, Subject::config,
                            "the cluster refuses this node's addresses: " + objection->reason);

@@ -56,6 +56,9 @@ io::Task<Result<Roster>> read_roster_at(const RosterQuery& query, meta::etcd::Ch
     }
     const auto lease = std::ranges::find(leases.values, query.prefix + catalog::keys::alive(id), &meta::KeyValue::key);
     roster.others.push_back({.id = id, .addresses = record.addresses, .alive = lease != leases.values.end()});
+    if (lease == leases.values.end()) continue;
+    const auto alive = catalog::decode<catalog::AliveRecord>(lease->value);
+    if (alive) roster.added_ttl = std::max(roster.added_ttl, alive->added_ttl());
   }
   if (roster.unchanged && query.etcd) {
     HANSA_CO_TRY(roster.unchanged, co_await has_known_etcd_addresses(query, *channel, endpoint, deadline));

@@ -19,6 +19,7 @@ struct RosterMember {
 
 struct Roster {
   std::vector<RosterMember> others;  // The other members that have not left.
+  io::Duration added_ttl{};          // The longest AliveRecord::added_ttl() among them.
   // Whether this node is a member already and the cluster knows it by its configured addresses, including etcd's.
   bool unchanged = false;
 };

@@ -394,7 +394,9 @@ io::Task<Result<std::string>> ClusterRuntime::forget(std::string id) {
   const auto is_expiring = [&](const cluster::MemberState& member) {
     return member.id.value() == id && member.alive && !watch_->responds(member.id);
   };
-  for (io::Duration waited{}; waited < parts_.store.stretched(max_lease_wait); waited += lease_poll_interval) {
+  const auto alive = parts_.catalog.read(&catalog::Snapshot::alive, id);
+  const io::Duration added = alive && *alive ? (*alive)->record.added_ttl() : io::Duration();
+  for (io::Duration waited{}; waited < parts_.store.stretched(max_lease_wait) + added; waited += lease_poll_interval) {
     if (std::ranges::none_of(members_->members(), is_expiring)) break;
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(lease_poll_interval));
   }

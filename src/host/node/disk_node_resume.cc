@@ -86,7 +86,7 @@ io::Task<Result<void>> DiskNode::confirm_resumed_start() {
     HANSA_CO_RETURN_IF_ERROR(co_await catalog_->barrier());
     HANSA_CO_TRY(const auto alive, catalog_->read(&catalog::Snapshot::alive, identity_.node));
     if (!alive) break;
-    if (waited > catalog_->stretched(cluster::registration_timeout)) {
+    if (waited > catalog_->stretched(cluster::registration_timeout) + alive->record.added_ttl()) {
       co_return make_error(ErrorCode::conflict,
                            "another process is alive as node " + identity_.node + "; stop one of them");
     }

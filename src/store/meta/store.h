@@ -125,6 +125,8 @@ class Lease {
   virtual bool alive() const = 0;
   // Returns true if the store has become so much slower or faster that a new lease would get a very different TTL.
   virtual bool is_outdated() const { return false; }
+  // Returns by how much the TTL exceeds the requested one, because the store was slow.
+  virtual io::Duration added_ttl() const { return {}; }
 };
 
 // Ends the subscription when it is destroyed. After the destructor returns, no call of the listener is in progress.

@@ -46,6 +46,7 @@ class EtcdLease final : public Lease {
     const io::Duration now = ttl_to_grant(wanted_, store_.endpoints_);
     return now > 2 * ttl_ || 2 * now <= ttl_;
   }
+  io::Duration added_ttl() const override { return ttl_ - wanted_; }
 
   void start_renewal() {
     store_.executor_.post([store = &store_, id = id_, ttl = ttl_, state = state_] {
