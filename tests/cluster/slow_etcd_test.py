@@ -121,6 +121,14 @@ class AllDisksSlowTest(ct.TestCase):
         push_and_pull(others)
         cluster.hansa('cluster', 'forget', leader.id, others[0].config)
 
+    def test_slow_voters_replace_a_leader_whose_disk_is_frozen(self):
+        cluster = self.cluster(kind=slow_machines.SlowCluster)
+        leader = cluster.wait_leader()
+        others = [node for node in cluster.nodes if node is not leader]
+        cluster.delay_syncs(2)
+        with leader.machine.frozen_disk():
+            cluster.wait(lambda: push_and_pull(others) is None, SECONDS, 'pushes work again', pause=1)
+
     def test_cluster_forms_serves_and_restarts_with_two_seconds_per_fsync(self):
         cluster = self.cluster(kind=slow_machines.SlowCluster, sync_delay=2)
         push_and_pull(cluster.nodes, 3_000_000)

@@ -338,15 +338,15 @@ Result<bool> EtcdProcess::has_data() {
   return info.error();
 }
 
-Result<void> EtcdProcess::start(EtcdStart start, const std::string& members) {
+Result<void> EtcdProcess::start(EtcdStart start, const std::string& members, std::optional<io::Duration> election) {
   if (running()) return make_error(ErrorCode::exists, "etcd is already running in " + settings_.data_dir);
   HANSA_RETURN_IF_ERROR(disk_.make_directories(settings_.data_dir));
   HANSA_TRY(const std::string known, version());
   constexpr std::string_view three = "3.";
   unsigned minor = 0;
   if (known.starts_with(three)) std::from_chars(known.data() + three.size(), known.data() + known.size(), minor);
-  auto arguments =
-      etcd_arguments(settings_, start, members, minor, has_slow_disk() ? slow_election_timeout : election_timeout);
+  if (!election) election = has_slow_disk() ? slow_election_timeout : election_timeout;
+  auto arguments = etcd_arguments(settings_, start, members, minor, *election);
   const auto log = disk_.info(path("etcd.log"));
   // A failure to rotate the log must not prevent etcd from starting.
   if (log && log->size > rotate_log_size)

@@ -101,7 +101,8 @@ class EtcdProcess {
   // Starts etcd. This may rotate the log, so call lost_raft_entries() first. Fails with ErrorCode::exists if etcd is
   // already running, with ErrorCode::unavailable and the end of the log if it exits at once, and with a disk error if
   // its process id cannot be saved. A failed call leaves no new process running.
-  Result<void> start(EtcdStart start, const std::string& members);
+  // Without `election`, the speed of the disk selects the election timeout.
+  Result<void> start(EtcdStart start, const std::string& members, std::optional<io::Duration> election = std::nullopt);
   // Sends SIGTERM, sends SIGKILL after `timeout`, and waits for etcd to exit.
   Result<void> stop(io::Duration timeout);
   // Returns true if etcd exited because its data lacks Raft entries that it had acknowledged. The data was then

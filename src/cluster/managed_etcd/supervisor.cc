@@ -32,6 +32,10 @@ bool may_lengthen_elections(const ClusterState& cluster, const std::string& node
   const auto& voters = cluster.voters;
   if (std::ranges::none_of(voters, &Voter::has_leader)) return std::ranges::any_of(voters, &Voter::responding);
   const auto votes = [](const Voter& voter) { return voter.responding && voter.has_leader && !voter.learner; };
+  // A former leader whose disk is frozen, or a learner, may go on naming a leader.
+  const auto own = std::ranges::find(voters, node, &Voter::name);
+  const bool has_quorum = 2 * std::ranges::count_if(voters, votes) > std::ranges::count(voters, false, &Voter::learner);
+  if (!has_quorum) return own != voters.end() && own->responding && !own->has_leader;
   if (!writes_time_out || voters.size() < 3 || !std::ranges::all_of(voters, votes)) return false;
   const auto rank = [](const Voter& voter) { return std::pair(voter.leader, voter.id); };
   return std::ranges::min_element(voters, {}, rank)->name == node;
@@ -44,7 +48,7 @@ io::Task<Result<void>> lengthen_elections(EtcdProcess& process, Logger& log, std
     if (process.has_slow_elections() || !process.has_slow_disk() || !may_restart()) return {};
     log.warn("restarting etcd with a longer election timeout because its disk has become slow");
     HANSA_RETURN_IF_ERROR(process.stop(io::Duration::zero()));
-    return process.start(EtcdStart::restart, {});
+    return process.start(EtcdStart::restart, {}, slow_election_timeout);
   });
 }
 
