@@ -128,10 +128,17 @@ class Moving(ct.TestCase):
     def test_member_refuses_the_join_url_of_another_cluster(self):
         one, other = self.cluster('one', nodes=1), self.cluster('other', nodes=1)
         url = one.hansa('cluster', 'token', one.nodes[0].config).stdout.strip()
+        data = other.nodes[0].data
+        other.wait(lambda: json.loads((data / 'disk.json').read_text())['marks'], 60, 'the member has a watermark')
         other.terminate(1)
         done = other.hansa('serve', '--join', url, other.nodes[0].config, check=False)
         self.assertNotEqual(done.returncode, 0)
         self.assertIn('belongs to a different cluster', done.stderr + done.stdout)
+        (data / 'cluster').rename(self.directory / 'moved')
+        other.tool.join_url = url
+        with self.assertRaisesRegex(ct.tool.ClusterError, 'which this cluster does not know'):
+            other.start(1)
+        (self.directory / 'moved').rename(data / 'cluster')
         other.start(1)
 
 

@@ -37,6 +37,7 @@ void for_fields(Is<JoinRequest> auto& request, auto field) {
   field("url", request.url);
   field("etcdHost", request.etcd_host);
   field("etcdPeerPort", request.etcd_peer_port);
+  field.sparse("returning", request.returning);
 }
 
 std::string encode(const JoinRequest& request) {
@@ -78,6 +79,18 @@ Result<JoinResponse> handle_join(const JoinContext& terms, const JoinRequest& re
   if (!is_node_id(request.node)) {
     return make_error(ErrorCode::invalid, Subject::request,
                       "a node id must have 1 to 64 characters from a-z, 0-9 and '-'");
+  }
+  if (request.returning && !terms.knows_node) {
+    return make_error(ErrorCode::unavailable, "this member cannot read the list of members yet");
+  }
+  if (request.returning && !*terms.knows_node) {
+    return make_error(ErrorCode::denied,
+                      "the data directory belongs to member " + request.node +
+                          ", which this cluster does not know, "
+                          "and the cluster would delete the blobs that its own images do not use; nothing was changed. "
+                          "Check the join URL, or use an "
+                          "empty storage.rootDirectory. If the cluster was restored to a time before this member "
+                          "joined, move disk.json and view.db* out of the directory too");
   }
   JoinResponse out{
       .directory = terms.directory, .authority = terms.authority, .certificate = {}, .etcd_quota = terms.etcd_quota};

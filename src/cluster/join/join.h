@@ -6,6 +6,7 @@
 // the cluster secret and the CA key, so it must be sent over TLS.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,7 @@ struct JoinRequest {
   std::string url;                 // The URL at which clients reach it.
   std::string etcd_host;           // The host of its etcd, should it become a voter.
   std::uint16_t etcd_peer_port = 0;
+  bool returning = false;  // It has the blobs of a member, so only a cluster that knows it may admit it.
 };
 std::string encode(const JoinRequest& request);
 // Fails with invalid(request) if the text is too long, or a field is missing or has the wrong type.
@@ -51,10 +53,12 @@ struct JoinContext {
   std::uint64_t generation = 0;  // The generation of currently valid tokens.
   std::uint64_t etcd_quota = 0;
   io::WallTime now;
-  KeyRing discovery_secret = {};  // If set, tokens that were made with it are valid too (discovery.h).
+  KeyRing discovery_secret = {};                  // If set, tokens that were made with it are valid too (discovery.h).
+  std::optional<bool> knows_node = std::nullopt;  // Whether the node is or was a member. Unset if the view is unusable.
 };
 // Checks the token and issues a certificate, without I/O. Fails with denied if the token is rejected, and with invalid
-// if the node id, a host name or the key is unusable.
+// if the node id, a host name or the key is unusable. A returning node gets denied if it is unknown, and unavailable
+// if that cannot be decided yet.
 Result<JoinResponse> handle_join(const JoinContext& terms, const JoinRequest& request);
 
 // Writes the cluster directory of a node that has joined. `key` is the private key for the request's public key.

@@ -136,7 +136,8 @@ Result<void> ClusterBootstrap::enter_cluster(const std::string& join, const std:
   if (!join.empty()) {
     HANSA_RETURN_IF_ERROR(server::check_no_local_images(env_.disk, env_.clock, env_.log, root));
     HANSA_RETURN_IF_ERROR(server::check_cluster_section(config_));
-    HANSA_RETURN_IF_ERROR(join_cluster(env_, config_, identity_.node, join, stop));
+    // Only a member that has registered publishes watermarks, so a first join that was interrupted does not count.
+    HANSA_RETURN_IF_ERROR(join_cluster(env_, config_, identity_.node, join, identity_.marks > 0, stop));
   } else if (config_.cluster.discovery) {
     HANSA_RETURN_IF_ERROR(discover_cluster(env_, config_, identity_, stop));
   } else if (!env_.disk.info(root + "/view.db")) {
@@ -406,6 +407,10 @@ io::Task<Result<std::string>> ClusterBootstrap::handle_join(std::string text, st
       terms.directory = *directory_;
     }
     if (config_.cluster.discovery) terms.discovery_secret = config_.cluster.discovery->secret;
+    if (node::Node* const node = node_; node != nullptr && request.returning) {
+      const auto record = node->catalog().read(&catalog::Snapshot::node, request.node);
+      if (record) terms.knows_node = record->has_value();
+    }
     terms.generation = token_generation;
     terms.etcd_quota = config_.cluster.managed.quota;
     terms.now = env_.clock.wall();

@@ -231,7 +231,8 @@ Result<void> discover_cluster(const ClusterEnvironment& environment, const confi
     HANSA_RETURN_IF_ERROR(may_join);
     for (const auto& member : step.members) {
       const auto url = join_url_of(member, discovery.secret.current, environment.clock.wall());
-      HANSA_TRY(const bool joined, try_to_join(environment, config, identity.node, url, stop));
+      // The secret and the list of nodes show that this is the right cluster, even if a restore has forgotten the node.
+      HANSA_TRY(const bool joined, try_to_join(environment, config, identity.node, url, false, stop));
       if (joined) return {};
     }
   }

@@ -24,11 +24,12 @@ io::Task<void> try_join(http::Client* client, cluster::JoinUrl url, std::string 
 }  // namespace
 
 Result<bool> try_to_join(const ClusterEnvironment& environment, const config::Config& config, const std::string& node,
-                         const cluster::JoinUrl& target, const std::function<bool()>& stop) {
+                         const cluster::JoinUrl& target, bool returning, const std::function<bool()>& stop) {
   HANSA_TRY(const std::string key, pki::make_key());
   cluster::JoinRequest request;
   request.token = target.token;
   request.node = node;
+  request.returning = returning;
   HANSA_TRY(request.public_key, pki::public_key_of(key));
   request.hosts = hosts_of(config);
   request.peer = config.cluster.peer;
@@ -54,10 +55,10 @@ Result<bool> try_to_join(const ClusterEnvironment& environment, const config::Co
 }
 
 Result<void> join_cluster(const ClusterEnvironment& environment, const config::Config& config, const std::string& node,
-                          const std::string& url, const std::function<bool()>& stop) {
+                          const std::string& url, bool returning, const std::function<bool()>& stop) {
   HANSA_TRY(const auto target, cluster::parse_join_url(url));
   while (true) {
-    HANSA_TRY(const bool joined, try_to_join(environment, config, node, target, stop));
+    HANSA_TRY(const bool joined, try_to_join(environment, config, node, target, returning, stop));
     if (joined) return {};
   }
 }
@@ -76,9 +77,9 @@ Result<void> check_joined(const ClusterEnvironment& environment, const config::C
   }
   return make_error(ErrorCode::conflict, Subject::config,
                     "the join URL belongs to a different cluster than this machine. To stay in the current cluster, "
-                    "start without the URL. To join the URL's cluster, move " +
+                    "start without the URL. To rejoin after a recovery, move " +
                         root + "/cluster and " + root +
-                        "/etcd away first. That cluster will delete the blobs here that its images do not use");
+                        "/etcd away first. To join an unrelated cluster, use an empty storage.rootDirectory");
 }
 
 }  // namespace hansa::bootstrap
