@@ -411,6 +411,14 @@ void Application::stop() {
   ready_ = false;
   if (node_) node_->begin_shutdown();  // Makes the other members stop redirecting clients to this node.
   startup_.abandon();
+  std::optional<io::TimerId> overdue;
+  const auto end_changes = [this] {
+    for (std::size_t i = 0; i < loops_->size(); ++i) loops_->executor(i).set_stop_overdue();
+  };
+  const auto start_timer = [&] {
+    overdue = loops_->executor(0).start_timer(config_.http.shutdown_timeout, end_changes);
+  };
+  if (first_loop_) call_and_wait(loops_->executor(0), start_timer);
   if (first_loop_) call_and_wait(loops_->executor(0), [this] { first_loop_->operations.cancel(); });
   if (server_) server_->stop();
   listening_ = nullptr;
@@ -423,6 +431,7 @@ void Application::stop() {
   if (cluster_) cluster_->stop_listening();
   for (const auto& [type, extension] : extensions_ | std::views::reverse) extension->stop();
   if (node_) io::asio::run_and_wait(loops_->executor(0), node_->stop());
+  if (overdue) call_and_wait(loops_->executor(0), [&] { loops_->executor(0).cancel_timer(*overdue); });
   if (cluster_) cluster_->close_peers();
   if (loops_) loops_->stop();
   // The server's handler refers to the node, so destroy the server first.

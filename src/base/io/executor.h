@@ -7,6 +7,7 @@
 // thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 
@@ -46,6 +47,14 @@ class Executor {
   // Lets a waiting thread run one event of a simulation. Returns false if there is none, or if the executor has a
   // thread of its own.
   virtual bool step() { return false; }
+
+  // Says that the server's time for a shutdown has run out, so that work which delays its cancellation should end. Both
+  // methods may be called from any thread.
+  void set_stop_overdue() { stop_overdue_ = true; }
+  bool is_stop_overdue() const { return stop_overdue_; }
+
+ private:
+  std::atomic<bool> stop_overdue_ = false;
 };
 
 }  // namespace hansa::io

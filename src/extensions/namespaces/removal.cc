@@ -185,7 +185,7 @@ io::Task<Result<void>> remove_namespace(catalog::Catalog& catalog, history::Serv
     return plan_edit(planning, {.name = removal.name}, {}, outcome);
   };
   // A failure to reopen is ignored: the next edit reopens the namespace, and the refusal of a push says what to do.
-  static_cast<void>(co_await io::uncancelled(catalog.submit(std::move(reopen))));
+  static_cast<void>(co_await auth::audited_change(catalog.submit(std::move(reopen))));
   co_return removed;
 }
 

@@ -36,34 +36,6 @@ Result<Json> parse_admin_body(std::string_view text) {
                      fmt::format("must be a JSON object with at most {} levels", max_admin_body_depth));
 }
 
-// A context that is cancelled auth::max_audited_change_time after its parent.
-class LateCancellation final : private io::Waiting {
- public:
-  explicit LateCancellation(io::TaskContext& parent) : parent_(parent), context_(parent.executor()) {
-    parent_.begin_wait(*this);
-    if (parent_.cancelled()) cancel_wait();
-  }
-  ~LateCancellation() {
-    if (timer_) parent_.executor().cancel_timer(*timer_);
-    parent_.end_wait();
-  }
-  io::TaskContext& context() { return context_; }
-
- private:
-  void cancel_wait() override {
-    if (!timer_) timer_ = parent_.executor().start_timer(auth::max_audited_change_time, [this] { context_.cancel(); });
-  }
-
-  io::TaskContext& parent_;
-  io::TaskContext context_;
-  std::optional<io::TimerId> timer_;
-};
-
-AdminResponse outlasting_client(AdminResponse change) {
-  LateCancellation late(co_await io::current_context());
-  co_return co_await std::move(change).in(late.context());
-}
-
 io::Task<void> complete_with_response(const AdminHandler& handler, AdminCall& call,
                                       io::Completion<Result<http::Response>> done) {
   Result<http::Response> response = co_await call_guarded(handler, call);
@@ -107,7 +79,7 @@ AdminResponse serve_admin_route(const AdminRoute& options, const Route& route, c
   HANSA_CO_TRY(const Json body, parse_admin_body(options.raw_body ? std::string_view() : text));
   AdminCall admin{call, options.pattern, RequestFields::of_query(query), RequestFields(body), text};
   AdminResponse answer = options.first_loop ? on_first_loop(handler, admin) : handler(admin);
-  if (is_change) answer = outlasting_client(std::move(answer));
+  if (is_change) answer = auth::audited_change(std::move(answer));
   Result<http::Response> response = co_await std::move(answer);
   call.caller.set_cookies = std::move(admin.caller.set_cookies);
   if (response && !response->headers.get("Cache-Control")) response->headers.add("Cache-Control", "no-store");

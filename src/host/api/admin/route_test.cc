@@ -138,6 +138,14 @@ TEST_F(AdminRoutes, ChangeOutlastsItsClientForALimitedTime) {
   EXPECT_EQ(audit_log.lines.back().fields["status"], "499");
 }
 
+TEST_F(AdminRoutes, ChangeDoesNotOutlastAnOverdueShutdown) {
+  serve_slow(change, 20 * second);
+  leave_early();
+  fixture.executor.set_stop_overdue();
+  EXPECT_EQ(send().status, status_client_left);
+  EXPECT_EQ(audit_log.lines.back().fields["status"], "499");
+}
+
 TEST_F(AdminRoutes, QueryOnTheFirstLoopEndsWithItsClient) {
   serve_slow({.method = post, .pattern = "/x", .need = Need::admin, .read_only = true, .first_loop = true},
              20 * second);
