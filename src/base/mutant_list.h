@@ -179,6 +179,8 @@ HANSA_MUTANT(site_retention_as_delete, "sites_test", 100,
              "A removal by one site's retention travels as a person's delete, and reaches the image's origin.")
 HANSA_MUTANT(site_pulls_assumed_known, "sites_test", 100,
              "Retention by pulls removes images while the pulls of a paired site are unknown.")
+HANSA_MUTANT(outdated_pulls_used, "registry_maintenance_test --gtest_filter=Expire.*", 1000,
+             "A collection removes images by the pulls that it fetched from paired sites, however long ago.")
 HANSA_MUTANT(redundant_records_stay, "year_test", 1000,
              "The collector removes no redundant record.")
 HANSA_MUTANT(last_pull_ignored, "year_test", 1000,

@@ -23,6 +23,7 @@ struct Pruning {
   bool force = false;
   std::optional<LooseItem> after = std::nullopt;
   maintenance::LastPulls pulls = {};  // Of the current item's repository, if depends_on_pulls().
+  io::BootTime pulls_counted_until = {};
 
   bool depends_on_pulls() const { return kind == Loose::manifest && !force; }
 };
@@ -77,6 +78,8 @@ Result<void> require_not_pulled(catalog::Snapshot& view, const maintenance::Last
 // have no tag until their index arrives, and a pull by digest renews the record.
 Result<void> require_unused(catalog::Snapshot& view, const Pruning& pruning, const LooseItem& item,
                             const Ports& ports) {
+  if (ports.catalog.boot_time() - pruning.pulls_counted_until > maintenance::max_age_of_pulls)
+    return spared_because("its last pulls were read too long ago; prune again");
   const maintenance::StoreOptions& store = ports.maintenance.of(item.first);
   const io::Duration grace = std::max(store.grace, store.untagged_grace);
   HANSA_TRY(const auto stored, view.manifest_record(item.first, item.second));
@@ -148,7 +151,7 @@ Answer prune_space(const Request& request) {
   HANSA_CO_TRY(Pruning pruning, parse_pruning(request.body));
   HANSA_CO_RETURN_IF_ERROR(check_space_role(request, auth::Role::maintainer));
   const std::string& name = request.name;
-  const io::BootTime began = request.ports.catalog.boot_time();
+  pruning.pulls_counted_until = request.ports.catalog.boot_time();
   auto list = [&](catalog::Snapshot& view) {
     return catalog::Usage(view).loose_items(pruning.kind, name, pruning.after, max_pruned_per_request);
   };
@@ -161,8 +164,13 @@ Answer prune_space(const Request& request) {
   std::string repository;
   for (const LooseItem& item : items) {
     if (catalog::is_internal(item.first)) continue;
+    const io::BootTime now = request.ports.catalog.boot_time();
+    if (now - pruning.pulls_counted_until > maintenance::max_age_of_pulls / 2) {
+      pruning.pulls_counted_until = now;
+      repository.clear();
+    }
     if (pruning.depends_on_pulls() && std::exchange(repository, item.first.text()) != item.first.text()) {
-      HANSA_CO_RETURN_IF_ERROR(co_await require_site_pulls(request.ports, item.first, began));
+      HANSA_CO_RETURN_IF_ERROR(co_await require_site_pulls(request.ports, item.first, pruning.pulls_counted_until));
       auto read = [&item](catalog::Snapshot& view) { return maintenance::LastPulls::read(view, item.first); };
       HANSA_CO_TRY(pruning.pulls, co_await request.ports.catalog.read_current(io::Pool::query, std::move(read)));
     }

@@ -214,16 +214,8 @@ io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName na
   if (!expired && expired.error().cause != ErrorCause::metadata_full) co_return expired.error();
   const std::uint64_t swept_earlier = swept_records_;
   bool released = true;  // The last pass has removed a manifest, which may have been all that kept other records.
-  for (int pass = 0; pass < max_sweep_passes && std::exchange(released, false); ++pass) {
-    HANSA_CO_TRY(const auto policy, co_await deps_.retention.sweep_policy(name));
-    std::optional<catalog::SweepCursor> cursor = catalog::SweepCursor{};
-    while (cursor) {
-      HANSA_CO_TRY(auto items, co_await next_removals(name, policy, cursor));
-      const bool has_manifest = std::ranges::count(items, catalog::SweepKind::manifest, &catalog::SweepItem::kind) > 0;
-      const std::uint64_t before = swept_records_;
-      HANSA_CO_RETURN_IF_ERROR(co_await sweep_chunks(name, policy.rules, std::move(items)));
-      released = released || (has_manifest && swept_records_ != before);
-    }
+  for (int pass = 0; pass < max_sweep_passes && released; ++pass) {
+    HANSA_CO_TRY(released, co_await sweep_once(name));
   }
   // An unchanged repository has no obsolete pulls. Those that an interrupted cycle leaves go with the next removal.
   // An empty repository has no next removal, so its pages are always examined.
@@ -237,6 +229,27 @@ io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName na
     }
   }
   co_return co_await sweep_last_pulls(std::move(name));
+}
+
+io::Task<Result<bool>> GarbageCollector::sweep_once(oci::RepositoryName name) {
+  bool released = false;
+  std::optional<catalog::SweepCursor> cursor = catalog::SweepCursor{};
+  for (int overruns = 0; cursor;) {
+    HANSA_CO_TRY(const auto policy, co_await deps_.retention.sweep_policy(name, overruns));
+    const std::uint64_t before_policy = swept_records_;
+    while (cursor) {
+      auto next = cursor;
+      HANSA_CO_TRY(auto items, co_await next_removals(name, policy, next));
+      const bool has_manifest = std::ranges::count(items, catalog::SweepKind::manifest, &catalog::SweepItem::kind) > 0;
+      const std::uint64_t before = swept_records_;
+      HANSA_CO_RETURN_IF_ERROR(co_await sweep_chunks(name, policy, std::move(items)));
+      released = released || (has_manifest && swept_records_ != before);
+      if (policy.is_outdated(deps_.catalog.boot_time())) break;  // The next policy repeats this page.
+      cursor = std::move(next);
+    }
+    overruns += swept_records_ == before_policy ? 1 : 0;
+  }
+  co_return released;
 }
 
 io::Task<Result<void>> GarbageCollector::sweep_last_pulls(oci::RepositoryName name) {
@@ -281,7 +294,7 @@ io::Task<Result<std::vector<catalog::SweepItem>>> GarbageCollector::next_removal
 
 // Chunks are independent. Removing an unreferenced record never makes another record referenced, so the sweep may stop
 // after any chunk.
-io::Task<Result<void>> GarbageCollector::sweep_chunks(oci::RepositoryName name, catalog::SweepRules rules,
+io::Task<Result<void>> GarbageCollector::sweep_chunks(oci::RepositoryName name, const SweepPolicy& policy,
                                                       std::vector<catalog::SweepItem> items) {
   for (std::size_t at = 0; at < items.size(); at += catalog::max_sweep_records) {
     HANSA_CO_TRY(const auto leader, co_await deps_.remover.hold_leadership());
@@ -289,8 +302,9 @@ io::Task<Result<void>> GarbageCollector::sweep_chunks(oci::RepositoryName name, 
     const std::size_t count = std::min(catalog::max_sweep_records, items.size() - at);
     const auto first = items.begin() + static_cast<std::ptrdiff_t>(at);
     std::vector<catalog::SweepItem> chunk(first, first + static_cast<std::ptrdiff_t>(count));
-    catalog::Planner plan = [name, rules, chunk = std::move(chunk), leader](const catalog::Planning& planning) {
-      return plan_sweep(planning, name, chunk, rules, leader);
+    catalog::Planner plan = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      if (policy.is_outdated(deps_.catalog.boot_time())) return catalog::Plan{};
+      return plan_sweep(planning, name, chunk, policy.rules, leader);
     };
     HANSA_CO_TRY(const std::size_t removed, co_await deps_.remover.remove(std::move(plan)));
     swept_records_ += removed;

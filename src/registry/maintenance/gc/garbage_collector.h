@@ -99,12 +99,13 @@ class GarbageCollector {
   io::Task<Result<void>> for_each_repository_of(std::string store, RepositoryVisitor visit);
   io::Task<Result<void>> sweep_or_skip_repository(oci::RepositoryName name);
   io::Task<Result<void>> sweep_repository(oci::RepositoryName name);
+  io::Task<Result<bool>> sweep_once(oci::RepositoryName name);  // Returns true if it may have removed a manifest.
   io::Task<Result<void>> sweep_last_pulls(oci::RepositoryName name);
   // Returns the removable records of the page at `cursor` and advances `cursor`, which is empty after the last page.
   io::Task<Result<std::vector<catalog::SweepItem>>> next_removals(const oci::RepositoryName& name,
                                                                   const SweepPolicy& policy,
                                                                   std::optional<catalog::SweepCursor>& cursor);
-  io::Task<Result<void>> sweep_chunks(oci::RepositoryName name, catalog::SweepRules rules,
+  io::Task<Result<void>> sweep_chunks(oci::RepositoryName name, const SweepPolicy& policy,
                                       std::vector<catalog::SweepItem> items);
 
   io::Task<Result<void>> dry_run_store(Cycle cycle, const PrintLine& print);

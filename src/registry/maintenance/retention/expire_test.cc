@@ -4,6 +4,7 @@
 #include "catalog/records/pull_records.h"
 #include "host/node/testing/fixture.h"
 #include "registry/maintenance/maintenance.h"
+#include "registry/maintenance/retention/site_pulls.h"
 
 namespace hansa::node::testing::expire_test {
 namespace {
@@ -132,6 +133,38 @@ TEST(Expire, PullByDigestCountsForTagsOfThatManifest) {
   node.fixture.run_for(40s);  // The pull count is committed during this time.
   node.tick_and_collect(1);
   EXPECT_THAT(node.tags(), ElementsAre("v1"));
+}
+
+// Every answer of this paired site is older than max_age_of_pulls when it arrives.
+struct DistantSite final : maintenance::SitePulls {
+  bool is_paired(catalog::Catalog&) const override { return true; }
+  io::Task<Result<void>> fetch(oci::RepositoryName, io::BootTime since) override {
+    if (answers-- <= 0) co_return make_error(ErrorCode::unavailable, "the link is cut");
+    EXPECT_GT(since, std::exchange(last_since, since));
+    co_return co_await io::sleep_for(maintenance::max_age_of_pulls + 1s);
+  }
+  int answers = 0;
+  io::BootTime last_since;
+};
+
+TEST(Expire, OutdatedPullsOfASiteRemoveNothingButASlowEvaluationEnds) {
+  const auto site = std::make_shared<DistantSite>();
+  Options options = with(keeping("**", pulled_within(60s)));
+  options.site_pulls = site;
+  TestNode node(options);
+  const oci::Digest image = digest(node.fixture.push_image("team/app", "v1", {"one"}));
+  const auto is_stored_after = [&](int answers) {
+    site->answers = answers;
+    node.fixture.run_for(90s);
+    node.fixture.collect();
+    return node.fixture.node->catalog().snapshot().value().manifest(name("team/app"), image).value().has_value();
+  };
+  EXPECT_TRUE(is_stored_after(1));
+  EXPECT_THAT(node.tags(), ElementsAre("v1"));
+  EXPECT_TRUE(is_stored_after(2));
+  EXPECT_THAT(node.tags(), IsEmpty());
+  EXPECT_TRUE(is_stored_after(1));
+  EXPECT_FALSE(is_stored_after(2));
 }
 
 TEST(Expire, PullsThatAnInterruptedCycleLeftInAnEmptyRepositoryAreRemoved) {

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/io/http_retry.h"
 #include "base/io/wait.h"
+#include "base/mutant.h"
 #include "base/oci/attachment.h"
 #include "catalog/plan/plan_retention.h"
 #include "catalog/query/reachability.h"
@@ -109,7 +111,7 @@ const RetentionPolicy* RetentionEnforcer::policy_in(const RepositoryRetention& r
   return !use.cached ? nullptr : use.limited ? &with_limit : &without_limit;
 }
 
-io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryName name) {
+io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryName name, int overruns) {
   HANSA_CO_TRY(const RepositoryRetention retention, options_.retention_of(name));
   SweepPolicy out{.rules = rules_for(name, retention.policy.get()), .kept = {}};
   out.keeps_expired_mirrored = mirror_use(name).synced;
@@ -118,16 +120,32 @@ io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryNam
   const std::optional<KeepRules> rules = policy != nullptr ? policy->keep_untagged : std::nullopt;
   out.keeps_only_mirrored = rules && policy->only_mirrored;
   if (!out.keeps_only_mirrored && options_.has_paired_sites(deps_.catalog)) {
-    HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged_with_sites(name, rules, out));
+    HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged_with_sites(name, rules, overruns, out));
   } else if (rules) {
     HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged(name, *rules, out));
   }
   co_return out;
 }
 
+io::BootTime RetentionEnforcer::begin_evaluation(int overruns) {
+  if (mutant(Mutant::outdated_pulls_used)) return {io::Duration::max()};
+  const io::BootTime now = deps_.clock.boot();
+  if (now - pulls_counted_until_ > max_age_of_pulls / 2) pulls_counted_until_ = now;
+  return {pulls_counted_until_.since_boot + max_age_of_pulls * (1 << overruns)};
+}
+
+bool RetentionEnforcer::gives_up(const oci::RepositoryName& name, int overruns) const {
+  if (overruns <= max_overruns) return false;
+  deps_.log.warn("failed to evaluate the retention policy in time; keeping the images until the next cycle",
+                 {{"repository", name.text()}});
+  return true;
+}
+
 io::Task<bool> RetentionEnforcer::fetch_site_pulls(oci::RepositoryName name) {
-  const auto fetched = co_await options_.site_pulls->fetch(name, cycle_began_since_boot_);
+  if (is_site_away_) co_return false;
+  const auto fetched = co_await options_.site_pulls->fetch(name, pulls_counted_until_);
   if (fetched) co_return true;
+  is_site_away_ = io::is_transient(fetched.error().code);
   deps_.log.warn("failed to learn the pulls of a paired site; keeping the images that may be in use",
                  {{"repository", name.text()}, {"error", fetched.error().message}});
   co_return false;
@@ -135,7 +153,7 @@ io::Task<bool> RetentionEnforcer::fetch_site_pulls(oci::RepositoryName name) {
 
 // A pull by digest renews a manifest only at its own site, so the other sites go by the last pulls.
 io::Task<Result<void>> RetentionEnforcer::evaluate_untagged_with_sites(oci::RepositoryName name,
-                                                                       std::optional<KeepRules> rules,
+                                                                       std::optional<KeepRules> rules, int overruns,
                                                                        SweepPolicy& out) {
   HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged(name, {}, out));  // It keeps all candidates.
   if (out.kept.empty() || (rules && rules->unconditional())) co_return {};
@@ -144,8 +162,10 @@ io::Task<Result<void>> RetentionEnforcer::evaluate_untagged_with_sites(oci::Repo
       std::max(wanted.pulled_within.value_or(io::Duration::zero()), options_.of(name).untagged_grace);
   SweepPolicy by_known_pulls = out;
   HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged(name, wanted, by_known_pulls));
-  if (by_known_pulls.kept == out.kept) co_return {};
+  if (by_known_pulls.kept == out.kept || gives_up(name, overruns)) co_return {};
+  const io::BootTime deadline = begin_evaluation(overruns);
   if (!co_await fetch_site_pulls(name)) co_return {};
+  out.deadline = deadline;
   co_return co_await evaluate_untagged(name, std::move(wanted), out);
 }
 
@@ -230,7 +250,8 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::scan_tags(oci::Reposi
 
 io::Task<Result<void>> RetentionEnforcer::expire_tags(oci::RepositoryName name) {
   std::size_t reported = 0;
-  while (true) {
+  for (int overruns = 0; !gives_up(name, overruns);) {
+    const io::BootTime deadline = begin_evaluation(overruns);
     HANSA_CO_TRY(const RepositoryRetention retention, options_.retention_of(name));
     HANSA_CO_TRY(auto expiring, co_await find_expiring_under(name, retention));
     if (expiring.empty()) co_return {};
@@ -244,23 +265,29 @@ io::Task<Result<void>> RetentionEnforcer::expire_tags(oci::RepositoryName name) 
                                                                    {"digest", one.digest.text()},
                                                                    {"cause", one.reason}});
     }
-    HANSA_CO_TRY(const std::size_t removed, co_await remove_tags(name, std::move(expiring), retention));
+    HANSA_CO_TRY(const std::size_t removed, co_await remove_tags(name, std::move(expiring), retention, deadline));
+    if (deps_.clock.boot() > deadline) {
+      overruns += removed == 0 ? 1 : 0;
+      continue;
+    }
     // No progress means that another node is the leader or that pushes won every race. The next cycle continues.
-    if (!more || removed == 0) co_return {};
+    if (!more || removed == 0) break;
   }
+  co_return {};
 }
 
 io::Task<Result<std::size_t>> RetentionEnforcer::remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring,
-                                                             RepositoryRetention retention) {
+                                                             RepositoryRetention retention, io::BootTime deadline) {
   std::size_t removed = 0;
-  for (std::size_t at = 0; at < expiring.size(); at += tags_per_commit) {
+  for (std::size_t at = 0; at < expiring.size() && deps_.clock.boot() <= deadline; at += tags_per_commit) {
     HANSA_CO_TRY(const auto leader, co_await deps_.remover.hold_leadership());
     if (!leader) break;
     std::vector<catalog::ExpiringTag> chunk;
     for (std::size_t i = at; i < std::min(at + tags_per_commit, expiring.size()); ++i) {
       chunk.push_back(std::move(expiring[i].tag));
     }
-    catalog::Planner plan = [&name, &chunk, &leader, &retention](const catalog::Planning& planning) {
+    catalog::Planner plan = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      if (deps_.clock.boot() > deadline) return catalog::Plan{};
       return only_while_unchanged(retention, planning, plan_expire(planning, name, chunk, leader));
     };
     auto done = co_await deps_.remover.remove(std::move(plan));

@@ -26,8 +26,11 @@ struct SweepPolicy {
   // The revision and the GC clock time at which `kept` was computed. The revision is 0 if no keepUntagged rule applies.
   catalog::Revision evaluated_at = 0;
   std::int64_t evaluated_ms = 0;
-  bool keeps_only_mirrored = false;     // `kept` applies only to mirrored manifests.
-  bool keeps_expired_mirrored = false;  // See MirrorUse::synced.
+  bool keeps_only_mirrored = false;                     // `kept` applies only to mirrored manifests.
+  bool keeps_expired_mirrored = false;                  // See MirrorUse::synced.
+  std::optional<io::BootTime> deadline = std::nullopt;  // After it, the pulls behind `kept` are too old for a removal.
+
+  bool is_outdated(io::BootTime now) const { return deadline && now > *deadline; }
 
   // Returns `rules` with the minimum ages raised by the time since `kept` was computed. A manifest that became old
   // enough after that was not evaluated, so it must wait for the next cycle, along with the tombstone of its index.
@@ -42,6 +45,9 @@ class RetentionEnforcer {
  public:
   // The most removals that are logged, or printed by a dry run, per repository and cycle.
   static constexpr std::size_t max_reported_removals = 1000;
+  // An *overrun* is an evaluation that became outdated before it removed anything. Each one doubles
+  // max_age_of_pulls for the next, so that a large repository makes progress. Beyond this many, its images stay.
+  static constexpr int max_overruns = 3;
 
   struct Dependencies {
     catalog::Catalog& catalog;
@@ -58,7 +64,8 @@ class RetentionEnforcer {
   // call are committed (Counters::has_committed()), so that a tag that was just pulled does not look unused.
   void begin_cycle() {
     cycle_began_ = deps_.clock.monotonic();
-    cycle_began_since_boot_ = deps_.clock.boot();
+    pulls_counted_until_ = deps_.clock.boot();
+    is_site_away_ = false;
   }
 
   // Returns the tags that the repository's policy would remove now.
@@ -72,7 +79,7 @@ class RetentionEnforcer {
   io::Task<Result<void>> expire_tags(oci::RepositoryName name);
 
   // Evaluates the repository's policy for untagged manifests and referrers.
-  io::Task<Result<SweepPolicy>> sweep_policy(oci::RepositoryName name);
+  io::Task<Result<SweepPolicy>> sweep_policy(oci::RepositoryName name, int overruns = 0);
 
   // Returns how many tags this process has removed.
   std::uint64_t expired_tags() const { return expired_tags_; }
@@ -83,20 +90,24 @@ class RetentionEnforcer {
   // Returns the policy of `retention`, or that of a cache, or null.
   const RetentionPolicy* policy_in(const RepositoryRetention& retention, const oci::RepositoryName& name) const;
   io::Task<Result<std::vector<Expiring>>> find_expiring_under(oci::RepositoryName name, RepositoryRetention retention);
+  // Returns the deadline for the removals of an evaluation that begins now.
+  io::BootTime begin_evaluation(int overruns);
+  bool gives_up(const oci::RepositoryName& name, int overruns) const;
   // Returns false if the pulls of a paired site stay unknown.
   io::Task<bool> fetch_site_pulls(oci::RepositoryName name);
   io::Task<Result<void>> evaluate_untagged(oci::RepositoryName name, KeepRules rules, SweepPolicy& out);
   io::Task<Result<void>> evaluate_untagged_with_sites(oci::RepositoryName name, std::optional<KeepRules> rules,
-                                                      SweepPolicy& out);
+                                                      int overruns, SweepPolicy& out);
   io::Task<Result<std::vector<Expiring>>> scan_tags(oci::RepositoryName name, RepositoryRetention retention,
                                                     TagEdits assumed = {});
   io::Task<Result<std::size_t>> remove_tags(oci::RepositoryName name, std::vector<Expiring> expiring,
-                                            RepositoryRetention retention);
+                                            RepositoryRetention retention, io::BootTime deadline);
 
   Dependencies deps_;
   const Options& options_;
   io::MonotonicTime cycle_began_;
-  io::BootTime cycle_began_since_boot_;
+  io::BootTime pulls_counted_until_;
+  bool is_site_away_ = false;  // Each further attempt of this cycle could wait for a timeout.
   std::atomic<std::uint64_t> expired_tags_ = 0;
 };
 
