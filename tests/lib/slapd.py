@@ -25,6 +25,7 @@ include /etc/ldap/schema/inetorgperson.schema
 modulepath /usr/lib/ldap
 moduleload back_mdb
 moduleload memberof
+moduleload ppolicy
 allow bind_anon_dn
 threads 4
 TLSCertificateFile {tls.cert}
@@ -36,6 +37,7 @@ rootpw {root_password}
 directory {data}
 dbnosync
 overlay memberof
+{overlay}
 access to attrs=userPassword by dn.exact="{searcher_dn}" search by anonymous auth
 access to * by dn.exact="{searcher_dn}" read by anonymous {anonymous}
 '''
@@ -58,7 +60,7 @@ def unit(name, parent=SUFFIX):
 class Slapd:
     """A directory with plain LDAP and StartTLS on `port`, and LDAPS on `tls_port`. `tls.ca` signs its certificate."""
 
-    def __init__(self, directory, users, groups=None, anonymous_search=False):
+    def __init__(self, directory, users, groups=None, anonymous_search=False, password_policy=False):
         self.program = shutil.which('slapd', path=os.environ['PATH'] + ':/usr/sbin')
         if not self.program or not shutil.which('ldapmodify'):
             ht.missing_tool('slapd and ldap-utils are not installed')
@@ -70,7 +72,8 @@ class Slapd:
         self.credentials_file.write_text(json.dumps({'bindDN': SEARCHER_DN, 'bindPassword': SEARCHER_PASSWORD}))
         (self.directory / 'slapd.conf').write_text(CONFIGURATION.format(
             tls=self.tls, suffix=SUFFIX, root_dn=ROOT_DN, root_password=ROOT_PASSWORD, data=self.directory / 'data',
-            searcher_dn=SEARCHER_DN, anonymous='read' if anonymous_search else 'auth'))
+            searcher_dn=SEARCHER_DN, anonymous='read' if anonymous_search else 'auth',
+            overlay='overlay ppolicy' if password_policy else ''))
         self.pending = (f'dn: {SUFFIX}\nobjectClass: domain\n\n' + unit('people') + unit('groups') +
                         f'dn: {SEARCHER_DN}\nobjectClass: person\nsn: Example\nuserPassword: {SEARCHER_PASSWORD}\n\n')
         self.pending += ''.join(person(uid, password) for uid, password in users.items())

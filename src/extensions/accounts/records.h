@@ -121,7 +121,7 @@ struct SessionRecord : catalog::RecordBase {
   std::string id;  // A hash of the secret in the cookie.
   std::string user;
   std::string origin;
-  std::string password_fingerprint;  // Of the htpasswd entry, or Binding::login_stamp. Empty for other origins.
+  std::string password_fingerprint;  // That of the auth::Login. For a local user it is Binding::login_stamp.
   std::string subject;               // See Binding.
   std::string provider_session;      // The claim "sid" of an identity provider, or empty.
   std::string user_agent;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/crypto/digest.h"
 #include "extensions/ldap/names.h"
 
 namespace hansa::auth::ldap {
@@ -76,6 +77,8 @@ Result<Answer> Client::identify(Connection& connection, const Query& query, Inte
                           "; set groupBaseDN to the entry above the groups that the registry needs");
   }
   User user{.name = std::move(*name), .groups = std::move(entry.groups), .id = std::move(entry.id)};
+  constexpr std::size_t fingerprint_digits = 12;
+  user.password_fingerprint = crypto::sha256_hex(entry.password_changed).substr(0, fingerprint_digits);
   // The search comes first, because the connection then has the rights of the user.
   if (!settings_.group_base_dn.empty()) HANSA_RETURN_IF_ERROR(add_groups(connection, entry.dn, user));
   if (query.password) {

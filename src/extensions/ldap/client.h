@@ -25,7 +25,8 @@ struct Query {
 struct User {
   std::string name;  // As the directory spells it.
   std::vector<std::string> groups;
-  std::string id;  // See Entry::id.
+  std::string id;                         // See Entry::id.
+  std::string password_fingerprint = {};  // See DirectoryEntry.
 };
 
 struct Answer {

@@ -25,6 +25,9 @@ constexpr int max_entries = 2;
 // RFC 4530, Active Directory and 389 Directory Server.
 constexpr std::array id_attributes = {"entryUUID", "objectGUID", "nsUniqueId"};
 constexpr std::array lock_attributes = {"pwdAccountLockedTime", "nsAccountLock", "userAccountControl"};
+// The password policy of OpenLDAP, Active Directory and 389 Directory Server. Some servers change modifyTimestamp at
+// every login, so it cannot stand in for these.
+constexpr std::array password_time_attributes = {"pwdChangedTime", "pwdLastSet", "pwdUpdateTime"};
 
 Error protocol_error(LDAP* handle, std::string_view step, int code) {
   std::string message = std::string(step) + ": " + ldap_err2string(code);
@@ -160,6 +163,9 @@ Entry entry_of(LDAP* handle, LDAPMessage* message, const LdapSettings& settings)
       entry.disabled = entry.disabled || means_disabled(attribute, value);
     }
   }
+  for (const char* attribute : password_time_attributes) {
+    for (const std::string& value : values_of(handle, message, attribute)) entry.password_changed += value;
+  }
   return entry;
 }
 
@@ -230,7 +236,7 @@ Result<std::vector<Entry>> Connection::find_user(const LdapSettings& settings, s
   std::string name = settings.user_attribute;
   std::string group = settings.group_attribute;
   std::vector<char*> attributes = {name.data()};
-  for (const auto& known : {id_attributes, lock_attributes}) {
+  for (const auto& known : {id_attributes, lock_attributes, password_time_attributes}) {
     for (const char* attribute : known) attributes.push_back(const_cast<char*>(attribute));
   }
   if (!group.empty()) attributes.push_back(group.data());

@@ -18,11 +18,12 @@ inline constexpr int max_groups = 1000;  // Of one user.
 
 struct Entry {
   std::string dn;
-  std::vector<std::string> names;   // The values of the user attribute.
-  std::vector<std::string> groups;  // The values of the group attribute.
-  std::string id;                   // Its unique id, or its distinguished name if the server shows none.
-  bool disabled = false;            // See means_disabled().
-  bool groups_incomplete = false;   // The server has withheld values of the group attribute.
+  std::vector<std::string> names;     // The values of the user attribute.
+  std::vector<std::string> groups;    // The values of the group attribute.
+  std::string id;                     // Its unique id, or its distinguished name if the server shows none.
+  bool disabled = false;              // See means_disabled().
+  bool groups_incomplete = false;     // The server has withheld values of the group attribute.
+  std::string password_changed = {};  // When, in the format of the server. Empty if it does not say.
 };
 
 struct HandleCloser {

@@ -23,6 +23,7 @@ io::Task<Verdict> Directory::verify(const UserPassword& sent) {
   if (!answer.user) co_return unauthenticated_error(answer.refusal);
   User& user = *answer.user;
   co_return Login{.identity = {.user = std::move(user.name), .groups = std::move(user.groups), .method = Method::ldap},
+                  .password_fingerprint = std::move(user.password_fingerprint),
                   .subject = std::move(user.id)};
 }
 
@@ -32,7 +33,9 @@ io::Task<Result<std::optional<DirectoryEntry>>> Directory::find(std::string user
   // A second entry of the same name does not show that the first one is gone.
   if (answer.entries > 1) co_return make_error(ErrorCode::unavailable, "the credentials cannot be checked now");
   if (!answer.user) co_return std::nullopt;
-  co_return DirectoryEntry{.subject = std::move(answer.user->id), .groups = std::move(answer.user->groups)};
+  co_return DirectoryEntry{.subject = std::move(answer.user->id),
+                           .groups = std::move(answer.user->groups),
+                           .password_fingerprint = std::move(answer.user->password_fingerprint)};
 }
 
 io::Task<Result<bool>> Directory::has_entry(std::string user) {

@@ -44,6 +44,12 @@ io::Task<auth::Verdict> login_of_person(const People& people, const auth::Actor&
                         .origin = actor.source};
   }
   if (!found) co_return auth::unauthenticated_error("there is no such user");
+  if (lists_users && !actor.password.empty() && actor.password != found->password_fingerprint) {
+    co_return auth::unauthenticated_error(
+        actor.source == accounts::htpasswd_origin
+            ? "the password has been replaced, or the htpasswd files have different lines for the user"
+            : "the password has been replaced");
+  }
   HANSA_CO_TRY(const std::string refusal, people.refusal_of(*found));
   if (!refusal.empty()) co_return auth::unauthenticated_error(refusal);
   co_return *std::move(found);

@@ -11,6 +11,7 @@ void for_fields(Is<Actor> auto& actor, auto field) {
   field.sparse("user", actor.user);
   field.sparse("method", actor.method);
   field.sparse("credential", actor.credential);
+  field.sparse("password", actor.password);
   field.sparse("source", actor.source);
   field.sparse("subject", actor.subject);
   field.sparse("groups", actor.groups);
@@ -31,6 +32,7 @@ Actor actor_of(const Login& login, std::string_view address) {
     actor.credential = login.password_fingerprint;
     return actor;
   }
+  actor.password = login.password_fingerprint;
   if (actor.source == to_string(Method::ldap)) return actor;
   std::size_t bytes = 0;
   for (const std::string& group : who.groups) {

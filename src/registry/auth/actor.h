@@ -27,6 +27,7 @@ struct Actor {
   std::string user = {};
   std::string method = {};               // to_string(Method), a constant above, or empty if only the name is known.
   std::string credential = {};           // See Identity::credential. For a local user's password, its stamp.
+  std::string password = {};             // Login::password_fingerprint, for a user of htpasswd or LDAP.
   std::string source = {};               // See source_of(). Empty if it is unknown.
   std::string subject = {};              // See Login::subject.
   std::vector<std::string> groups = {};  // Only if another site cannot look them up.

@@ -37,7 +37,7 @@ struct Login {
   Identity identity;
   Rights rights = Rights::configured;
   std::shared_ptr<const AccessPolicy> policy = nullptr;
-  std::string password_fingerprint = {};  // For htpasswd, the entry that matched (UserDirectory::password_fingerprint).
+  std::string password_fingerprint = {};  // Changes with the password. See UserDirectory and DirectoryEntry.
   bool metrics_in_scope = false;          // For Rights::narrowed, whether the scopes include the metrics.
   std::optional<PassedBarrier> barrier = std::nullopt;  // Only for a login that is not cached. See Access::barrier().
   // The id that no later user of the same name has, such as that of an LDAP entry. Empty if the source has no ids.
@@ -123,10 +123,10 @@ class UserDirectory {
 };
 
 // A user's entry in a directory such as LDAP.
-
 struct DirectoryEntry {
   std::string subject;  // See Login::subject.
   std::vector<std::string> groups;
+  std::string password_fingerprint = {};  // Of the time of the last change. Constant if the directory shows none.
 };
 
 // Asks a directory about a user without a password, so that sessions and API keys follow the account of their owner.

@@ -93,11 +93,10 @@ io::Task<Verdict> OwnTokens::resolve(const TokenClaims& claims) const {
     if (settings_.namespaces == nullptr) co_return std::nullopt;
     co_return co_await settings_.namespaces->robot_resolver().resolve(named);
   }
-  Login login{.identity = named};
+  Login login{.identity = named, .password_fingerprint = claims.password_fingerprint};
   login.subject = std::exchange(login.identity.credential, {});
   if (named.method == Method::htpasswd && !login.subject.empty()) {  // A local user; see claims_for().
     if (!settings_.stored_users) co_return std::nullopt;
-    login.password_fingerprint = claims.password_fingerprint;
     co_return co_await settings_.stored_users->refresh(login);
   }
   if (named.method == Method::htpasswd &&

@@ -11,6 +11,7 @@ import login_testing as lt
 import namespace_testing as nt
 import push_mirror_testing as pm
 import site_testing as st
+import slapd
 import store_proxy
 
 USERS = '/v2/_hansa/admin/users'
@@ -213,6 +214,37 @@ class PairedImages(ht.TestCase):
                 push(west, tag, credential)
         self.settle()
         self.assertEqual({tag: value(east, tag) for tag in good}, good)
+
+    def test_a_replaced_password_of_a_file_or_a_directory_stops_relayed_pushes(self):
+        people = {name: f'{name}-secret' for name in ('lea', 'max', 'ned')}
+        ldap = self.enterContext(slapd.Slapd(self.directory / 'ldap', people, {'dev': list(people)}, password_policy=True))
+        files = {name: self.directory / f'{name}.htpasswd' for name in BOTH_WAYS}
+        ht.htpasswd(files['east'], {'fay': 'fay-secret'})
+        files['west'].write_text(files['east'].read_text())
+        east, west = self.start(BOTH_WAYS, {name: {'http': {'auth': {'htpasswd': {'path': str(path)}, 'ldap': ldap.config()}}}
+                                            for name, path in files.items()})
+        for member in ({'user': 'fay'}, {'group': slapd.group_dn('dev'), 'source': 'ldap'}):
+            nt.ok(url(east), 'PUT', WEB + '/members', member | {'role': 'maintainer'})
+        st.settle(east)
+        logins = {name: nt.password_of(name) for name in ('fay', *people)}
+        for name in ('fay', 'lea'):
+            logins[f'{name}-session'] = lt.start_session(url(west), logins[name])
+            logins[f'{name}-token'] = lt.fetch_token(url(west), logins[name], f'repository:{APP}:pull,push')
+        good = {tag: push(west, tag, login) for tag, login in logins.items()}
+        self.settle()
+        with self.cut():
+            good['ned'] = {tag: push(west, tag, login) for tag, login in logins.items()}['ned']
+            ldap.modify(f'dn: cn=lea,{slapd.PEOPLE}\nchangetype: modify\nreplace: userPassword\nuserPassword: another\n\n'
+                        f'dn: cn=ned,{slapd.PEOPLE}\nchangetype: modify\nreplace: sn\nsn: Another\n\n'
+                        f'dn: {slapd.group_dn("dev")}\nchangetype: modify\ndelete: member\nmember: cn=max,{slapd.PEOPLE}\n')
+            ht.htpasswd(files['east'], {'fay': 'another'})
+            ht.wait_for(lambda: nt.call(url(east), 'GET', '/v2/', None, lt.basic('fay', 'another')).status == 200,
+                        pm.SECONDS, 'the reload of the file')
+        good['new'] = push(west, 'new', lt.basic('lea', 'another'))
+        self.settle()
+        self.assertEqual([tag for tag in good if value(east, tag) != good[tag]], [])
+        self.assertIn('the password has been replaced', self.problems(west, 'east')[f'{APP}:fay']['error'])
+        self.assertIn('htpasswd lines', ' '.join(st.status(east)['problems']))
 
     @pytest.mark.nightly
     def test_the_author_travels_over_every_hop(self):
