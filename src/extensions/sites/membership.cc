@@ -171,7 +171,8 @@ Result<void> check_no_own_access(catalog::Snapshot& view) {
   }
   if (list.empty()) return {};
   return refusal("this site has access of its own, which collides with a copy of the primary's: " + list +
-                 "; create at the primary what you need, and join with --replace");
+                 "; create at the primary what you need, and join with --replace, which also lets its namespaces take "
+                 "over the repositories here");
 }
 
 // Returns the names of the namespaces that would take over repositories of this site.
@@ -182,16 +183,18 @@ Result<std::set<std::string>> own_names(catalog::Snapshot& view) {
     if (page.names.empty()) return names;
     const std::string name = page.names[0].substr(0, page.names[0].find('/'));
     after = name == page.names[0] ? name : name + "/~";  // No character of a repository sorts after the tilde.
-    names.insert(name);
+    HANSA_TRY(const bool is_covered, catalog::has_record(view, namespaces::keys::name_space(name)));
+    if (!is_covered) names.insert(name);
   }
-  return refusal("this site has too many repositories to compare with the primary's namespaces; join with --replace");
+  return names;  // A namespace over a further one waits when it arrives (state/local_records.h).
 }
 
-Result<void> check_no_taken_names(catalog::Snapshot& view, const std::vector<std::string>& names) {
+// The confirmation of a namespace counts for the sites that are paired, and not for a new one.
+Result<void> check_no_taken_names(catalog::Snapshot& view, const std::vector<std::string>& names, bool joins_again) {
   std::vector<std::string> taken;
   for (const std::string& name : names) {
-    HANSA_TRY(const bool exists, catalog::has_record(view, namespaces::keys::name_space(name)));
-    if (exists && taken.size() <= max_named_collisions)
+    HANSA_TRY(const auto found, catalog::find_record<namespaces::Namespace>(view, namespaces::keys::name_space(name)));
+    if (found && !(joins_again && found->takes_over) && taken.size() <= max_named_collisions)
       taken.push_back(taken.size() < max_named_collisions ? name : "and more");
   }
   if (taken.empty()) return {};
@@ -304,18 +307,22 @@ io::Task<Result<std::string>> invite_site(const Ports& ports, std::string site, 
 io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Member own, bool replace) {
   HANSA_CO_TRY(const Offer offer, parse_invitation(invitation));
   Pairing joined;
+  joined.self.replaces = replace;
   joined.self.secret = ports.random.hex(site_secret_bytes);
   HANSA_CO_TRY(own, checked_member({offer.site, own.url, own.authorities, public_key_of(joined.self.secret)}));
+  bool joins_again = false;
   auto check = [&](catalog::Snapshot& view) -> Result<std::set<std::string>> {
     HANSA_RETURN_IF_ERROR(check_sites_format(view));
     HANSA_TRY(const auto pairing, read_pairing(view));
     HANSA_RETURN_IF_ERROR(check_may_join(pairing, offer));
-    if (pairing || replace) return std::set<std::string>();
-    HANSA_RETURN_IF_ERROR(check_no_own_access(view));
+    joins_again = pairing.has_value();
+    if (replace) return std::set<std::string>();
+    if (!joins_again) HANSA_RETURN_IF_ERROR(check_no_own_access(view));
     return own_names(view);
   };
   HANSA_CO_TRY(const auto names, co_await ports.catalog.read_current(io::Pool::query, std::move(check)));
   Json request = {{"verb", "join"}, {"password", offer.secret}, {"member", json_of(own)}, {"names", names}};
+  request["again"] = joins_again;
   request["open"] = admits_everyone(ports);
   HANSA_CO_TRY(request["registry"], ports.catalog.read(registry_fingerprint));
   const auto answer = co_await post_to_site(ports.http(), offer.primary, std::move(request));
@@ -358,7 +365,7 @@ io::Task<Result<Json>> admit_site(const Ports& ports, const Json& request, io::B
     HANSA_TRY(auto pairing, read_pairing(view));
     if (!pairing) return invalid_invitation();
     HANSA_RETURN_IF_ERROR(admit(*pairing));
-    return check_no_taken_names(view, json_strings(request, "names"));
+    return check_no_taken_names(view, json_strings(request, "names"), json_flag(request, "again"));
   };
   HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.read_current(io::Pool::query, std::move(check)));
   if (json_flag(request, "open") && !admits_everyone(ports))

@@ -141,7 +141,9 @@ io::Task<Result<void>> Site::record_copy() {
     co_return {};
   }
   co_return co_await change_pairing(ports_.catalog, [&](Pairing& now) -> Result<void> {
-    if (now.self.secret == pairing->self.secret) now.self.copied_ms = copied_ms;
+    if (now.self.secret != pairing->self.secret) return {};
+    now.self.copied_ms = copied_ms;
+    now.self.replaces = false;
     return {};
   });
 }

@@ -77,6 +77,22 @@ class Revocations(ct.TestCase):
             st.settle(west)
         self.assertEqual([rights(west.url, f'{name}/app', {}) for name in ('lab', 'old', 'own')], ['r', 'r', ''])
 
+    def test_joining_again_takes_over_repositories_only_with_replace(self):
+        east, west = self.paired()
+        primary = st.Site('east', self.link.url, east.config_file)
+        nt.push(west.url, 'web/app')
+        nt.push(west.url, 'lab/app', credential=FAY)
+        # The namespace is created between the join and the first copy.
+        with self.link.failing(lambda handler, request: handler.relay(request) if b'"join"' in request.body
+                               else store_proxy.disconnect(handler, request)):
+            st.command(west, 'join', st.invite(primary, 'west'), '--url', west.url)
+            ok(east.url, 'POST', nt.NAMESPACES, {'name': 'lab', 'visibility': 'public'})
+        ht.wait_for(lambda: rights(west.url, 'lab/app', {}) or 'would take over' in str(st.status(west)), st.SECONDS, 'the copy')
+        self.assertIn('these namespaces: lab;', st.command(west, 'join', st.invite(primary, 'west'), '--url', west.url, code=1))
+        self.assertEqual(rights(west.url, 'lab/app', {}), '')
+        st.pair(primary, west, '--replace')
+        self.assertEqual(rights(west.url, 'lab/app', {}), 'r')
+
     def test_a_busy_primary_is_not_lost(self):
         _, west = self.paired()
         body = b'{"errors": [{"code": "UNAVAILABLE"}]}'

@@ -55,6 +55,7 @@ void for_fields(Is<Self> auto& self, auto field) {
   field("secret", self.secret);
   field("copied", self.copied_ms);
   field.sparse("rolledBack", self.rolled_back);
+  field.sparse("replaces", self.replaces);
   field.sparse("invitations", self.invitations);
 }
 

@@ -69,6 +69,7 @@ struct Self : catalog::RecordBase {
   std::string secret;          // The private key is derived from it.
   std::int64_t copied_ms = 0;  // A time at which the site had all access of the primary, or 0 before the first.
   bool rolled_back = false;    // Another site has changes of this primary that its own store has lost.
+  bool replaces = false;       // The namespaces of the first copy may take over repositories (`join --replace`).
   std::vector<Invitation> invitations;
 };
 

@@ -177,7 +177,8 @@ void add_sites_command(Commands& commands) {
       .with(
           {argument("INVITATION", "What `hansa sites invite` has printed, or - for standard input").field("invitation"),
            Option(url).required(), authority,
-           flag("--replace", "Give up this site's own users, namespaces, robots and keys").field("replace")})
+           flag("--replace", "Give up this site's own access, and let namespaces take over its repositories")
+               .field("replace")})
       .local(reason, join_the_sites);
   command.verb("status", "Show the role, the age of the copy and the problems, and exit with 1 if there is one")
       .anywhere(std::bind_front(report_on_sites, "", "healthy", print_sites_status));

@@ -186,11 +186,10 @@ Result<bool> has_content_under(catalog::Snapshot& view, const std::string& name)
   return !repositories.empty() || kept != 0;
 }
 
-// The join has decided about the first copy, and a restored site has only what the namespaces had covered before.
 Result<void> check_take_over(AccessEdit& edit, const RecordUpdate& update) {
   if (!update.stored.is_null() || json_flag(update.wanted, "takesOver")) return {};
   HANSA_TRY(const auto pairing, edit.pairing());
-  if (!pairing || !pairing->has_copy() || pairing->is_restored()) return {};
+  if (!pairing || pairing->self.replaces) return {};
   HANSA_TRY(const bool has_content, has_content_under(edit.planning().view, name_in(update.key)));
   if (!has_content) return {};
   return make_error(ErrorCode::wrong_state,

@@ -78,7 +78,7 @@ Pairing promoted(Pairing own, std::string_view nonce) {
     unite(group.past, {replaced.id}, max_past_terms);
   }
   group.term = {epoch, group.site, fmt::format("{:06}-{}", epoch, nonce)};  // The ids sort by their epochs.
-  own.self.rolled_back = false;
+  own.self.rolled_back = own.self.replaces = false;
   return own;
 }
 
