@@ -255,7 +255,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.job }} fails to exchange access with a paired site.'
+          summary: '{{ $labels.job }} fails to exchange access with a paired site, or their files differ.'
           runbook_url: docs/how-to/runbook.md#hansasiteaccessstale
   - name: hansa-cache-nodes
     rules:

@@ -629,7 +629,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: hansa}
             exp_annotations:
-              summary: 'hansa fails to exchange access with a paired site.'
+              summary: 'hansa fails to exchange access with a paired site, or their files differ.'
               runbook_url: docs/how-to/runbook.md#hansasiteaccessstale
   - name: HansaSiteAccessStale is silent
     interval: 1m

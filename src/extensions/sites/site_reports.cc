@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/strings.h"
 #include "catalog/jobs/parallel.h"
 #include "extensions/sites/site.h"
 #include "extensions/sites/state/terms.h"
@@ -82,6 +83,14 @@ Health Site::health_of(const std::optional<Pairing>& pairing) const {
   for (const Member& peer : pairing->peers()) {
     if (const std::string problem = problem_with(peer.name); !problem.empty())
       now.problems.push_back(peer.name + ": " + problem);
+    const Link* const link = link_to(peer.name);
+    if (link == nullptr || !link->last_contact()) continue;
+    std::string names;
+    for (const std::string& name : differing_files(ports_.files(), link->last_state().files))
+      strings::append_item(names, ", ", name);
+    if (!names.empty())
+      now.problems.push_back(
+          fmt::format("{}: its files differ in {}; deploy the same ones at all sites", peer.name, names));
   }
   return now;
 }

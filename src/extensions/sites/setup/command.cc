@@ -58,8 +58,6 @@ void print_sites_status(const Json& status) {
                          {"LAST CONTACT", "lastContactSeconds", seconds_cell},
                          {"EQUAL", "equal"}});
   }
-  for (const Json& site : others)
-    print_site_items("differs in the files of " + json_string(site, "name"), site, "differingFiles");
   print_site_items("disabled at this site", status, "disabled");
   print_site_items("discarded change", status, "discarded");
   if (json_flag(status, "truncated")) print_line("further records are not listed");

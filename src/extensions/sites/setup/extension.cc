@@ -28,7 +28,9 @@ Result<void> configure_sites_node(const config::Config&, const SystemPorts*, nod
 }
 
 void export_site_health(metrics::Registry& registry, const sites::Health& health) {
-  registry.gauge("hansa_sites_healthy", "0 if this node fails to exchange access with a paired site, otherwise 1")
+  registry
+      .gauge("hansa_sites_healthy",
+             "0 if this node fails to exchange access with a paired site or their files differ, otherwise 1")
       .set(health.problems.empty() ? 1 : 0);
   registry.gauge("hansa_sites_primary", "1 if this site is the primary of paired sites").set(health.is_primary ? 1 : 0);
   registry.gauge("hansa_sites_epoch", "The epoch of the primary site, or 0 if this site is not paired")
