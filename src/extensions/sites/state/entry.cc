@@ -39,8 +39,6 @@ constinit const catalog::Codec<Entry> Entry::codec = catalog::json::codec<Entry>
 namespace {
 
 constexpr std::size_t derived_source_digits = 16;
-// Younger grantors stay beyond max_grantors, so that a thief cannot displace one by using many credentials.
-constexpr std::int64_t min_grantor_lifetime_ms = 30LL * 24 * 3600 * 1000;
 
 bool lists(const Grants& grants, const std::string& grant) {
   return std::ranges::find(grants, grant) != grants.end();
@@ -84,19 +82,23 @@ Grants attributed_grants(Shared kind, const Json& before, const Json& after) {
   return made;
 }
 
+// The primary applies its own revocations at once, so its grantors need not differ by those that they have seen.
+std::pair<std::string, std::vector<Basis>> authority_of(Grantor grantor) {
+  for (Basis& basis : grantor.bases) basis.seen.erase(grantor.term);
+  return {std::move(grantor.term), std::move(grantor.bases)};
+}
+
 void add_grantor(std::vector<Grantor>& grantors, Grantor latest, const Grants& ended) {
   const Grants made = latest.grants;
-  const std::int64_t kept_since_ms = latest.time_ms - min_grantor_lifetime_ms;
   for (Grantor& earlier : grantors) {
     std::erase_if(earlier.grants, [&](const std::string& grant) {
       return lists(ended, whole_record) || lists(ended, grant) || lists(made, grant);
     });
-    if (made.empty() || earlier.term != latest.term || earlier.bases != latest.bases) continue;
+    if (made.empty() || authority_of(earlier) != authority_of(latest)) continue;
     std::ranges::move(std::exchange(earlier.grants, {}), std::back_inserter(latest.grants));
   }
   grantors.push_back(std::move(latest));
   std::erase_if(grantors, [](const Grantor& one) { return one.grants.empty() || one.bases.empty(); });
-  while (grantors.size() > max_grantors && grantors.front().time_ms < kept_since_ms) grantors.erase(grantors.begin());
 }
 
 bool ends_basis(const Revocation& revocation, const Basis& basis) {

@@ -27,7 +27,6 @@ inline constexpr std::size_t max_versions = 24;  // Including the last ones of e
 // Beyond either limit, the oldest revocations of a source become one that names every_grant.
 inline constexpr std::size_t max_revocations = 64;
 inline constexpr std::size_t max_revoked_grants = 1024;
-inline constexpr std::size_t max_grantors = 32;
 
 struct Version {
   std::string term = {};
@@ -72,7 +71,7 @@ struct Entry : catalog::RecordBase {
   Json value;                           // See shared_part(). Null for a deleted record.
   std::vector<Version> versions;        // Oldest first. Empty if no primary has written the value.
   std::vector<Revocation> revocations;  // Ordered by time and source.
-  std::vector<Grantor> grantors;        // Oldest first.
+  std::vector<Grantor> grantors;        // Oldest first. Each stays for as long as one of its grants does.
 
   Shared kind() const { return shared_kind_of(key); }
   // Returns the value without what the revocations that it does not know have ended.

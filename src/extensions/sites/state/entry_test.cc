@@ -56,17 +56,21 @@ TEST(SharedEntry, AReplacedSecretEndsWithoutItsReplacementArriving) {
   EXPECT_EQ(user["admin"], true);
 }
 
-TEST(SharedEntry, ManyAuthorsDisplaceOnlyOldOnes) {
+TEST(SharedEntry, AnAuthorStaysHoweverOldAndHoweverManyFollow) {
   Entry team = created("namespace/web", members({}));
   std::map<std::string, std::string> roles;
-  const auto add_member = [&](std::size_t number, std::int64_t now_ms) {
-    roles["member" + std::to_string(number)] = "reader";
-    team = with_change(team, members(roles), west, now_ms, {{.key = "author" + std::to_string(number)}});
+  const auto add_member = [&](const std::string& name, std::int64_t now_ms, Basis basis) {
+    roles[name] = "reader";
+    team = with_change(team, members(roles), west, now_ms, {std::move(basis)});
   };
-  for (std::size_t number = 0; number < 2 * max_grantors; ++number) add_member(number, 2000);
-  EXPECT_TRUE(team.authorities().contains("author0"));
-  add_member(2 * max_grantors, 31LL * 24 * 3600 * 1000);
-  EXPECT_EQ(team.grantors.size(), max_grantors);
+  add_member("thief", 2000, basis_in(ann(), {"secret"}));
+  for (int day = 1; day <= 100; ++day) {
+    add_member(std::to_string(day), day * 86'400'000LL, {.key = std::to_string(day % 50), .seen = {{west.id, day}}});
+  }
+  EXPECT_EQ(team.grantors.size(), 51U);
+  roles.erase("thief");
+  const Entry unsent = edited(ann(), east, {{"hash", "two"}});
+  EXPECT_EQ(with_revocations(team, consequences(team, unsent)).effective(), members(roles));
 }
 
 TEST(SharedEntry, AnEarlierExpiryMerges) {

@@ -157,16 +157,38 @@ Json value_after(const SharedWrite& write, Json value) {
   return value;
 }
 
+std::size_t attributed_bytes(Entry entry) {
+  entry.revocations.clear();
+  entry.versions.clear();
+  return format_json(entry_json(entry)).size() + format_json(entry.value).size();
+}
+
+// No size refuses a revocation, although "maintainer" is longer than "owner" and a deletion adds its time.
+Result<void> check_growth(const SharedWrite& write, const Entry& before, const Entry& after) {
+  constexpr std::size_t room_for_revocations = 4 * KiB;
+  const std::size_t bytes = format_json(write.after).size();
+  const bool only_revokes = !revoked_grants(write.kind, write.before, write.after).empty() &&
+                            lost_grants(write.kind, write.after, write.before).empty();
+  const std::size_t room = only_revokes ? room_for_revocations : 0;
+  if (bytes > std::max(format_json(write.before).size(), max_shared_bytes + room))
+    return check_shared_size(write.key, write.after);
+  if (attributed_bytes(after) <= std::max(attributed_bytes(before), max_attributed_bytes + room)) return {};
+  return make_error(ErrorCode::invalid, Subject::request,
+                    fmt::format("the {} and the {} logins that granted its roles exceed the {} bytes that paired sites "
+                                "record; replace members by a group, or remove some and add them again with one login",
+                                label_of(write.key), after.grantors.size(), max_attributed_bytes));
+}
+
 Result<void> record_at_primary(AccessEdit& edit, const Term& term, const catalog::Author& author,
                                const SharedWrite& write) {
-  if (format_json(write.after).size() > format_json(write.before).size())
-    HANSA_RETURN_IF_ERROR(check_shared_size(write.key, write.after));
-  HANSA_TRY(Entry entry, edit.entry(write.key));
+  HANSA_TRY(const Entry entry, edit.entry(write.key));
   HANSA_TRY(auto bases, BasisFinder(edit.planning().view, author).find(write));
   if (!write.replaces() || write.enables()) HANSA_RETURN_IF_ERROR(edit.set_mark(disabled_prefix, write.key, false));
   HANSA_RETURN_IF_ERROR(edit.set_mark(discarded_prefix, write.key, false));
   Json value = value_after(write, entry.effective());
-  return edit.put_entry(with_change(std::move(entry), std::move(value), term, edit.now_ms(), std::move(bases)));
+  const Entry changed = with_change(entry, std::move(value), term, edit.now_ms(), std::move(bases));
+  HANSA_RETURN_IF_ERROR(check_growth(write, entry, changed));
+  return edit.put_entry(changed);
 }
 
 // A key that this site removes on its own, because its files or its directory lack the owner, ends only here.
@@ -247,13 +269,31 @@ Result<void> check_at_secondary(AccessEdit& edit, const Pairing& pairing, const 
   return not_the_primary(pairing);
 }
 
+// The robots of the primary's namespace arrive while it waits for the removal of an earlier one of the same name.
+Result<bool> belongs_to_next_namespace(AccessEdit& edit, const SharedWrite& write, const meta::Commit& commit) {
+  if (write.kind != Shared::robot || std::ranges::count(commit.deletes, namespace_key_of(write)) == 0) return false;
+  HANSA_TRY(const Entry entry, edit.entry(write.key));
+  return !entry.effective().is_null();
+}
+
+Error too_many_changes(const std::vector<SharedWrite>& writes) {
+  const bool has_robots = std::ranges::count(writes, Shared::robot, &SharedWrite::kind) > 0;
+  return make_error(
+      ErrorCode::invalid, Subject::request,
+      fmt::format(
+          "paired sites cannot record these {} changes at once; {}", writes.size(),
+          has_robots ? fmt::format("add, change or delete the robots first, at most {} in one step", max_shared_changes)
+                     : "make them in smaller steps"));
+}
+
 }  // namespace
 
 Result<void> check_shared_size(const std::string& key, const Json& value) {
   if (format_json(value).size() <= max_shared_bytes) return {};
-  return make_error(ErrorCode::invalid, Subject::request,
-                    fmt::format("the {} exceeds the {} bytes that paired sites share; give it fewer members or rules",
-                                label_of(key), max_shared_bytes));
+  return make_error(
+      ErrorCode::invalid, Subject::request,
+      fmt::format("the {} exceeds the {} bytes that paired sites share; replace members by a group, or remove rules",
+                  label_of(key), max_shared_bytes));
 }
 
 Result<void> guard_access(const catalog::Planning& planning, catalog::Plan& plan) {
@@ -271,14 +311,18 @@ Result<void> guard_access(const catalog::Planning& planning, catalog::Plan& plan
   if (closes && !pairing->is_primary()) return not_the_primary(*pairing);
   const catalog::Author author = author_of_plan(plan);
   for (const SharedWrite& write : writes) {
+    HANSA_TRY(const bool stays, pairing->is_primary() ? false : belongs_to_next_namespace(edit, write, commit));
+    if (stays) {
+      std::erase(commit.deletes, write.key);
+      continue;
+    }
     HANSA_RETURN_IF_ERROR(pairing->is_primary() ? record_at_primary(edit, pairing->group.term, author, write)
                                                 : check_at_secondary(edit, *pairing, author, write));
     if (!pairing->is_primary()) keep_shared_stamp(write, commit);
   }
   HANSA_RETURN_IF_ERROR(edit.add_to(commit));
   if (meta::check_limits(commit)) return {};
-  return make_error(ErrorCode::invalid, Subject::request,
-                    "this changes more than paired sites can record at once; divide it into two changes");
+  return too_many_changes(writes);
 }
 
 }  // namespace hansa::sites
