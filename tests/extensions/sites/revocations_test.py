@@ -82,9 +82,11 @@ class Revocations(ct.TestCase):
         primary = st.Site('east', self.link.url, east.config_file)
         nt.push(west.url, 'web/app')
         nt.push(west.url, 'lab/app', credential=FAY)
+
         # The namespace is created between the join and the first copy.
-        with self.link.failing(lambda handler, request: handler.relay(request) if b'"join"' in request.body
-                               else store_proxy.disconnect(handler, request)):
+        def only_joins(handler, request):
+            return handler.relay(request) if b'"join"' in handler.body else store_proxy.disconnect(handler, request)
+        with self.link.failing(only_joins):
             st.command(west, 'join', st.invite(primary, 'west'), '--url', west.url)
             ok(east.url, 'POST', nt.NAMESPACES, {'name': 'lab', 'visibility': 'public'})
         ht.wait_for(lambda: rights(west.url, 'lab/app', {}) or 'would take over' in str(st.status(west)), st.SECONDS, 'the copy')

@@ -92,7 +92,8 @@ void add_grantor(std::vector<Grantor>& grantors, Grantor latest, const Grants& e
   const Grants made = latest.grants;
   for (Grantor& earlier : grantors) {
     std::erase_if(earlier.grants, [&](const std::string& grant) {
-      return lists(ended, whole_record) || lists(ended, grant) || lists(made, grant);
+      return std::ranges::any_of(ended, [&](const auto& one) { return ends_with_grant(grant, one); }) ||
+             lists(made, grant);
     });
     if (made.empty() || authority_of(earlier) != authority_of(latest)) continue;
     std::ranges::move(std::exchange(earlier.grants, {}), std::back_inserter(latest.grants));

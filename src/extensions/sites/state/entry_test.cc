@@ -71,6 +71,8 @@ TEST(SharedEntry, AnAuthorStaysHoweverOldAndHoweverManyFollow) {
   roles.erase("thief");
   const Entry unsent = edited(ann(), east, {{"hash", "two"}});
   EXPECT_EQ(with_revocations(team, consequences(team, unsent)).effective(), members(roles));
+  team = with_change(team, members({{"1", "owner"}}), west, 1, {{.key = "promoter"}});
+  EXPECT_TRUE(with_change(team, members({}), west, 1).grantors.empty());
 }
 
 TEST(SharedEntry, AnEarlierExpiryMerges) {

@@ -227,6 +227,11 @@ Grants revoked_grants(Shared kind, const Json& from, const Json& to) {
   return lost;
 }
 
+bool ends_with_grant(const std::string& grant, const std::string& revoked) {
+  if (!revoked.starts_with(role_grant)) return revoked == grant || revoked == whole_record;
+  return grant >= revoked && grant.starts_with(std::string_view(revoked).substr(0, revoked.size() - 1));
+}
+
 Json without_grants(Shared kind, Json value, const Grants& grants, std::int64_t time_ms) {
   const Revoker revoker(grants);
   if (!value.is_object() || revoker.names(whole_record)) return nullptr;

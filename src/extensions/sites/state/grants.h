@@ -34,6 +34,8 @@ Json shared_part(Shared kind, Json stored);
 Grants lost_grants(Shared kind, const Json& from, const Json& to);
 // Like lost_grants(), and also names an expiry that has become earlier.
 Grants revoked_grants(Shared kind, const Json& from, const Json& to);
+// Returns true if `grant` ends with `revoked`, as the higher levels of a role do with a lower one.
+bool ends_with_grant(const std::string& grant, const std::string& revoked);
 // Returns `value` after the revocation of `grants` at the Unix time `time_ms`.
 Json without_grants(Shared kind, Json value, const Grants& grants, std::int64_t time_ms);
 // Returns the grants that make up the role of one item of a namespace's "members".
