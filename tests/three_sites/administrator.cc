@@ -76,12 +76,7 @@ SiteId Administrator::choose_primary() {
 }
 
 void Administrator::remove_former_namespace(SiteId site) {
-  const Reply list = sites_.admin(site, "GET", "/v2/lab/app/tags/list");
-  for (const std::string& tag : json_strings(list.json(), "tags")) {
-    const Reply image = sites_.admin(site, "GET", "/v2/lab/app/manifests/" + tag);
-    const std::string digest(io::find_header(image.headers, "Docker-Content-Digest").value_or(""));
-    sites_.admin(site, "DELETE", "/v2/lab/app/manifests/" + digest);
-  }
+  sites_.delete_repositories(site, "lab");
   sites_.admin(site, "DELETE", "namespaces/lab?purge=true");
 }
 

@@ -14,11 +14,9 @@ constexpr io::Duration time_to_tick = std::chrono::milliseconds(300);
 constexpr std::uint64_t max_latency_ns = 40'000'000;
 constexpr std::uint64_t max_clock_error_s = 120;
 
-// The import of OCI layouts looks for the root directory on the real disk. No seed meets the window for periodic
-// collections: a collection counts the pulls from before its start, and skip_tick() would suspend it for an hour.
+// The import of OCI layouts looks for the root directory on the real disk.
 std::string config_of(SiteId site, bool has_own_retention) {
-  Json config = parse_json(R"({"storage": {"rootDirectory": "/nonexistent", "gcDelay": "8h", "gcInterval": "1000h",
-      "gcTimeWindow": "23:40-23:41"},
+  Json config = parse_json(R"({"storage": {"rootDirectory": "/nonexistent", "gcDelay": "8h", "gcInterval": "3h"},
       "http": {"address": "127.0.0.1", "port": "5000", "auth": {"localUsers": true, "apikey": true}}})");
   if (has_own_retention) {
     config["storage"]["retention"] = parse_json(
@@ -119,6 +117,14 @@ Reply Deployment::admin(SiteId site, const std::string& method, const std::strin
 Reply Deployment::client(SiteId site, const std::string& login, Request request) {
   if (!login.empty()) request.headers.emplace_back("Authorization", "Basic " + crypto::base64_encode(login));
   return call(site, request);
+}
+
+void Deployment::delete_repositories(SiteId site, const std::string& name_space) {
+  Json what = {{"namespace", name_space}};
+  do {
+    const Reply reply = admin(site, "POST", "deletions", what);
+    what["last"] = json_string(reply.json(), "next");
+  } while (what["last"] != "");
 }
 
 // A link that is up does not connect two sites if one does not know the other's present credential.

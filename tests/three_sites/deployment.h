@@ -35,6 +35,7 @@ class Deployment {
   Reply admin(SiteId site, const std::string& method, const std::string& path, const Json& body = {});
   // Sends a client's request. `login` is NAME:SECRET, or empty for an anonymous client.
   Reply client(SiteId site, const std::string& login, Request request);
+  void delete_repositories(SiteId site, const std::string& name_space);  // The site may refuse.
   bool acts_as_primary(SiteId site) { return json_string(admin(site, "GET", "sites").json(), "role") == "primary"; }
 
   // Lets the time pass within which a revocation must reach a connected site.

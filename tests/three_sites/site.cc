@@ -203,7 +203,16 @@ Reply Site::call(Request request) {
   return run(receive(std::move(request)));
 }
 
+// An undo needs the lock of the collections, and finds no image in this repository.
+bool Site::is_collecting() {
+  const auto undone =
+      sim::run(world_, executor_,
+               server_->node().undo_collection(oci::RepositoryName::parse("none").value(), [](const std::string&) {}));
+  return !undone && undone.error().code == ErrorCode::conflict;
+}
+
 void Site::collect() {
+  while (is_collecting()) world_.run_for(std::chrono::milliseconds(250));
   run(server_->node().collect());
 }
 

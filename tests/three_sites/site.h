@@ -53,6 +53,7 @@ class Site {
 
   // These run the world until they have finished, and throw a Violation if they fail.
   Reply call(Request request);
+  bool is_collecting();
   void collect();
   void back_up();  // Also copies the disk.
   void power_off();

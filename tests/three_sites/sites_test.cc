@@ -3,7 +3,8 @@
 //
 //   grants        No site allows what no primary has granted.
 //   revocations   No site allows what it must know to be revoked, unless a primary has knowingly granted it again.
-//   origin        An image stays where it was pushed, whatever another site's own retention removes.
+//   origin        An image stays where it was pushed, whatever another site's own retention removes, until a client
+//                 deletes its tag or a repository that has it.
 //   pulls         An image that the namespace keeps for its pulls at one site stays at all sites.
 //   convergence   Once the links are up and the administrator has followed the status, all sites have the same access
 //                 and tags, including the access that they all had earlier and that no site has revoked.
@@ -50,13 +51,15 @@ class Scenario {
   void step() {
     const SiteId site = sites_.any_site();
     const std::pair<std::uint64_t, std::function<void()>> weighted[] = {
-        {40, [&] { teams_.change(); }},
+        {37, [&] { teams_.change(); }},
         {9,
          [&] {
            images_.push(site, teams_.pipeline(), sites_.one_of({"prod/releases", "prod/builds", "prod/builds"}));
          }},
         {10, [&] { images_.push(site, teams_.any_login(site), sites_.one_of({"web/app", "web/app", "lab/app"})); }},
         {3, [&] { images_.delete_tag(site, teams_.any_login(site)); }},
+        {2, [&] { images_.delete_untagged(site, teams_.any_login(site)); }},
+        {1, [&] { images_.delete_repository(site, teams_.any_login(site)); }},
         {3, [&] { images_.pull_release(site, teams_.pipeline()); }},
         {3, [&] { collect(sites_.random.one_in(2) ? site : sites_.site_with_own_retention); }},
         {2, [&] { let_releases_age(site); }},

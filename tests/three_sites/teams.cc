@@ -9,9 +9,23 @@ namespace {
 
 // A level is the number of these that a member has. Each role includes the earlier ones.
 constexpr std::array<const char*, 3> roles = {"reader", "writer", "maintainer"};
+constexpr std::array<const char*, 3> visibilities = {"private", "internal", "public"};  // Likewise.
 
 std::string role_right(const std::string& member, const std::string& space, const char* role) {
   return fmt::format("{} is {} of {}", member, role, space);
+}
+
+void add_roles(const std::string& member, const std::string& space, const std::string& highest, const Names& needs,
+               std::map<std::string, Names>& allowed) {
+  for (const char* role : roles) {
+    allowed[role_right(member, space, role)] = needs;
+    if (role == highest) break;
+  }
+}
+
+// Turns a user name into a Login::owner.
+std::string owner_named(std::string user) {
+  return user.starts_with("robot/") ? user.replace(user.find('/'), 1, " ") : "user " + user;
 }
 
 std::string robot_login(const Reply& reply) {
@@ -37,6 +51,7 @@ Teams::Teams(Deployment& sites) : sites_(sites) {
     set_role(0, space, "ann", roles.size());
     if (sites_.random.one_in(3)) break;  // Two primaries may then each create lab.
   }
+  set_role(0, "web", "robot/lab/ci", roles.size());
 }
 
 void Teams::change() {
@@ -46,12 +61,15 @@ void Teams::change() {
   if (json_string(sites_.admin(site, "GET", "sites").json(), "role") == "unpaired") return;
   const std::string user = sites_.one_of({"ann", "bob"});
   const std::string space = sites_.one_of({"web", "lab"});
-  switch (sites_.random.below(11) / 2) {
+  switch (sites_.random.below(13) / 2) {
     case 0: return change_user(site, user);
     case 1: return change_key(site);
     case 2: return change_namespace(site, space);
     case 3: return set_role(site, space, user, sites_.random.between(0, roles.size()));
     case 4: return change_robot(site, space, space == "lab" ? sites_.one_of({"ci", "cd"}) : "ci");
+    case 5:
+      return set_role(site, space, space == "web" ? "robot/lab/ci" : "robot/web/ci",
+                      sites_.random.between(0, roles.size()));
   }
   site = sites_.any_site();
   const std::string owner = sites_.one_of({"user bob", "robot web/ci"});
@@ -129,21 +147,22 @@ void Teams::change_namespace(SiteId site, const std::string& name) {
   }
   if (name == "lab" && !sites_.random.one_in(3)) {
     const bool purges = sites_.random.one_in(2);
+    if (!sites_.random.one_in(3)) sites_.delete_repositories(site, name);
     if (!sites_.admin(site, "DELETE", purges ? path + "?purge=true" : path).ok()) return;
     if (purges) set_right(site, instance_of(site, open), false);
     return set_right(site, open, false);
   }
-  const bool publishes = !allowed_[site].contains(name + " is public");
-  if (!sites_.admin(site, "PATCH", path, {{"visibility", publishes ? "public" : "private"}, {"confirm", true}}).ok())
-    return;
-  set_right(site, name + " is public", publishes);
+  const std::size_t present = allowed_[site].count(name + " is internal") + allowed_[site].count(name + " is public");
+  const std::size_t level = (present + sites_.random.between(1, 2)) % visibilities.size();
+  if (!sites_.admin(site, "PATCH", path, {{"visibility", visibilities[level]}, {"confirm", true}}).ok()) return;
+  for (std::size_t i = 1; i < visibilities.size(); ++i) set_right(site, name + " is " + visibilities[i], i <= level);
 }
 
 void Teams::set_role(SiteId site, const std::string& space, const std::string& user, std::size_t level) {
   const std::string path = "namespaces/" + space + "/members";
   const Reply reply = level == 0 ? sites_.admin(site, "DELETE", path + "?user=" + user)
                                  : sites_.admin(site, "PUT", path, {{"user", user}, {"role", roles.at(level - 1)}});
-  if (reply.ok()) set_level(site, instance_of(site, "user " + user), space, level);
+  if (reply.ok()) set_level(site, instance_of(site, owner_named(user)), space, level);
 }
 
 void Teams::create_robot(SiteId site, const std::string& space, const std::string& name) {
@@ -153,7 +172,7 @@ void Teams::create_robot(SiteId site, const std::string& space, const std::strin
   const std::string owner = fmt::format("robot {}/{}", space, name);
   note_creation(site, owner);
   set_level(site, owner, space, roles.size());
-  issue(site, {robot_login(robot), owner, "", {"namespace " + space, instance_of(site, "namespace " + space)}});
+  issue_to_robot(site, space, owner, robot);
 }
 
 void Teams::change_robot(SiteId site, const std::string& space, const std::string& name) {
@@ -168,7 +187,7 @@ void Teams::change_robot(SiteId site, const std::string& space, const std::strin
     case 1:
       if (const Reply robot = sites_.admin(site, "POST", path + "/secret", Json::object()); robot.ok()) {
         revoke_secrets(site, owner);
-        issue(site, {robot_login(robot), owner, "", {"namespace " + space, instance_of(site, "namespace " + space)}});
+        issue_to_robot(site, space, owner, robot);
       }
       return;
     case 2:
@@ -218,6 +237,12 @@ void Teams::issue(SiteId site, Login login) {
   logins_.push_back(std::move(login));
 }
 
+void Teams::issue_to_robot(SiteId site, const std::string& space, const std::string& owner, const Reply& robot) {
+  const std::string open = "namespace " + space;
+  created_[site][owner] = json_string(robot.json(), "createdAt");
+  issue(site, {robot_login(robot), owner, "", {open, instance_of(site, open)}, instance_of(site, owner)});
+}
+
 void Teams::revoke_secrets(SiteId site, const std::string& owner) {
   for (const Login& login : logins_) {
     if (login.owner == owner) set_right(site, login.text, false);
@@ -244,12 +269,15 @@ std::string Teams::any_login(SiteId site) {
   return working.empty() ? outsider_ : sim::drawn_from(working, sites_.random);
 }
 
-void Teams::read_namespace(SiteId site, const std::string& name, Allowed& allowed) {
+void Teams::read_namespace(SiteId site, const std::string& name, Allowed& allowed, Json& members) {
   const std::string open = "namespace " + name;
   const std::string repository = name + (name == "prod" ? "/releases" : "/app");
   // This also finds images that have outlived their namespace, or have arrived before it.
-  if (sites_.client(site, outsider_, {"GET", "/v2/" + repository + "/tags/list"}).ok())
-    allowed[name + " is public"] = {open};
+  const Request list{"GET", "/v2/" + repository + "/tags/list"};
+  if (sites_.client(site, outsider_, list).ok()) {
+    allowed[name + " is internal"] = {open};
+    if (sites_.client(site, "", list).ok()) allowed[name + " is public"] = {open};
+  }
   if (name == "prod") return;
   const Reply reply = sites_.admin(site, "GET", "namespaces/" + name);
   const Json space = reply.json();
@@ -258,20 +286,31 @@ void Teams::read_namespace(SiteId site, const std::string& name, Allowed& allowe
   allowed[open] = {};
   allowed[instance_of(site, open)] = {open};
   if (json_string(space, "visibility") == "public") allowed[name + " is public"] = {open};
-  const auto add_roles = [&](const std::string& member, const Json& entry) {
-    for (const char* role : roles) {
-      allowed[role_right(member, name, role)] = {open};
-      if (json_string(entry, "role") == role) break;
-    }
-  };
-  for (const Json& member : json_member(space, "members")) {
-    if (!json_flag(member, "stale")) add_roles(instance_of(site, "user " + json_string(member, "user")), member);
-  }
+  if (json_string(space, "visibility") != "private") allowed[name + " is internal"] = {open};
+  members[name] = json_member(space, "members");
   const Json robots = sites_.admin(site, "GET", "namespaces/" + name + "/robots").json();
   for (const Json& robot : json_member(robots, "robots")) {
     const std::string owner = fmt::format("robot {}/{}", name, json_string(robot, "name"));
-    add_roles(owner, robot);
+    created_[site][owner] = json_string(robot, "createdAt");
+    add_roles(owner, name, json_string(robot, "role"), {open}, allowed);
     if (!json_flag(robot, "disabled")) allowed[owner] = {open};
+  }
+}
+
+// A robot's role in the other namespace needs both to be open, and does not pass to a later robot of its name.
+void Teams::read_members(SiteId site, const std::string& space, const Json& members, Allowed& allowed) {
+  const Names both = {"namespace web", "namespace lab"};
+  for (const Json& member : members) {
+    if (json_flag(member, "stale")) continue;
+    const std::string owner = owner_named(json_string(member, "user"));
+    add_roles(instance_of(site, owner), space, json_string(member, "role"),
+              owner.starts_with("robot ") ? both : Names{"namespace " + space}, allowed);
+  }
+  if (allowed.contains(space + " is internal")) return;
+  for (const Login& login : logins_) {
+    if (login.robot.empty() || login.needs.contains("namespace " + space) || login.text == pipeline_) continue;
+    if (sites_.client(site, login.text, {"GET", "/v2/" + space + "/app/tags/list"}).ok())
+      add_roles(login.robot, space, roles.front(), both, allowed);
   }
 }
 
@@ -292,7 +331,9 @@ void Teams::observe(SiteId site) {
     if (!json_flag(user, "disabled")) allowed[owner] = {};
     if (json_flag(user, "admin")) allowed[owner + " is an administrator"] = {};
   }
-  for (const char* name : {"prod", "web", "lab"}) read_namespace(site, name, allowed);
+  Json members;
+  for (const char* name : {"prod", "web", "lab"}) read_namespace(site, name, allowed, members);
+  for (const char* name : {"web", "lab"}) read_members(site, name, members[name], allowed);
   for (const auto& [what, rights] : allowed) {
     if (!allowed_[site].contains(what)) sites_.note(fmt::format("{} + {}", name_of(site), what));
   }

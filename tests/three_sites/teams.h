@@ -35,7 +35,8 @@ class Teams {
     std::string text;   // NAME:SECRET.
     std::string owner;  // "user NAME" or "robot NAMESPACE/NAME".
     std::string key_id = {};
-    Names needs = {};  // The namespace in which a robot was made, or the keys that have made a key.
+    Names needs = {};        // The namespace in which a robot was made, or the keys that have made a key.
+    std::string robot = {};  // See instance_of().
   };
   // What a site allows, each with the further rights that it needs.
   using Allowed = std::map<std::string, Names>;
@@ -51,23 +52,25 @@ class Teams {
   void toggle_disabled(SiteId site, const std::string& owner, const std::string& path);
   void disable_locally(SiteId site, const std::string& owner, bool disabled);
 
-  // Returns a name that a later user or namespace of the same name does not have.
+  // Returns a name that a later user, robot or namespace of the same name does not have.
   std::string instance_of(SiteId site, const std::string& name) { return name + " of " + created_[site][name]; }
   void note_opening(SiteId site, const std::string& name, const Reply& made);
   void note_creation(SiteId site, const std::string& owner);
   void note_deletion(SiteId site, const std::string& owner);
+  void issue_to_robot(SiteId site, const std::string& space, const std::string& owner, const Reply& robot);
   void issue(SiteId site, Login login);
   void revoke_secrets(SiteId site, const std::string& owner);
   void set_right(SiteId site, const std::string& right, bool granted);
   void set_level(SiteId site, const std::string& member, const std::string& space, std::size_t level);
-  void read_namespace(SiteId site, const std::string& name, Allowed& allowed);
+  void read_namespace(SiteId site, const std::string& name, Allowed& allowed, Json& members);
+  void read_members(SiteId site, const std::string& space, const Json& members, Allowed& allowed);
 
   Deployment& sites_;
   std::vector<Login> logins_;
   std::string pipeline_;
   std::string outsider_;  // The login of a user who never has a role.
   std::array<Allowed, site_count> allowed_;
-  std::array<std::map<std::string, std::string>, site_count> created_;  // Times, by "user NAME" or "namespace NAME".
+  std::array<std::map<std::string, std::string>, site_count> created_;  // Times, by a name such as "user ann".
   Allowed agreed_;
 };
 
