@@ -9,6 +9,8 @@ test('the primary shows the files that differ, the conflicts and what its rule o
   await logIn(page, 'root', 'root-secret', '/cluster');
   await tab(page, 'Sites').click();
   await expect(tiles(page)).toContainText('This siteeastprimary');
+  await expect(tiles(page)).toContainText('Degraded');
+  await expect(page.getByRole('main')).toContainText('its files differ in');
   await expect(card(page, 'west')).toContainText(
     /secondary.*Accessequal.*different.*htpasswd.*1 of 2 sent +1 conflict/,
   );
