@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,6 +40,16 @@ bool covers_pattern(const maintenance::TagPattern& wide, const maintenance::TagP
   return text.substr(start.size()).find_first_of("*?{") != 0;
 }
 
+bool covers_kinds(const maintenance::KeepRules& wide, const maintenance::KeepRules& narrow) {
+  using enum maintenance::ArtifactKind;
+  return std::ranges::all_of(std::array{image, chart, other},
+                             [&](auto kind) { return wide.takes(kind) || !narrow.takes(kind); });
+}
+
+bool covers_kinds(const maintenance::RetentionPolicy&, const maintenance::RetentionPolicy&) {
+  return true;
+}
+
 // Warns about the patterns of entries[index] that a pattern of an earlier entry covers.
 template <class Entry, class Pattern>
 void warn_about_hidden_patterns(const std::vector<Entry>& entries, std::size_t index,
@@ -46,8 +57,11 @@ void warn_about_hidden_patterns(const std::vector<Entry>& entries, std::size_t i
                                 std::string_view noun, Problems& problems) {
   for (const Pattern& pattern : entries[index].*patterns) {
     const auto covers = [&pattern](const Pattern& wide) { return covers_pattern(wide, pattern); };
+    const auto hides = [&](const Entry& one) {
+      return covers_kinds(one, entries[index]) && std::ranges::any_of(one.*patterns, covers);
+    };
     std::size_t first = 0;
-    while (first < index && std::ranges::none_of(entries[first].*patterns, covers)) ++first;
+    while (first < index && !hides(entries[first])) ++first;
     if (first == index) continue;
     problems.warn(fmt::format("{}[{}].{}", path, index, key),
                   fmt::format("\"{}\" has no effect, because {}[{}] matches first; put the more specific {} before it",
@@ -60,8 +74,9 @@ void warn_about_hidden_tag_rules(const std::vector<maintenance::KeepRules>& entr
   const auto takes_all_tags = [](const maintenance::KeepRules& rules) {
     return rules.patterns.empty() || std::ranges::any_of(rules.patterns, matches_every_tag);
   };
-  const auto first = static_cast<std::size_t>(std::ranges::find_if(entries, takes_all_tags) - entries.begin());
   for (std::size_t i = 0; i < entries.size(); ++i) {
+    const auto hides = [&](const auto& one) { return covers_kinds(one, entries[i]) && takes_all_tags(one); };
+    const auto first = static_cast<std::size_t>(std::ranges::find_if(entries, hides) - entries.begin());
     if (i <= first) {
       warn_about_hidden_patterns(entries, i, &maintenance::KeepRules::patterns, path, "patterns", "entry", problems);
       continue;

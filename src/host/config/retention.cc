@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <limits>
 
 namespace hansa::config {
@@ -15,6 +16,20 @@ template <class Pattern>
 std::vector<Pattern> to_retention_patterns(const Setting& key) {
   limit_entries(key, max_patterns);
   return to_patterns<Pattern>(key);
+}
+
+std::vector<maintenance::ArtifactKind> to_artifact_kinds(const Setting& key) {
+  const auto& names = maintenance::artifact_kind_names;
+  limit_entries(key, names.size());
+  std::vector<maintenance::ArtifactKind> kinds;
+  for (const std::string& name : key.texts()) {
+    if (const auto found = std::ranges::find(names, name); found != names.end()) {
+      kinds.push_back(static_cast<maintenance::ArtifactKind>(found - names.begin()));
+    } else {
+      key.error("\"" + name + "\" is unknown; use image, chart or other");
+    }
+  }
+  return kinds;
 }
 
 void read_keep_rules(const Keys& in, maintenance::KeepRules& out) {
@@ -44,6 +59,8 @@ void read_retention_policy(const Keys& in, maintenance::RetentionPolicy& out) {
     maintenance::KeepRules& rules = out.keep_tags.emplace_back();
     entry.bind(rules.patterns, "patterns", "", "Regular expressions of the tags to which the rule applies",
                to_retention_patterns<maintenance::TagPattern>, Type::texts);
+    entry.bind(rules.kinds, "kinds", "", "Apply the rule to each of these separately: image, chart, other (not in zot)",
+               to_artifact_kinds, Type::texts);
     read_keep_rules(entry, rules);
   }
   const Keys untagged = in.feature("keepUntagged", "Rule for the untagged manifests to keep");

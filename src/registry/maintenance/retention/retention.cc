@@ -4,6 +4,7 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <map>
 #include <numeric>
 #include <set>
 #include <span>
@@ -198,6 +199,21 @@ bool TagPattern::matches(std::string_view tag) const {
   return re2::RE2::PartialMatch(re2::StringPiece(tag.data(), tag.size()), *expression_);
 }
 
+ArtifactKind artifact_kind_of(const catalog::ManifestRecord& manifest) {
+  const std::string& type = manifest.artifact_type;
+  if (type == "application/vnd.cncf.helm.config.v1+json") return ArtifactKind::chart;
+  if (type == oci::media_type::image_config || type == "application/vnd.docker.container.image.v1+json")
+    return ArtifactKind::image;
+  const bool is_build_cache = std::ranges::any_of(manifest.references, [](const catalog::ReferenceItem& item) {
+    return item.descriptor.media_type.starts_with("application/vnd.buildkit.cacheconfig.");
+  });
+  return type.empty() && !is_build_cache ? ArtifactKind::image : ArtifactKind::other;
+}
+
+bool KeepRules::takes(ArtifactKind kind) const {
+  return kinds.empty() || std::ranges::count(kinds, kind) > 0;
+}
+
 bool KeepRules::applies_to(std::string_view tag) const {
   return patterns.empty() || std::ranges::any_of(patterns, [tag](const TagPattern& one) { return one.matches(tag); });
 }
@@ -213,8 +229,9 @@ bool KeepRules::names_digest_tag(std::string_view tag) const {
   });
 }
 
-const KeepRules* RetentionPolicy::rules_of(std::string_view tag) const {
-  const auto found = std::ranges::find_if(keep_tags, [tag](const KeepRules& one) { return one.applies_to(tag); });
+const KeepRules* RetentionPolicy::rules_of(std::string_view tag, std::optional<ArtifactKind> kind) const {
+  const auto found = std::ranges::find_if(
+      keep_tags, [&](const KeepRules& one) { return (!kind || one.takes(*kind)) && one.applies_to(tag); });
   return found == keep_tags.end() ? nullptr : &*found;
 }
 
@@ -231,17 +248,20 @@ const RetentionPolicy* Retention::policy_of(const oci::RepositoryName& name) con
 std::vector<Decision> decide_tags(const std::vector<KeepRules>& keep, const std::vector<Candidate>& tags) {
   std::vector<Decision> decisions(tags.size());
   if (keep.empty()) return decisions;
-  std::vector<Indices> groups(keep.size());
+  std::map<std::pair<const KeepRules*, std::optional<ArtifactKind>>, Indices> groups;
   for (std::size_t i = 0; i < tags.size(); ++i) {
-    const auto first = std::ranges::find_if(keep, [&](const KeepRules& one) { return one.applies_to(tags[i].name); });
-    if (first == keep.end()) {
+    const Candidate& tag = tags[i];
+    const auto takes_kind = [&](const KeepRules& one) { return tag.kind && one.takes(*tag.kind); };
+    const auto first =
+        std::ranges::find_if(keep, [&](const KeepRules& one) { return takes_kind(one) && one.applies_to(tag.name); });
+    if (first != keep.end()) {
+      groups[{&*first, first->kinds.empty() ? std::nullopt : tag.kind}].push_back(i);
+    } else if (std::ranges::any_of(keep, takes_kind)) {
       decisions[i] = {false, "no pattern of keepTags matches it"};
-    } else {
-      groups[static_cast<std::size_t>(first - keep.begin())].push_back(i);
     }
   }
-  for (std::size_t i = 0; i < keep.size(); ++i) {
-    RuleEvaluator(keep[i], tags, std::move(groups[i]), decisions).decide("no rule of keepTags keeps it");
+  for (auto& [group, members] : groups) {
+    RuleEvaluator(*group.first, tags, std::move(members), decisions).decide("no rule of keepTags keeps it");
   }
   return decisions;
 }

@@ -3,6 +3,8 @@
 //  - The first policy whose pattern matches the repository applies. If none matches, all tags are kept.
 //  - If the policy has `keep_tags`, each tag belongs to the first entry whose patterns match it, and a tag that matches
 //    no entry is removed. A tag is kept if any rule of its entry keeps it. An entry without rules keeps all its tags.
+//  - An entry with `kinds` takes only the tags of those kinds, and counts each kind separately. A tag is kept if no
+//    entry is for its kind, so a rule for charts never removes an image. zot has no kinds.
 //  - Count rules rank by the GC clock and then by revision, so the wall clock cannot expire anything (P10). Content
 //    that was never pulled ranks last, but is kept while its repository is new to this registry. The tags of one pulled
 //    manifest count as one.
@@ -15,6 +17,7 @@
 // Thread safety: the functions are pure, and the values may be shared between threads.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -29,6 +32,7 @@
 #include "base/result.h"
 #include "catalog/records/activity_records.h"
 #include "catalog/records/member_records.h"
+#include "catalog/records/records.h"
 
 namespace re2 {
 class RE2;
@@ -51,6 +55,13 @@ class TagPattern {
   std::shared_ptr<const re2::RE2> expression_;
 };
 
+enum class ArtifactKind : std::uint8_t { image, chart, other };
+inline constexpr std::array<std::string_view, 3> artifact_kind_names = {"image", "chart", "other"};  // In that order.
+
+// Decides by the artifact type, which is otherwise the type of the configuration. An index without one is an image,
+// unless it is a build cache.
+ArtifactKind artifact_kind_of(const catalog::ManifestRecord& manifest);
+
 // One entry of keepTags, or keepUntagged. A count of 0 disables that rule.
 struct KeepRules {
   std::vector<TagPattern> patterns;  // The tags that the entry applies to; empty means all.
@@ -58,6 +69,8 @@ struct KeepRules {
   std::size_t most_recently_pulled = 0;
   std::optional<io::Duration> pushed_within;
   std::optional<io::Duration> pulled_within;  // A push also counts as a pull.
+  std::vector<ArtifactKind> kinds = {};       // Empty means all, counted together. Only for keepTags.
+  bool takes(ArtifactKind kind) const;
   bool applies_to(std::string_view tag) const;
   bool unconditional() const;  // Returns true if the entry has no rules and so keeps every matching tag.
   bool depends_on_pulls() const { return most_recently_pulled != 0 || pulled_within; }
@@ -77,7 +90,8 @@ struct RetentionPolicy {
   std::optional<KeepRules> keep_untagged;
   bool only_mirrored = false;  // If true, the policy never removes a tag that a client has pushed.
   bool applies_to(const oci::RepositoryName& name) const;
-  const KeepRules* rules_of(std::string_view tag) const;  // Returns the first entry of `keep_tags` for it, or null.
+  // Returns the first entry of `keep_tags` for the tag, or null. Without `kind`, only the patterns decide.
+  const KeepRules* rules_of(std::string_view tag, std::optional<ArtifactKind> kind = {}) const;
 };
 
 struct Retention {
@@ -111,8 +125,9 @@ struct Candidate {
   // The maximum means that there is no such pull.
   io::Duration maybe_pulled_ago = io::Duration::max();
   io::Duration child_pulled_ago = io::Duration::max();
-  catalog::PushTime push_time = {};  // Only of a tag.
-  bool has_site_pulls = false;       // See catalog::StatsRecord::has_site_pulls.
+  catalog::PushTime push_time = {};                        // Only of a tag.
+  bool has_site_pulls = false;                             // See catalog::StatsRecord::has_site_pulls.
+  std::optional<ArtifactKind> kind = ArtifactKind::image;  // A tag whose kind is unknown is kept.
 };
 
 struct Decision {

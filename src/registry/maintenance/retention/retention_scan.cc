@@ -62,11 +62,13 @@ class TagScan {
     if (const auto subject = oci::subject_of(entry.tag.text(), entry.record.digest))
       return add_referrer_tag(view, std::move(entry), *subject, ago);
     if (policy_.keep_tags.empty() || entry.tag == oci::import_tag(entry.record.digest)) return {};
+    HANSA_TRY(const auto kind, kind_of(view, entry.record.digest));
     if (oci::has_digest_form(entry.tag)) {
-      const KeepRules* const rules = policy_.rules_of(entry.tag.text());
+      const KeepRules* const rules = policy_.rules_of(entry.tag.text(), kind);
       if (rules == nullptr || !rules->names_digest_tag(entry.tag.text())) return {};
     }
     Candidate candidate{.name = entry.tag.text(), .pushed_ago = ago, .pulled_ago = {}, .pulled_ms = 0, .mod = pushed};
+    candidate.kind = kind;
     candidate.rank = catalog::restored_rank(entry.record);
     candidate.push_time = catalog::push_time_of(entry.record);
     candidate.is_version = !entry.record.upstream.empty() && oci::is_version(candidate.name);
@@ -82,9 +84,14 @@ class TagScan {
     for (const Candidate& known : candidates_) {
       if (known.is_version && (highest.empty() || oci::compare_versions(known.name, highest) > 0)) highest = known.name;
     }
+    const std::optional<ArtifactKind> kind = has_kinds_ ? only_kind() : ArtifactKind::image;
+    for (Candidate& known : candidates_) {
+      if (!known.kind) known.kind = kind;  // An expired tag outlives the tombstone of its manifest.
+    }
     catalog::Revision order = std::numeric_limits<catalog::Revision>::max() - tags.size();
     for (const oci::Tag& tag : tags) {
       Candidate candidate{.name = tag.text(), .pulled_ago = {}, .pulls_known = pulls_.is_complete(), .mod = ++order};
+      candidate.kind = kind;
       candidate.is_version = oci::is_version(tag.text());
       // An earlier round has passed it over, or it mends an old release. Either must not displace other tags.
       candidate.ranks_last = candidate.is_version && !highest.empty() && oci::compare_versions(tag.text(), highest) < 0;
@@ -98,7 +105,7 @@ class TagScan {
     for (std::size_t i = 0; i < decisions.size(); ++i) {
       if (decisions[i].keep || (i == 1 && mutant(Mutant::expired_tag_stays))) continue;
       tags_[i].reason = decisions[i].reason;
-      const KeepRules* const rules = policy_.rules_of(candidates_[i].name);
+      const KeepRules* const rules = policy_.rules_of(candidates_[i].name, candidates_[i].kind);
       tags_[i].depends_on_pulls = rules != nullptr && rules->depends_on_pulls();
       expiring_.push_back(std::move(tags_[i]));
     }
@@ -106,6 +113,24 @@ class TagScan {
   }
 
  private:
+  // Reads nothing unless the policy has kinds. A tag that was removed or is about to be restored may have a tombstone.
+  Result<std::optional<ArtifactKind>> kind_of(catalog::Snapshot& view, const oci::Digest& digest) const {
+    if (!has_kinds_) return std::optional(ArtifactKind::image);
+    HANSA_TRY(const auto live, view.manifest_record(name_, digest));
+    if (live) return std::optional(artifact_kind_of(live->record));
+    HANSA_TRY(const auto gone, view.tombstone(name_, digest));
+    return gone.transform([](const auto& stored) { return artifact_kind_of(stored.record.manifest); });
+  }
+
+  // Returns the kind of all stored tags, if they have the same. A mirror expects it of those that it has not copied.
+  std::optional<ArtifactKind> only_kind() const {
+    std::set<ArtifactKind> kinds;
+    for (const Candidate& known : candidates_) {
+      if (known.kind) kinds.insert(*known.kind);
+    }
+    return kinds.size() == 1 ? std::optional(*kinds.begin()) : std::nullopt;
+  }
+
   Result<void> add_referrer_tag(catalog::Snapshot& view, catalog::TagDetail entry, const oci::Digest& subject,
                                 io::Duration ago) {
     if (ago < grace_) return {};
@@ -126,6 +151,8 @@ class TagScan {
 
   const oci::RepositoryName& name_;
   const RetentionPolicy& policy_;
+  const bool has_kinds_ =
+      std::ranges::any_of(policy_.keep_tags, [](const KeepRules& one) { return !one.kinds.empty(); });
   const io::Duration grace_;
   const LastPulls& pulls_;
   const io::WallTime wall_;  // Only a mutant reads it.
