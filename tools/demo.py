@@ -26,7 +26,7 @@ from release import PackagingError, Release, architecture_of
 from tree import Tree
 
 OCI = image.MEDIA_TYPE
-SETTINGS = cluster.WEB_UI | {'http': {'auth': {'localUsers': True, 'apikey': True}}}
+SETTINGS = cluster.WEB_UI | {'http': {'auth': {'localUsers': True, 'apikey': True, 'pushOnlyToNamespaces': True}}}
 NAMESPACES = [
     {'name': 'library', 'visibility': 'public', 'description': 'Base images and charts for everyone'},
     {'name': 'shop', 'description': 'The team of the web shop', 'quota': {'maxBytes': 1 << 30},

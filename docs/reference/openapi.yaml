@@ -941,8 +941,10 @@ paths:
     get:
       operationId: listNamespaces
       tags: [namespaces]
-      summary: The namespaces that are public or in which the caller has a role, by name.
+      summary: The namespaces whose visibility includes the caller or in which it has a role, by name.
       parameters:
+        - {name: member, in: query, description: 'Lists instead those in which this user or robot has a role, also through a group. For administrators, and for the owners of the robot.', schema: {type: string}}
+        - {name: source, in: query, description: The source of that user., schema: {type: string}}
         - {name: prefix, in: query, description: The start of the names., schema: {type: string}}
         - &pageSize {name: n, in: query, description: The page size., schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
         - &pageStart {name: last, in: query, description: The field `next` of the previous page., schema: {type: string}}
@@ -962,15 +964,17 @@ paths:
                       required: [name, visibility, description, role]
                       properties:
                         name: {type: string}
-                        visibility: &visibility {type: string, enum: [private, public]}
+                        visibility: &visibility {type: string, enum: [private, internal, public], description: Internal lets everyone pull who is logged in.}
                         description: {type: string}
                         role: &ownRole {type: string, enum: [none, reader, writer, maintainer, owner], description: The caller's. Administrators are owners.}
+                        memberRole: {type: string, enum: [reader, writer, maintainer, owner], description: The role of `member`.}
                         publicSuspended: &publicSuspended {type: boolean, description: Present if a restore has made it private.}
                         deletedAt: &deletedAt {type: string, description: Present while it is deleted and can be restored. Only administrators see it then.}
                         space: {$ref: '#/components/schemas/Space'}
                   next: {type: string, description: Present if there is another page.}
                   available: {type: boolean, description: False if the registry has no logins.}
                   mayCreate: {type: boolean}
+                  pushOnlyToNamespaces: {type: boolean, description: Whether pushes to other repositories are refused.}
                   userSources: {type: array, items: {type: string}, description: The values of a user's `source`. Empty for an anonymous caller.}
                   groupSources: {type: array, items: {type: string}, description: The values of a group's `source`. Likewise.}
         default: {$ref: '#/components/responses/Error'}
@@ -1301,6 +1305,7 @@ paths:
                         changes: {type: array, items: {type: string}, description: 'One line each, starting with +, - or ~.'}
                         removesLastOwner: {type: boolean, description: Present if no owner remains.}
                         covers: {type: string, description: What a new namespace covers.}
+                        warnings: {type: array, items: {type: string}}
                         robots: {type: array, items: {$ref: '#/components/schemas/Robot'}, description: The new robots with their secrets.}
                   error: {type: string, description: Why the namespaces after the listed ones were not changed.}
         default: {$ref: '#/components/responses/Error'}
@@ -2264,6 +2269,7 @@ components:
           description: |
             local, htpasswd, ldap, openid:PROVIDER, certificate or workload, or `file` for a group of
             accessControl.groups. A new group needs it, and so does a user whom not exactly one source knows.
+            A robot of another namespace is the user robot/NAMESPACE/NAME of the source `robot`, and cannot be an owner.
         role: *memberRole
         stale: {type: boolean, description: The member is kept but never added.}
         suspended: {type: boolean, description: The role stays suspended.}
@@ -2283,6 +2289,7 @@ components:
         suspended: {type: boolean, description: 'By a restore. A new secret ends that, and so does `hansa robots enable` on a node.'}
         createdAt: {type: string, format: date-time}
         secretSetAt: {type: string, format: date-time}
+        lastUsedAt: {type: string, format: date-time, description: 'Only in lists. The last recorded login at this site, to within an hour.'}
         version: {type: string}
     DescribedRepository:
       type: object

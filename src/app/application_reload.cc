@@ -34,6 +34,7 @@ Result<auth::AuthSettings> core_settings(const config::Http& http, Logger& log) 
   settings.fail_delay = http.auth.fail_delay;
   settings.policy = http.policy;
   settings.anonymous_fallback = http.auth.anonymous_fallback;
+  settings.push_only_to_namespaces = http.auth.push_only_to_namespaces;
   if (const std::string_view origin = api::origin_of(http.external_url); !origin.empty()) {
     settings.own_token_service = auth::TokenService{.realm = http.external_url + std::string(api::token_path),
                                                     .service = std::string(origin.substr(origin.find("//") + 2))};

@@ -3,6 +3,7 @@
 //
 //  - nothing in use has gone, and what has just gone can still be restored,
 //  - what the rules remove has gone,
+//  - outsiders read exactly what the visibility and their memberships allow (guests.h),
 //  - no request was refused, since the teams stay within their quotas,
 //  - covered links and the records of emptied repositories have gone, so the records of each kind level off, and
 //  - the disk has no more than the images of the last weeks, so the stored bytes level off.
@@ -26,6 +27,7 @@
 #include "extensions/policy/upload_quotas.h"
 #include "host/node/components.h"
 #include "host/node/testing/fixture.h"
+#include "tests/year/guests.h"
 #include "tests/year/model.h"
 
 namespace hansa::year::year_test {
@@ -99,6 +101,7 @@ class Year : public ::testing::Test {
       if (day % days_per_branch < 2) build(team, Kind::branch);
       pull_releases(team);
     }
+    guests_.play(day);
     collect_at(5h);
     const bool errs = day % days_per_month == day_of_the_mistake;
     const std::int64_t before = io::unix_ms(fixture_.clock.wall());
@@ -313,6 +316,7 @@ class Year : public ::testing::Test {
       std::make_shared<namespaces::StoredRestrictions>(
           std::bind_front(config::read_restrictions, config::PolicyEvidence{}));
   Fixture fixture_{options()};
+  Guests guests_{fixture_, "pay"};
 };
 
 TEST_F(Year, TeamsKeepWhatTheyUseAndAreNeverRefused) {

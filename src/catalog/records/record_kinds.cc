@@ -77,6 +77,7 @@ constexpr RecordKind record_kinds[] = {
     {"namespace-pending/", InBackup::data, LeaseScope::key},
     {"account/namespaces", InBackup::data, LeaseScope::key},
     {"account/robot/", InBackup::credential, LeaseScope::key, KeyKind::other, Shared::robot},
+    {"robot-uses/", InBackup::data, LeaseScope::none},
     {"description/", InBackup::data, LeaseScope::key},
     // Keys for signatures.
     {"trust/key/", InBackup::credential, LeaseScope::key, KeyKind::other, Shared::trusted_key},

@@ -42,7 +42,7 @@ TEST(Scopes, EveryKindKeepsItsScope) {
   for (const std::string& key :
        words("head writer/x alarm/x tick layout addresses format bucket-cluster node/x alive/x holds/x reader/x seat/x "
              "in/x quota/x task/x sync/x event/x event-progress trash/x horizon scrubbed adoption/x adopted/x "
-             "push-mirror/x activity/x activity-dropped pulls/x pulled/x folded/x stats/x")) {
+             "push-mirror/x activity/x activity-dropped pulls/x pulled/x folded/x stats/x robot-uses/x")) {
     expect(key, std::nullopt);
   }
   for (const std::string& key :

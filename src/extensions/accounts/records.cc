@@ -104,6 +104,7 @@ void for_fields(Is<CacheCredentialRecord> auto& record, auto field) {
 
 void for_fields(Is<RobotRecord> auto& record, auto field) {
   field.required("id", record.id);
+  field.sparse("uid", record.unique_id);
   field.required("role", record.role);
   field("description", record.description);
   field.required("secretId", record.secret_id);

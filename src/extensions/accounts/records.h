@@ -189,7 +189,8 @@ struct CacheCredentialRecord : catalog::RecordBase {
 // An account for automation that belongs to a namespace. The extension `namespaces` writes it.
 struct RobotRecord : catalog::RecordBase {
   static const catalog::Codec<RobotRecord> codec;
-  std::string id;  // NAMESPACE/NAME.
+  std::string id;         // NAMESPACE/NAME.
+  std::string unique_id;  // The id of its first secret. Empty if an earlier version created the robot.
   std::string role;
   std::string description;
   std::string secret_id;  // Public. Each secret has another.

@@ -2,10 +2,20 @@
 
 namespace hansa::namespaces {
 
-auth::Role Configured::role_of(const auth::Login& login, const auth::NamespaceRules& rules) const {
+auth::Identity Configured::principal_of(const auth::Login& login) const {
   const auto& file = logins.policy;
-  return rules.role_of(
-      auth::principal_of(login, file ? file->groups_of(login.identity.user) : std::vector<std::string>()));
+  return auth::principal_of(login, file ? file->groups_of(login.identity.user) : std::vector<std::string>());
+}
+
+auth::Role Configured::role_of(const auth::Login& login, const auth::NamespaceRules& rules) const {
+  return rules.role_of(principal_of(login));
+}
+
+auth::Visibility visibility_needed_by(const Request& request) {
+  const auth::Admission& admission = request.caller.admission();
+  const bool has_scopes = admission.own_token || admission.login.rights != auth::Rights::configured;
+  const bool is_logged_in = !has_scopes && auth::has_principal(admission.login, request.ports.directory.known());
+  return is_logged_in ? auth::Visibility::logged_in : auth::Visibility::everyone;
 }
 
 Result<void> check_visible(const Request& request) {
@@ -13,7 +23,7 @@ Result<void> check_visible(const Request& request) {
   if (request.caller.role_in(request.name) != auth::Role::none) return {};
   const auth::TablePtr table = request.ports.directory.known();
   const auth::NamespaceRules* const rules = table ? table->find(request.name) : nullptr;
-  if (rules != nullptr && rules->is_public()) return {};
+  if (rules != nullptr && rules->visibility() >= visibility_needed_by(request)) return {};
   return no_such_namespace(request.name);
 }
 

@@ -32,6 +32,7 @@ struct Configured {
   Claims claims;
   CompileRestrictions compile;  // Refuses rules that the configuration cannot support.
 
+  auth::Identity principal_of(const auth::Login& login) const;
   // Returns the role that `rules` give to the user or to one of its groups. Being an administrator does not count.
   auth::Role role_of(const auth::Login& login, const auth::NamespaceRules& rules) const;
 };
@@ -40,6 +41,7 @@ struct Configured {
 struct Ports {
   catalog::Catalog& catalog;
   Directory& directory;
+  const RobotUsage& robot_usage;
   io::Random& random;
   auth::Audit audit;
   history::Service* history;  // May be null.
@@ -97,7 +99,10 @@ struct Request {
 // the planners (plans.h) and catalog::Catalog. The request outlives the task.
 using Answer = io::Task<Result<Json>>;
 
-// Fails with not_found unless the caller has a role in the namespace or it is public.
+// Returns the narrowest visibility with which a namespace shows itself to the caller without a role. A credential with
+// scopes sees only public ones, as it sees none by its owner's roles.
+auth::Visibility visibility_needed_by(const Request& request);
+// Fails with not_found unless the caller has a role in the namespace or its visibility includes the caller.
 Result<void> check_visible(const Request& request);
 // Also fails with denied unless the caller is an owner.
 Result<void> check_owner(const Request& request);

@@ -57,19 +57,6 @@ Json refusal_json(const std::string& reason, const char* rule = "none") {
   return {{"allowed", false}, {"rule", rule}, {"explanation", reason}};
 }
 
-// Returns nullopt if the robot cannot log in.
-Result<std::optional<auth::Login>> login_of_robot(catalog::Catalog& catalog, const std::string& user) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  const std::string key = std::string(accounts::keys::robot_prefix) + user.substr(auth::robot_prefix.size());
-  HANSA_TRY(const auto robot, catalog::find_record<accounts::RobotRecord>(view, key));
-  if (!robot) return field_error(ErrorCode::invalid, "as", "there is no such robot");
-  if (robot->disabled || robot->suspended || robot->expired_at(io::unix_ms(catalog.wall_time()))) {
-    return std::nullopt;
-  }
-  return auth::Login{.identity = {.user = user, .groups = {}, .method = auth::Method::robot},
-                     .robot_role = auth::parse_role(robot->role).value_or(auth::Role::none)};
-}
-
 Result<Question> parse_question(RequestFields& query) {
   const auto action = action_named(query.word("action"));
   if (!action) query.refuse("action", "must be pull, push, overwrite or delete");
@@ -121,21 +108,25 @@ Answer decide_as(const Request& request, const Question& question) {
   const auto configured = request.ports.configured();
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
   HANSA_CO_TRY(const auto current, co_await request.ports.directory.current(std::nullopt));
+  const auth::NamespaceRules* const rules = current.table ? current.table->find(name_space) : nullptr;
+  const auto is_member = [&](const auth::Login& one) {
+    return rules != nullptr && configured->role_of(one, *rules) != auth::Role::none;
+  };
   auth::Login login;
   if (const std::string_view home = auth::namespace_of_robot(user); !home.empty()) {
-    if (!is_admin && home != name_space) co_return may_not_ask();
-    HANSA_CO_TRY(auto robot, login_of_robot(request.ports.catalog, user));
-    if (!robot) co_return refusal_json("this robot cannot log in; it is disabled, suspended or expired");
-    login = *std::move(robot);
+    HANSA_CO_TRY(const auto robot, request.ports.catalog.read(find_robot, user));
+    if (robot) login = login_of(*robot);
+    if (!is_admin && home != name_space && !(robot && is_member(login))) co_return may_not_ask();
+    if (!robot) co_return field_error(ErrorCode::invalid, "as", "there is no such robot, or its namespace is deleted");
+    if (robot->disabled || robot->suspended || robot->expired_at(io::unix_ms(request.ports.catalog.wall_time())))
+      co_return refusal_json("this robot cannot log in; it is disabled, suspended or expired");
   } else {
     const std::string field = "as";
     const std::string source_field = "source";
     auto found = co_await configured->people.find(user, question.source, field, source_field);
     if (!found) co_return !is_admin && field_of(found.error()) == field ? may_not_ask() : found.error();
     login = *std::move(found);
-    const auth::NamespaceRules* const rules = current.table ? current.table->find(name_space) : nullptr;
-    if (!is_admin && (rules == nullptr || configured->role_of(login, *rules) == auth::Role::none))
-      co_return may_not_ask();
+    if (!is_admin && !is_member(login)) co_return may_not_ask();
     HANSA_CO_TRY(const std::string refusal, configured->people.refusal_of(login));
     if (!refusal.empty()) co_return refusal_json(refusal);
   }

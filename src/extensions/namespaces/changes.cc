@@ -1,5 +1,7 @@
 #include "extensions/namespaces/changes.h"
 
+#include <algorithm>
+#include <span>
 #include <utility>
 
 #include "base/io/wait.h"
@@ -52,10 +54,21 @@ Result<void> check_restrictions(const Ports& ports, const Edit& edit) {
   return {};
 }
 
-// Checks the restrictions, and adds what a pure planner cannot obtain: secrets for robots, and the source and subject
-// of new members. The view must be current.
-io::Task<Result<void>> prepare(const Request& request, Edit& edit) {
-  for (RobotEdit& robot : edit.robots) robot.secret = make_robot_secret(request.ports.random);
+// Gives each robot a secret in case it needs one, which a pure planner cannot obtain. The result lets one file create a
+// robot and make it a member elsewhere, in any order.
+DeclaredRobots add_secrets(io::Random& random, std::span<Edit> edits) {
+  DeclaredRobots declared;
+  for (Edit& edit : edits) {
+    for (RobotEdit& robot : edit.robots) {
+      robot.secret = make_robot_secret(random);
+      declared[std::string(auth::robot_prefix) + edit.name + "/" + robot.name] = robot.secret.id;
+    }
+  }
+  return declared;
+}
+
+// Checks the restrictions, and adds the source and subject of new members. The view must be current.
+io::Task<Result<void>> prepare(const Request& request, Edit& edit, const DeclaredRobots& declared) {
   const auto configured = request.ports.configured();
   if (edit.quota || edit.retention || edit.rules) {
     HANSA_CO_RETURN_IF_ERROR(
@@ -65,7 +78,7 @@ io::Task<Result<void>> prepare(const Request& request, Edit& edit) {
   HANSA_CO_TRY(const auto present, members_in_view(request.ports.catalog, edit.name));
   for (MemberEdit& member : edit.members) {
     if (!find_members(present, member.member).empty()) continue;
-    HANSA_CO_TRY(member.resolved, co_await configured->people.resolve(member));
+    HANSA_CO_TRY(member.resolved, co_await configured->people.resolve(member, declared));
   }
   co_return {};
 }
@@ -103,7 +116,8 @@ Result<void> check_not_stale(const Request& request, const MemberEdit& edit) {
 io::Task<Result<Outcome>> update(const Request& request, Edit edit) {
   // The view must be current: an edit that seems to change nothing makes no commit, which would detect an old view.
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
-  HANSA_CO_RETURN_IF_ERROR(co_await prepare(request, edit));
+  const DeclaredRobots declared = add_secrets(request.ports.random, {&edit, 1});
+  HANSA_CO_RETURN_IF_ERROR(co_await prepare(request, edit, declared));
   co_return co_await commit_edit(request, edit);
 }
 
@@ -126,6 +140,7 @@ Answer update_robot(const Request& request, RobotEdit robot) {
 struct Preview {
   Outcome outcome;
   std::string covers = {};
+  std::vector<std::string> warnings = {};
 };
 
 Result<Preview> preview_in_view(const Request& request, const Edit& edit) {
@@ -134,6 +149,13 @@ Result<Preview> preview_in_view(const Request& request, const Edit& edit) {
   const catalog::Planning planning{.view = view, .operation = "preview", .wall = request.ports.catalog.wall_time()};
   Preview preview;
   HANSA_RETURN_IF_ERROR(plan_edit(planning, edit, editor_of(request, edit), preview.outcome));
+  for (const Member& member : preview.outcome.record.members) {
+    const auto is_added = [&](const MemberEdit& one) { return one.resolved && one.member.name == member.name; };
+    if (member.source != auth::robot_source || std::ranges::any_of(edit.members, is_added)) continue;
+    HANSA_TRY(const bool stale, configured->people.is_stale(view, member));
+    if (stale)
+      preview.warnings.push_back(member.name + " is a stale member and grants nothing; remove it, and add it again");
+  }
   if (!preview.outcome.created) return preview;
   if (!configured->logins.has_methods()) {
     return make_error(ErrorCode::invalid, Subject::request, "namespaces need logins; configure some in http.auth");
@@ -143,11 +165,11 @@ Result<Preview> preview_in_view(const Request& request, const Edit& edit) {
 }
 
 // Checks one entry of an Application as if it were committed now. The view must be current.
-io::Task<Result<Preview>> check_entry(const Request& request, Edit& edit) {
+io::Task<Result<Preview>> check_entry(const Request& request, Edit& edit, const DeclaredRobots& declared) {
   if (!request.caller.is_admin() && request.caller.role_in(edit.name) != auth::Role::owner) {
     co_return field_error(ErrorCode::denied, "name", "you own no such namespace, and only administrators create one");
   }
-  HANSA_CO_RETURN_IF_ERROR(co_await prepare(request, edit));
+  HANSA_CO_RETURN_IF_ERROR(co_await prepare(request, edit, declared));
   HANSA_CO_TRY(Preview preview, co_await io::blocking(io::Pool::query, [&] { return preview_in_view(request, edit); }));
   if (!preview.covers.empty() && !edit.confirmed) {
     co_return field_error(ErrorCode::wrong_state, "confirm",
@@ -192,7 +214,8 @@ Answer create_namespace(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
   HANSA_CO_TRY(Edit edit, parse_creation(request.body));
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
-  HANSA_CO_RETURN_IF_ERROR(co_await check_entry(request, edit));
+  const DeclaredRobots declared = add_secrets(request.ports.random, {&edit, 1});
+  HANSA_CO_RETURN_IF_ERROR(co_await check_entry(request, edit, declared));
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.directory.announce());
   HANSA_CO_TRY(const Outcome outcome, co_await commit_edit(request, edit));
   co_return namespace_json(request, outcome.record, auth::Role::owner);
@@ -202,10 +225,11 @@ Answer apply_namespaces(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
   HANSA_CO_TRY(Application all, parse_application(request.body));
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
+  const DeclaredRobots declared = add_secrets(request.ports.random, all.edits);
   std::vector<Preview> previews;
   bool creates = false;
   for (Edit& edit : all.edits) {
-    Result<Preview> preview = co_await check_entry(request, edit);
+    Result<Preview> preview = co_await check_entry(request, edit, declared);
     if (!preview) co_return in_application(std::move(preview).error(), previews.size(), edit.name);
     creates = creates || preview->outcome.created;
     previews.push_back(*std::move(preview));
@@ -223,6 +247,7 @@ Answer apply_namespaces(const Request& request) {
       break;
     }
     answer["namespaces"].push_back(applied_json(request, *outcome, previews[i].covers, !all.dry_run));
+    if (!previews[i].warnings.empty()) answer["namespaces"].back()["warnings"] = previews[i].warnings;
   }
   co_return answer;
 }

@@ -17,7 +17,7 @@ std::shared_ptr<const auth::NamespaceRules> rules_in(const meta::KeyValue& store
   const auto record = catalog::decode<Namespace>(stored.value);
   if (record) return compile(*record);
   log.error("failed to read a namespace", {{"key", stored.key}, {"error", record.error().message}});
-  return std::make_shared<const auth::NamespaceRules>("", false);
+  return std::make_shared<const auth::NamespaceRules>("", auth::Visibility::members);
 }
 
 Result<TableEntries> read_all_rules(catalog::Snapshot& view, CompiledNamespaces& compiled, Logger& log) {

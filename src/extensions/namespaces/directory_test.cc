@@ -27,7 +27,9 @@ class DirectoryTest : public ::testing::Test {
     return sim::run(local.world, local.executor, std::move(task));
   }
   void declare(catalog::testing::Fixture& where, const std::string& name, bool is_public) {
-    const Edit edit{.kind = Edit::Kind::declare, .name = name, .is_public = is_public};
+    const Edit edit{.kind = Edit::Kind::declare,
+                    .name = name,
+                    .visibility = is_public ? auth::Visibility::everyone : auth::Visibility::members};
     Outcome outcome;
     ASSERT_TRUE(run(where.catalog->submit([&](const catalog::Planning& planning) {
       return plan_edit(planning, edit, {.author = {}, .is_admin = true}, outcome);
@@ -57,7 +59,8 @@ class DirectoryTest : public ::testing::Test {
   accounts::testing::OnePeer peer;
   accounts::RecordReader peer_reader{*remote.catalog, std::nullopt};
   accounts::RecordReader reader{*catalog, accounts::ClusterPorts{max_staleness, &peer, &peer}};
-  RobotLogin robots{reader, local.clock, auth::Audit()};
+  RobotUsage usage{*catalog};
+  RobotLogin robots{reader, usage, local.clock, auth::Audit()};
   Directory directory{*catalog, reader, robots, local.log};
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/strings.h"
 #include "extensions/accounts/stored.h"
+#include "extensions/namespaces/plans.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -22,6 +23,20 @@ bool vouches_for_any_name(std::string_view source) {
 
 Error unknown_source(const std::string& field, const std::vector<std::string>& known) {
   return field_error(ErrorCode::invalid, field, "must be one of " + strings::join(known, ", "));
+}
+
+Result<Member> resolve_robot(catalog::Catalog& catalog, const MemberEdit& edit, const DeclaredRobots& declared) {
+  Member member = edit.member;
+  member.source = auth::robot_source;
+  if (!edit.member.source.empty() && edit.member.source != member.source)
+    return unknown_source(edit.path + "source", {member.source});
+  HANSA_TRY(const auto robot, catalog.read(find_robot, member.name));
+  if (!robot && !declared.contains(member.name)) {
+    return field_error(ErrorCode::invalid, edit.path + "user",
+                       "there is no robot \"" + member.name + "\"; ask the owners of its namespace for its user name");
+  }
+  member.subject = robot ? subject_of(*robot) : declared.at(member.name);
+  return member;
 }
 
 }  // namespace
@@ -88,7 +103,7 @@ Result<std::string> People::refusal_of(const auth::Login& login) const {
   return binding != nullptr || others.empty() ? std::string() : "the name belongs to a user of " + others.front();
 }
 
-io::Task<Result<Member>> People::resolve(const MemberEdit& edit) const {
+io::Task<Result<Member>> People::resolve(const MemberEdit& edit, const DeclaredRobots& declared) const {
   Member member = edit.member;
   const std::string source_field = edit.path + "source";
   if (edit.is_stale) {
@@ -102,9 +117,7 @@ io::Task<Result<Member>> People::resolve(const MemberEdit& edit) const {
     co_return member;
   }
   const std::string field = edit.path + "user";
-  if (!auth::namespace_of_robot(member.name).empty()) {
-    co_return field_error(ErrorCode::invalid, field, "a robot has its own role, and only in its own namespace");
-  }
+  if (names_robot(member)) co_return resolve_robot(catalog_, edit, declared);
   HANSA_CO_TRY(auth::Login login, co_await find(member.name, member.source, field, source_field));
   member.source = std::move(login.origin);
   member.subject = std::move(login.subject);
@@ -112,6 +125,10 @@ io::Task<Result<Member>> People::resolve(const MemberEdit& edit) const {
 }
 
 Result<bool> People::is_stale(catalog::Snapshot& view, const Member& member) const {
+  if (member.source == auth::robot_source) {
+    HANSA_TRY(const auto robot, find_robot(view, member.name));
+    return !robot || subject_of(*robot) != member.subject;
+  }
   if (member.source != auth::file_group_source && !sources_.has(member.source)) return true;
   if (member.is_group) return false;
   if (member.source == accounts::htpasswd_origin) return !file_.password_fingerprint(member.name);

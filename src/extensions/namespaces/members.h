@@ -4,6 +4,7 @@
 // method its task.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,9 @@
 #include "extensions/namespaces/requests.h"
 
 namespace hansa::namespaces {
+
+// The subjects that the robots of a request get if it creates them, by user name.
+using DeclaredRobots = std::map<std::string, std::string>;
 
 class People {
  public:
@@ -27,10 +31,10 @@ class People {
                                      const std::string& source_field) const;
   // Returns why every login of a user from find() is refused, or empty text.
   Result<std::string> refusal_of(const auth::Login& login) const;
-  // Returns the member with the source and subject that its name has now. Fails like find(), and for a robot, a stale
-  // member or a group without a known source.
-  io::Task<Result<Member>> resolve(const MemberEdit& edit) const;
-  // Returns true if the user who was added no longer has the name.
+  // Returns the member with the source and subject that its name has now. Fails like find(), and for an unknown
+  // robot, a stale member or a group without a known source.
+  io::Task<Result<Member>> resolve(const MemberEdit& edit, const DeclaredRobots& declared) const;
+  // Returns true if the user or robot that was added no longer has the name.
   Result<bool> is_stale(catalog::Snapshot& view, const Member& member) const;
 
  private:

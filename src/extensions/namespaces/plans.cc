@@ -28,6 +28,22 @@ std::string shown(const Json& value) {
   return value.is_null() ? "none" : format_json(value);
 }
 
+Result<void> edit_visibility(const Edit& edit, const Editor& editor, Outcome& out) {
+  const auth::Visibility current = out.record.visibility();
+  const auth::Visibility suspended = out.record.suspended_visibility();
+  const bool ends_suspension = suspended > current && !edit.keeps_suspension;
+  if (!edit.visibility || (edit.visibility == current && !ends_suspension)) return {};
+  if (edit.visibility > current && !editor.is_admin && !editor.may_publish) {
+    return field_error(ErrorCode::denied, "visibility",
+                       "only an administrator may publish a namespace that a mirror fills");
+  }
+  out.changes.push_back({'~', "namespace_changed", "visibility",
+                         fmt::format("{}{} -> {}", to_string(std::max(current, suspended)),
+                                     ends_suspension ? " (suspended)" : "", to_string(*edit.visibility))});
+  out.record.set_visibility(*edit.visibility);
+  return {};
+}
+
 Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out) {
   Namespace& record = out.record;
   const auto set = [&out](const char* field, auto& value, const auto& wanted, auto show) {
@@ -38,20 +54,13 @@ Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out)
   if (edit.quota && *edit.quota != record.quota && !editor.is_admin) {
     return field_error(ErrorCode::denied, "quota", "only an administrator may change it; omit it to leave it as it is");
   }
-  if (edit.is_public == true && !record.is_public && !editor.is_admin && !editor.may_publish) {
-    return field_error(ErrorCode::denied, "visibility",
-                       "only an administrator may publish a namespace that a mirror fills");
-  }
-  if (edit.is_public && !edit.keeps_suspension && std::exchange(record.public_suspended, false) && !*edit.is_public) {
-    out.changes.push_back({'~', "namespace_changed", "visibility", "public (suspended) -> private"});
-  }
+  HANSA_RETURN_IF_ERROR(edit_visibility(edit, editor, out));
   const io::Duration least =
       std::min<io::Duration>(editor.minimum_time, std::chrono::milliseconds(record.keep_content_ms));
   if (edit.keep_content_for && *edit.keep_content_for < least && !editor.is_admin) {
     return field_error(ErrorCode::denied, "history.keepContentFor",
                        "only an administrator may set less than the minimum time of " + config::format_duration(least));
   }
-  set("visibility", record.is_public, edit.is_public, [](bool on) { return std::string(on ? "public" : "private"); });
   set("description", record.description, edit.description, [](const std::string& text) { return format_json(text); });
   const auto keep_ms = edit.keep_content_for.transform([](io::Duration time) { return io::milliseconds_in(time); });
   set("history.keepContentFor", record.keep_content_ms, keep_ms,
@@ -104,6 +113,10 @@ Result<std::size_t> put_member(const MemberEdit& edit, Outcome& out) {
   const auto found = find_members(members, edit.member);
   if (found.size() > 1) return ambiguous_member(edit);
   if (found.empty()) {
+    if (names_robot(edit.member) && auth::namespace_of_robot(edit.member.name) == out.record.name) {
+      return field_error(ErrorCode::invalid, edit.path + "user",
+                         "is a robot of this namespace; set its role with `hansa robots update`");
+    }
     HANSA_TRY(Member member, edit.resolved);
     out.changes.push_back({'+', "member_added", label_of(member), member.role});
     members.push_back(std::move(member));
@@ -135,14 +148,15 @@ Result<void> edit_members(const Edit& edit, Outcome& out) {
   }
   std::vector<Member> kept;
   for (std::size_t i = 0; i < members.size(); ++i) {
-    if (std::ranges::count(removed, i) > 0 || (edit.removes_other_members && !listed.contains(i))) {
+    const bool is_other = !listed.contains(i) && !members[i].is_visibility();
+    if (std::ranges::count(removed, i) > 0 || (edit.removes_other_members && is_other)) {
       out.changes.push_back({'-', "member_removed", label_of(members[i]), members[i].role});
     } else {
       kept.push_back(std::move(members[i]));
     }
   }
   members = std::move(kept);
-  if (members.size() <= max_members) return {};
+  if (std::cmp_less_equal(std::ranges::count(members, false, &Member::is_visibility), max_members)) return {};
   return field_error(ErrorCode::invalid, "members", fmt::format("there may be at most {}; use groups", max_members));
 }
 
@@ -225,6 +239,7 @@ Result<void> edit_robot(const catalog::Planning& planning, const RobotEdit& edit
     robot.secret_set_ms = now_ms;
     robot.suspended = false;  // A new secret ends a suspension, which only guards the restored secret.
     if (!stored) robot.created_ms = now_ms;
+    if (!stored) robot.unique_id = edit.secret.id;
     result.password = edit.secret.password;
     out.changes.push_back(stored ? Change{'~', "robot_rotated", label, "new secret"}
                                  : Change{'+', "robot_created", label, changed});
@@ -355,6 +370,7 @@ std::vector<std::size_t> find_members(const std::vector<Member>& members, const 
   std::vector<std::size_t> found;
   for (std::size_t i = 0; i < members.size(); ++i) {
     const Member& one = members[i];
+    if (one.is_visibility()) continue;
     if (one.is_group != wanted.is_group || (!wanted.source.empty() && one.source != wanted.source)) continue;
     if (one.is_group ? strings::equal_ignoring_case(one.name, wanted.name) : one.name == wanted.name)
       found.push_back(i);
@@ -370,6 +386,13 @@ Result<std::vector<RobotRecord>> robots_in(catalog::Snapshot& view, std::string_
     robots.push_back(std::move(robot));
   }
   return robots;
+}
+
+Result<std::optional<RobotRecord>> find_robot(catalog::Snapshot& view, std::string_view user) {
+  HANSA_TRY(const auto home, catalog::find_record<Namespace>(view, keys::name_space(auth::namespace_of_robot(user))));
+  if (!home || home->is_deleted()) return std::nullopt;
+  user.remove_prefix(auth::robot_prefix.size());
+  return catalog::find_record<RobotRecord>(view, std::string(accounts::keys::robot_prefix).append(user));
 }
 
 Result<Namespace> require_namespace(catalog::Snapshot& view, std::string_view name, std::string_view version) {

@@ -22,7 +22,7 @@ inline constexpr std::size_t max_activity_entries = 8;  // Of one commit. The la
 struct Editor {
   catalog::Author author;
   bool is_admin = false;
-  bool may_publish = false;                           // Whether it may make the namespace public.
+  bool may_publish = false;                           // Whether it may make the namespace internal or public.
   std::optional<std::int64_t> latest_expiry_ms = {};  // If its login expires, no new secret may outlive this Unix time.
   io::Duration minimum_time = {};                     // Only administrators set history.keepContentFor below this.
   // See People::is_stale(). If it is null, no member is stale.
@@ -61,6 +61,8 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
 // Returns the positions of the members with the kind and name of `wanted`, and with its source unless that is empty.
 std::vector<std::size_t> find_members(const std::vector<Member>& members, const Member& wanted);
 Result<std::vector<accounts::RobotRecord>> robots_in(catalog::Snapshot& view, std::string_view name);
+// Returns the robot with a user name such as "robot/team/ci", or nullopt if it or its namespace is absent or deleted.
+Result<std::optional<accounts::RobotRecord>> find_robot(catalog::Snapshot& view, std::string_view user);
 // Fails with no_such_namespace(), or with wrong_state if `version` is neither empty nor the current one.
 Result<Namespace> require_namespace(catalog::Snapshot& view, std::string_view name, std::string_view version = {});
 // Compares and writes the Index. `added` is 1 if the commit creates the namespace, and -1 if it deletes it.

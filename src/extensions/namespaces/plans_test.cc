@@ -99,7 +99,7 @@ TEST_F(NamespacePlans, OnlyAnAdministratorSetsTheQuotaUndercutsTheHistoryOrPubli
     editor.is_admin = is_admin;
     EXPECT_EQ(submit(quota), is_admin ? "changed" : "quota");
     EXPECT_EQ(submit({.keep_content_for = std::chrono::days(2)}), is_admin ? "changed" : "history.keepContentFor");
-    EXPECT_EQ(submit({.is_public = true}), is_admin ? "changed" : "visibility");
+    EXPECT_EQ(submit({.visibility = auth::Visibility::everyone}), is_admin ? "changed" : "visibility");
   }
 }
 

@@ -18,24 +18,50 @@ using auth::Role;
 
 Json summary_json(const Namespace& record, Role role) {
   Json json = {{"name", record.name},
-               {"visibility", record.is_public ? "public" : "private"},
+               {"visibility", to_string(record.visibility())},
                {"description", record.description},
                {"role", to_string(role)}};
-  if (record.public_suspended) json["publicSuspended"] = true;
+  if (record.suspended_visibility() != auth::Visibility::members) json["publicSuspended"] = true;
   if (record.is_deleted()) json["deletedAt"] = accounts::format_time(record.deleted_ms);
   return json;
 }
 
-Result<Json> page_of_namespaces(const Request& request, const auth::NamespaceTable& table, catalog::Snapshot& view) {
+// Returns the principal of the user or robot in the parameter `member`, or nullopt without that parameter.
+io::Task<Result<std::optional<auth::Identity>>> wanted_member(const Request& request) {
+  const std::string field = "member";
+  const std::string source_field = "source";
+  const std::string name = request.query.word("member", max_member_name_bytes);
+  if (name.empty()) co_return std::nullopt;
+  const std::string source = request.query.word("source");
+  const std::string_view home = auth::namespace_of_robot(name);
+  if (!request.caller.is_admin() && (request.caller.role_in(home) != Role::owner || !request.caller.may_change())) {
+    co_return field_error(ErrorCode::denied, field,
+                          "only administrators may ask about anyone; owners may ask about their robots");
+  }
+  const auto configured = request.ports.configured();
+  HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
+  if (home.empty()) {
+    HANSA_CO_TRY(const auth::Login login, co_await configured->people.find(name, source, field, source_field));
+    co_return configured->principal_of(login);
+  }
+  HANSA_CO_TRY(const auto robot, request.ports.catalog.read(find_robot, name));
+  if (!robot) co_return field_error(ErrorCode::invalid, field, "there is no such robot");
+  co_return configured->principal_of(login_of(*robot));
+}
+
+Result<Json> page_of_namespaces(const Request& request, const auth::NamespaceTable& table,
+                                const std::optional<auth::Identity>& member, catalog::Snapshot& view) {
   const std::size_t size = request.query.page_size(default_page_size, max_page_size);
   const std::string prefix = request.query.word("prefix");
   const std::string after = request.query.word("last");
   HANSA_RETURN_IF_ERROR(request.query.finish());
+  const auth::Visibility needed = visibility_needed_by(request);
   std::map<std::string, Role> visible;
   table.for_each([&](const std::string& name, const auth::NamespaceRules& rules) {
     if (name <= after || !name.starts_with(prefix) || (visible.size() > size && name > visible.rbegin()->first)) return;
     const Role role = request.caller.role_in(name);
-    if (role != Role::none || rules.is_public()) visible.emplace(name, role);
+    const bool is_visible = role != Role::none || rules.visibility() >= needed;
+    if (member ? rules.role_of(*member) != Role::none : is_visible) visible.emplace(name, role);
     if (visible.size() > size + 1) visible.erase(std::prev(visible.end()));
   });
   Json page = {{"namespaces", Json::array()}};
@@ -46,8 +72,9 @@ Result<Json> page_of_namespaces(const Request& request, const auth::NamespaceTab
   const UploadsByNamespace uploads = request.ports.space.uploads().here();
   for (const auto& [name, role] : visible) {
     HANSA_TRY(const auto record, catalog::find_record<Namespace>(view, keys::name_space(name)));
-    if (!record || (role == Role::none && !record->is_public)) continue;
+    if (!record || (!member && role == Role::none && record->visibility() < needed)) continue;
     page["namespaces"].push_back(summary_json(*record, role));
+    if (member) page["namespaces"].back()["memberRole"] = to_string(table.find(name)->role_of(*member));
     if (role == Role::none) continue;
     HANSA_TRY(page["namespaces"].back()["space"], request.ports.space.json_of(view, name, uploads));
   }
@@ -93,6 +120,7 @@ Result<Json> members_json(const Request& request, const Namespace& record) {
   HANSA_TRY(auto view, request.ports.catalog.snapshot());
   Json members = Json::array();
   for (const Member& member : record.members) {
+    if (member.is_visibility()) continue;
     members.push_back({{member.is_group ? "group" : "user", member.name},
                        {"source", member.source},
                        {"role", member.role_when_resumed()}});
@@ -106,14 +134,16 @@ Result<Json> members_json(const Request& request, const Namespace& record) {
 }  // namespace
 
 Answer list_namespaces(const Request& request) {
+  HANSA_CO_TRY(const auto member, co_await wanted_member(request));
   HANSA_CO_TRY(const auto current, co_await request.ports.directory.current(std::nullopt));
   const auth::TablePtr table = current.table ? current.table : std::make_shared<const auth::NamespaceTable>();
-  auto read = [&](catalog::Snapshot& view) { return page_of_namespaces(request, *table, view); };
+  auto read = [&](catalog::Snapshot& view) { return page_of_namespaces(request, *table, member, view); };
   HANSA_CO_TRY(Json page, co_await request.ports.catalog.read_current(io::Pool::query, read));
   const auto configured = request.ports.configured();
   const bool available = configured->logins.has_methods();
   const bool sees_sources = available && request.caller.may_change();
   page["available"] = available;
+  page["pushOnlyToNamespaces"] = configured->logins.push_only_to_namespaces;
   page["mayCreate"] = sees_sources && request.caller.is_admin();
   page["userSources"] = sees_sources ? configured->people.user_sources() : std::vector<std::string>();
   page["groupSources"] = sees_sources ? configured->people.group_sources() : std::vector<std::string>();
@@ -125,7 +155,8 @@ Answer get_namespace(const Request& request) {
   auto read = [&](catalog::Snapshot& view) { return require_namespace(view, request.name); };
   HANSA_CO_TRY(const Namespace record, co_await request.ports.catalog.read_current(io::Pool::query, read));
   const Role role = request.caller.role_in(request.name);
-  if (role == Role::none && !record.is_public) co_return no_such_namespace(request.name);
+  if (role == Role::none && record.visibility() < visibility_needed_by(request))
+    co_return no_such_namespace(request.name);
   co_return namespace_json(request, record, role);
 }
 
@@ -135,7 +166,12 @@ Answer list_robots(const Request& request) {
     HANSA_RETURN_IF_ERROR(require_namespace(view, request.name));
     HANSA_TRY(const auto robots, robots_in(view, request.name));
     Json list = Json::array();
-    for (const accounts::RobotRecord& robot : robots) list.push_back(robot_json(request, {robot}));
+    HANSA_TRY(auto uses, request.ports.robot_usage.last_uses(view, request.name));
+    for (const accounts::RobotRecord& robot : robots) {
+      list.push_back(robot_json(request, {robot}));
+      if (const std::int64_t used_ms = uses[subject_of(robot)])
+        list.back()["lastUsedAt"] = accounts::format_time(used_ms);
+    }
     return Json{{"robots", std::move(list)}};
   });
 }
@@ -180,7 +216,7 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   // The rights of the role are not promised to a key with scopes, which may have fewer in some repositories.
   const auto has = [&](Role needed) { return role >= needed && (changes || is_robot); };
   Json json = summary_json(record, role);
-  json["may"] = {{"pull", has(Role::reader) || record.is_public},
+  json["may"] = {{"pull", has(Role::reader) || record.visibility() >= visibility_needed_by(request)},
                  {"push", has(Role::writer)},
                  {"delete", has(Role::maintainer)},
                  {"describe", has(Role::maintainer)},

@@ -1,5 +1,7 @@
 #include "extensions/namespaces/records.h"
 
+#include <algorithm>
+
 #include "catalog/records/record_json.h"
 
 namespace hansa::namespaces {
@@ -20,17 +22,47 @@ std::string keys::robot(std::string_view name, std::string_view robot) {
   return robots_of(name).append(robot);
 }
 
+std::string keys::robot_uses(std::string_view name) {
+  return std::string("robot-uses/").append(name);
+}
+
 std::string keys::description(std::string_view repository) {
   return std::string(description_prefix).append(repository);
 }
 
+Member logged_in_member() {
+  return {
+      .is_group = true, .name = "everyone", .source = std::string(logged_in_source), .subject = {}, .role = "reader"};
+}
+
+auth::Visibility Namespace::visibility() const {
+  if (is_public) return auth::Visibility::everyone;
+  const auto grants = [](const Member& one) { return one.is_visibility() && auth::parse_role(one.role); };
+  return std::ranges::any_of(members, grants) ? auth::Visibility::logged_in : auth::Visibility::members;
+}
+
+auth::Visibility Namespace::suspended_visibility() const {
+  if (public_suspended) return auth::Visibility::everyone;
+  const auto waits = [](const Member& one) { return one.is_visibility() && one.is_suspended(); };
+  return std::ranges::any_of(members, waits) ? auth::Visibility::logged_in : auth::Visibility::members;
+}
+
+void Namespace::set_visibility(auth::Visibility wanted) {
+  is_public = wanted == auth::Visibility::everyone;
+  public_suspended = false;
+  std::erase_if(members, [](const Member& one) { return one.is_visibility(); });
+  if (wanted == auth::Visibility::logged_in) members.push_back(logged_in_member());
+}
+
 std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record) {
   // A deleted namespace grants nothing. Its rules have no name, because robots get their roles by that name.
-  if (record.is_deleted()) return std::make_shared<const auth::NamespaceRules>("", false);
-  auto rules = std::make_shared<auth::NamespaceRules>(record.name, record.is_public);
+  if (record.is_deleted()) return std::make_shared<const auth::NamespaceRules>("", auth::Visibility::members);
+  auto rules = std::make_shared<auth::NamespaceRules>(record.name, record.visibility());
   if (record.quota.is_null() && record.rules.is_null()) rules->set_unrestricted();
   for (const Member& member : record.members) {
     const auto role = auth::parse_role(member.role);
+    // An earlier version can give a robot any role.
+    if (member.is_visibility() || (member.source == auth::robot_source && role == auth::Role::owner)) continue;
     if (role && member.is_group) rules->add_group(*role, member.source, member.name);
     if (role && !member.is_group) rules->add_user(*role, member.source, member.subject, member.name);
   }
@@ -43,6 +75,23 @@ std::string short_name_of(const accounts::RobotRecord& robot) {
 
 std::string user_name_of(const accounts::RobotRecord& robot) {
   return std::string(auth::robot_prefix) + robot.id;
+}
+
+std::string subject_of(const accounts::RobotRecord& robot) {
+  return robot.unique_id.empty() ? robot.id + "@" + std::to_string(robot.created_ms) : robot.unique_id;
+}
+
+auth::Login login_of(const accounts::RobotRecord& robot) {
+  return {.identity = {.user = user_name_of(robot),
+                       .groups = {},
+                       .method = auth::Method::robot,
+                       .credential = robot.secret_id},
+          .subject = subject_of(robot),
+          .robot_role = auth::parse_role(robot.role).value_or(auth::Role::none)};
+}
+
+void for_fields(Is<RobotUses> auto& record, auto field) {
+  field("times", record.times);
 }
 
 void for_fields(Is<Member> auto& member, auto field) {
@@ -84,6 +133,7 @@ void for_fields(Is<Index> auto& record, auto field) {
 
 constinit const catalog::Codec<Namespace> Namespace::codec = catalog::json::codec<Namespace>("namespace");
 constinit const catalog::Codec<Pending> Pending::codec = catalog::json::codec<Pending>("pending namespace");
+constinit const catalog::Codec<RobotUses> RobotUses::codec = catalog::json::codec<RobotUses>("robot uses");
 constinit const catalog::Codec<Index> Index::codec = catalog::json::codec<Index>("namespace index");
 
 }  // namespace hansa::namespaces

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -27,6 +28,7 @@ std::string name_space(std::string_view name);
 std::string pending(std::string_view name);
 std::string robots_of(std::string_view name);  // A prefix.
 std::string robot(std::string_view name, std::string_view robot);
+std::string robot_uses(std::string_view name);
 std::string description(std::string_view repository);
 }  // namespace keys
 
@@ -34,17 +36,24 @@ inline constexpr io::Duration default_keep_content_for = std::chrono::days(14);
 inline constexpr std::size_t remembered_changes = 32;
 // Precedes a role that a restore has suspended. No version knows the resulting role, so it grants nothing.
 inline constexpr std::string_view suspended_mark = "suspended ";
+// The source of the member that makes a namespace internal. See logged_in_member().
+inline constexpr std::string_view logged_in_source = "logged-in";
 
 struct Member {
   bool is_group = false;
   std::string name;
-  std::string source;   // An origin of accounts/records.h, or auth::file_group_source.
-  std::string subject;  // See accounts::Binding. Empty for a group.
+  std::string source;   // An origin of accounts/records.h, auth::file_group_source or auth::robot_source.
+  std::string subject;  // See accounts::Binding and subject_of(). Empty for a group.
   std::string role;     // One that this version does not know grants nothing.
 
+  bool is_visibility() const { return source == logged_in_source; }
   bool is_suspended() const { return role.starts_with(suspended_mark); }
   std::string role_when_resumed() const { return role.substr(is_suspended() ? suspended_mark.size() : 0); }
 };
+
+// Returns the member that stands for everyone who is logged in. The API shows it as the visibility "internal". It is
+// stored as a member, so that a version which does not know it grants nothing, but still suspends and revokes it.
+Member logged_in_member();
 
 // A namespace with its members and settings. Its version is the id of the commit that wrote it. Times are Unix
 // milliseconds.
@@ -64,6 +73,9 @@ struct Namespace : catalog::RecordBase {
   std::int64_t created_ms = 0;
   std::int64_t deleted_ms = 0;  // If not 0, it grants nothing and waits for its removal (removal.h).
 
+  auth::Visibility visibility() const;
+  auth::Visibility suspended_visibility() const;  // Returns what a restore has suspended, or Visibility::members.
+  void set_visibility(auth::Visibility wanted);   // Also ends a suspension.
   bool is_deleted() const { return deleted_ms != 0; }
   std::uint64_t max_bytes() const { return json_number(quota, "maxBytes"); }  // 0 without a quota.
 };
@@ -88,6 +100,13 @@ struct Index : catalog::RecordBase {
   std::vector<Change> recent;  // The last remembered_changes, oldest first.
 };
 
+// When the robots of one namespace last logged in at this site (robot_usage.h).
+struct RobotUses : catalog::RecordBase {
+  static const catalog::Codec<RobotUses> codec;
+  using Times = std::map<std::string, std::int64_t>;  // Unix milliseconds by subject_of().
+  Times times;
+};
+
 // Exists while the namespace accepts pushes (catalog/plan/plan_namespace.h).
 using OpenMarker = catalog::Marker;
 
@@ -98,5 +117,8 @@ std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record);
 
 std::string short_name_of(const accounts::RobotRecord& robot);  // Such as "ci".
 std::string user_name_of(const accounts::RobotRecord& robot);   // Such as "robot/team/ci".
+// Returns an id that survives a new secret, and that no later robot of the same name has.
+std::string subject_of(const accounts::RobotRecord& robot);
+auth::Login login_of(const accounts::RobotRecord& robot);
 
 }  // namespace hansa::namespaces

@@ -129,6 +129,7 @@ Result<catalog::Plan> plan_removal_step(const catalog::Planning& planning, const
   for (const meta::KeyValue& robot : robots) draft.erase(robot.key, robot.mod);
   HANSA_RETURN_IF_ERROR(draft_removal(view, policy::namespace_quota_guard(removal.name), draft));
   HANSA_RETURN_IF_ERROR(draft_removal(view, keys::pending(removal.name), draft));
+  HANSA_RETURN_IF_ERROR(draft_removal(view, keys::robot_uses(removal.name), draft));
   draft.remove(keys::name_space(removal.name));
   catalog::Plan plan = std::move(draft).plan();
   HANSA_RETURN_IF_ERROR(note_change(planning, removal.name, -1, *plan.commit));

@@ -65,6 +65,8 @@ Result<MemberEdit> read_member(RequestFields& fields, std::string path) {
   MemberEdit edit{.path = std::move(path), .member = read_member_name(fields), .is_stale = fields.flag("stale")};
   edit.member.role = fields.word("role");
   if (!auth::parse_role(edit.member.role)) fields.refuse("role", "must be reader, writer, maintainer or owner");
+  if (names_robot(edit.member) && edit.member.role == to_string(auth::Role::owner))
+    fields.refuse("role", "must be reader, writer or maintainer for a robot");
   // A role that is sent back as suspended stays so. Otherwise applying an export would resume it without a review.
   if (fields.flag("suspended")) edit.member.role.insert(0, suspended_mark);
   HANSA_RETURN_IF_ERROR(fields.finish());
@@ -98,10 +100,10 @@ Result<RobotEdit> read_whole_robot(RequestFields& fields, RobotEdit::Kind kind, 
 // Reads the settings and the members, and finishes `fields`.
 Result<Edit> read_settings(RequestFields& fields, Edit edit) {
   if (const Json& visibility = fields.value("visibility"); fields.has("visibility")) {
-    edit.is_public = visibility == "public";
-    if (!visibility.is_null() && visibility != "public" && visibility != "private") {
-      fields.refuse("visibility", "must be private or public");
-    }
+    if (visibility.is_null() || visibility == "private") edit.visibility = auth::Visibility::members;
+    if (visibility == "internal") edit.visibility = auth::Visibility::logged_in;
+    if (visibility == "public") edit.visibility = auth::Visibility::everyone;
+    if (!edit.visibility) fields.refuse("visibility", "must be private, internal or public");
   }
   edit.description = fields.text("description", max_description_bytes);
   HANSA_TRY(const io::Duration keep_content_for, read_history(fields.value("history")));
@@ -126,7 +128,7 @@ Result<std::vector<RobotEdit>> read_declared_robots(const Json& list) {
     const std::string path = fmt::format("robots[{}]", robots.size());
     RequestFields fields(item, path);
     if (fields.has("username"))
-      ignore_printed(fields, {"username", "expired", "suspended", "createdAt", "secretSetAt", "version"});
+      ignore_printed(fields, {"username", "lastUsedAt", "expired", "suspended", "createdAt", "secretSetAt", "version"});
     if (std::ranges::count(robots, json_string(item, "name"), &RobotEdit::name) > 0)
       fields.refuse("name", "is listed twice");
     HANSA_TRY(RobotEdit robot, read_whole_robot(fields, RobotEdit::Kind::declare, path + "."));
@@ -136,7 +138,7 @@ Result<std::vector<RobotEdit>> read_declared_robots(const Json& list) {
 }
 
 void add_defaults(Edit& edit) {
-  edit.is_public = edit.is_public.value_or(false);
+  edit.visibility = edit.visibility.value_or(auth::Visibility::members);
   edit.description = edit.description.value_or("");
   edit.keep_content_for = edit.keep_content_for.value_or(default_keep_content_for);
   if (!edit.retention) edit.retention.emplace();
@@ -148,7 +150,8 @@ Result<Edit> read_declared(const Json& object) {
   RequestFields fields(object);
   const bool was_printed = fields.has("role");
   if (was_printed)
-    ignore_printed(fields, {"role", "may", "usage", "space", "warnings", "createdAt", "deletedAt", "version"});
+    ignore_printed(fields,
+                   {"role", "memberRole", "may", "usage", "space", "warnings", "createdAt", "deletedAt", "version"});
   const bool public_suspended = fields.flag("publicSuspended");
   const Json& robots = fields.list("robots", max_robots);
   HANSA_TRY(Edit edit, read_settings(fields, {.kind = Edit::Kind::declare, .name = read_name(fields)}));
@@ -156,7 +159,7 @@ Result<Edit> read_declared(const Json& object) {
   edit.removes_other_robots = fields.has("robots");
   // An entry of a printed list has no version. It gets no defaults, which would remove the members and rules it omits.
   if (!was_printed || fields.has("version")) add_defaults(edit);
-  edit.keeps_suspension = public_suspended && edit.is_public == false;
+  edit.keeps_suspension = public_suspended && edit.visibility == auth::Visibility::members;
   return edit;
 }
 
@@ -237,6 +240,10 @@ Result<DescriptionEdit> parse_description(std::string_view name_space, RequestFi
   body.require("description");
   HANSA_RETURN_IF_ERROR(body.finish());
   return edit;
+}
+
+bool names_robot(const Member& member) {
+  return !member.is_group && !auth::namespace_of_robot(member.name).empty();
 }
 
 bool is_name(std::string_view name) {

@@ -57,8 +57,8 @@ struct Edit {
   enum class Kind : std::uint8_t { create, update, declare };  // `declare` creates or updates.
   Kind kind = Kind::update;
   std::string name = {};
-  std::optional<bool> is_public = {};
-  bool keeps_suspension = false;  // Otherwise `is_public` also ends Namespace::public_suspended.
+  std::optional<auth::Visibility> visibility = {};
+  bool keeps_suspension = false;  // Otherwise `visibility` also replaces a suspended one.
   std::optional<std::string> description = {};
   std::optional<io::Duration> keep_content_for = {};
   std::optional<Json> quota = {};  // For these three, a null value removes the setting.
@@ -99,6 +99,7 @@ Result<RobotEdit> parse_new_robot(RequestFields& body);
 Result<RobotEdit> parse_robot_change(std::string name, RequestFields& body);
 Result<DescriptionEdit> parse_description(std::string_view name_space, RequestFields& body);
 
+bool names_robot(const Member& member);
 // Returns true if a namespace or a robot can have the name.
 bool is_name(std::string_view name);
 // Returns the field of the request that `error` names, or an empty string.

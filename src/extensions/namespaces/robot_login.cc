@@ -31,6 +31,7 @@ io::Task<auth::Verdict> RobotLogin::authenticate(const auth::Credentials& creden
   const std::string hash = hash_of_robot_secret(sent->password);
   Proof has_secret = [&hash](const auto& robot) { return crypto::equal_in_constant_time(robot.hash, hash); };
   auth::Verdict verdict = co_await log_in(sent->user, credentials.client, std::move(has_secret));
+  if (verdict) usage_.note(**verdict);
   if (!verdict) {
     audit_.record({.action = "login_failed",
                    .user = sent->user,
@@ -54,12 +55,9 @@ io::Task<auth::Verdict> RobotLogin::log_in(std::string user, std::string client,
   if (robot->disabled) co_return auth::unauthenticated_error("the robot is disabled");
   if (robot->suspended) co_return auth::unauthenticated_error("a restore has suspended the robot");
   if (robot->expired_at(io::unix_ms(clock_.wall()))) co_return auth::unauthenticated_error("the robot has expired");
-  co_return auth::Login{.identity = {.user = std::move(user),
-                                     .groups = {},
-                                     .method = auth::Method::robot,
-                                     .credential = robot->secret_id},
-                        .barrier = point.passed(),
-                        .robot_role = auth::parse_role(robot->role).value_or(auth::Role::none)};
+  auth::Login login = login_of(*robot);
+  login.barrier = point.passed();
+  co_return login;
 }
 
 }  // namespace hansa::namespaces

@@ -10,6 +10,7 @@
 
 #include "base/io/random.h"
 #include "extensions/accounts/record_reader.h"
+#include "extensions/namespaces/robot_usage.h"
 #include "registry/auth/audit.h"
 #include "registry/auth/method.h"
 
@@ -26,8 +27,8 @@ std::string hash_of_robot_secret(std::string_view password);
 
 class RobotLogin final : public auth::AuthMethod, public auth::CredentialResolver {
  public:
-  RobotLogin(accounts::RecordReader& reader, io::Clock& clock, auth::Audit audit)
-      : reader_(reader), clock_(clock), audit_(audit) {}
+  RobotLogin(accounts::RecordReader& reader, RobotUsage& usage, io::Clock& clock, auth::Audit audit)
+      : reader_(reader), usage_(usage), clock_(clock), audit_(audit) {}
 
   // Returns nullopt unless the name and the password have the form of a robot's.
   io::Task<auth::Verdict> authenticate(const auth::Credentials& credentials) override;
@@ -38,6 +39,7 @@ class RobotLogin final : public auth::AuthMethod, public auth::CredentialResolve
   io::Task<auth::Verdict> log_in(std::string user, std::string client, Proof has_secret);
 
   accounts::RecordReader& reader_;
+  RobotUsage& usage_;
   io::Clock& clock_;
   const auth::Audit audit_;
 };

@@ -329,7 +329,9 @@ class Api {
     const bool is_local = call.caller.privileges.local;
     if (is_local) detail["description"] = error.message;
     const bool lacks_disk = error.code == ErrorCode::out_of_space && error.cause != ErrorCause::metadata_full;
-    const std::string advice = lacks_disk && services_.space_advice ? services_.space_advice(call.access) : "";
+    std::string advice = lacks_disk && services_.space_advice ? services_.space_advice(call.access) : "";
+    // docker prints only the message of a refused push.
+    if (lacks_permission && detail.contains("reason") && match.route->need == Need::push) advice = detail["reason"];
     http::Response response = error_response(error, std::move(detail), advice);
     // The header would open the browser's password dialog, but the web interface handles login itself.
     if (response.status == 401 && services_.authenticator.enabled() && !call.credentials.from_ui) {

@@ -110,6 +110,9 @@ Auth read_auth(const Keys& in, bool client_certificates) {
   in.bind(out.anonymous_fallback, "anonymousFallback", "false",
           "Answer a refused login with an anonymous token if the client only wants to pull; for mirrors (not in zot)")
       .reloaded();
+  in.bind(out.push_only_to_namespaces, "pushOnlyToNamespaces", "false",
+          "Refuse pushes to repositories outside namespaces, also those of administrators (not in zot)")
+      .reloaded();
   accept_session_keys(in);
   return out;
 }

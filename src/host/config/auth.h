@@ -27,6 +27,7 @@ struct Auth {
   io::Duration fail_delay{};  // The pause before the answer to a wrong password or token.
   auth::CertificateSettings mtls;
   bool anonymous_fallback = false;
+  bool push_only_to_namespaces = false;
 
   // Extensions state here which further kinds of login exist, because the core and other extensions depend on that.
   bool directory = false;  // LDAP.

@@ -41,6 +41,7 @@ Rules login_rules_of(const config::Http& http) {
   return {{login_methods_rule, http.has_login() ? fingerprint_of_values(methods) : no_login_methods},
           {local_users_rule, fingerprint_of_values(users)},
           {local_passwords_rule, fingerprint_of_values(lines)},
+          {"http.auth.pushOnlyToNamespaces", auth.push_only_to_namespaces ? "true" : ""},
           {"http.auth.mtls", fingerprint_of_values(certificate_values(http))}};
 }
 

@@ -64,11 +64,11 @@ class NarrowedPolicy final : public AccessPolicy {
 
 // `configured` is the policy of the configuration for this request.
 NamespaceCaller namespace_caller(const AuthSettings& settings, const Resource& target, const Login& login,
-                                 const Identity& caller, const AccessPolicy& configured) {
+                                 const Identity& caller, const AccessPolicy& configured, const TablePtr& namespaces) {
   const bool is_open = admits_anonymous(settings, target);
   if (caller.anonymous()) return {.principal = {}, .elsewhere = is_open ? Elsewhere::fully : Elsewhere::not_at_all};
   if (caller.method == Method::robot) {
-    return {.principal = principal_of(login, {}),
+    return {.principal = has_principal(login, namespaces) ? principal_of(login, {}) : Identity(),
             .elsewhere = is_open ? Elsewhere::public_reads : Elsewhere::not_at_all};
   }
   const bool by_policy = settings.policy && configured.is_admin(caller);
@@ -80,27 +80,29 @@ NamespaceCaller namespace_caller(const AuthSettings& settings, const Resource& t
 
 PolicyPtr policy_for(const AuthSettings& settings, const Credentials& credentials, const Login& login,
                      const Identity& caller, const TablePtr& namespaces) {
-  const bool has_namespaces = namespaces && !namespaces->empty();
+  const bool uses_namespaces = settings.push_only_to_namespaces || (namespaces && !namespaces->empty());
   if (caller.method == Method::site) {  // It needs no role, and the configuration gives it nothing.
     const NamespaceCaller everywhere{.principal = {}, .administrator = true};
     return std::make_shared<NarrowedPolicy>(with_namespaces(login.policy, namespaces, everywhere), login.policy);
   }
   if (login.rights == Rights::replaced) {
-    if (!has_namespaces) return login.policy;
+    if (!uses_namespaces) return login.policy;
     // The token server knows no roles, so inside namespaces its tokens reach only what is public.
-    return std::make_shared<NarrowedPolicy>(with_namespaces(login.policy, namespaces, {}), login.policy);
+    const NamespaceCaller outsider{.principal = {}, .pushes_elsewhere = !settings.push_only_to_namespaces};
+    return std::make_shared<NarrowedPolicy>(with_namespaces(login.policy, namespaces, outsider), login.policy);
   }
   PolicyPtr configured = settings.policy ? settings.policy : allow_everything();
   if (settings.policy && settings.policy->has_conditions() && credentials.facts) {
     configured = for_request(settings.policy, credentials.facts());
   }
-  if (has_namespaces || caller.method == Method::robot) {
-    NamespaceCaller member = namespace_caller(settings, credentials.target, login, caller, *configured);
+  if (uses_namespaces || caller.method == Method::robot) {
+    NamespaceCaller member = namespace_caller(settings, credentials.target, login, caller, *configured, namespaces);
+    member.pushes_elsewhere = !settings.push_only_to_namespaces;
     configured = with_namespaces(std::move(configured), namespaces, std::move(member));
   }
   if (login.rights == Rights::configured) return configured;
   const bool stored_admin =
-      !settings.policy && !has_namespaces && settings.stored_users && settings.stored_users->is_administrator(login);
+      !settings.policy && !uses_namespaces && settings.stored_users && settings.stored_users->is_administrator(login);
   return std::make_shared<NarrowedPolicy>(std::move(configured), login.policy, stored_admin);
 }
 

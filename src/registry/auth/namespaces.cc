@@ -19,7 +19,7 @@ std::size_t grant_of(Role role) {
   return static_cast<std::size_t>(role) - 1;
 }
 
-// No source has a line break in its name, and none is called "robot", so principals of different kinds never match.
+// No source has a line break in its name, so principals of different kinds never match.
 std::string principal_name(std::string_view source, std::string_view kind, std::string_view value) {
   std::string name;
   name.reserve(source.size() + kind.size() + value.size() + 2);
@@ -35,9 +35,10 @@ std::string group_principal(std::string_view source, std::string_view group) {
   return principal_name(source, "group", group);
 }
 
-// A robot's own record has its role, so a change of the robot needs none of the table.
+// Returns the group of the namespace's own robots with that role. A robot's record has its role, so a change of the
+// robot needs none of the table.
 std::string robot_principal(std::string_view name_space, Role role) {
-  return principal_name("robot", to_string(role), name_space);
+  return principal_name(robot_source, to_string(role), name_space);
 }
 
 class NamespacePolicy final : public AccessPolicy {
@@ -49,6 +50,7 @@ class NamespacePolicy final : public AccessPolicy {
     if (const NamespaceRules* const rules = find(namespace_of(repository))) {
       return caller_.administrator || grants_action(rules->policy(), caller_.principal, action);
     }
+    if (needs_namespace(action)) return false;
     if (caller_.elsewhere == Elsewhere::fully) return configured_->allows(caller, action, repository);
     return caller_.elsewhere == Elsewhere::public_reads && action == Action::read &&
            configured_->allows({}, action, repository);
@@ -61,6 +63,13 @@ class NamespacePolicy final : public AccessPolicy {
   }
   std::string denial_message(const Identity& caller, Action action,
                              const oci::RepositoryName& repository) const override {
+    // The text is the same for a private namespace and for a free name, so that it does not reveal which one this is.
+    if (needs_namespace(action)) {
+      return fmt::format(
+          "this registry accepts pushes only into namespaces; check the name \"{}\", and that you are a writer there "
+          "(`hansa namespaces list`)",
+          namespace_of(repository));
+    }
     return is_configured(repository) ? configured_->denial_message(caller, action, repository) : std::string();
   }
   bool reads_everything(const Identity& caller) const override {
@@ -85,9 +94,12 @@ class NamespacePolicy final : public AccessPolicy {
   }
   Explanation explain(const Identity& caller, Action action, const oci::RepositoryName& repository) const override {
     using Rule = Explanation::Rule;
-    if (is_configured(repository)) return configured_->explain(caller, action, repository);
     const std::string_view name = namespace_of(repository);
     const NamespaceRules* const rules = find(name);
+    if (rules == nullptr && needs_namespace(action)) {
+      return {Rule::none, fmt::format("there is no namespace {}, and http.auth.pushOnlyToNamespaces is set", name)};
+    }
+    if (is_configured(repository)) return configured_->explain(caller, action, repository);
     if (rules == nullptr && allows(caller, action, repository)) return configured_->explain({}, action, repository);
     if (rules == nullptr) return {Rule::none, "outside namespaces, this caller may only read what is public"};
     if (caller_.administrator) return {Rule::administrator, "administrators are owners of every namespace"};
@@ -96,11 +108,17 @@ class NamespacePolicy final : public AccessPolicy {
       return {Rule::role, fmt::format("the role in the namespace {} is {}", name, to_string(role))};
     }
     if (rules->is_public()) return {Rule::visibility, fmt::format("the namespace {} is public, for pulls only", name)};
+    if (rules->visibility() == Visibility::logged_in) {
+      return {Rule::visibility, fmt::format("the namespace {} is internal, for pulls after a login only", name)};
+    }
     return {Rule::none, fmt::format("the namespace {} is private, and this caller has no role in it", name)};
   }
 
  private:
   const NamespaceRules* find(std::string_view name) const { return table_ ? table_->find(name) : nullptr; }
+  bool needs_namespace(Action action) const {
+    return !caller_.pushes_elsewhere && (action == Action::create || action == Action::update);
+  }
   bool is_configured(const oci::RepositoryName& repository) const {
     return caller_.elsewhere == Elsewhere::fully && find(namespace_of(repository)) == nullptr;
   }
@@ -111,6 +129,11 @@ class NamespacePolicy final : public AccessPolicy {
 };
 
 }  // namespace
+
+std::string_view to_string(Visibility visibility) {
+  if (visibility == Visibility::everyone) return "public";
+  return visibility == Visibility::logged_in ? "internal" : "private";
+}
 
 std::string_view to_string(Role role) {
   switch (role) {
@@ -145,17 +168,18 @@ std::string_view namespace_of_robot(std::string_view user) {
   return user.contains('/') ? user.substr(0, user.find('/')) : std::string_view();
 }
 
-NamespaceRules::NamespaceRules(std::string_view name, bool is_public) {
+NamespaceRules::NamespaceRules(std::string_view name, Visibility visibility)
+    : visibility_(visibility), is_closed_(name.empty()) {
   for (const Role role : member_roles) {
     Grant& grant = policy_.policies.emplace_back();
     grant.actions.add(Action::read);
     if (role >= Role::writer) grant.actions.add(Action::create);
     if (role >= Role::writer) grant.actions.add(Action::update);
     if (role >= Role::maintainer) grant.actions.add(Action::remove);
-    if (role != Role::owner) grant.users.push_back(robot_principal(name, role));
+    if (role != Role::owner) grant.groups.push_back(robot_principal(name, role));
   }
-  if (is_public) policy_.anonymous_actions.add(Action::read);
-  policy_.default_actions = policy_.anonymous_actions;
+  if (is_public()) policy_.anonymous_actions.add(Action::read);
+  if (visibility != Visibility::members) policy_.default_actions.add(Action::read);
 }
 
 void NamespaceRules::add_user(Role role, std::string_view source, std::string_view subject, std::string_view name) {
@@ -224,10 +248,18 @@ std::vector<std::string> NamespaceTable::groups_with_roles(std::string_view sour
   return found;
 }
 
+bool has_principal(const Login& login, const TablePtr& table) {
+  if (login.identity.anonymous() || login.rights == Rights::replaced) return false;
+  if (login.identity.method != Method::robot) return true;
+  const NamespaceRules* const home = table ? table->find(namespace_of_robot(login.identity.user)) : nullptr;
+  return home != nullptr && !home->is_closed();
+}
+
 Identity principal_of(const Login& login, const std::vector<std::string>& file_groups) {
   const Identity& identity = login.identity;
   if (identity.method == Method::robot) {
-    return {.user = robot_principal(namespace_of_robot(identity.user), login.robot_role), .groups = {}};
+    return {.user = user_principal(robot_source, login.subject, identity.user),
+            .groups = {robot_principal(namespace_of_robot(identity.user), login.robot_role)}};
   }
   const std::string source = source_of(login);
   Identity principal{.user = user_principal(source, login.subject, identity.user), .groups = {}};

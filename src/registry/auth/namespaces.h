@@ -20,8 +20,13 @@ namespace hansa::auth {
 
 inline constexpr std::string_view file_group_source = "file";  // Of the groups in accessControl.groups.
 inline constexpr std::string_view robot_prefix = "robot/";     // A robot's name continues with NAMESPACE/NAME.
+inline constexpr std::string_view robot_source = "robot";      // Of a member that is a robot of another namespace.
 inline constexpr std::string_view robot_secret_prefix = "hrs_";
 
+// Who may pull without a role. The API calls these private, internal and public.
+enum class Visibility : std::uint8_t { members, logged_in, everyone };
+
+std::string_view to_string(Visibility visibility);
 std::string_view to_string(Role role);
 std::optional<Role> parse_role(std::string_view text);
 
@@ -35,14 +40,17 @@ std::string_view namespace_of_robot(std::string_view user);
 // The rights in one namespace.
 class NamespaceRules {
  public:
-  NamespaceRules(std::string_view name, bool is_public);
+  // An empty `name` closes the namespace: it is deleted or unreadable, and its robots have no role anywhere.
+  NamespaceRules(std::string_view name, Visibility visibility);
 
   // Grants `role`, which must not be Role::none. The user is identified by `source` and `subject` (see Login::subject),
   // or by `source` and `name` if `subject` is empty.
   void add_user(Role role, std::string_view source, std::string_view subject, std::string_view name);
   void add_group(Role role, std::string_view source, std::string_view group);
 
-  bool is_public() const { return policy_.anonymous_actions.has(Action::read); }
+  Visibility visibility() const { return visibility_; }
+  bool is_public() const { return visibility_ == Visibility::everyone; }
+  bool is_closed() const { return is_closed_; }
   const RepositoryPolicy& policy() const { return policy_; }
   Role role_of(const Identity& principal) const;  // Returns the highest one.
 
@@ -51,6 +59,8 @@ class NamespaceRules {
   void set_unrestricted() { may_restrict_ = false; }
 
  private:
+  Visibility visibility_;
+  bool is_closed_;
   bool may_restrict_ = true;
   RepositoryPolicy policy_;  // It has one grant for each role, from the reader's to the owner's.
 };
@@ -125,8 +135,12 @@ struct NamespaceCaller {
   bool administrator = false;            // By adminPolicy or as a stored user. It is an owner of every namespace.
   bool administrator_by_policy = false;  // By adminPolicy. Only this makes AccessPolicy::is_admin() true.
   Elsewhere elsewhere = Elsewhere::fully;
+  bool pushes_elsewhere = true;  // If false, it may create and update nothing there, whatever `elsewhere` says.
 };
 
+// Returns true if the login can have roles and pull from internal namespaces. That excludes anonymous callers, the
+// tokens of a token server, and a robot whose own namespace is not open in `table`, which may be null.
+bool has_principal(const Login& login, const TablePtr& table);
 // Returns the principal of a login that is not anonymous. `file_groups` are its groups in accessControl.groups.
 Identity principal_of(const Login& login, const std::vector<std::string>& file_groups);
 

@@ -41,6 +41,7 @@ struct AuthSettings {
   Namespaces* namespaces = nullptr;                          // May be null. It must outlive all requests.
   bool directory_has_local_names = false;  // A password that the htpasswd file refuses goes on to the verifiers.
   bool anonymous_fallback = false;         // See the key http.auth.anonymousFallback.
+  bool push_only_to_namespaces = false;    // See the key http.auth.pushOnlyToNamespaces.
   // Asked if there is no method. If it returns true, no request is admitted. May be null.
   std::function<bool()> logins_required;
 

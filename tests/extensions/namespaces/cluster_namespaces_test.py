@@ -227,7 +227,7 @@ class Disks(Cluster, ht.TestCase):
         before = self.team('manifests')  # The routes of the distribution API have this word too.
         here = f'{NAMESPACES}/manifests'
         for field, change in [
-                ('visibility', {'visibility': 'internal'}), ('descripton', {'descripton': ''}), ('quota', {'quota': 5}),
+                ('visibility', {'visibility': 'hidden'}), ('descripton', {'descripton': ''}), ('quota', {'quota': 5}),
                 ('history.keepContentFor', {'history': {'keepContentFor': '14'}}), ('description', {'description': '\x1b[2J'}),
                 ('members[1].user', {'members': [{'user': 'rich', 'role': 'reader'}, {'user': 'absent', 'role': 'reader'}]}),
                 ('members[1].user', {'members': [{'user': 'rich', 'role': 'reader'}] * 2}),

@@ -330,6 +330,16 @@ class PairedImages(ht.TestCase):
         collect_until(east, lambda: 'unused' not in tags(east))
         self.assertEqual(tags(east), {'used'})
 
+    def test_another_teams_robot_pushes_to_an_internal_namespace_at_a_secondary(self):
+        east, west = self.start(BOTH_WAYS, visibility='internal')
+        nt.create_namespace(url(east), 'tools')
+        member, other = (nt.create_robot(url(east), 'tools', name, 'reader') for name in ('ci', 'other'))
+        nt.ok(url(east), 'PUT', WEB + '/members', {'user': 'robot/tools/ci', 'role': 'writer'}, ANN)
+        ht.wait_for(lambda: [nt.rights(url(west), APP, one) for one in (member, other, {})] == ['rw', 'r', ''],
+                    pm.SECONDS, 'the access arrives')
+        digest = push(west, '1', member)
+        ht.wait_for(lambda: value(east, '1') == digest, pm.SECONDS, 'the image arrives')
+
 
 class UnpairedSites(ht.TestCase):
     def test_a_private_namespace_is_sent_and_written_only_if_the_rule_says_so(self):

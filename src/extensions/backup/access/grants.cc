@@ -87,12 +87,15 @@ struct GrantToggler {
     for (namespaces::Member& member : record.members) {
       const std::string role = member.role_when_resumed();
       bool suspended = member.is_suspended();
-      toggle(suspended, {.kind = "role",
-                         .id = fmt::format("{}/{}/{}/{}", record.name, member.source,
-                                           member.is_group ? "group" : "user", member.name),
-                         .user = member.is_group ? "" : member.name,
-                         .name_space = record.name,
-                         .detail = role});
+      Grant grant{
+          .kind = "role",
+          .id = fmt::format("{}/{}/{}/{}", record.name, member.source, member.is_group ? "group" : "user", member.name),
+          .user = member.is_group ? "" : member.name,
+          .name_space = record.name,
+          .detail = role};
+      if (member.is_visibility())
+        grant = {.kind = "public", .id = record.name, .name_space = record.name, .detail = "internal"};
+      toggle(suspended, std::move(grant));
       member.role = std::string(suspended ? namespaces::suspended_mark : "") + role;
     }
   }

@@ -61,6 +61,7 @@ void print_applied(const Json& entry, bool dry_run) {
   const std::string unconfirmed = dry_run ? ", which needs --confirm" : "";
   print_line(json_string(entry, "name") + ": " + (dry_run && result != "unchanged" ? "would be " : "") + result);
   for (const std::string& line : json_strings(entry, "changes")) print_line("  " + line);
+  for (const std::string& warning : json_strings(entry, "warnings")) print_line("  warning: " + warning);
   if (entry.contains("covers")) print_line("  covers " + json_string(entry, "covers") + unconfirmed);
   if (json_flag(entry, "removesLastOwner")) print_line("  removes the last owner" + unconfirmed);
   for (const Json& robot : json_member(entry, "robots")) print_robot_secret(robot);

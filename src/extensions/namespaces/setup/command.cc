@@ -91,7 +91,9 @@ Result<void> change_namespace(Call& call, const Request& request, const std::str
 
 Json namespace_settings(const Call& call) {
   Json body = call.fields();
-  if (call.has("--public") || call.has("--private")) body["visibility"] = call.has("--public") ? "public" : "private";
+  for (const std::string visibility : {"public", "internal", "private"}) {
+    if (call.has("--" + visibility)) body["visibility"] = visibility;
+  }
   if (call.has("--keep-content-for")) body["history"]["keepContentFor"] = call.text("--keep-content-for");
   if (const auto bytes = call.number("--quota")) body["quota"] = {{"maxBytes", *bytes}};
   return body;
@@ -113,10 +115,11 @@ Result<void> delete_namespace(Call& call) {
 }
 
 Result<void> list_namespaces(Call& call) {
-  HANSA_TRY(Json all, call.collect({.path = namespaces::namespaces_path}, "namespaces"));
-  call.print({{"namespaces", all}}, [&all](const Json&) {
+  HANSA_TRY(Json all, call.collect({.path = namespaces::namespaces_path, .query = call.fields()}, "namespaces"));
+  call.print({{"namespaces", all}}, [&](const Json&) {
     Columns columns = {{"NAME", "name"},     {"VISIBILITY", "visibility"}, {"YOUR ROLE", "role"},
                        {"IMAGES", "images"}, {"HISTORY", "history"},       {"DESCRIPTION", "description"}};
+    if (call.has("--member")) columns.insert(columns.begin() + 1, Column{"ROLE", "memberRole"});
     if (std::any_of(all.begin(), all.end(), [](const Json& one) { return one.contains("deletedAt"); })) {
       columns.insert(columns.end() - 1, Column{"DELETED", "deletedAt"});
     }
@@ -169,12 +172,16 @@ void add_namespace_verbs(Command& command, const Option& name) {
   const Options settings = {
       flag("--public", "Let everyone pull, also without a login"),
       flag("--private", "Let only members pull").excludes("--public"),
+      flag("--internal", "Let every user and robot pull after a login").excludes("--public").excludes("--private"),
       text_option("--description", "TEXT", "What the namespace is for").may_be_empty().field("description"),
       duration_option("--keep-content-for", "How long replaced images can be restored"),
       size_option("--quota", "The limit of all its repositories, such as 100GiB, or none")
           .or_word("none")
           .field("quota")};
-  command.verb("list", "List the namespaces that you may see").anywhere(list_namespaces);
+  command.verb("list", "List the namespaces that you may see")
+      .with({text_option("--member", "USER", "List those in which this user or robot has a role").field("member"),
+             text_option("--source", "SOURCE", "The source of that user").field("source")})
+      .anywhere(list_namespaces);
   command.verb("show", "Show a namespace", {name}).anywhere([](Call& call) {
     return call.show(namespace_request(call, "GET"), print_namespace);
   });
@@ -211,7 +218,7 @@ void add_namespace_verbs(Command& command, const Option& name) {
 }
 
 void add_namespace_member_verbs(Command& command, const Option& name) {
-  const Options who = {text_option("--user", "NAME", "Name of a user").field("user"),
+  const Options who = {text_option("--user", "NAME", "Name of a user, or robot/NAMESPACE/NAME").field("user"),
                        text_option("--group", "NAME", "Name of a group").field("group")};
   const Options common = {
       name,

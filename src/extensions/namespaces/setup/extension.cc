@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/io/every.h"
+#include "base/io/wait.h"
 #include "base/mutex.h"
 #include "base/strings.h"
 #include "extensions/accounts/node_part.h"
@@ -72,15 +73,25 @@ Result<void> configure_namespaces_node(const config::Config&, const SystemPorts*
   return {};
 }
 
+constexpr const char* unsaved_robot_uses = "failed to save when robots were last used";
+
+io::Task<void> store_last_robot_uses(namespaces::RobotUsage& usage, Logger& log) {
+  constexpr io::Duration limit = std::chrono::seconds(2);
+  const auto stored = co_await io::with_deadline(limit, usage.flush());
+  if (!stored) log.info(unsaved_robot_uses, {{"error", stored.error().message}});
+}
+
 class NamespaceService final : public Extension {
  public:
   explicit NamespaceService(Host& host)
       : host_(host),
-        robots_(accounts::of(host.node).reader(), host.clock, host.audit),
+        robot_usage_(host.node.catalog()),
+        robots_(accounts::of(host.node).reader(), robot_usage_, host.clock, host.audit),
         directory_(host.node.catalog(), accounts::of(host.node).reader(), robots_, host.log),
         space_(host, *node::part_of<RestrictionsPart>(host.node).restrictions),
         ports_{.catalog = host.node.catalog(),
                .directory = directory_,
+               .robot_usage = robot_usage_,
                .random = host.random,
                .audit = host.audit,
                .history = host.services.get<history::Service*>(),
@@ -122,6 +133,11 @@ class NamespaceService final : public Extension {
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
     std::ranges::move(namespaces::routes(ports_), std::back_inserter(endpoints.routes));
     space_.start(endpoints);
+    call_and_wait(tasks_.executor(), [&] {
+      tasks_.spawn("store the uses of robots",
+                   io::every(namespaces::robot_usage_interval, [this] { return robot_usage_.flush(); },
+                             {host_.log, LogLevel::info, unsaved_robot_uses}));
+    });
     if (ports_.history == nullptr) return {};
     const io::Duration interval = history::trim_interval(host_.node.components().options.gc.interval);
     call_and_wait(tasks_.executor(), [&] {
@@ -132,7 +148,10 @@ class NamespaceService final : public Extension {
     return {};
   }
 
-  void stop() override { close_and_wait(tasks_.executor(), tasks_); }
+  void stop() override {
+    close_and_wait(tasks_.executor(), tasks_);
+    io::asio::run_and_wait(tasks_.executor(), store_last_robot_uses(robot_usage_, host_.log));
+  }
 
  private:
   std::shared_ptr<const namespaces::Configured> configured() const {
@@ -141,6 +160,7 @@ class NamespaceService final : public Extension {
   }
 
   Host& host_;
+  namespaces::RobotUsage robot_usage_;
   namespaces::RobotLogin robots_;
   namespaces::Directory directory_;
   io::Semaphore previews_{"previews of retention", 1};

@@ -60,6 +60,7 @@ Result<void> list_robots(Call& call) {
                     {"SUSPENDED", "suspended"},
                     {"EXPIRES", "expiresAt"},
                     {"EXPIRED", "expired"},
+                    {"LAST USED", "lastUsedAt"},
                     {"DESCRIPTION", "description"}});
 }
 

@@ -1,6 +1,7 @@
 // What paired sites ask each other about images. Both routes take and return JSON by POST, and refuse other callers.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -18,7 +19,7 @@ inline constexpr const char* admission_path = "_hansa/sites/admission";
 inline constexpr const char* pulls_path = "_hansa/sites/pulls";
 
 // How a site protects a repository. A later value protects it better.
-enum class Protection : std::uint8_t { none, public_namespace, private_namespace };
+enum class Protection : std::uint8_t { none, public_namespace, internal_namespace, private_namespace };
 
 // A change that a site is about to send.
 struct Proposal {
@@ -63,7 +64,15 @@ void for_fields(Is<Proposal> auto& proposal, auto field) {
   field("reference", proposal.reference);
   field.sparse("value", proposal.value);
   field("actor", proposal.actor);
-  field("protection", proposal.protection);
+  // Earlier versions know only the levels up to 2, which they take for private.
+  Protection level = std::min(proposal.protection, Protection::internal_namespace);
+  bool is_internal = proposal.protection == Protection::internal_namespace;
+  field("protection", level);
+  field.sparse("internal", is_internal);
+  if constexpr (field.reads) {
+    proposal.protection =
+        level == Protection::internal_namespace && !is_internal ? Protection::private_namespace : level;
+  }
 }
 
 void for_fields(Is<Admission> auto& admission, auto field) {

@@ -10,6 +10,7 @@ io::Task<Result<Protection>> protection_of(const Ports& ports, const oci::Reposi
   const auth::NamespaceRules* const rules =
       current.table ? current.table->find(auth::namespace_of(repository)) : nullptr;
   if (rules == nullptr) co_return Protection::none;
+  if (rules->visibility() == auth::Visibility::logged_in) co_return Protection::internal_namespace;
   co_return rules->is_public() ? Protection::public_namespace : Protection::private_namespace;
 }
 

@@ -80,7 +80,7 @@ io::Task<Result<Admission>> WriteGuard::answer(std::string site, Proposal change
   }
   HANSA_CO_TRY(const Protection protection, co_await protection_of(ports_, change.repository));
   if (change.value && protection < change.protection) {
-    co_return Admission{Ruling::wait, fmt::format("the namespace {} is missing or public there",
+    co_return Admission{Ruling::wait, fmt::format("the namespace {} is missing or more visible there",
                                                   auth::namespace_of(change.repository))};
   }
   HANSA_CO_TRY(Admission admission, co_await judge(*actor, change));
@@ -101,9 +101,9 @@ io::Task<Result<void>> WriteGuard::check_unpaired(const auth::Access& who, const
   }
   if (!is_reverse_user && (who.origin()->relayed.empty() || who.origin()->sends_private)) co_return {};
   HANSA_CO_TRY(const Protection protection, co_await protection_of(ports_, repository));
-  if (protection != Protection::private_namespace) co_return {};
+  if (protection <= Protection::public_namespace) co_return {};
   co_return registry::policy_refusal(
-      fmt::format("the namespace {} is private; pair the sites, or add it to privateNamespaces of {}",
+      fmt::format("the namespace {} is not public; pair the sites, or add it to privateNamespaces of {}",
                   auth::namespace_of(repository),
                   is_reverse_user ? "the receiver's rule with this reverseUser" : "the sender's rule"));
 }

@@ -16,10 +16,10 @@ Proposal proposal_for(const Item& item, const auth::Actor& actor, Protection pro
 Result<bool> clear_for_unpaired(const RuleSettings& settings, Item& item, Protection protection) {
   const bool is_listed = shares_privately(settings, item.id.repository);
   if (is_listed || shares_privately(settings, item.destination)) item.statement = oci::relay::sends_private;
-  if (is_listed || !item.local || protection != Protection::private_namespace) return true;
+  if (is_listed || !item.local || protection <= Protection::public_namespace) return true;
   return make_error(
       ErrorCode::denied,
-      fmt::format("the namespace {} is private, and the target may not protect it; pair the sites, add it "
+      fmt::format("the namespace {} is not public, and the target may not protect it; pair the sites, add it "
                   "to the rule's privateNamespaces, or leave it out of the rule's content",
                   auth::namespace_of(item.id.repository)));
 }

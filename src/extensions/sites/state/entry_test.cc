@@ -49,6 +49,24 @@ TEST(SharedEntry, OnlyAGrantThatKnowsARevocationOverridesIt) {
   EXPECT_EQ(merged(edited(unaware, west, {{"public", true}}), unsent).effective()["public"], true);
 }
 
+TEST(SharedEntry, AnUnsentNarrowingLimitsEveryVisibility) {
+  const Json everyone = {{"group", true}, {"name", "everyone"}, {"source", "logged-in"}, {"role", "reader"}};
+  const Json levels[] = {{{"public", false}, {"members", Json::array()}},
+                         {{"public", false}, {"members", Json::array({everyone})}},
+                         {{"public", true}, {"members", Json::array()}}};
+  for (int before = 0; before < 3; ++before) {
+    const Entry base = created("namespace/web", levels[before]);
+    for (int unsent = 0; unsent < 3; ++unsent) {
+      for (int later = 0; later < 3; ++later) {
+        EXPECT_EQ(merged(edited(base, west, levels[later]), edited(base, east, levels[unsent])).effective(),
+                  levels[unsent < before ? std::min(unsent, later) : later])
+            << before << unsent << later;
+      }
+    }
+  }
+  EXPECT_EQ(without_grants(Shared::name_space, levels[1], {"public"}, 1), levels[0]) << "an earlier version sends this";
+}
+
 TEST(SharedEntry, AReplacedSecretEndsWithoutItsReplacementArriving) {
   const Json user = merged(ann(), edited(ann(), east, {{"hash", "two"}, {"groups", {"dev", "new"}}})).effective();
   EXPECT_EQ(user["hash"], "!");

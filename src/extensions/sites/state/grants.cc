@@ -16,6 +16,9 @@ namespace {
 constexpr std::size_t grant_hash_digits = 16;
 constexpr std::string_view role_grant = "role:";  // Continues with the grantee and one digit for the level.
 constexpr std::string_view expiry_grant = "after:";
+// Accompanies the revocation of "public" if the namespace has become internal. Without it, or at a site that does not
+// know it, that revocation makes the namespace private.
+constexpr const char* stays_internal = "to:internal";
 
 using GrantTable = std::map<std::string, std::string>;  // A grant is replaced if its text changes.
 
@@ -31,6 +34,16 @@ Grants role_levels(const std::string& grantee, const Json& object) {
   for (int level = 1; level <= std::to_underlying(role); ++level)
     levels.push_back(std::string(role_grant) + grantee + std::to_string(level));
   return levels;
+}
+
+Json logged_in_json() {
+  const namespaces::Member member = namespaces::logged_in_member();
+  return {{"group", member.is_group}, {"name", member.name}, {"source", member.source}, {"role", member.role}};
+}
+
+// An internal namespace has this grant, and so has a public one.
+std::string logged_in_grant() {
+  return grants_of_member(logged_in_json()).front();
 }
 
 void add_identity_grants(const Json& value, GrantTable& table) {
@@ -60,6 +73,7 @@ GrantTable grant_table(Shared kind, const Json& value) {
     for (const auto& level : role_levels("", value)) table[level];
   } else if (kind == Shared::name_space) {
     if (json_flag(value, "public")) table["public"];
+    if (json_flag(value, "public")) table[logged_in_grant()];
     for (const Json& member : json_member(value, "members")) {
       for (const auto& level : grants_of_member(member)) table[level];
     }
@@ -91,13 +105,17 @@ class Revoker {
   }
 
   void from_namespace(Json& record, std::int64_t time_ms) const {
-    if (ends("public")) record["public"] = false;
+    const bool to_private = ends(logged_in_grant()) || (ends("public") && !names(stays_internal));
+    const bool to_internal = !to_private && ends("public") && json_flag(record, "public");
+    if (to_private || to_internal) record["public"] = false;
     if (names("enabled") && json_number(record, "deleted") == 0)
       record["deleted"] = static_cast<std::uint64_t>(time_ms);
     Json members = Json::array();
     for (Json member : json_member(record, "members")) {
+      if ((to_private || to_internal) && json_string(member, "source") == namespaces::logged_in_source) continue;
       if (lower_role(member, grants_of_member(member))) members.push_back(std::move(member));
     }
+    if (to_internal) members.push_back(logged_in_json());
     record["members"] = std::move(members);
   }
 
@@ -220,6 +238,9 @@ Grants revoked_grants(Shared kind, const Json& from, const Json& to) {
   if (from.is_null()) return {};
   if (to.is_null() && kind != Shared::identity) return {whole_record};
   Grants lost = lost_grants(kind, from, to);
+  const bool ends_public = std::ranges::count(lost, "public") > 0;
+  const bool ends_internal = std::ranges::count(lost, logged_in_grant()) > 0;
+  if (ends_public != ends_internal) lost.emplace_back(ends_public ? stays_internal : "public");
   const std::uint64_t before_ms = json_number(from, "expires");
   const std::uint64_t after_ms = json_number(to, "expires");
   if (after_ms != 0 && (before_ms == 0 || after_ms < before_ms))
