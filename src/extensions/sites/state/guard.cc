@@ -165,14 +165,14 @@ std::size_t attributed_bytes(Entry entry) {
 
 // No size refuses a revocation, although "maintainer" is longer than "owner" and a deletion adds its time.
 Result<void> check_growth(const SharedWrite& write, const Entry& before, const Entry& after) {
-  constexpr std::size_t room_for_revocations = 4 * KiB;
+  constexpr std::size_t reserve_for_revocations = 4 * KiB;
   const std::size_t bytes = format_json(write.after).size();
   const bool only_revokes = !revoked_grants(write.kind, write.before, write.after).empty() &&
                             lost_grants(write.kind, write.after, write.before).empty();
-  const std::size_t room = only_revokes ? room_for_revocations : 0;
-  if (bytes > std::max(format_json(write.before).size(), max_shared_bytes + room))
+  const std::size_t reserve = only_revokes ? reserve_for_revocations : 0;
+  if (bytes > std::max(format_json(write.before).size(), max_shared_bytes + reserve))
     return check_shared_size(write.key, write.after);
-  if (attributed_bytes(after) <= std::max(attributed_bytes(before), max_attributed_bytes + room)) return {};
+  if (attributed_bytes(after) <= std::max(attributed_bytes(before), max_attributed_bytes + reserve)) return {};
   return make_error(ErrorCode::invalid, Subject::request,
                     fmt::format("the {} and the {} logins that granted its roles exceed the {} bytes that paired sites "
                                 "record; replace members by a group, or remove some and add them again with one login",
