@@ -34,7 +34,7 @@ struct AliveRecord : RecordBase {
   // of its NodeRecord here; until then the value is 0. plan_leave() requires that revision, so consent to an earlier
   // drain does not count. The field is unset in the first record of an active node, and a drain then does not wait.
   std::optional<Revision> may_leave_at;
-  // By how much a slow store has lengthened the lease. Whoever waits for its expiry must wait that much longer.
+  // By how much a slow store has lengthened the lease. A node that waits for its expiry must wait that much longer.
   std::int64_t added_ttl_ms = 0;
   io::Duration added_ttl() const { return std::chrono::milliseconds(added_ttl_ms); }
   // The remaining fields are set only under a layout with a number of replicas.

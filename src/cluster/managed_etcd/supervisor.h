@@ -64,6 +64,7 @@ struct VoterCount {
   std::size_t wanted = 0;
   std::size_t present = 0;
   std::size_t responding = 0;
+  std::vector<std::string> nodes = {};  // Those of the present voters.
 };
 
 // Returns when the newest complete periodic snapshot in `directory` was taken, or nullopt if there is none. Blocks.
@@ -120,8 +121,6 @@ class ManagedEtcd {
   std::string status_json() const;
   // Counts the voters of the latest poll, without learners. Returns nullopt before the first poll.
   std::optional<VoterCount> voter_count() const;
-  // Returns the nodes of those voters.
-  std::vector<std::string> voter_nodes() const;
   // Returns a description of each problem with the voters.
   std::vector<std::string> degraded() const;
   // Returns the nodes whose voters are needed for a quorum.

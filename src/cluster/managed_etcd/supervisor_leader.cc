@@ -393,18 +393,10 @@ std::optional<VoterCount> ManagedEtcd::voter_count() const {
   for (const auto& voter : cluster_.voters) {
     if (voter.learner) continue;
     ++count.present;
+    count.nodes.push_back(voter.name);
     if (voter.responding) ++count.responding;
   }
   return count;
-}
-
-std::vector<std::string> ManagedEtcd::voter_nodes() const {
-  const MutexLock guard(mutex_);
-  std::vector<std::string> nodes;
-  for (const auto& voter : cluster_.voters) {
-    if (!voter.learner) nodes.push_back(voter.name);
-  }
-  return nodes;
 }
 
 std::vector<std::string> ManagedEtcd::degraded() const {

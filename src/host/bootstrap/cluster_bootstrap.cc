@@ -259,7 +259,10 @@ node::ClusterOptions ClusterBootstrap::options() const {
   }
   if (etcd_) out.voters = [supervisor = etcd_.get()] { return voter_status_of(*supervisor); };
   if (etcd_) out.own_voter = [supervisor = etcd_.get()] { return own_voter_of(*supervisor); };
-  if (etcd_) out.disks_frozen = [this] { return voter_disks_->prevent_quorum(*peers_, etcd_->voter_nodes()); };
+  const auto disks_frozen = [this] {
+    return voter_disks_->prevent_quorum(*peers_, etcd_->voter_count().value_or(managed_etcd::VoterCount()).nodes);
+  };
+  if (etcd_) out.disks_frozen = disks_frozen;
   out.url = config_.cluster.url;
   out.peer = config_.cluster.peer;
   if (directory_) out.cluster = directory_->cluster;

@@ -36,6 +36,7 @@ bool is_refusal(const Error& error) {
 
 void EtcdStore::set_reachable(bool reachable) {
   if (!reachable && (latency_.is_undecided() || endpoints_.is_slow())) return;  // etcd has a quorum.
+  if (!reachable && latency_.is_frozen()) waiting_.answer(0, waiting_.newest(), frozen_disks_error());
   bool changed = false;
   {
     const MutexLock guard(health_mutex_);
@@ -53,11 +54,6 @@ void EtcdStore::set_reachable(bool reachable) {
   }
   if (changed && reachable) log_.info("the metadata store is reachable");
   if (changed && !reachable) log_.warn("the metadata store is unreachable");
-}
-
-void EtcdStore::fail_on_frozen_disks() {
-  set_reachable(false);
-  waiting_.answer(0, waiting_.newest(), frozen_disks_error());
 }
 
 void EtcdStore::wake_probe() {

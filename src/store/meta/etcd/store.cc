@@ -33,7 +33,7 @@ EtcdStore::EtcdStore(io::Disk& disk, io::Clock& clock, io::Random& random, Logge
                 .members = options_.members,
                 .on_switch = [this] { watch_current_endpoint(); },
                 .disks_frozen = options_.disks_frozen,
-                .on_frozen = [this] { fail_on_frozen_disks(); }}),
+                .on_frozen = [this] { set_reachable(false); }}),
       feed_(std::make_shared<Feed>(options_.history, options_.history_bytes)),
       feed_thread_(options_.own_thread),
       alarms_(disk, random, log, feed_thread_, options_.view.path + ".alarm"),

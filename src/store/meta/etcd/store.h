@@ -65,8 +65,8 @@ struct StoreOptions {
   std::size_t max_waiting = 2000;
   // Returns the number of members, which limits the rate of barrier reads. Called often and from any thread.
   std::function<std::size_t()> members = [] { return std::size_t{1}; };
-  // Returns true if so many voters have a frozen disk that etcd has no quorum. It is called several times a second while
-  // etcd is late, and is null if the disks are unknown.
+  // Returns true if so many voters have a frozen disk that etcd has no quorum. It is called several times a second
+  // while etcd is late, and is null if the disks are unknown.
   std::function<io::Task<bool>()> disks_frozen = nullptr;
   // Fetches a copy of a peer's view when this node's view (`stale`) is older than etcd's retained history. Returns the
   // path of a file written by Store::copy_view(), which the store removes after use. If the function is null or fails,

@@ -107,7 +107,6 @@ class EtcdStore final : public Store {
     change(health_);
   }
   void set_reachable(bool reachable);
-  void fail_on_frozen_disks();
   void wake_probe();  // Starts the next probe early, after a request got no response.
   // Returns success if etcd is reachable, an error if requests should fail immediately, and nullopt if the caller
   // should wait for the probe.
