@@ -4,6 +4,8 @@ import random
 import re
 import socket
 
+import pytest
+
 import cluster_testing as ct
 import continuous_pushes as pushes
 import hansa_testing as ht
@@ -140,6 +142,18 @@ class Moving(ct.TestCase):
             other.start(1)
         (self.directory / 'moved').rename(data / 'cluster')
         other.start(1)
+
+    @pytest.mark.nightly
+    def test_unknown_member_joins_once_its_identity_is_moved_away(self):
+        one, other = self.cluster('one', nodes=1), self.cluster('other', nodes=1)
+        [node] = other.nodes
+        other.clients()[0].push_image('app', 'v1')
+        other.kill(1, etcd=True)
+        for file in (node.data / 'cluster', node.data / 'etcd', node.data / 'disk.json', *node.data.glob('view.db*')):
+            file.rename(self.directory / file.name)
+        other.tool.join_url = one.hansa('cluster', 'token', one.nodes[0].config).stdout.strip()
+        other.start(1)
+        self.assertEqual(len(node.members()), 2)
 
 
 def own_name():
