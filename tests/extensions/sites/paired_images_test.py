@@ -247,6 +247,52 @@ class PairedImages(ht.TestCase):
         self.assertIn('htpasswd lines', ' '.join(st.status(east)['problems']))
 
     @pytest.mark.nightly
+    def test_emptying_a_deleted_namespace_at_a_secondary_spares_the_next_one(self):
+        east, west = self.start({'east': [], 'west': ['east']})
+        for tag in ('a', 'b', 'c'):
+            nt.push(url(west), 'other', tag)
+        digest = nt.push(url(west), APP)
+        self.settle()
+        nt.ok(url(east), 'DELETE', f'/v2/{APP}/manifests/{digest}')
+        nt.ok(url(east), 'DELETE', WEB + '?purge=true')
+        nt.create_namespace(url(east), 'web')
+        nt.push(url(east), APP)
+        ht.wait_for(lambda: 'an earlier namespace' in str(st.status(west)), st.SECONDS, 'the next namespace waits')
+        nt.ok(url(west), 'DELETE', f'/v2/{APP}/manifests/v1')
+        nt.push(url(west), 'other', 'd')
+        pm.command(west.config_file, 'wait', 'other:d')
+        self.settle()
+        self.assertEqual(tags(east), {'v1'})
+        ht.run(ht.BINARY, *st.status(west)['problems'][0].split('`')[1].split()[1:], west.config_file)
+        st.settle(west)
+        self.settle()
+        self.assertEqual((tags(east), tags(west)), ({'v1'}, set()))
+
+    @pytest.mark.nightly
+    def test_promotions_and_deletions_by_a_robot_of_another_namespace_need_its_role_at_both_sites(self):
+        east, west = self.start(BOTH_WAYS)
+        nt.create_namespace(url(east), 'lab')
+        robot = nt.create_robot(url(east), 'lab', 'ci', 'writer')
+        nt.ok(url(east), 'PUT', WEB + '/members', {'user': 'robot/lab/ci', 'role': 'maintainer'})
+        st.settle(east)
+        push(west, 'v1', robot, 'lab/app'), push(west, 'v2', robot, 'lab/app'), push(east, 'v1', ANN, 'web/a')
+        self.settle()
+
+        def replace(old, new):
+            nt.ok(url(west), 'POST', '/v2/_hansa/copies', {'repository': 'lab/app', 'reference': 'v1', 'toRepository': new, 'tag': 'v1'}, robot)
+            request = {'repository': old}
+            while last := nt.ok(url(west), 'POST', '/v2/_hansa/deletions', request, robot).get('next'):
+                request['last'] = last
+        replace('web/a', 'web/b')
+        self.settle()
+        with self.cut():
+            nt.ok(url(east), 'DELETE', WEB + '/members?user=robot/lab/ci')
+            replace('web/b', 'web/c')
+        self.settle()
+        self.assertEqual([tags(east, f'web/{name}') for name in 'abc'], [set(), {'v1'}, set()])
+        self.assertEqual(set(self.problems(west, 'east')), {'web/b:v1', 'web/c:v1'})
+
+    @pytest.mark.nightly
     def test_the_author_travels_over_every_hop(self):
         east, west, north = self.start(CHAIN)
         for tag in ('a', 'b', 'c'):

@@ -2,12 +2,14 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/io/wait.h"
 #include "extensions/push_mirror/paired/rights.h"
 #include "extensions/push_mirror/paired/site_login.h"
 #include "registry/maintenance/retention/retention_scan.h"
+#include "registry/maintenance/retention/site_pulls.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -65,7 +67,7 @@ Result<bool> WriteGuard::shared_rules_keep(const oci::RepositoryName& repository
   const auto found = std::make_shared<Expiries>();
   for (const maintenance::Expiring& one : expiring) found->tags.insert(one.tag.tag);
   const io::MonotonicTime now = ports_.clock.monotonic();
-  found->valid_until = now + expiries_reuse_factor * (now - began);
+  found->valid_until = std::min(now + expiries_reuse_factor * (now - began), began + maintenance::max_age_of_pulls);
   expiries_.put(repository.text(), found, found->tags.size() + 1);
   return !found->tags.contains(tag);
 }

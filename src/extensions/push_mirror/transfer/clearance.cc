@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/oci/relay.h"
+#include "catalog/plan/plan_namespace.h"
 #include "extensions/push_mirror/paired/rights.h"
 #include "extensions/push_mirror/paired/site_login.h"
 
@@ -24,6 +25,13 @@ Result<bool> clear_for_unpaired(const RuleSettings& settings, Item& item, Protec
                   auth::namespace_of(item.id.repository)));
 }
 
+// REQUIRES: the item is in a namespace.
+Result<bool> was_closed_since_change(catalog::Snapshot& view, const ItemId& id) {
+  HANSA_TRY(const auto opened, view.mod_of(catalog::open_marker_key(auth::namespace_of(id.repository))));
+  HANSA_TRY(const auto change, last_change_of(view, id));
+  return opened == 0 || (change.create != 0 && change.create < opened);
+}
+
 }  // namespace
 
 io::Task<Result<bool>> Clearance::clear(Item& item, const ItemValue& at_target) {
@@ -38,6 +46,14 @@ io::Task<Result<bool>> Clearance::clear(Item& item, const ItemValue& at_target) 
   const Proposal change = proposal_for(item, actor, protection);
   item.statement = change.actor;
   if (at_target == item.value()) co_return true;
+  if (!item.local && !direction.from_primary && actor.site.empty() && protection != Protection::none) {
+    // A secondary empties a deleted namespace only for itself, because the target may have the next one of that name.
+    HANSA_CO_TRY(const bool stays_here, rule_.ports.catalog.read(was_closed_since_change, item.id));
+    if (stays_here) {
+      HANSA_CO_RETURN_IF_ERROR(co_await writer_.save(item, after_keeping(item)));
+      co_return false;
+    }
+  }
   // This site may know of a revocation that has not reached the target yet.
   HANSA_CO_TRY(const std::string objection, co_await objection_to(rule_.ports, actor, change, at_target.has_value()));
   if (!objection.empty()) co_return co_await refuse(item, at_target, pairing->name(), objection);

@@ -202,8 +202,8 @@ Result<void> require_no_content(catalog::Snapshot& view, const std::string& name
   HANSA_TRY(const bool has_content, has_content_under(view, name));
   if (!has_content) return {};
   return make_error(ErrorCode::wrong_state,
-                    fmt::format("an earlier namespace of this name still has content; delete its images at the "
-                                "secondary, and run `hansa namespaces delete {} --purge` there",
+                    fmt::format("an earlier namespace of this name still has content; at the secondary, run `hansa "
+                                "namespaces delete {} --with-repositories --purge --confirm`",
                                 name));
 }
 
