@@ -22,7 +22,7 @@ Result<std::string> description_text(catalog::Snapshot& view, std::string_view r
   return stored != nullptr ? text_in_description(*stored) : std::string();
 }
 
-Result<std::vector<std::string>> find_described(catalog::Snapshot& view,
+Result<std::vector<std::string>> find_described(catalog::Snapshot& view, std::string_view name_prefix,
                                                 const std::function<Result<bool>(std::string_view)>& matches) {
   std::vector<std::string> names;
   const auto examine = [&](const meta::KeyValue& stored) -> Result<void> {
@@ -30,7 +30,7 @@ Result<std::vector<std::string>> find_described(catalog::Snapshot& view,
     if (wanted) names.push_back(stored.key.substr(description_prefix.size()));
     return {};
   };
-  HANSA_RETURN_IF_ERROR(catalog::for_each_value(view, description_prefix, examine));
+  HANSA_RETURN_IF_ERROR(catalog::for_each_value(view, std::string(description_prefix).append(name_prefix), examine));
   return names;
 }
 

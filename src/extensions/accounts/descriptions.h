@@ -22,7 +22,8 @@ struct Description : catalog::RecordBase {
 Result<std::string> description_text(catalog::Snapshot& view, std::string_view repository);
 
 // Returns the sorted names of the repositories whose descriptions `matches` accepts. Its error ends the search.
-Result<std::vector<std::string>> find_described(catalog::Snapshot& view,
+// It examines only the names that start with `name_prefix`.
+Result<std::vector<std::string>> find_described(catalog::Snapshot& view, std::string_view name_prefix,
                                                 const std::function<Result<bool>(std::string_view)>& matches);
 
 }  // namespace hansa::accounts

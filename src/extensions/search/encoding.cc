@@ -52,12 +52,13 @@ auto members(Is<PlatformEntry> auto& v) {
   return std::tie(v.platform, v.configured);
 }
 auto members(Is<TagEntry> auto& v) {
-  return std::tie(v.name, v.id.manifest, v.id.number, v.updated, v.tagged, v.built, v.size, v.downloads, v.danger,
-                  v.kind, v.is_signed);
+  return std::tie(v.name, v.id.manifest, v.id.number, v.updated, v.tagged, v.pulled, v.built, v.size, v.downloads,
+                  v.danger, v.kind, v.is_signed);
 }
 auto members(Is<RepositoryEntry> auto& v) {
-  return std::tie(v.truncated, v.tags, v.manifests, v.platforms, v.updated, v.tagged, v.size, v.downloads, v.newest,
-                  v.vendors, v.sums.attachments, v.sums.truncated_images, v.sums.upper_size, v.sums.lower_size);
+  return std::tie(v.truncated, v.tags, v.manifests, v.platforms, v.updated, v.tagged, v.pulled, v.size, v.downloads,
+                  v.newest, v.vendors, v.sums.attachments, v.sums.truncated_images, v.sums.upper_size,
+                  v.sums.lower_size);
 }
 
 // Numbers are in LEB128. Texts and lists start with their length.

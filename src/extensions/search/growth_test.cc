@@ -83,6 +83,7 @@ class RandomChanges : public ::testing::Test, public SearchFixture {
     expect_order(Sort::downloads, &Image::downloads);
     expect_order(Sort::updated, &Image::updated);
     expect_order(Sort::pushed, &Image::tagged);
+    expect_order(Sort::pulled, &Image::last_pull);
     Page<Image> with_signature = all;
     std::erase_if(with_signature.items, [](const Image& one) { return one.signatures.empty(); });
     EXPECT_EQ(names_of(images({.filter = {.signed_only = true}})), names_of(with_signature));
@@ -149,7 +150,8 @@ class SummaryCost : public ::testing::Test {
     EXPECT_TRUE(pushing.finish());
     RepositoryWriter pulling = writer();
     EXPECT_TRUE(pulling.set_pulls(pushed[0], {.count = 1}) && pulling.finish());
-    for (const Sort sort : {Sort::name, Sort::pushed, Sort::updated, Sort::size, Sort::downloads, Sort::severity}) {
+    for (const Sort sort : {Sort::name, Sort::pushed, Sort::updated, Sort::size, Sort::downloads, Sort::severity,
+                            Sort::pulled, Sort::natural, Sort::natural_descending}) {
       EXPECT_EQ(rows().sorted_tags("app", sort, 0, 2).value().size(), 2U);
     }
     TagRange range;

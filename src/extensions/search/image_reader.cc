@@ -211,6 +211,8 @@ Result<Repository> ImageReader::repository() {
   Repository result;
   result.name = repository_.name;
   result.updated = to_timestamp(repository_.updated);
+  result.last_push = to_timestamp(repository_.tagged);
+  result.last_pull = to_timestamp(repository_.pulled);
   result.size = repository_.size;
   result.tags = repository_.tags;
   for (const auto& [platform, configured] : repository_.platforms) {

@@ -63,10 +63,10 @@ Result<Repository> QueryRunner::read_repository(const RepositoryEntry& entry, co
   return repository;
 }
 
-Result<std::vector<std::string>> QueryRunner::described_with(const std::string& text) {
+Result<std::vector<std::string>> QueryRunner::described_with(const std::string& text, std::string_view name_prefix) {
   if (text.size() < min_text_in_descriptions) return std::vector<std::string>();
   HANSA_TRY(auto view, catalog_.snapshot());
-  return accounts::find_described(view, [&](std::string_view description) -> Result<bool> {
+  return accounts::find_described(view, name_prefix, [&](std::string_view description) -> Result<bool> {
     HANSA_RETURN_IF_ERROR(budget_.spend());
     return contains_ignoring_case(description, text);
   });
@@ -93,7 +93,7 @@ Result<Page<Repository>> QueryRunner::repositories(const RepositoryQuery& query)
   cleaned.text = strings::trim(query.text, "/");
   ReadSet read_set = readable();
   if (query.filter.names_platforms()) note_truncated_entries(read_set);
-  HANSA_TRY(const auto described, described_with(cleaned.text));
+  HANSA_TRY(const auto described, described_with(cleaned.text, query.filter.name_space));
   HANSA_TRY(const auto matches, select_repositories(table_, read_set, cleaned, caller_.marks, described));
   Page<Repository> page{.items = {}, .total = matches.total};
   page.items.reserve(matches.items.size());

@@ -58,7 +58,7 @@ class QueryRunner {
   Result<const RepositoryEntry*> find_readable(const std::string& name) const;
   Result<Repository> read_repository(const RepositoryEntry& entry, const Detail& detail);
   Result<Page<Image>> read_images(const ImageQuery& query, const ManifestSet* manifests);
-  Result<std::vector<std::string>> described_with(const std::string& text);
+  Result<std::vector<std::string>> described_with(const std::string& text, std::string_view name_prefix);
   // Notes an omission if a readable repository, or the one named, may match in a part that its entry lacks.
   void note_truncated_entries(ReadSet& read_set, const std::string& only = {});
   RowReader::Found collect_into(ManifestSet& manifests);

@@ -5,6 +5,7 @@
 #include <map>
 #include <vector>
 
+#include "base/natural_order.h"
 #include "extensions/search/encoding.h"
 #include "extensions/search/image_tree.h"
 #include "extensions/search/scan_table.h"
@@ -105,7 +106,8 @@ Result<void> RepositoryWriter::set_pulls(ManifestId id, const PullEntry& pulls) 
   if (before.pulls == pulls) return {};
   HANSA_RETURN_IF_ERROR(sql_.run("UPDATE state SET pulls=?3, last_pull=?4 WHERE repository=?1 AND id=?2", entry_.name,
                                  id, pulls.count, pulls.last));
-  HANSA_RETURN_IF_ERROR(sql_.run("UPDATE image SET downloads=?2 WHERE manifest=?1", id, pulls.count));
+  HANSA_RETURN_IF_ERROR(
+      sql_.run("UPDATE image SET downloads=?2, pulled=?3 WHERE manifest=?1", id, pulls.count, pulls.last));
   if (sql_.connection().changes() > 0) entry_.downloads = entry_.downloads - before.pulls.count + pulls.count;
   return {};
 }
@@ -192,10 +194,11 @@ Result<void> RepositoryWriter::insert_image(const TagRow& tag, const Tree& tree,
   HANSA_TRY(const bool has_signature, is_signed(tree.root.digest));
   const ImageFigures figures = figures_of(tree.root, tree.image.leaves);
   const std::string stored_leaves = encode(leaves);
-  return sql_.run("INSERT INTO image VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14)", entry_.name,
-                  tag.name, tree.root.id, number, figures.updated, tag.tagged, figures.built, figures.size,
+  const std::string ordinal = natural_key(tag.name);
+  return sql_.run("INSERT INTO image VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16)",
+                  entry_.name, tag.name, tree.root.id, number, figures.updated, tag.tagged, figures.built, figures.size,
                   own.pulls.count, danger, figures.kind, has_signature, as_bytes(stored_leaves),
-                  precedence_of(tag, figures.built));
+                  precedence_of(tag, figures.built), own.pulls.last, as_bytes(ordinal));
 }
 
 Result<void> RepositoryWriter::count_traits(const std::string& tag, const Tree& tree, std::int64_t sign) {
@@ -298,6 +301,8 @@ Result<RepositoryEntry> RepositoryWriter::finish() {
   HANSA_TRY(const auto newest, summary_.newest_tag(entry_.name));
   HANSA_TRY(const auto tagged,
             sql_.number("SELECT tagged FROM image WHERE repository=?1 ORDER BY tagged DESC LIMIT 1", entry_.name));
+  HANSA_TRY(const auto pulled, sql_.number("SELECT max(last_pull) FROM state WHERE repository=?1", entry_.name));
+  entry_.pulled = pulled.value_or(unknown_time);
   entry_.newest = newest.value_or(TagEntry());
   entry_.tagged = tagged.value_or(unknown_time);
   entry_.updated = std::max(entry_.newest.built, entry_.tagged);

@@ -177,6 +177,8 @@ struct Repository {
   std::string name;
   std::string description;  // What its owners have written, or empty.
   Timestamp updated;        // The latest time at which one of its images was built or tagged.
+  Timestamp last_push;      // Of a tag.
+  Timestamp last_pull;      // Of any manifest.
   std::uint64_t size = 0;   // Of the distinct blobs and manifests that its tags reach.
   std::uint64_t tags = 0;
   std::vector<Platform> platforms;

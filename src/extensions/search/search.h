@@ -47,6 +47,9 @@ enum class Sort : std::uint8_t {
   size,
   pushed,    // The most recently tagged first.
   severity,  // The most vulnerable first, and a repository by its newest image. Needs Search::has_scans().
+  pulled,    // The most recently pulled first.
+  natural,   // Tags by natural_key(), and repositories by name.
+  natural_descending,
 };
 
 struct PageRequest {
@@ -65,6 +68,8 @@ struct Filter {
   bool signed_only = false;                    // A repository matches if its newest image is signed.
   std::optional<bool> starred = std::nullopt;  // These two are ignored for images.
   std::optional<bool> bookmarked = std::nullopt;
+  // Selects the repositories whose names have this first component, also those without tags. Ignored for images.
+  std::string name_space = {};
 
   bool names_platforms() const { return !os.empty() || !arch.empty(); }
 };

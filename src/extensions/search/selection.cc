@@ -26,6 +26,10 @@ Result<void> check_page_size(std::size_t items) {
       fmt::format("a page of search results may have at most {} items; set a lower limit", max_page_items));
 }
 
+bool reverses_names(Sort sort) {
+  return sort == Sort::name_descending || sort == Sort::natural_descending;
+}
+
 // Collects the requested page from matches that arrive in the order of their names. It keeps only the best of them, so
 // its memory does not grow with the table.
 class PageCollector {
@@ -33,7 +37,7 @@ class PageCollector {
   explicit PageCollector(const PageRequest& request)
       : offset_(std::min<std::size_t>(request.offset, std::numeric_limits<std::uint32_t>::max())),
         keep_(offset_ + std::min(request.limit.value_or(max_page_items + 1), max_page_items + 1)),
-        reversed_(request.sort == Sort::name_descending) {}
+        reversed_(reverses_names(request.sort)) {}
 
   // Lower keys come first.
   void add(std::int64_t key, Match match) {
@@ -99,6 +103,7 @@ std::int64_t sort_key(Sort sort, const Entry& entry) {
     case Sort::downloads: return descending(entry.downloads);
     case Sort::size: return descending(entry.size);
     case Sort::pushed: return descending(entry.tagged);
+    case Sort::pulled: return descending(entry.pulled);
     default: return 0;
   }
 }
@@ -134,8 +139,9 @@ Result<void> for_each_readable_tag(const Table& table, SummaryRows& rows, ReadSe
       if (entry->tags == 0 || !readable.contains(*entry)) continue;
       HANSA_RETURN_IF_ERROR(budget.spend());
       range.repository = entry->name;
-      HANSA_RETURN_IF_ERROR(with_platforms ? rows.for_each_tag(range, visit)
-                                           : entry->tag_cache->for_each(rows, range, entry->tags, visit));
+      HANSA_RETURN_IF_ERROR(with_platforms || range.natural
+                                ? rows.for_each_tag(range, visit)
+                                : entry->tag_cache->for_each(rows, range, entry->tags, visit));
     }
   }
   return {};
@@ -208,7 +214,7 @@ SkippedChunks chunks_beyond_page(const Table& table, const ReadSet& readable, co
   std::vector<Ranked> ranked;
   for (std::size_t i = 0; i < skipped.size(); ++i) {
     const ChunkSummary& summary = table.chunks()[i]->summary();
-    Ranked one{.tie_breaker = sort == Sort::name_descending ? ~i : i, .chunk = i};
+    Ranked one{.tie_breaker = reverses_names(sort) ? ~i : i, .chunk = i};
     for (const ChunkSummary::Group& group : summary.groups) {
       if (!accepts_repository(query.filter, group.greatest, {})) continue;
       one.best_key = std::min(one.best_key, repository_key(sort, group.greatest));
@@ -271,13 +277,18 @@ Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, c
   PageCollector page(query.page);
   const Sort sort = query.page.sort;
   const auto add = [&](const RepositoryEntry& repository) {
-    if (repository.tags == 0) return;
+    if (repository.tags == 0 && query.filter.name_space.empty()) return;
     auto rank = rank_of(query.text, repository.name);
     if (!rank && std::ranges::binary_search(described, repository.name)) rank = rank_of_description;
     if (!rank || !accepts_repository(query.filter, repository, marks) || !readable.contains(repository)) return;
     page.add(sort == Sort::relevance ? *rank : repository_key(sort, repository), {.repository = &repository});
   };
   const Filter& filter = query.filter;
+  if (!filter.name_space.empty()) {
+    if (const RepositoryEntry* own = table.find(filter.name_space)) add(*own);
+    for (const RepositoryEntry* repository : table.starting_with(filter.name_space + "/")) add(*repository);
+    return std::move(page).finish(readable);
+  }
   if (filter.starred == true || filter.bookmarked == true) {
     for (const std::string& name : filter.starred == true ? marks.stars : marks.bookmarks) {
       if (const RepositoryEntry* repository = table.find(name)) add(*repository);
@@ -315,13 +326,14 @@ Result<Page<Match>> select_images(const Table& table, SummaryRows& rows, ReadSet
     HANSA_RETURN_IF_ERROR(readable.finish());
     return page_of_tags(*only, rows, query.tag_contains, query.page);
   }
+  const Sort sort = query.page.sort;
   const TagRange range{.repository = query.repository,
                        .prefix = query.tag_prefix,
                        .part = query.tag_contains,
                        .manifests = manifests != nullptr ? manifests->few() : nullptr,
                        .with_leaves = manifests != nullptr || query.filter.names_platforms(),
-                       .by_part = by_part};
-  const Sort sort = query.page.sort;
+                       .by_part = by_part,
+                       .natural = sort == Sort::natural || sort == Sort::natural_descending};
   TableCursor entries(table);
   const SummaryRows::VisitTag add = [&](std::string_view name, const TagEntry& tag) -> Result<void> {
     HANSA_RETURN_IF_ERROR(budget.spend());

@@ -16,7 +16,7 @@ constexpr std::string_view summary_tables = R"sql(
 CREATE TABLE repository(name TEXT PRIMARY KEY, entry BLOB) WITHOUT ROWID;
 CREATE TABLE image(repository TEXT, name TEXT, manifest INTEGER, number INTEGER, updated INTEGER, tagged INTEGER,
   built INTEGER, size INTEGER, downloads INTEGER, danger INTEGER, kind INTEGER, signed INTEGER, leaves BLOB,
-  precedence INTEGER, PRIMARY KEY(repository, name)) WITHOUT ROWID;
+  precedence INTEGER, pulled INTEGER, ordinal BLOB, PRIMARY KEY(repository, name)) WITHOUT ROWID;
 CREATE INDEX image_manifest ON image(manifest, number);
 CREATE INDEX image_newest ON image(repository, built DESC, precedence, name);
 CREATE INDEX image_updated ON image(repository, updated DESC, name);
@@ -24,8 +24,11 @@ CREATE INDEX image_tagged ON image(repository, tagged DESC, name);
 CREATE INDEX image_size ON image(repository, size DESC, name);
 CREATE INDEX image_downloads ON image(repository, downloads DESC, name);
 CREATE INDEX image_danger ON image(repository, danger DESC, name);
+CREATE INDEX image_pulled ON image(repository, pulled DESC, name);
+CREATE INDEX image_ordinal ON image(repository, ordinal, name);
 CREATE TABLE state(repository TEXT, id INTEGER, pulls INTEGER, last_pull INTEGER, report INTEGER, danger INTEGER,
   built INTEGER, incomplete INTEGER, is_image INTEGER, uses INTEGER, PRIMARY KEY(repository, id)) WITHOUT ROWID;
+CREATE INDEX state_pulled ON state(repository, last_pull);
 CREATE INDEX state_report ON state(report) WHERE report<>0;
 CREATE INDEX state_unchecked ON state(id) WHERE incomplete OR (report=0 AND danger<>-1);
 CREATE TABLE reach(child TEXT, root INTEGER, PRIMARY KEY(child, root)) WITHOUT ROWID;
@@ -48,6 +51,7 @@ void read_tag_entry(const Sql::Row& row, TagEntry& tag) {
   tag.danger = row.column_int(9);
   tag.kind = static_cast<Kind>(row.column_int(10));
   tag.is_signed = row.column_int(11) != 0;
+  tag.pulled = row.column_int(14);
 }
 
 Result<std::optional<TagEntry>> one_tag_entry(Sql& sql, std::string_view statement, const auto&... values) {
@@ -79,6 +83,9 @@ std::string order_clause(Sort sort) {
     case Sort::downloads: return "downloads DESC, name";
     case Sort::severity: return "danger DESC, name";
     case Sort::name_descending: return "name DESC";
+    case Sort::pulled: return "pulled DESC, name";
+    case Sort::natural: return "ordinal, name";
+    case Sort::natural_descending: return "ordinal DESC, name DESC";
     default: return "name";
   }
 }
@@ -165,25 +172,29 @@ Result<void> SummaryRows::for_each_tag(const TagRange& range, const VisitTag& vi
     if (range.with_leaves) HANSA_RETURN_IF_ERROR(decode(as_text(row.column_blob(12)), entry.leaves));
     return visit(row.column_text(0), entry);
   };
+  const std::string order = range.natural ? "i.ordinal, i.name" : "i.name";
   if (range.manifests != nullptr) {
     std::string ids = "[0";  // No manifest has this id.
     for (const ManifestId id : *range.manifests) ids.append(",").append(std::to_string(id));
     return sql_.each(
-        "SELECT * FROM image INDEXED BY image_manifest WHERE manifest IN (SELECT value FROM json_each(?1) "
+        "SELECT * FROM image i INDEXED BY image_manifest WHERE manifest IN (SELECT value FROM json_each(?1) "
         "UNION ALL SELECT r.root FROM json_each(?1) j CROSS JOIN manifest m ON m.id=j.value "
-        "CROSS JOIN reach r ON r.child=m.key) ORDER BY repository, name",
+        "CROSS JOIN reach r ON r.child=m.key) ORDER BY i.repository, " +
+            order,
         read, ids + "]");
   }
   if (range.by_part) {  // The key of a tag is "tag/REPOSITORY:NAME".
     return sql_.each(
         "SELECT i.* FROM tag_gram g CROSS JOIN tag t INDEXED BY tag_id ON t.id=g.rowid CROSS JOIN image i ON "
         "i.repository=substr(t.key, 5, instr(t.key, ':')-5) AND i.name=substr(t.key, instr(t.key, ':')+1) "
-        "WHERE tag_gram MATCH ?1 ORDER BY i.repository, i.name",
+        "WHERE tag_gram MATCH ?1 ORDER BY i.repository, " +
+            order,
         read, gram_query(range.part));
   }
   return sql_.each(
-      "SELECT * FROM image WHERE repository=?1 AND name>=?2 AND name<?2||'~' AND name LIKE '%'||?3||'%' "
-      "ESCAPE '!' ORDER BY name",
+      "SELECT * FROM image i WHERE repository=?1 AND name>=?2 AND name<?2||'~' AND name LIKE '%'||?3||'%' "
+      "ESCAPE '!' ORDER BY " +
+          order,
       read, range.repository, range.prefix, like_literal(range.part));
 }
 

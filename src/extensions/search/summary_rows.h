@@ -26,6 +26,7 @@ struct TagRange {
   const std::vector<ManifestId>* manifests = nullptr;  // The tag leads to one of these.
   bool with_leaves = false;                            // Otherwise TagEntry::leaves stays empty.
   bool by_part = false;  // Looks `part` up in an index of all repositories. See SummaryRows::is_rare().
+  bool natural = false;  // Orders the tags of each repository by natural_key().
 };
 
 // What the catalog says about a manifest besides its record.

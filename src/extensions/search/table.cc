@@ -33,6 +33,7 @@ void add_to_group(const RepositoryEntry& entry, ChunkSummary::Group& group) {
   RepositoryEntry& greatest = group.greatest;
   greatest.updated = std::max(greatest.updated, entry.updated);
   greatest.tagged = std::max(greatest.tagged, entry.tagged);
+  greatest.pulled = std::max(greatest.pulled, entry.pulled);
   greatest.size = std::max(greatest.size, entry.size);
   greatest.downloads = std::max(greatest.downloads, entry.downloads);
   greatest.stars = std::max(greatest.stars, entry.stars);
@@ -70,6 +71,18 @@ const RepositoryEntry* Table::find(std::string_view name) const {
   const std::vector<Entry>& chunk = chunks_[chunk_of(name)]->entries;
   const auto found = std::ranges::lower_bound(chunk, name, {}, name_of);
   return found != chunk.end() && name_of(*found) == name ? found->get() : nullptr;
+}
+
+std::vector<const RepositoryEntry*> Table::starting_with(std::string_view prefix) const {
+  std::vector<const RepositoryEntry*> found;
+  for (std::size_t i = chunks_.empty() ? 0 : chunk_of(prefix); i < chunks_.size(); ++i) {
+    for (const Entry& entry : chunks_[i]->entries) {
+      if (entry->name < prefix) continue;
+      if (!entry->name.starts_with(prefix)) return found;
+      found.push_back(entry.get());
+    }
+  }
+  return found;
 }
 
 // The entries are scattered over the heap, so a scan would spend most of its time waiting for one cache line after

@@ -50,6 +50,7 @@ struct TagEntry {
   TagId id;
   Instant updated = unknown_time;
   Instant tagged = unknown_time;
+  Instant pulled = unknown_time;
   Instant built = unknown_time;
   std::uint64_t size = 0;
   std::uint64_t downloads = 0;
@@ -88,6 +89,7 @@ struct RepositoryEntry {
   std::vector<PlatformEntry> platforms;
   Instant updated = unknown_time;
   Instant tagged = unknown_time;
+  Instant pulled = unknown_time;
   std::uint64_t size = 0;
   std::uint64_t downloads = 0;
   std::uint64_t stars = 0;
@@ -150,6 +152,7 @@ class Table {
   Table with(const Changes& changes) const;
   const RepositoryEntry* find(std::string_view name) const;                            // Returns null if there is none.
   const std::vector<std::shared_ptr<const Chunk>>& chunks() const { return chunks_; }  // In the order of the names.
+  std::vector<const RepositoryEntry*> starting_with(std::string_view prefix) const;
   std::uint64_t repositories() const { return repositories_; }
   std::uint64_t manifests() const { return manifests_; }
 

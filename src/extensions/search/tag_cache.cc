@@ -10,7 +10,7 @@ Result<void> TagCache::fill(SummaryRows& rows, std::string_view repository) {
   all.repository = repository;
   all.with_leaves = true;
   const auto add = [&packed](std::string_view, const TagEntry& tag) -> Result<void> {
-    packed.tags.push_back({tag.id, tag.updated, tag.tagged, tag.size, tag.downloads, tag.danger,
+    packed.tags.push_back({tag.id, tag.updated, tag.tagged, tag.pulled, tag.size, tag.downloads, tag.danger,
                            static_cast<std::uint16_t>(tag.name.size()), static_cast<std::uint16_t>(tag.leaves.size()),
                            tag.kind, tag.is_signed});
     packed.names += tag.name;
@@ -41,6 +41,7 @@ Result<void> TagCache::for_each(SummaryRows& rows, const TagRange& range, std::u
     entry.id = tag.id;
     entry.updated = tag.updated;
     entry.tagged = tag.tagged;
+    entry.pulled = tag.pulled;
     entry.size = tag.size;
     entry.downloads = tag.downloads;
     entry.danger = tag.danger;

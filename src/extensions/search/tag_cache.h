@@ -40,6 +40,7 @@ class TagCache {
     TagId id;
     Instant updated;
     Instant tagged;
+    Instant pulled;
     std::uint64_t size;
     std::uint64_t downloads;
     std::int64_t danger;

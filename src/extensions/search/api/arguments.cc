@@ -20,15 +20,18 @@ using hansa::search::Kind;
 using hansa::search::PageRequest;
 using hansa::search::Sort;
 
-constexpr std::array<std::pair<std::string_view, Sort>, 9> sort_criteria{{{"RELEVANCE", Sort::relevance},
-                                                                          {"UPDATE_TIME", Sort::updated},
-                                                                          {"ALPHABETIC_ASC", Sort::name},
-                                                                          {"ALPHABETIC_DSC", Sort::name_descending},
-                                                                          {"STARS", Sort::stars},
-                                                                          {"DOWNLOADS", Sort::downloads},
-                                                                          {"SEVERITY", Sort::severity},
-                                                                          {"SIZE", Sort::size},
-                                                                          {"PUSH_TIME", Sort::pushed}}};
+constexpr std::array<std::pair<std::string_view, Sort>, 12> sort_criteria{{{"RELEVANCE", Sort::relevance},
+                                                                           {"UPDATE_TIME", Sort::updated},
+                                                                           {"ALPHABETIC_ASC", Sort::name},
+                                                                           {"ALPHABETIC_DSC", Sort::name_descending},
+                                                                           {"STARS", Sort::stars},
+                                                                           {"DOWNLOADS", Sort::downloads},
+                                                                           {"SEVERITY", Sort::severity},
+                                                                           {"SIZE", Sort::size},
+                                                                           {"PUSH_TIME", Sort::pushed},
+                                                                           {"PULL_TIME", Sort::pulled},
+                                                                           {"NATURAL_ASC", Sort::natural},
+                                                                           {"NATURAL_DSC", Sort::natural_descending}}};
 
 Error bad_argument(std::string message) {
   return make_error(ErrorCode::invalid, Subject::request, std::move(message));
@@ -56,6 +59,7 @@ Result<Filter> filter_of(const graphql::Value& input) {
   Filter filter;
   HANSA_TRY(filter.os, filter_values(input["Os"], "os"));
   HANSA_TRY(filter.arch, filter_values(input["Arch"], "arch"));
+  HANSA_TRY(filter.name_space, clean_text(input["Namespace"].text, "namespace"));
   filter.needs_platform = !input["Os"].is_null() || !input["Arch"].is_null();
   filter.signed_only = input["HasToBeSigned"].boolean().value_or(false);
   filter.starred = input["IsStarred"].boolean();

@@ -128,6 +128,8 @@ Output repository_output(const results::Repository& repository, const auth::Acce
   return object([&](std::string_view field) -> Output {
     if (field == "Name") return repository.name;
     if (field == "LastUpdated") return time_output(repository.updated);
+    if (field == "LastPushTimestamp") return time_output(repository.last_push);
+    if (field == "LastPullTimestamp") return time_output(repository.last_pull);
     if (field == "Size") return std::to_string(repository.size);
     if (field == "Platforms") return list(repository.platforms, platform_output);
     if (field == "Vendors") return list(repository.vendors, [](const std::string& vendor) { return Output(vendor); });
