@@ -801,6 +801,7 @@ paths:
                         artifactType: {type: string}
                         pushedAt: {type: string, format: date-time}
                         pushedBy: {type: string}
+                        size: {type: integer, description: In bytes with its platforms. Absent if it is not pullable or the page has too many layers.}
                         lastTag: {type: string, description: Known only for a kept image.}
                         pullable: {type: boolean}
                         kept: {type: boolean}
@@ -915,6 +916,110 @@ paths:
                   hiddenImages: {type: boolean, description: There are more in repositories that the caller cannot see.}
                   caches: {type: array, items: {type: string}, description: The sites with cache nodes.}
                   targets: {type: array, items: {type: string}, description: The registries that get copies.}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/tags:
+    get:
+      operationId: describeTags
+      tags: [content]
+      summary: Up to 100 tags in their natural order, either those of an image or those of the given names that exist.
+      parameters:
+        - {name: repository, in: query, required: true, example: app, schema: {type: string}}
+        - {name: digest, in: query, schema: {type: string}}
+        - {name: names, in: query, description: Separated by commas. Ignored with `digest`., schema: {type: string}}
+      responses:
+        '200':
+          description: The tags.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [tags, truncated]
+                properties:
+                  tags:
+                    type: array
+                    items: {type: object, properties: {name: {type: string}, digest: {type: string}, immutable: {type: boolean}}}
+                  truncated: {type: boolean}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/copies:
+    post:
+      operationId: copyImage
+      tags: [content]
+      summary: Adds a tag, or promotes an image with its platforms and attachments, under the rules of a pull and a push.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {repository: app, reference: v1, tag: stable, dryRun: true}
+            schema:
+              type: object
+              required: [repository, reference]
+              properties:
+                repository: {type: string}
+                reference: {type: string, description: A tag or a digest.}
+                toRepository: {type: string, description: By default the same.}
+                tag: {type: string, description: Required within one repository.}
+                replace: {type: boolean, description: 'Without it, a tag of another image gets 409 with this field, except in a dry run.'}
+                dryRun: {type: boolean}
+      responses:
+        '200':
+          description: The image in the target. Within one repository, the figures omit platforms and attachments.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [dryRun, repository, tag, digest, replaced, manifests, attachments, missing, bytes]
+                properties:
+                  dryRun: {type: boolean}
+                  repository: {type: string}
+                  tag: {type: string, nullable: true}
+                  digest: {type: string}
+                  replaced: *digestOrNull
+                  manifests: {type: integer, description: The image and its platforms.}
+                  attachments: {type: integer}
+                  missing: {type: integer, description: The platforms that the source lacks.}
+                  bytes: {type: integer}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/deletions:
+    post:
+      operationId: deleteImages
+      tags: [content]
+      summary: Deletes an image, a repository, or all repositories of a namespace, under the rules of a delete.
+      description: |
+        Repeat it with `last` while there is a `next`, also in a dry run, and add up the figures. The first steps only
+        check the rules. A push during the deletion ends it with 409. After any error, begin again without `last`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {repository: app, dryRun: true}
+            schema:
+              type: object
+              properties:
+                repository: {type: string, description: 'Without `digest` and `tag`, all of it is deleted.'}
+                namespace: {type: string, description: 'Instead of a repository. For administrators, before deleteNamespace.'}
+                digest: *shortDigest
+                tag: {type: string, description: Instead of a digest. An image with a second tag gets 409.}
+                untagged: {type: boolean, description: An image with a tag gets 409.}
+                dryRun: {type: boolean}
+                last: {type: string}
+      responses:
+        '200':
+          description: What this step has deleted, or would delete.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [dryRun, repositories, manifests, tags, bytes, names, keepContentSeconds]
+                properties:
+                  dryRun: {type: boolean}
+                  repositories: {type: integer}
+                  manifests: {type: integer}
+                  tags: {type: integer, description: Without those of attachments. A dry run counts up to 10000 of one manifest.}
+                  bytes: {type: integer, description: 'In a dry run, the size including layers that other images share.'}
+                  names: {type: array, items: {type: string}, description: 'In a dry run, up to 20 tags, or repositories of a namespace.'}
+                  keepContentSeconds: {type: integer, description: The longest time for which the history can restore it.}
+                  warning: {type: string, description: Present if the deletion of a repository may fill the history.}
+                  next: {type: string}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/me/password:
     put:
@@ -2298,6 +2403,8 @@ components:
         name: {type: string, description: The full name.}
         description: {type: string}
         version: {type: string, description: Of the description.}
+        manifests: {type: integer, description: Only in a list.}
+        bytes: {type: integer, description: Of its tagged and untagged images. Only in a list.}
     ScanResult:
       type: object
       required: [digest, state, findings]

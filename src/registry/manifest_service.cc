@@ -39,6 +39,14 @@ Result<void> require_no_tag_collision(const catalog::Planning& planning, const o
                         tags[1].text() + "; delete the tags first (detectManifestCollision)");
 }
 
+Result<void> require_unmodified(const catalog::Planning& planning, const oci::RepositoryName& repository,
+                                const oci::Digest& digest, catalog::Revision since) {
+  HANSA_TRY(const catalog::Revision mod, planning.view.mod_of(catalog::keys::manifest(repository, digest)));
+  if (mod <= since) return {};
+  return make_error(ErrorCode::wrong_state, Subject::manifest,
+                    repository.text() + "@" + digest.text() + " has just been pushed, tagged or used; check it again");
+}
+
 catalog::Author author_of_request(const auth::Access& who, const Hooks* hooks) {
   return author_of_write(who, hooks != nullptr && hooks->records_actors());
 }
@@ -253,12 +261,14 @@ io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::Repository
                                                oci::Reference reference) {
   HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::remove, repository));
   const bool detect = who.detects_collisions(repository);
-  catalog::Planner plan = [repository, reference, detect, author = author_of_request(who, deps_.hooks)](
-                              const catalog::Planning& planning) -> Result<catalog::Plan> {
+  catalog::Planner plan =
+      [repository, reference, detect, since = who.unmodified_since(),
+       author = author_of_request(who, deps_.hooks)](const catalog::Planning& planning) -> Result<catalog::Plan> {
     if (const auto* tag = std::get_if<oci::Tag>(&reference)) {
       return made_by(author, plan_delete_tag(planning, repository, *tag));
     }
     const auto& digest = std::get<oci::Digest>(reference);
+    if (since != 0) HANSA_RETURN_IF_ERROR(require_unmodified(planning, repository, digest, since));
     if (detect) HANSA_RETURN_IF_ERROR(require_no_tag_collision(planning, repository, digest));
     return made_by(author, plan_delete_manifest(planning, repository, digest));
   };

@@ -64,7 +64,7 @@ std::string remedy_for(const SpaceAccount& account, SpacePart part) {
   const std::string where = namespace_option(account.name);
   const std::string& keeping = account.name.empty() ? account.keeping_most : account.name;
   switch (part) {
-    case SpacePart::tagged: return "delete images, for example with `skopeo delete docker://IMAGE`";
+    case SpacePart::tagged: return "delete images with `hansa images delete REPOSITORY:TAG --confirm`";
     case SpacePart::untagged: return "delete them with `hansa space prune --untagged" + where + "`";
     case SpacePart::kept:
       return "an administrator releases them with `hansa history purge" +

@@ -45,6 +45,9 @@ ROWS = [
     Row('GET', '/v2/_zot/ext/mgmt', EVERYONE),
     Row('GET', H + '/activity', LOGGED_IN),
     Row('GET', H + '/untagged', READERS, query='repository=team/app'),
+    Row('GET', H + '/tags', READERS, query='repository=team/app&names=v1'),
+    Row('POST', H + '/copies', WRITERS, body={'repository': 'team/app', 'reference': 'v1', 'tag': 'v2', 'dryRun': True}),
+    Row('POST', H + '/deletions', OWNERS, body={'repository': 'team/app', 'dryRun': True}),
     Row('POST', H + '/restores', WRITERS, body={'repository': 'team/app', 'tag': 'absent', 'dryRun': True}),
     Row('POST', H + '/purges', OWNERS | ADMIN_OR_KEY, body={'repository': 'team/app', 'all': True, 'dryRun': True}),
 

@@ -19,7 +19,7 @@ inline constexpr int minimum_history_days = 3;
 // The GC clock may underestimate an age by a sixteenth, and each stage of a removal waits for a collection.
 inline constexpr int slack_days = 3;
 
-enum class Kind : std::uint8_t { build, branch, release };
+enum class Kind : std::uint8_t { build, branch, release, promoted };
 
 struct Image {
   Kind kind = Kind::build;
@@ -30,12 +30,13 @@ struct Image {
   std::map<std::string, std::uint64_t> files = {};  // Sizes of its manifests and blobs, by digest.
   bool in_production = false;
   int pushed = 0;
-  std::optional<int> displaced = {};  // The day on which newer pushes took its tag or its place among the newest.
+  std::optional<int> displaced = {};  // The day on which it was deleted, or newer pushes took its tag or its place.
 };
 
 // Returns the first day on which the rules may remove the image, or nullopt if they keep it.
 inline std::optional<int> first_day_of_removal(const Image& image) {
-  if (image.displaced || image.kind == Kind::build || image.in_production) return image.displaced;
+  const bool has_no_expiry = image.kind == Kind::build || image.kind == Kind::promoted || image.in_production;
+  if (image.displaced || has_no_expiry) return image.displaced;
   return image.pushed + (image.kind == Kind::branch ? branch_days : release_days);
 }
 
@@ -50,11 +51,12 @@ inline bool must_be_restorable(const Image& image, int day) {
 
 inline bool must_be_gone(const Image& image, int day) {
   const auto first = first_day_of_removal(image);
+  if (image.kind == Kind::promoted) return first && day >= *first;
   return first && day >= (image.kind == Kind::release ? warmup_days : *first) + slack_days;
 }
 
 inline bool may_be_stored(const Image& image, int day) {
-  return !must_be_gone(image, day - history_days);
+  return !must_be_gone(image, day - history_days - (image.kind == Kind::promoted ? slack_days : 0));
 }
 
 class Model {
@@ -66,6 +68,11 @@ class Model {
     if (wanted.size() <= places) return;
     wanted.front()->displaced = image.pushed;
     wanted.pop_front();
+  }
+
+  void delete_oldest(const std::string& repository, int day) {
+    wanted_[repository].front()->displaced = day;
+    wanted_[repository].pop_front();
   }
 
   const std::deque<Image>& images() const { return images_; }

@@ -2,8 +2,8 @@
 // at their default limits. Each evening, the model of model.h checks that:
 //
 //  - nothing in use has gone, and what has just gone can still be restored,
-//  - what the rules remove has gone,
 //  - outsiders read exactly what the visibility and their memberships allow (guests.h),
+//  - what the rules remove has gone, and what a team deletes has gone at once,
 //  - no request was refused, since the teams stay within their quotas,
 //  - covered links and the records of emptied repositories have gone, so the records of each kind level off, and
 //  - the disk has no more than the images of the last weeks, so the stored bytes level off.
@@ -19,6 +19,8 @@
 #include "app/testing/all_extensions_installed.h"
 #include "catalog/records/record_kinds.h"
 #include "extensions/history/restorer.h"
+#include "extensions/images/copy.h"
+#include "extensions/images/deletion.h"
 #include "extensions/namespaces/owners.h"
 #include "extensions/namespaces/records.h"
 #include "extensions/namespaces/setup/restrictions_reader.h"
@@ -41,6 +43,7 @@ const int days = full ? 365 : 35;
 constexpr int days_per_week = 7;
 constexpr int days_per_month = 30;
 constexpr int day_of_the_mistake = 12;  // The first one hits build-8 to build-12, whose names sort in another order.
+constexpr int day_of_the_clean_up = 5;  // Of each week.
 constexpr int days_per_branch = 4;
 constexpr int empty_repository_days = 2;       // One day, and the wait for a collection.
 constexpr int bytes_per_checksum_byte = 1000;  // At least. A large blob has a file of checksums beside it.
@@ -100,6 +103,7 @@ class Year : public ::testing::Test {
       build(team, Kind::build);
       if (day % days_per_branch < 2) build(team, Kind::branch);
       pull_releases(team);
+      if (team.releases > 0) use_staging(team);
     }
     guests_.play(day);
     collect_at(5h);
@@ -231,8 +235,46 @@ class Year : public ::testing::Test {
     }
   }
 
-  // Deletes the oldest of the builds and releases that are in use.
+  images::Agent agent() {
+    const auto access = [this](std::string, std::string) -> io::Task<Result<auth::Access>> {
+      co_return fixture_.alice();
+    };
+    return {fixture_.node->catalog(), fixture_.registry(), fixture_.node->components().hooks, access};
+  }
+
+  void delete_all(images::RepositoryDeletion request) {
+    do {
+      const auto step = fixture_.run(images::delete_repositories(agent(), request));
+      ASSERT_TRUE(step) << step.error().message;
+      request.last = step->next;
+    } while (!request.last.empty());
+  }
+
+  // Promotes each build to a repository of this week, which has no retention. The team deletes the first image on the
+  // next day, and later the repository.
+  void use_staging(const Team& team) {
+    const int weekday = day % days_per_week;
+    const std::string staging = fmt::format("{}/staging-{}", team.name, day / days_per_week);
+    if (weekday == day_of_the_clean_up) {
+      delete_all({.name = name(staging)});
+      while (!model_.wanted_in(staging).empty()) model_.delete_oldest(staging, day);
+    }
+    if (weekday >= day_of_the_clean_up) return;
+    Image one = *model_.wanted_in(team.name + "/app").back();
+    const oci::Tag tag = oci::Tag::parse(one.tag).value();
+    accepted(fixture_.run(images::copy_image(agent(), {name(one.repository), tag, name(staging), tag})));
+    one.kind = Kind::promoted;
+    one.repository = staging;
+    model_.add(one, days_per_week);
+    if (weekday != 1) return;
+    const oci::Tag oldest = oci::Tag::parse(model_.wanted_in(staging).front()->tag).value();
+    accepted(fixture_.run(images::delete_image(agent(), {name(staging), oldest})));
+    model_.delete_oldest(staging, day);
+  }
+
+  // Deletes the oldest of the builds and releases that are in use. One team loses its whole namespace.
   void delete_by_mistake(const Team& team) {
+    if (team.uses_digests) return delete_all({.name = name(team.name), .is_namespace = true});
     for (const char* repository : {"/app", "/releases"}) {
       for (const Image* one : model_.wanted_in(team.name + repository) | std::views::take(4)) {
         accepted(fixture_.remove(one->repository, one->manifests.front()));

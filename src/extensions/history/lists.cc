@@ -1,9 +1,11 @@
 #include "extensions/history/lists.h"
 
 #include <map>
+#include <set>
 #include <utility>
 
 #include "base/json_fields.h"
+#include "base/oci/image_walk.h"
 
 namespace hansa::history {
 namespace {
@@ -83,6 +85,31 @@ Result<Json> activity_page(const Manager& manager, catalog::Snapshot& view, cons
   }
 }
 
+// Returns the bytes of an image with its platforms, or nullopt if they are unknown. `rows` counts the work of a page.
+Result<std::optional<std::uint64_t>> untagged_bytes(catalog::Snapshot& view, const oci::RepositoryName& name,
+                                                    const oci::Digest& root, std::size_t& rows) {
+  std::set<oci::Digest> files;
+  oci::ImageWalk walk(root);
+  while (const auto digest = walk.next()) {
+    if (++rows > max_rows_per_page) return std::nullopt;
+    HANSA_TRY(const auto present, view.manifest(name, *digest));
+    if (!present) continue;
+    HANSA_TRY(const auto references, view.references(name, *digest));
+    if (!references) return std::nullopt;
+    rows += references->blobs.size() + references->children.size();
+    files.insert(*digest);
+    files.insert(references->blobs.begin(), references->blobs.end());
+    for (const oci::Digest& child : references->children) walk.add_child(child);
+  }
+  if (files.empty() || walk.is_partial()) return std::nullopt;
+  std::uint64_t bytes = 0;
+  for (const oci::Digest& file : files) {
+    HANSA_TRY(const std::uint64_t size, view.size_of(file));
+    bytes += size;
+  }
+  return bytes;
+}
+
 Result<Json> describe_untagged(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto present, view.manifest_record(name, digest));
   HANSA_TRY(const auto deleted, view.tombstone(name, digest));
@@ -126,8 +153,11 @@ io::Task<Result<Json>> list_untagged(const Manager& manager, const Caller& calle
     HANSA_TRY(const auto found,
               catalog::History(view).untagged(query.repository, query.before, query.limit, max_rows_per_page));
     Json page = {{"images", Json::array()}};
+    std::size_t rows = 0;
     for (const oci::Digest& digest : found.digests) {
       HANSA_TRY(Json image, describe_untagged(view, query.repository, digest));
+      HANSA_TRY(const auto bytes, untagged_bytes(view, query.repository, digest, rows));
+      if (bytes) image["size"] = *bytes;
       page["images"].push_back(std::move(image));
     }
     if (found.next) page["next"] = std::to_string(*found.next);

@@ -43,7 +43,7 @@ class Manager final : public Service {
 
   catalog::Catalog& catalog() const { return catalog_; }
   // Returns how long the replaced and deleted images of the repository are kept.
-  Result<io::Duration> keep_time(catalog::Snapshot& view, const oci::RepositoryName& repository) const;
+  Result<io::Duration> keep_time(catalog::Snapshot& view, const oci::RepositoryName& repository) const override;
   Result<bool> is_owner(catalog::Snapshot& view, const auth::Access& who, std::string_view scope) const;
   // Fails with ErrorCode::too_many if a restore may not make another change. A writer has the limit of a push, so that
   // no flood of changes can use up what an owner needs to undo it.

@@ -50,6 +50,8 @@ class Service {
   using Fence = std::function<Result<void>(catalog::Snapshot&, meta::Commit&)>;
   virtual io::Task<Result<void>> forget(std::string name_space, Fence fence) = 0;
   virtual const Settings& settings() const = 0;
+  // Returns how long the replaced and deleted images of the repository are kept.
+  virtual Result<io::Duration> keep_time(catalog::Snapshot& view, const oci::RepositoryName& repository) const = 0;
   // Returns a sentence for each limit that the history of the namespace is near to.
   virtual Result<std::vector<std::string>> warnings_of(catalog::Snapshot& view,
                                                        const std::string& name_space) const = 0;

@@ -111,6 +111,10 @@ Result<Json> page_of_repositories(const Request& request, catalog::Snapshot& vie
     if (!request.caller.may(auth::Action::read, one)) continue;
     HANSA_TRY(const Description description, description_of(view, one));
     page["repositories"].push_back(repository_json(one, description));
+    HANSA_TRY(const auto state, view.repository_state(one));
+    HANSA_TRY(const catalog::Space space, catalog::Usage(view).space_in(one));
+    page["repositories"].back()["manifests"] = state ? state->manifests : 0;
+    page["repositories"].back()["bytes"] = space.images() + space.mirrored;
   }
   return page;
 }

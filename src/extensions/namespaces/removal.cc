@@ -22,8 +22,9 @@ Result<void> require_no_manifest(catalog::Snapshot& view, const oci::RepositoryN
   HANSA_TRY(const auto state, view.repository_state(repository));
   if (!state || state->manifests == 0) return {};
   return make_error(ErrorCode::wrong_state, Subject::request,
-                    "the namespace is not empty; first delete all manifests of " + repository.text() +
-                        " and of its other repositories, also the untagged ones");
+                    "the namespace is not empty; " + repository.text() +
+                        " has images, which `hansa namespaces delete " + std::string(auth::namespace_of(repository)) +
+                        " --with-repositories` deletes too");
 }
 
 Result<void> require_no_manifests(catalog::Snapshot& view, const std::string& name) {

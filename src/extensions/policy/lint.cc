@@ -73,6 +73,7 @@ io::Task<Result<registry::Amendment>> Lint::before_push(registry::ManifestWrite 
     HANSA_CO_TRY(const bool present, view.satisfies_push(write.repository, config));
     HANSA_CO_TRY(const bool kept, catalog::History(view).keeps_tombstone(write.repository, write.digest));
     if (!present && !kept) {
+      if (write.preview) co_return registry::Amendment();  // A promotion mounts it only after its preview.
       co_return make_error(ErrorCode::missing_reference, Subject::manifest,
                            "the configuration " + config.text() + " is not in repository " + write.repository.text() +
                                "; push that first")

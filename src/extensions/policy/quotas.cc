@@ -49,9 +49,10 @@ Result<void> limit_repositories(const catalog::Planning& planning, const oci::Re
   if (totals.repositories + pending >= limit) {
     HANSA_TRY(const std::uint64_t count, catalog::Reachability(planning.view).repositories_with_manifests());
     if (count + pending >= limit) {
-      return registry::quota_refusal("the registry has no space for the new repository " + name.text() +
-                                         "; delete all manifests of another one, or ask to raise storage.maxRepos",
-                                     {.current = count, .projected = count + 1, .limit = limit});
+      return registry::quota_refusal(
+          "the registry has no space for the new repository " + name.text() +
+              "; delete another with `hansa repositories delete NAME --confirm`, or ask to raise storage.maxRepos",
+          {.current = count, .projected = count + 1, .limit = limit});
     }
   }
   return take_guard(planning, std::string(repository_count_guard), commit);
@@ -94,8 +95,8 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
   HANSA_TRY(const std::uint64_t current, reachability.tagged_bytes(name, counts_now));
   if (projected <= current) return {};
   return registry::quota_refusal("the tagged images of repository " + name.text() +
-                                     " would have too many bytes; delete tags, for example with `skopeo delete "
-                                     "docker://IMAGE`, or ask to raise maxRepoBytes",
+                                     " would have too many bytes; delete tags or images, as with `hansa images delete "
+                                     "REPOSITORY:TAG --confirm`, or ask to raise maxRepoBytes",
                                  {.current = current, .projected = projected, .limit = limit});
 }
 

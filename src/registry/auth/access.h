@@ -149,8 +149,13 @@ class Access {
   const std::optional<PassedBarrier>& barrier() const { return barrier_; }
   void set_barrier(std::optional<PassedBarrier> barrier) { barrier_ = barrier; }
 
+  // Returns a revision, or 0. The caller's delete of a manifest fails if its record is newer, as after a new tag.
+  std::uint64_t unmodified_since() const { return unmodified_since_; }
+  void set_unmodified_since(std::uint64_t revision) { unmodified_since_ = revision; }
+
  private:
   std::optional<PassedBarrier> barrier_;
+  std::uint64_t unmodified_since_ = 0;
   Identity identity_;
   std::string client_;
   MirrorHints mirror_hints_;

@@ -90,6 +90,20 @@ class PairedImages(ht.TestCase):
     def problems(self, site, target):
         return {one['image']: one for one in pm.status(site.config_file, target)['problems']}
 
+    def test_promotions_and_deletions_reach_the_other_site_with_their_author(self):
+        east, west = self.start(BOTH_WAYS)
+        digest = push(west, '1')
+        push(west, '2')
+        promotion = {'repository': APP, 'reference': '1', 'toRepository': 'web/prod', 'tag': '1'}
+        nt.ok(url(west), 'POST', '/v2/_hansa/copies', promotion, EVE)
+        self.settle()
+        self.assertEqual(value(east, '1', 'web/prod'), digest)
+        self.assertIn(b'is a secondary', nt.call(url(west), 'POST', '/v2/_hansa/deletions', {'namespace': 'web'}).body)
+        nt.ok(url(west), 'POST', '/v2/_hansa/deletions', {'repository': 'web/prod', 'tag': '1'}, EVE)
+        ht.wait_for(lambda: not tags(east, 'web/prod'), pm.SECONDS, 'the delete arrives')
+        entries = nt.ok(url(east), 'GET', '/v2/_hansa/activity?repository=web/prod')['entries']
+        self.assertEqual(({entry['user'] for entry in entries}, tags(west)), ({'eve'}, {'1', '2'}))
+
     def test_a_change_whose_author_has_lost_the_right_is_a_conflict(self):
         east, west = self.start(BOTH_WAYS)
         robot = nt.create_robot(url(east), 'web', 'ci', 'writer')

@@ -9,8 +9,7 @@
 #include "extensions/history/lists.h"
 #include "extensions/history/purge.h"
 #include "host/api/admin/route.h"
-#include "host/api/api.h"
-#include "registry/auth/actor.h"
+#include "host/api/admin/step_access.h"
 
 namespace hansa::history {
 namespace {
@@ -27,45 +26,6 @@ Result<std::set<std::string>> cache_sites(catalog::Snapshot& view) {
       catalog::for_each_record<accounts::CacheCredentialRecord>(view, accounts::keys::cache_credential_prefix, add));
   return sites;
 }
-
-auth::Access as_writer(auth::Access who, const api::Call& call, std::string method) {
-  const auth::Credentials& credentials = call.credentials;
-  who.set_client(credentials.client);
-  who.set_barrier(std::nullopt);
-  who.set_origin(
-      {.address = credentials.address,
-       .method = std::move(method),
-       .user_agent = credentials.user_agent,
-       .actor = std::make_shared<const auth::Actor>(auth::actor_of(call.caller.login, credentials.address))});
-  return who;
-}
-
-// Implements Caller::access_for by authenticating again as if the request were a push or a delete. A policy without
-// conditions never asks for the facts of the request, so its first answer is reused for all later steps.
-class ConditionalAccess {
- public:
-  explicit ConditionalAccess(api::Call& call) : call_(call) {}
-
-  io::Task<Result<auth::Access>> operator()(std::string method, std::string reference) {
-    if (constant_) co_return as_writer(*constant_, call_, std::move(method));
-    bool conditional = false;
-    auth::Credentials credentials = call_.credentials;
-    credentials.facts = [&] {
-      conditional = true;
-      auth::RequestFacts facts = call_.credentials.facts();
-      facts.method = method;
-      facts.references = {reference};
-      return facts;
-    };
-    HANSA_CO_TRY(auth::Admission caller, co_await call_.services.authenticator.authenticate(credentials));
-    if (!conditional) constant_ = caller.access;
-    co_return as_writer(std::move(caller.access), call_, std::move(method));
-  }
-
- private:
-  api::Call& call_;
-  std::optional<auth::Access> constant_;
-};
 
 Caller caller_of(const api::Call& call) {
   return {.access = call.access, .admin = call.caller.privileges.admin};
@@ -96,7 +56,7 @@ api::JsonAnswer post_restore(const Manager& manager, Restorer::Ports ports, api:
   HANSA_CO_RETURN_IF_ERROR(call.finish());
   auto& [request, digest] = parsed;
   Caller caller = caller_of(call);
-  caller.access_for = ConditionalAccess(call);
+  caller.access_for = api::StepAccess(call);
   if (digest) {
     HANSA_CO_TRY(request.digest, co_await whole_digest(manager, caller, *request.repository, *digest));
   }

@@ -84,6 +84,7 @@ void print_untagged(const Json& answer) {
                                               {"LAST TAG", "lastTag"},
                                               {"PUSHED", "pushedAt"},
                                               {"BY", "pushedBy"},
+                                              {"SIZE", "size", size_cell},
                                               {"PULLABLE", "pullable"},
                                               {"KEPT", "kept"}});
 }

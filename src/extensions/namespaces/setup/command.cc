@@ -197,7 +197,7 @@ void add_namespace_verbs(Command& command, const Option& name) {
   command.verb("update", "Change the settings of a namespace", {name})
       .at_least_one_of(changes)
       .anywhere(update_namespace);
-  command.verb("delete", "Delete an empty namespace, which stays restorable for the minimum time of the history")
+  command.verb("delete", "Delete a namespace, which stays restorable for the minimum time of the history")
       .with({name, flag("--purge", "Remove it at once, with its robots and its history").field("purge")})
       .anywhere(delete_namespace);
   command.verb("restore", "Bring back a deleted namespace with its members, robots and history", {name})
@@ -207,10 +207,14 @@ void add_namespace_verbs(Command& command, const Option& name) {
   command.verb("preview-retention", "List the tags that retention would remove now", {name})
       .with({text_option("-f,--file", "FILE", "Use the policies in this file for hansa apply, not the stored ones")})
       .anywhere(preview_namespace_retention);
-  command.verb("repositories", "List the repositories with their descriptions", {name}).anywhere([](Call& call) {
-    return call.list({.path = namespaces::repositories_path, .names = {call.text("NAME")}}, "repositories",
-                     {{"NAME", "name"}, {"DESCRIPTION", "description"}});
-  });
+  command.verb("repositories", "List the repositories with their sizes and descriptions", {name})
+      .anywhere([](Call& call) {
+        return call.list({.path = namespaces::repositories_path, .names = {call.text("NAME")}}, "repositories",
+                         {{"NAME", "name"},
+                          {"SIZE", "bytes", size_cell},
+                          {"MANIFESTS", "manifests"},
+                          {"DESCRIPTION", "description"}});
+      });
   command.verb("describe", "Set the description of a repository")
       .with({argument("REPOSITORY", "Full name of the repository").field("repository"),
              argument("TEXT", "The description").may_be_empty().field("description")})

@@ -1,0 +1,210 @@
+#include "extensions/images/copy.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/request_fields.h"
+#include "catalog/query/usage.h"
+#include "extensions/images/pulled_image.h"
+#include "registry/manifest_loader.h"
+#include "registry/permissions.h"
+
+namespace hansa::images {
+namespace {
+
+// Returns a manifest with the entries of `kept` and then the others of `added`. It is one of the two if that suffices.
+// A signature of cosign is an annotation of its layer, so whole entries are compared.
+std::string with_entries_of(const std::string& kept, const std::string& added, const char* list) {
+  Json merged = parse_json(kept);
+  const Json other = parse_json(added);
+  if (!merged.is_object() || !other.is_object()) return {};
+  std::set<std::string> known;
+  for (const Json& entry : json_member(merged, list)) known.insert(format_json(entry));
+  const std::size_t before = known.size();
+  for (const Json& entry : json_member(other, list)) {
+    if (known.insert(format_json(entry)).second) merged[list].push_back(entry);
+  }
+  if (known.size() == before) return kept;
+  return json_member(merged, list) == json_member(other, list) ? added : format_json(merged);
+}
+
+Json describe_copy(const CopyRequest& request, const Part& root, const PulledImage& image) {
+  catalog::Usage::Content content;
+  for (const Part& part : image.parts) {
+    content.emplace(part.digest, part.body->size());
+    for (const oci::Descriptor& blob : part.manifest->blobs) content.emplace(blob.digest, blob.size);
+  }
+  std::uint64_t bytes = 0;
+  for (const auto& [digest, size] : content) bytes += std::min(size, catalog::max_counted_size);
+  return {{"dryRun", request.dry_run},
+          {"repository", request.target.text()},
+          {"tag", json_of(request.tag)},
+          {"digest", root.digest.text()},
+          {"replaced", json_of(root.replaces)},
+          {"manifests", std::ranges::count(image.parts, false, &Part::is_attachment)},
+          {"attachments", std::ranges::count(image.parts, true, &Part::is_attachment)},
+          {"missing", image.missing},
+          {"bytes", bytes}};
+}
+
+class Copy {
+ public:
+  Copy(const Agent& agent, const CopyRequest& request) : agent_(agent), request_(request), target_(request.target) {}
+
+  io::Task<Result<Json>> run() {
+    const std::string named = request_.tag ? request_.tag->text() : oci::to_string(request_.reference);
+    HANSA_CO_TRY(const auth::Access who, co_await agent_.access_for("PUT", named));
+    HANSA_CO_RETURN_IF_ERROR(registry::require_push(who, target_));
+    HANSA_CO_TRY(Part root, co_await pull_part(agent_, request_.source, request_.reference));
+    PulledImage image{.parts = {root}};
+    if (request_.source != target_) {
+      HANSA_CO_TRY(image, co_await pull_image(agent_, request_.source, root));
+    }
+    root.tag = request_.tag;
+    HANSA_CO_RETURN_IF_ERROR(co_await settle_tag(root));
+    Json answer = describe_copy(request_, root, image);
+    std::vector<Part>& parts = image.parts;
+    for (Part& part : parts) HANSA_CO_RETURN_IF_ERROR(co_await settle_tag(part));
+    // The tag comes after the attachments, so that no client finds the image without its signatures.
+    if (root.tag && !parts.back().is_attachment) parts.pop_back();
+    if (root.tag) parts.push_back(root);
+    for (const Part& part : parts) HANSA_CO_RETURN_IF_ERROR(co_await check(part));
+    if (request_.dry_run) co_return answer;
+    if (root.replaces) HANSA_CO_RETURN_IF_ERROR(require_replace(root));
+    for (const Part& part : parts) HANSA_CO_RETURN_IF_ERROR(co_await push(part));
+    co_return answer;
+  }
+
+ private:
+  Result<void> require_replace(const Part& part) const {
+    if (request_.replace) return {};
+    return field_error(ErrorCode::exists, "replace",
+                       target_.text() + ":" + part.tag->text() + " points to " + part.replaces->text() +
+                           "; allow replacing it (--replace), or choose another target");
+  }
+
+  // Finds what the part's tag replaces, and drops a tag that has its value already.
+  io::Task<Result<void>> settle_tag(Part& part) {
+    if (!part.tag) co_return {};
+    auto read = [&](catalog::Snapshot& view) { return view.tag(target_, *part.tag); };
+    HANSA_CO_TRY(const auto current, co_await agent_.catalog.read_current(io::Pool::query, std::move(read)));
+    if (!current) co_return {};
+    part.replaces = current->manifest.digest;
+    if (part.is_attachment && part.replaces != part.digest) HANSA_CO_RETURN_IF_ERROR(co_await merge(part));
+    if (part.replaces != part.digest) co_return {};
+    part.tag.reset();
+    part.replaces.reset();
+    co_return {};
+  }
+
+  // Keeps the signatures and referrers that the target has under the same tag. A bill of materials is no such list.
+  io::Task<Result<void>> merge(Part& part) {
+    HANSA_CO_TRY(const Part own, co_await pull_part(agent_, target_, *part.replaces));
+    if (own.manifest->kind != part.manifest->kind || part.tag->text().ends_with(".sbom"))
+      co_return require_replace(part);
+    merged_bytes_ += own.body->size();
+    if (merged_bytes_ > max_copied_manifest_bytes) {
+      co_return make_error(ErrorCode::too_large, Subject::manifest,
+                           "the attachments of the image in " + target_.text() + " are too large; delete some");
+    }
+    const char* const list = own.manifest->kind == oci::ManifestKind::index ? "manifests" : "layers";
+    auto combine = [&] { return with_entries_of(*own.body, *part.body, list); };
+    const std::string body = co_await registry::offload_if_large(own.body->size() + part.body->size(), combine);
+    if (body == *part.body) co_return {};
+    const auto digest = oci::Digest::compute(own.digest.algorithm(), as_bytes(body));
+    HANSA_CO_TRY(const Part merged, co_await make_part(digest, own.manifest->media_type, body));
+    for (const oci::Descriptor& blob : own.manifest->blobs) linked_.insert(blob.digest);
+    part.digest = merged.digest;
+    part.body = merged.body;
+    part.manifest = merged.manifest;
+    co_return {};
+  }
+
+  // Returns the sizes that quotas need, as if the earlier parts had been pushed.
+  Result<registry::WritePreview> measure(catalog::Snapshot& view, const Part& part) {
+    const bool tags_children = part.tag && !part.is_attachment && !part.manifest->children.empty();
+    registry::WritePreview preview{.earlier_bytes = added_bytes_,
+                                   .earlier_tagged_bytes = tags_children ? new_layer_bytes_ : 0};
+    HANSA_TRY(preview.added_bytes,
+              catalog::Usage(view).added_by(auth::namespace_of(target_), part.digest, *part.manifest, &added_));
+    added_bytes_ += preview.added_bytes;
+    if (part.is_attachment || part.manifest->kind == oci::ManifestKind::index) return preview;
+    for (const oci::Descriptor& blob : part.manifest->blobs) {
+      HANSA_TRY(const auto present, view.blob(target_, blob.digest));
+      if (!present && new_layers_.insert(blob.digest).second) new_layer_bytes_ += blob.size;
+    }
+    return preview;
+  }
+
+  io::Task<Result<auth::Access>> pusher_of(const Part& part) const {
+    return agent_.access_for("PUT", part.tag ? part.tag->text() : part.digest.text());
+  }
+
+  io::Task<Result<void>> check(const Part& part) {
+    HANSA_CO_TRY(const auth::Access who, co_await pusher_of(part));
+    HANSA_CO_RETURN_IF_ERROR(
+        registry::require(who, part.replaces ? auth::Action::update : auth::Action::create, target_));
+    registry::ManifestWrite write{who, target_, part.digest, {}, part.manifest, part.body};
+    if (part.tag) write.tags = {*part.tag};
+    auto sizes = [&](catalog::Snapshot& view) { return measure(view, part); };
+    HANSA_CO_TRY(write.preview, co_await agent_.catalog.read_view(io::Pool::query, std::move(sizes)));
+    HANSA_CO_TRY(const registry::Amendment rules, co_await agent_.hooks.before_push(std::move(write)));
+    auto ask = [&](catalog::Snapshot& view) { return ask_rules(view, rules); };
+    co_return co_await agent_.catalog.read_current(io::Pool::query, std::move(ask));
+  }
+
+  io::Task<Result<void>> link(const oci::Digest& blob) {
+    if (request_.source == target_ || linked_.contains(blob)) co_return {};
+    HANSA_CO_TRY(const auth::Access who, co_await agent_.access_for("POST", blob.text()));
+    // The target has the blob if an earlier attempt has copied it from another store.
+    for (const oci::RepositoryName* from : {&request_.source, &target_}) {
+      HANSA_CO_TRY(const bool mounted, co_await agent_.registry.mount_blob(who, target_, blob, *from));
+      if (mounted) co_return {};
+    }
+    HANSA_CO_TRY(const auth::Access reader, co_await agent_.access_for("GET", ""));
+    HANSA_CO_TRY(const auto content, co_await agent_.registry.get_blob(reader, request_.source, blob));
+    blob::ReaderBody body(content.reader, 0);
+    co_return co_await agent_.registry.push_blob(who, target_, blob, body);
+  }
+
+  io::Task<Result<void>> push(const Part& part) {
+    for (const oci::Descriptor& blob : part.manifest->blobs) {
+      HANSA_CO_RETURN_IF_ERROR(co_await link(blob.digest));
+      linked_.insert(blob.digest);
+    }
+    for (const oci::Descriptor& blob : part.manifest->foreign) {
+      const Result<void> linked = co_await link(blob.digest);
+      if (!linked && linked.error().code != ErrorCode::not_found) co_return linked;
+    }
+    registry::ManifestPush manifest;
+    manifest.reference = part.digest;
+    manifest.media_type = part.manifest->media_type;
+    manifest.body = *part.body;
+    if (part.tag) manifest.tags = {*part.tag};
+    manifest.if_match = part.replaces;
+    manifest.if_none_match = part.tag && !part.replaces;
+    HANSA_CO_TRY(const auth::Access who, co_await pusher_of(part));
+    HANSA_CO_RETURN_IF_ERROR(co_await agent_.registry.put_manifest(who, target_, std::move(manifest)));
+    co_return {};
+  }
+
+  const Agent& agent_;
+  const CopyRequest& request_;
+  const oci::RepositoryName& target_;
+  std::set<oci::Digest> linked_;  // The blobs that the target is known to have.
+  std::size_t merged_bytes_ = 0;
+  catalog::Usage::Content added_;  // What the checked parts add to the namespace.
+  std::uint64_t added_bytes_ = 0;
+  std::set<oci::Digest> new_layers_;  // What the checked platforms add to the repository.
+  std::uint64_t new_layer_bytes_ = 0;
+};
+
+}  // namespace
+
+io::Task<Result<Json>> copy_image(const Agent& agent, const CopyRequest& request) {
+  Copy copy(agent, request);
+  co_return co_await copy.run();
+}
+
+}  // namespace hansa::images

@@ -1,0 +1,26 @@
+// Adds a tag to an image, or promotes the image to another repository with its platforms and attachments.
+//
+// Thread safety: see Agent.
+#pragma once
+
+#include <optional>
+
+#include "base/json.h"
+#include "extensions/images/agent.h"
+
+namespace hansa::images {
+
+struct CopyRequest {
+  oci::RepositoryName source;
+  oci::Reference reference;
+  oci::RepositoryName target;  // May be the source.
+  std::optional<oci::Tag> tag = {};
+  bool replace = false;  // The tag, or cosign's tag of a bill of materials, may lose another manifest.
+  bool dry_run = false;
+};
+
+// Returns the answer of `copyImage` in docs/reference/openapi.yaml. It asks the rules before it writes, and sets the
+// tag last. Fails like a pull or a push, and with exists if it needs `replace`. It can be repeated after any error.
+io::Task<Result<Json>> copy_image(const Agent& agent, const CopyRequest& request);
+
+}  // namespace hansa::images

@@ -1,0 +1,248 @@
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "base/oci/attachment.h"
+#include "base/oci/image_walk.h"
+#include "base/request_fields.h"
+#include "base/strings.h"
+#include "catalog/plan/plan_namespace.h"
+#include "catalog/query/image_parts.h"
+#include "catalog/query/usage.h"
+#include "extensions/images/deletion.h"
+#include "extensions/images/deletion_parts.h"
+#include "extensions/namespaces/repositories.h"
+#include "registry/permissions.h"
+
+namespace hansa::images {
+namespace {
+
+// The check covers all repositories first. Then each repository gets passes over its manifests until it has none, each
+// of which deletes at least one level of its images, and a last one over its blobs.
+constexpr unsigned check_pass = 0;
+constexpr unsigned first_pass = 1;
+// Later passes do not wait for subjects, because an attachment may be an index that lists its own subject.
+constexpr unsigned last_pass_by_subjects = 8;
+constexpr unsigned blob_pass = last_pass_by_subjects + oci::max_image_depth + 2;
+
+// The caller may forge it, which gains nothing, because each delete checks the rights and rules itself.
+struct DeletionCursor {
+  catalog::Revision began = 0;
+  unsigned pass = check_pass;
+  oci::RepositoryName repository = {};  // Empty at the end.
+  std::string after = {};               // The last digest that this pass has handled.
+
+  std::string text() const { return fmt::format("{},{},{},{}", began, pass, repository.text(), after); }
+};
+
+Result<DeletionCursor> parse_deletion_cursor(const RepositoryDeletion& request) {
+  auto parts = strings::split(request.last, ',');
+  parts.resize(4);
+  const auto began = strings::parse_number<catalog::Revision>(parts[0]);
+  const auto pass = strings::parse_number<unsigned>(parts[1]);
+  const auto name = oci::RepositoryName::parse(parts[2]);
+  if (began && pass && name && *pass <= (request.dry_run ? check_pass : blob_pass) &&
+      (request.is_namespace ? auth::namespace_of(*name) : parts[2]) == request.name.text()) {
+    return DeletionCursor{*began, *pass, *name, std::string(parts[3])};
+  }
+  return field_error(ErrorCode::invalid, "last", "must be the `next` of an answer to the same request");
+}
+
+// The next manifest or blob of a pass.
+struct NextRecord {
+  oci::Digest digest;
+  catalog::Revision mod = 0;
+  std::vector<oci::Tag> tags = {};
+  bool is_skipped = false;
+};
+
+class DeletionStep {
+ public:
+  DeletionStep(const Agent& agent, const RepositoryDeletion& request) : agent_(agent), request_(request) {}
+
+  io::Task<Result<Deleted>> run() {
+    HANSA_CO_RETURN_IF_ERROR(co_await authorize());
+    auto begin = std::bind_front(&DeletionStep::begin, this);
+    HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_current(io::Pool::query, std::move(begin)));
+    const io::BootTime began = agent_.catalog.boot_time();
+    for (std::size_t records = 0; !at_.repository.text().empty(); ++records) {
+      if (records == max_records_per_step || (records > 0 && agent_.catalog.boot_time() - began > max_step_time)) {
+        result_.next = at_.text();
+        break;
+      }
+      auto read = std::bind_front(&DeletionStep::next_record, this);
+      HANSA_CO_TRY(const auto record, co_await agent_.catalog.read_view(io::Pool::query, std::move(read)));
+      auto work = record ? handle(*record) : end_pass();
+      HANSA_CO_RETURN_IF_ERROR(co_await std::move(work));
+    }
+    HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.await_stable());
+    co_return std::move(result_);
+  }
+
+ private:
+  io::Task<Result<void>> authorize() {
+    HANSA_CO_TRY(who_, co_await agent_.access_for("DELETE", ""));
+    HANSA_CO_RETURN_IF_ERROR(registry::require(*who_, auth::Action::remove, request_.name));
+    HANSA_CO_RETURN_IF_ERROR(co_await reader_of(agent_, request_.name, ""));
+    co_return {};
+  }
+
+  Result<void> begin(catalog::Snapshot& view) {
+    if (!request_.last.empty()) {
+      HANSA_TRY(at_, parse_deletion_cursor(request_));
+      return {};
+    }
+    at_.began = view.revision();
+    HANSA_RETURN_IF_ERROR(go_to_next_repository(view));
+    if (request_.is_namespace) return {};
+    HANSA_TRY(const auto state, view.repository_state(request_.name));
+    HANSA_TRY(const auto description, namespaces::description_of(view, request_.name));
+    if ((state && state->populated()) || !description.text.empty()) return {};
+    return make_error(ErrorCode::not_found, Subject::repository, "there is no repository " + request_.name.text());
+  }
+
+  Result<void> go_to_next_repository(catalog::Snapshot& view) {
+    const oci::RepositoryName last = std::exchange(at_.repository, {});
+    if (request_.is_namespace) {
+      HANSA_TRY(const auto next, namespaces::repositories_in(view, request_.name.text(), last.text(), 1));
+      if (!next.empty()) at_.repository = next.front();
+    } else if (last.text().empty()) {
+      at_.repository = request_.name;
+    }
+    return {};
+  }
+
+  Error pushed_meanwhile() const {
+    return make_error(ErrorCode::wrong_state, Subject::repository,
+                      "a client has pushed to " + at_.repository.text() +
+                          " since the deletion began; stop its pushes, and delete again to remove what remains");
+  }
+
+  // A manifest loses its tags one by one if it has more than one delete may remove or the history can record.
+  bool has_many_tags(const NextRecord& record) const {
+    return record.tags.size() > (who_->detects_collisions(at_.repository) ? 1 : registry::max_tags_per_push);
+  }
+
+  Result<std::optional<NextRecord>> next_record(catalog::Snapshot& view) const {
+    const oci::RepositoryName& name = at_.repository;
+    const std::string prefix = (at_.pass == blob_pass ? "link/" : "manifest/") + name.text() + "@";
+    HANSA_TRY(const auto found, view.range(prefix, prefix + at_.after, 1));
+    if (found.empty()) return std::nullopt;
+    const meta::KeyValue& stored = found.front();
+    HANSA_TRY(const auto digest, oci::Digest::parse(std::string_view(stored.key).substr(prefix.size())));
+    NextRecord record{.digest = digest, .mod = stored.mod};
+    const bool is_newer = !request_.dry_run && stored.mod > at_.began;
+    if (at_.pass == blob_pass) {
+      HANSA_TRY(const auto link, catalog::decode<catalog::LinkRecord>(stored.value));
+      if (!link.gone && stored.create > at_.began) return pushed_meanwhile();
+      record.is_skipped = link.gone;
+      return record;
+    }
+    if (is_newer) {  // A pull by digest rewrites the record too.
+      HANSA_TRY(const auto manifest, catalog::decode<catalog::ManifestRecord>(stored.value));
+      if (stored.create > at_.began || manifest.pushed_at(stored.mod) > at_.began) return pushed_meanwhile();
+    }
+    const std::size_t most_tags = request_.dry_run ? catalog::max_examined_tags : registry::max_tags_per_push + 1;
+    HANSA_TRY(record.tags, view.tags_of(name, digest, most_tags));
+    if (at_.pass == check_pass || has_many_tags(record)) return record;
+    HANSA_TRY(record.is_skipped, is_needed(view, name, digest, at_.pass <= last_pass_by_subjects));
+    return record;
+  }
+
+  void count_tag(const oci::Tag& tag, const oci::Digest& target) {
+    if (oci::subject_of(tag.text(), target)) return;
+    ++result_.tags;
+    if (!request_.is_namespace) add_name(tag.text());
+  }
+  void add_name(const std::string& name) {
+    if (request_.dry_run && result_.names.size() < max_previewed_names) result_.names.push_back(name);
+  }
+
+  io::Task<Result<void>> handle(const NextRecord& record) {
+    const oci::RepositoryName& name = at_.repository;
+    bool counts = request_.dry_run;
+    if (at_.pass == check_pass) {
+      HANSA_CO_RETURN_IF_ERROR(co_await check_deletion(agent_, name, record.digest));
+    } else if (has_many_tags(record)) {
+      HANSA_CO_TRY(counts, co_await delete_seen(agent_, name, record.tags.front(), record.mod));
+      if (counts) count_tag(record.tags.front(), record.digest);
+      co_return {};
+    } else if (!record.is_skipped && at_.pass == blob_pass) {
+      HANSA_CO_RETURN_IF_ERROR(co_await delete_blob(record.digest));
+    } else if (!record.is_skipped) {
+      HANSA_CO_TRY(counts, co_await delete_seen(agent_, name, record.digest, record.mod));
+    }
+    at_.after = record.digest.text();
+    if (!counts) co_return {};
+    ++result_.manifests;
+    for (const oci::Tag& tag : record.tags) count_tag(tag, record.digest);
+    co_return {};
+  }
+
+  // A non-distributable layer stays while the history needs it.
+  io::Task<Result<void>> delete_blob(const oci::Digest& digest) {
+    const Result<void> deleted = co_await agent_.registry.delete_blob(*who_, at_.repository, digest);
+    if (deleted || deleted.error().code == ErrorCode::not_found) co_return {};
+    co_return deleted.error().code == ErrorCode::referenced ? Result<void>() : deleted;
+  }
+
+  io::Task<Result<void>> end_pass() {
+    const bool is_last = at_.pass == blob_pass && !request_.is_namespace;
+    auto advance = std::bind_front(&DeletionStep::go_to_next_pass, this);
+    HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_current(io::Pool::query, std::move(advance)));
+    if (!is_last) co_return {};
+    catalog::Planner forget = [this](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      HANSA_TRY(const auto open, planning.view.mod_of(catalog::open_marker_key(auth::namespace_of(request_.name))));
+      if (open == 0) return catalog::Plan{};  // The descriptions of a deleted namespace go with it.
+      namespaces::Description none;
+      return namespaces::plan_describe(planning, {request_.name, "", ""}, registry::author_of_write(*who_, false),
+                                       none);
+    };
+    HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.submit(std::move(forget)));
+    co_return {};
+  }
+
+  Result<void> go_to_next_pass(catalog::Snapshot& view) {
+    at_.after.clear();
+    if (at_.pass == check_pass) return end_check(view);
+    HANSA_TRY(const auto state, view.repository_state(at_.repository));
+    if (state && state->manifests > 0) {
+      if (at_.pass == blob_pass) return pushed_meanwhile();
+      if (++at_.pass < blob_pass) return {};
+      return make_error(ErrorCode::wrong_state, Subject::repository,
+                        at_.repository.text() + " has deeply nested indexes; delete again to remove what remains");
+    }
+    if (std::exchange(at_.pass, blob_pass) != blob_pass) return {};
+    ++result_.repositories;
+    at_.pass = first_pass;
+    return go_to_next_repository(view);
+  }
+
+  Result<void> end_check(catalog::Snapshot& view) {
+    if (request_.dry_run) {
+      HANSA_TRY(const catalog::Space space, catalog::Usage(view).space_in(at_.repository));
+      result_.bytes += space.images() + space.mirrored + space.unattached;
+      ++result_.repositories;
+      if (request_.is_namespace) add_name(at_.repository.text());
+    }
+    HANSA_RETURN_IF_ERROR(go_to_next_repository(view));
+    if (request_.dry_run || !at_.repository.text().empty()) return {};
+    at_.pass = first_pass;
+    return go_to_next_repository(view);
+  }
+
+  const Agent& agent_;
+  const RepositoryDeletion& request_;
+  std::optional<auth::Access> who_;  // The rights in a DELETE that names no manifest.
+  DeletionCursor at_;
+  Deleted result_;
+};
+
+}  // namespace
+
+io::Task<Result<Deleted>> delete_repositories(const Agent& agent, const RepositoryDeletion& request) {
+  DeletionStep step(agent, request);
+  co_return co_await step.run();
+}
+
+}  // namespace hansa::images

@@ -1,0 +1,170 @@
+#include "extensions/images/routes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/natural_order.h"
+#include "base/oci/short_digest.h"
+#include "base/strings.h"
+#include "catalog/query/history.h"
+#include "extensions/images/copy.h"
+#include "extensions/images/deletion.h"
+#include "extensions/namespaces/plans.h"
+#include "extensions/sites/state/terms.h"
+#include "host/api/admin/route.h"
+#include "host/api/admin/step_access.h"
+#include "host/api/api.h"
+#include "registry/permissions.h"
+
+namespace hansa::images {
+namespace {
+
+Agent agent_of(const Ports& ports, const api::Call& call) {
+  return {ports.catalog, call.services.registry, ports.hooks, api::StepAccess(call)};
+}
+
+api::JsonAnswer post_copy(Ports ports, api::AdminCall& call) {
+  const auto source = call.body.required<oci::RepositoryName>("repository");
+  const auto reference = call.body.required<std::string>("reference");
+  CopyRequest request{.source = source,
+                      .reference = {},
+                      .target = call.body.optional<oci::RepositoryName>("toRepository").value_or(source),
+                      .tag = call.body.optional<oci::Tag>("tag"),
+                      .replace = call.body.flag("replace"),
+                      .dry_run = call.body.flag("dryRun")};
+  if (request.target == source) call.body.require("tag");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  const Agent agent = agent_of(ports, call);
+  HANSA_CO_TRY(request.reference, co_await whole_reference(agent, source, reference));
+  HANSA_CO_TRY(Json answer, co_await copy_image(agent, request));
+  if (!request.dry_run)
+    call.audit("image_copied", request.target.text(), "from " + source.text() + "@" + json_string(answer, "digest"));
+  co_return answer;
+}
+
+// Fails unless the caller can delete the namespace once it is empty, so that no image goes in vain.
+io::Task<Result<void>> check_namespace(const Ports& ports, const api::Call& call, const std::string& name) {
+  if (!call.caller.privileges.admin || !call.caller.privileges.account) {
+    co_return make_error(ErrorCode::denied, Subject::request,
+                         "only an administrator may delete a namespace, with a login or a key without scopes");
+  }
+  co_return co_await ports.catalog.read_current(io::Pool::query, [&](catalog::Snapshot& view) -> Result<void> {
+    HANSA_TRY(const auto record, namespaces::require_namespace(view, name));
+    HANSA_TRY(const auto pairing, sites::read_pairing(view));
+    if (pairing && !pairing->is_primary() && !record.is_deleted()) return sites::not_the_primary(*pairing);
+    return {};
+  });
+}
+
+Result<Json> describe_deleted(const Ports& ports, const RepositoryDeletion& request, const Deleted& deleted) {
+  io::Duration kept_for = {};
+  if (ports.history != nullptr) {
+    HANSA_TRY(auto view, ports.catalog.snapshot());
+    HANSA_TRY(kept_for, ports.history->keep_time(view, request.name));
+    if (request.is_namespace) kept_for = ports.history->settings().minimum_of(kept_for);
+  }
+  Json answer = {{"dryRun", request.dry_run},
+                 {"repositories", deleted.repositories},
+                 {"manifests", deleted.manifests},
+                 {"tags", deleted.tags},
+                 {"bytes", deleted.bytes},
+                 {"names", deleted.names},
+                 {"keepContentSeconds", std::chrono::ceil<std::chrono::seconds>(kept_for).count()}};
+  if (!deleted.next.empty()) answer["next"] = deleted.next;
+  return answer;
+}
+
+// The history never refuses a delete, but it refuses the pushes that follow too many of them (ADR 73).
+Result<bool> fills_history(const Ports& ports, const oci::RepositoryName& name) {
+  HANSA_TRY(auto view, ports.catalog.snapshot());
+  HANSA_TRY(const auto state, view.repository_state(name));
+  HANSA_TRY(const std::uint64_t kept, catalog::History(view).kept_weight(auth::namespace_of(name)));
+  return state && kept + state->manifests + state->tags >= ports.history->settings().max_kept_changes;
+}
+
+api::JsonAnswer post_deletion(Ports ports, api::AdminCall& call) {
+  // A field of another kind of deletion is not read, so finish() refuses it.
+  RequestFields& body = call.body;
+  RepositoryDeletion request{.name = {}, .is_namespace = body.has("namespace"), .dry_run = body.flag("dryRun")};
+  request.name = body.required<oci::RepositoryName>(request.is_namespace ? "namespace" : "repository");
+  const bool is_image = !request.is_namespace && (body.has("digest") || body.has("tag"));
+  std::string reference;
+  if (is_image) {
+    reference =
+        body.has("digest") ? body.required<oci::ShortDigest>("digest").text() : body.required<oci::Tag>("tag").text();
+  } else {
+    request.last = body.word("last");
+  }
+  const bool untagged = is_image && body.flag("untagged");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  if (call.access.identity().method == auth::Method::site)
+    co_return make_error(ErrorCode::denied, Subject::request, "a paired site may only pass on single deletes");
+  const Agent agent = agent_of(ports, call);
+  if (is_image) {
+    HANSA_CO_TRY(const oci::Reference whole, co_await whole_reference(agent, request.name, reference));
+    const ImageDeletion image{request.name, whole, untagged, request.dry_run};
+    HANSA_CO_TRY(const Deleted deleted, co_await delete_image(agent, image));
+    co_return describe_deleted(ports, request, deleted);
+  }
+  if (request.is_namespace) HANSA_CO_RETURN_IF_ERROR(co_await check_namespace(ports, call, request.name.text()));
+  HANSA_CO_TRY(const Deleted deleted, co_await delete_repositories(agent, request));
+  HANSA_CO_TRY(Json answer, describe_deleted(ports, request, deleted));
+  if (request.is_namespace || answer["keepContentSeconds"] == 0) co_return answer;
+  HANSA_CO_TRY(const bool fills, fills_history(ports, request.name));
+  if (fills) {
+    answer["warning"] =
+        "this deletion fills the history, so pushes to the namespace may be refused until an "
+        "administrator runs `hansa history purge " +
+        request.name.text() + " --all`";
+  }
+  co_return answer;
+}
+
+Result<Json> describe_tags(const Ports& ports, catalog::Snapshot& view, const oci::RepositoryName& name,
+                           std::vector<oci::Tag> tags) {
+  Json answer = {{"tags", Json::array()}, {"truncated", tags.size() > max_described_tags}};
+  std::ranges::sort(tags, {}, [](const oci::Tag& tag) { return std::pair(natural_key(tag.text()), tag); });
+  tags.resize(std::min(tags.size(), max_described_tags));
+  const auto& is_immutable = ports.maintenance.is_immutable;
+  for (const oci::Tag& tag : tags) {
+    HANSA_TRY(const auto current, view.tag(name, tag));
+    if (!current) continue;
+    answer["tags"].push_back({{"name", tag.text()},
+                              {"digest", current->manifest.digest.text()},
+                              {"immutable", is_immutable && is_immutable(name, tag, current->manifest.digest)}});
+  }
+  return answer;
+}
+
+api::JsonAnswer get_tags(Ports ports, api::AdminCall& call) {
+  const auto name = call.query.required<oci::RepositoryName>("repository");
+  const auto digest = call.query.optional<oci::Digest>("digest");
+  const std::string names = call.query.optional<std::string>("names").value_or("");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  HANSA_CO_RETURN_IF_ERROR(registry::require(call.access, auth::Action::read, name));
+  co_return co_await ports.catalog.read_current(io::Pool::query, [&](catalog::Snapshot& view) -> Result<Json> {
+    std::vector<oci::Tag> tags;
+    if (digest) {
+      HANSA_TRY(tags, view.tags_of(name, *digest, max_described_tags + 1));
+      return describe_tags(ports, view, name, std::move(tags));
+    }
+    for (const std::string_view text : strings::split(names, ',')) {
+      if (auto tag = oci::Tag::parse(text); tag && tags.size() <= max_described_tags) tags.push_back(*std::move(tag));
+    }
+    return describe_tags(ports, view, name, std::move(tags));
+  });
+}
+
+}  // namespace
+
+std::vector<api::Route> routes(Ports ports) {
+  // The handlers check the rights, because those depend on the repositories that a request names.
+  const auto route = [&ports](http::Method method, const char* path, auto handler) {
+    return api::json_route({.method = method, .pattern = path, .need = api::Need::identity},
+                           std::bind_front(handler, ports));
+  };
+  return {route(http::Method::post, copies_path, post_copy), route(http::Method::post, deletions_path, post_deletion),
+          route(http::Method::get, tags_path, get_tags)};
+}
+
+}  // namespace hansa::images

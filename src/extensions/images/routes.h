@@ -1,0 +1,28 @@
+// The HTTP routes that tag, promote and delete images. docs/reference/openapi.yaml has their shapes.
+#pragma once
+
+#include <vector>
+
+#include "extensions/history/owners.h"
+#include "extensions/images/agent.h"
+#include "host/api/route.h"
+#include "registry/maintenance/options.h"
+
+namespace hansa::images {
+
+inline constexpr const char* copies_path = "/v2/_hansa/copies";
+inline constexpr const char* deletions_path = "/v2/_hansa/deletions";
+inline constexpr const char* tags_path = "/v2/_hansa/tags";
+
+inline constexpr std::size_t max_described_tags = 100;
+
+// All of it must outlive the routes.
+struct Ports {
+  catalog::Catalog& catalog;
+  const registry::Hooks& hooks;
+  const history::Service* history;  // May be null.
+  const maintenance::Options& maintenance;
+};
+std::vector<api::Route> routes(Ports ports);
+
+}  // namespace hansa::images

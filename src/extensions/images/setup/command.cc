@@ -1,0 +1,181 @@
+// `hansa images` tags, promotes and deletes images, and `hansa repositories` deletes repositories.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "extensions/images/deletion.h"
+#include "extensions/images/routes.h"
+#include "extensions/images/setup/commands.h"
+#include "host/cli/progress_bar.h"
+
+namespace hansa::cli {
+namespace {
+
+constexpr const char* images_help =
+    R"(A DIGEST may be as short as the commands print it. See docs/how-to/manage-images.md.
+
+Examples:
+  hansa images tag web/shop:build-41 stable --replace
+  hansa images promote web/shop:build-41 prod/shop:1.4.0
+  hansa images delete web/shop@sha256:0123456789ab --confirm)";
+
+struct NamedImage {
+  std::string repository;
+  std::string reference;
+  bool is_digest = false;
+};
+
+Result<NamedImage> named_image(const Call& call) {
+  HANSA_RETURN_IF_ERROR(call.check_no_host("IMAGE"));
+  const std::string text = call.text("IMAGE");
+  const std::size_t at = text.find(text.contains('@') ? '@' : ':');
+  if (at == std::string::npos)
+    return make_error(ErrorCode::invalid, text + " names no image; write REPOSITORY:TAG or REPOSITORY@DIGEST");
+  return NamedImage{text.substr(0, text.find_first_of(":@")), text.substr(at + 1), text[at] == '@'};
+}
+
+void print_image_copy(const Json& copy, bool promotes) {
+  const std::string tag = json_string(copy, "tag");
+  const bool dry_run = json_flag(copy, "dryRun");
+  if (promotes) {
+    print_line(fmt::format("{} {} and {} ({})", dry_run ? "would promote" : "promoted",
+                           format_count(json_number(copy, "manifests"), "manifest", "manifests"),
+                           format_count(json_number(copy, "attachments"), "attachment", "attachments"),
+                           format_size(json_number(copy, "bytes"))));
+  }
+  const std::string replaced = json_string(copy, "replaced");
+  print_line(fmt::format("{}{} {} {}{}", json_string(copy, "repository"), tag.empty() ? "" : ":" + tag,
+                         dry_run ? "would have" : "has", json_string(copy, "digest"),
+                         replaced.empty() ? "" : " instead of " + replaced));
+  if (const std::uint64_t missing = json_number(copy, "missing"))
+    print_line(fmt::format("warning: the source lacks {} of the manifests that the index lists", missing));
+}
+
+Result<void> copy_named_image(bool promotes, Call& call) {
+  HANSA_TRY(const NamedImage image, named_image(call));
+  Json body = call.fields();
+  body["repository"] = image.repository;
+  body["reference"] = image.reference;
+  if (promotes) {
+    HANSA_RETURN_IF_ERROR(call.check_no_host("TARGET"));
+    const std::string target = call.text("TARGET");
+    body["toRepository"] = target.substr(0, target.find(':'));
+    if (!image.is_digest) body["tag"] = image.reference;
+    if (target.contains(':')) body["tag"] = target.substr(target.find(':') + 1);
+  }
+  return call.show({.method = "POST", .path = images::copies_path, .body = std::move(body)},
+                   [promotes](const Json& copy) { print_image_copy(copy, promotes); });
+}
+
+// `expected` is the number of manifests in the preview, or 0 for the preview itself.
+Result<Json> sum_of_deletion_steps(Call& call, Json body, std::uint64_t expected) {
+  Json sums = {{"names", Json::array()}};
+  ProgressBar bar;
+  const auto add = [&](const Json& step) {
+    for (const char* field : {"repositories", "manifests", "tags", "bytes"})
+      sums[field] = json_number(sums, field) + json_number(step, field);
+    for (const char* field : {"dryRun", "keepContentSeconds", "warning"}) {
+      if (step.contains(field)) sums[field] = step[field];
+    }
+    for (const std::string& name : json_strings(step, "names")) {
+      if (sums["names"].size() < images::max_previewed_names) sums["names"].push_back(name);
+    }
+    if (!step.contains("next")) return true;
+    const std::uint64_t done = json_number(sums, "manifests");
+    if (expected == 0) {
+      bar.show(0, fmt::format("checked {} manifests", done));
+    } else {
+      bar.show(std::min(1.0, static_cast<double>(done) / static_cast<double>(expected)),
+               fmt::format("deleted {} of {} manifests", done, expected));
+    }
+    return true;
+  };
+  HANSA_RETURN_IF_ERROR(
+      call.for_each_page({.method = "POST", .path = images::deletions_path, .body = std::move(body)}, add));
+  return sums;
+}
+
+// Previews the deletion that `what` names and, with --confirm, carries it out. Returns the sums of all its steps.
+Result<Json> run_deletion(Call& call, const Json& what) {
+  Json dry_run = what;
+  dry_run["dryRun"] = true;
+  HANSA_TRY(Json preview, sum_of_deletion_steps(call, std::move(dry_run), 0));
+  if (!call.has("--confirm")) return preview;
+  auto sums = sum_of_deletion_steps(call, what, json_number(preview, "manifests"));
+  if (!sums) return std::move(sums).error().with_context("the deletion has stopped, and the same command resumes it");
+  for (const char* field : {"bytes", "names"}) (*sums)[field] = preview[field];
+  return sums;
+}
+
+void print_deletion(const Json& sums) {
+  const bool dry_run = json_flag(sums, "dryRun");
+  const std::uint64_t repositories = json_number(sums, "repositories");
+  print_line(fmt::format("{} {}{} and {} (up to {})", dry_run ? "would delete" : "deleted",
+                         repositories == 0 ? "" : format_count(repositories, "repository", "repositories") + " with ",
+                         format_count(json_number(sums, "manifests"), "manifest", "manifests"),
+                         format_count(json_number(sums, "tags"), "tag", "tags"),
+                         format_size(json_number(sums, "bytes"))));
+  if (const Json& names = json_member(sums, "names"); !names.empty()) print_line("including: " + plain_cell(names));
+  const std::chrono::seconds kept_for(json_number(sums, "keepContentSeconds"));
+  print_line(kept_for.count() == 0
+                 ? "This cannot be undone."
+                 : "`hansa history restore` can undo this for up to " + format_duration(kept_for) + ".");
+  if (sums.contains("warning")) print_line("warning: " + json_string(sums, "warning"));
+  if (dry_run) print_line("Nothing was deleted; add --confirm to delete.");
+}
+
+Result<void> show_deletion(Call& call, const Json& what) {
+  HANSA_TRY(const Json sums, run_deletion(call, what));
+  call.print(sums, print_deletion);
+  return {};
+}
+
+Result<void> delete_with_repositories(const Handler& delete_empty, Call& call) {
+  if (!call.has("--with-repositories")) return delete_empty(call);
+  HANSA_TRY(Json sums, run_deletion(call, {{"namespace", call.text("NAME")}}));
+  if (call.has("--purge")) sums["keepContentSeconds"] = 0U;
+  if (!call.has("--confirm") || !call.json()) call.print(sums, print_deletion);
+  return call.has("--confirm") ? delete_empty(call) : Result<void>();
+}
+
+void extend_namespaces_delete(Commands& commands) {
+  Command& verb = *std::ranges::find(commands.find("namespaces").verbs, "delete", &Command::name);
+  verb.with({flag("--with-repositories", "Delete its repositories first; without --confirm, only show them"),
+             flag("--confirm", "Carry out --with-repositories")});
+  verb.handler = std::bind_front(delete_with_repositories, verb.handler);
+}
+
+}  // namespace
+
+void add_images_commands(Commands& commands) {
+  extend_namespaces_delete(commands);
+  const Option image = argument("IMAGE", "REPOSITORY:TAG or REPOSITORY@DIGEST");
+  const Option confirm = flag("--confirm", "Delete; without it, only show what would be deleted");
+  const Options copying = {flag("--replace", "Also if the tag points to another image").field("replace"),
+                           flag("--dry-run", "Change nothing").field("dryRun")};
+  Command& command = commands.add(Topic::images, "images", "Tag, promote and delete images").details(images_help);
+  command.verb("tag", "Add a tag to an image", {image, argument("TAG", "The new tag").field("tag")})
+      .with(copying)
+      .anywhere(std::bind_front(copy_named_image, false));
+  command.verb("promote", "Copy an image with its platforms and attachments to another repository")
+      .with({image, argument("TARGET", "REPOSITORY, or REPOSITORY:TAG for another tag")})
+      .with(copying)
+      .anywhere(std::bind_front(copy_named_image, true));
+  command.verb("delete", "Delete an image with its tags, platforms and attachments", {image, confirm})
+      .anywhere([](Call& call) -> Result<void> {
+        HANSA_TRY(const NamedImage named, named_image(call));
+        return show_deletion(call,
+                             {{"repository", named.repository}, {named.is_digest ? "digest" : "tag", named.reference}});
+      });
+  commands.add(Topic::images, "repositories", "Delete repositories")
+      .verb("delete", "Delete a repository with all its images and its description")
+      .with({argument("REPOSITORY", "Full name of the repository").field("repository"), confirm})
+      .anywhere([](Call& call) -> Result<void> {
+        HANSA_RETURN_IF_ERROR(call.check_no_host("REPOSITORY"));
+        return show_deletion(call, call.fields());
+      });
+}
+
+}  // namespace hansa::cli

@@ -1,0 +1,15 @@
+"""The commands `images` and `repositories`."""
+from command_rows import Row
+
+
+def push_build(site, name):
+    site.push(name, '1')
+
+
+ROWS = [
+    Row('images tag {name}:1 stable', before=push_build, shows=':stable has'),
+    Row('images promote {name}:1 prod/{name}', shows='promoted 1 manifest'),
+    Row('images delete {name}:1 --confirm', code=1, shows='several tags'),
+    Row('images delete prod/{name}:1 --confirm', shows='deleted 1 manifest'),
+    Row('repositories delete {name} --confirm', shows='cannot be undone'),
+]

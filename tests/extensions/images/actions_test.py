@@ -1,0 +1,296 @@
+"""Tests adding tags, promotions, the deletion of images, repositories and namespaces, and the lists of a team."""
+import concurrent.futures
+import contextlib
+import json
+import os
+import pathlib
+import re
+import tempfile
+
+import pytest
+
+import event_sinks
+import hansa_testing as ht
+import login_testing as lt
+import mirror_testing as mt
+import namespace_testing as nt
+import policy_testing as pt
+
+COPIES, DELETIONS = '/v2/_hansa/copies', '/v2/_hansa/deletions'
+MEMBERS = {'owner': 'owner', 'writer': 'writer', 'reader': 'reader'}
+OWNER, WRITER, READER = map(nt.password_of, MEMBERS)
+IMMUTABLE = [{'repositories': ['**'], 'immutableTags': ['^v']}]
+
+
+def digest(manifest):
+    return pt.describe(manifest)['digest']
+
+
+def signature_tag(manifest):
+    return digest(manifest).replace(':', '-') + '.sig'
+
+
+def put(client, repository, tag, manifest):
+    response = pt.put(client, repository, tag, manifest)
+    assert response.status == 201, response.body
+    return manifest
+
+
+def push(client, repository, tag=None, size=20, **more):
+    return put(client, repository, tag, pt.stage(client, repository, os.urandom(size), **more))
+
+
+def push_signed(client, repository, tag, size=20):
+    """Returns an index, its two platforms, its signature in cosign's tag, and a referrer of the first platform."""
+    platforms = [push(client, repository, size=size) for _ in range(2)]
+    index = put(client, repository, tag, pt.index_of(*platforms))
+    return [index, *platforms, push(client, repository, signature_tag(index)),
+            push(client, repository, subject=pt.describe(platforms[0]))]
+
+
+def pullable(client, repository, manifests):
+    def is_whole(manifest):
+        paths = [f'manifests/{digest(manifest)}', *(f'blobs/{one["digest"]}' for one in manifest.get('layers', []))]
+        return all(client.request('GET', f'/v2/{repository}/{path}').status == 200 for path in paths)
+    return list(map(is_whole, manifests))
+
+
+class AnyDeployment:
+    kind = None
+
+    @classmethod
+    def setUpClass(cls):
+        stack = cls.enterClassContext(contextlib.ExitStack())
+        home = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix='hansa-test-')))
+        ht.htpasswd(home / 'users', {name: f'{name}-secret' for name in MEMBERS})
+        cls.events = stack.enter_context(event_sinks.HttpReceiver().start())
+        config = event_sinks.config(cls.events.sink())
+        ht.merge(config, {'http': {'auth': {'htpasswd': {'path': str(home / 'users')}, 'localUsers': True, 'apikey': True}},
+                          'extensions': {'search': {'enable': True}, 'trust': {'enable': True, 'cosign': True}}})
+        cls.registry = mt.Deployment(stack, home / 'registry', cls.kind, config)
+        nt.create_root(cls.registry.config_files[0])
+        cls.url = cls.registry.urls[-1]
+
+    def team(self, name, **fields):
+        nt.create_namespace(self.url, name, MEMBERS, **fields)
+        return self.enterContext(contextlib.closing(nt.Client(self.registry.urls[0], OWNER)))
+
+    def hansa(self, line):
+        return ht.run(ht.BINARY, *line.split(), self.registry.config_files[-1]).stdout
+
+    def post(self, status, path, who, body):
+        response = nt.call(self.url, 'POST', path, body, who)
+        self.assertEqual(response.status, status, response.body)
+        return response.json
+
+    def copy(self, status, image, who=WRITER, **fields):
+        repository, reference = image.split(':', 1)
+        return self.post(status, COPIES, who, {'repository': repository, 'reference': reference, **fields})
+
+    def delete(self, status, who=OWNER, **fields):
+        return self.post(status, DELETIONS, who, fields)
+
+    def repositories(self, name):
+        return [one['name'] for one in nt.ok(self.url, 'GET', f'{nt.NAMESPACES}/{name}/repositories')['repositories']]
+
+    def activity(self, repository):
+        return nt.ok(self.url, 'GET', f'/v2/_hansa/activity?repository={repository}')['entries']
+
+    def test_a_tag_is_added_and_moves_only_on_request(self):
+        client = self.team('tags', rules=IMMUTABLE)
+        first, _ = push(client, 'tags/app', 'b10'), push(client, 'tags/app', 'b9')
+        self.copy(403, 'tags/app:b10', READER, tag='v1')
+        for _ in range(2):
+            self.hansa(f'images tag tags/app@{digest(first)[:19]} v1')
+        self.copy(403, 'tags/app:b9', tag='v1', replace=True, dryRun=True)
+        self.copy(409, 'tags/app:b10', tag='b9')
+        self.assertTrue(self.copy(200, 'tags/app:b10', tag='b9', replace=True)['replaced'])
+        for query in (f'digest={digest(first)}', 'names=v1,b10,absent,b9'):
+            tags = nt.ok(self.url, 'GET', f'/v2/_hansa/tags?repository=tags/app&{query}', None, READER)['tags']
+            self.assertEqual([(one['name'], one['immutable']) for one in tags], [('b9', False), ('b10', False), ('v1', True)])
+
+    def test_a_promotion_brings_all_parts_before_the_tag_and_keeps_the_signatures_of_the_target(self):
+        client, _ = self.team('dev'), self.team('prod')
+        image = push_signed(client, 'dev/app', 'b1')
+        self.assertIn('3 manifests and 2 attachments', self.hansa('images promote dev/app:b1 prod/app --dry-run'))
+        self.assertEqual(self.repositories('prod'), [])
+        self.copy(200, 'dev/app:b1', toRepository='prod/app', tag='v1')
+        self.assertEqual(pullable(client, 'prod/app', image), [True] * 5)
+        last = self.activity('prod/app')[0]
+        self.assertEqual((last['user'], last['changes'][0]['tags']), ('writer', ['v1']))
+        ht.wait_for(lambda: "'v1'" in str(self.events.changes('prod/app')), 60, 'the event of the tag')
+        own = push(client, 'prod/app', signature_tag(image[0]))
+        for _ in range(2):
+            self.hansa('images promote dev/app:b1 prod/app:v1')
+        merged = nt.ok(self.url, 'GET', f'/v2/prod/app/manifests/{signature_tag(image[0])}')
+        self.assertEqual(merged['layers'], own['layers'] + image[3]['layers'])
+
+    def test_a_refused_promotion_writes_nothing(self):
+        client = self.team('from', rules=[{'repositories': ['checked'], 'requireSignature': True}])
+        self.team('to', quota={'maxBytes': 100_000})
+        push(client, 'from/checked', '1')
+        push(client, 'from/app', 'small')
+        push_signed(client, 'from/app', 'large', 60_000)
+        key = nt.ok(self.url, 'POST', '/zot/auth/apikey', {'scopes': ['repository:to/app:pull,push']}, OWNER)['apiKey']
+        robots = [nt.create_robot(self.url, name, 'ci', 'writer') for name in ('from', 'to')]
+        for dry_run in (True, False):
+            target = {'toRepository': 'to/app', 'tag': '1', 'dryRun': dry_run}
+            for who in (READER, lt.basic('owner', key), *robots):
+                self.copy(403, 'from/app:small', who, **target)
+            self.assertIn('signature', str(self.copy(403, 'from/checked:1', **target)))
+            self.copy(413, 'from/app:large', **target)
+        self.assertEqual(self.repositories('to'), [])
+
+    def test_the_command_in_the_refusal_of_a_quota_makes_space_at_once(self):
+        client = self.team('full', quota={'maxBytes': 100_000})
+        image = push_signed(client, 'full/app', 'old', 40_000)
+        new = pt.stage(client, 'full/app', os.urandom(80_000))
+        advice = re.search('`hansa (images .*?)`', pt.put(client, 'full/app', 'new', new).body.decode())[1]
+        self.hansa(advice.replace('REPOSITORY:TAG', 'full/app:old'))
+        put(client, 'full/app', 'new', new)
+        self.hansa(advice.replace('REPOSITORY:TAG', 'full/app:new'))
+        self.hansa('history restore full/app:old')
+        self.assertEqual(pullable(client, 'full/app', image), [True] * 5)
+
+    def test_an_untagged_image_goes_without_what_others_need(self):
+        client = self.team('loose')
+        image = push_signed(client, 'loose/app', 'latest', 5000)
+        named = {'repository': 'loose/app', 'digest': digest(image[0]), 'untagged': True}
+        self.delete(409, **named)
+        put(client, 'loose/app', 'latest', pt.index_of(image[1]))
+        [listed] = nt.ok(self.url, 'GET', '/v2/_hansa/untagged?repository=loose/app')['images']
+        self.assertEqual(listed['size'], sum(pt.describe(one)['size'] for one in image[:3]) + 10_002)
+        self.delete(403, WRITER, dryRun=True, **named)
+        self.delete(409, repository='loose/app', digest=digest(image[1]))
+        for mistake in ({'digest': ''}, {'digest': None}, {'tag': ''}, {'untagged': True}, {'last': '1,1,other,'}):
+            self.delete(400, repository='loose/app', **mistake)
+        self.assertEqual([self.delete(200, dryRun=dry_run, **named)['manifests'] for dry_run in (True, False)], [3, 3])
+        self.assertEqual(pullable(client, 'loose/app', image), [False, True, False, False, True])
+        self.copy(200, 'loose/app:latest', tag='other')
+        self.delete(409, repository='loose/app', tag='other')
+
+    def test_a_deleted_repository_leaves_the_lists_and_the_history_restores_it(self):
+        client = self.team('web')
+        image = [*push_signed(client, 'web/app', '1'), push(client, 'web/app')]
+        image.append(put(client, 'web/app', None, pt.index_of(image[-1]) | {'subject': pt.describe(image[-1])}))
+        pt.put(client, 'web/app', None, image[0], '?tag=' + ','.join(f't{i}' for i in range(100)))
+        client.push_blob('web/app', b'loose')
+        push(client, 'web/app/below', '1')
+        before = self.activity('web/app/below')[0]['time']
+        self.hansa('namespaces describe web/app Shop')
+        self.assertIn('would delete 1 repository with 7 manifests and 101 tags', self.hansa('repositories delete web/app'))
+        self.assertIn('deleted 1 repository with 7 manifests and 101 tags', self.hansa('repositories delete web/app --confirm'))
+        self.assertEqual(self.repositories('web'), ['web/app/below'])
+        self.delete(404, repository='web/app')
+        self.hansa(f'history restore web/app --to {before}')
+        self.assertEqual(pullable(client, 'web/app', image), [True] * 7)
+
+    def test_a_namespace_goes_whole_or_not_at_all(self):
+        client = self.team('old', rules=IMMUTABLE)
+        for repository, tag in (('old', '1'), ('old/a', '1'), ('old/z', 'v1')):
+            push(client, repository, tag)
+        neighbour = push(client, 'old-2/a', '1')
+        self.assertIn('--with-repositories', nt.call(self.url, 'DELETE', nt.NAMESPACES + '/old').body.decode())
+        self.assertIn('old/z:v1 is immutable', str(self.delete(403, nt.ROOT, namespace='old')))
+        version = nt.ok(self.url, 'GET', nt.NAMESPACES + '/old')['version']
+        nt.ok(self.url, 'PATCH', nt.NAMESPACES + '/old', {'rules': None, 'version': version})
+        self.delete(403, namespace='old')
+        self.assertIn('3 repositories with 3 manifests', self.hansa('namespaces delete old --with-repositories'))
+        self.assertIn('deleted old', self.hansa('namespaces delete old --with-repositories --confirm'))
+        self.assertEqual((self.repositories('old'), pullable(client, 'old-2/a', [neighbour])), ([], [True]))
+
+    def test_a_large_deletion_takes_steps_stops_at_a_push_and_resumes(self):
+        client, count = self.team('big'), int(os.environ.get('HANSA_DELETED_IMAGES', 520))
+        base = pt.stage(client, 'big/app')
+
+        def fill(first):
+            with contextlib.closing(nt.Client(self.url, OWNER)) as own:
+                for i in range(first, count, 8):
+                    put(own, 'big/app', f'b{i}', base | {'annotations': {'build': str(i)}})
+
+        def take_steps_until(is_enough, last):
+            deleted = 0
+            while True:
+                response = nt.call(self.url, 'POST', DELETIONS, {'repository': 'big/app'} | last, OWNER)
+                deleted += response.json.get('manifests', 0)
+                last = {'last': response.json.get('next')}
+                if response.status != 200 or is_enough(deleted):
+                    return response.status, deleted, last
+
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(fill, range(8)))
+        _, deleted, last = take_steps_until(bool, {})
+        self.assertIn(deleted, range(1, count))
+        client = self.enterContext(contextlib.closing(nt.Client(self.url, OWNER)))
+        late = push(client, 'big/app', 'late')
+        self.assertEqual(take_steps_until(lambda _: False, last)[0], 409)
+        self.assertEqual(pullable(nt.Client(self.url), 'big/app', [late]), [True])
+        self.hansa('repositories delete big/app --confirm')
+        self.assertEqual(self.repositories('big'), [])
+
+    def test_lists_sort_tags_naturally_and_show_the_use_of_a_namespaces_repositories(self):
+        def search(query):
+            headers = READER | {'Content-Type': 'application/json'}
+            [found] = nt.ok(self.url, 'POST', '/v2/_zot/ext/search', {'query': '{%s}' % query}, headers)['data'].values()
+            return found
+
+        def repositories(order, text=''):
+            return search('GlobalSearch(query: "%s", filter: {Namespace: "list"}, requestedPage: {sortBy: %s})'
+                          '{Repos {Name LastPushTimestamp LastPullTimestamp}}' % (text, order))['Repos']
+
+        client, tags = self.team('list'), ['1.9', '1.10', '02', '10', 'v2', 'v2-b', 'v10']
+        for repository, tag in (('list/z', None), ('list-2/a', '1'), ('list/b', '1'), *(('list/a', tag) for tag in tags)):
+            push(client, repository, tag)
+        client.expect(200, 'GET', '/v2/list/b/manifests/1')
+        ht.wait_for(lambda: [one['Name'] for one in repositories('PULL_TIME')] == ['list/b', 'list/a', 'list/z'], 90, 'the pull')
+        [used] = repositories('SIZE', 'b')
+        self.assertTrue(used['LastPushTimestamp'] and used['LastPullTimestamp'])
+        for order, expected in (('NATURAL_ASC', tags), ('NATURAL_DSC', tags[::-1])):
+            for narrowed in ('', 'filter: {Kind: "image"},'):
+                found = search('Tags(repo: "list/a", %s requestedPage: {sortBy: %s}) {Results {Tag}}' % (narrowed, order))
+                self.assertEqual([one['Tag'] for one in found['Results']], expected)
+
+
+class OneNode(AnyDeployment, ht.TestCase):
+    kind = 'single'
+
+
+@pytest.mark.nightly
+class OnDisks(AnyDeployment, ht.TestCase):
+    kind = 'disks'
+
+
+@pytest.mark.nightly
+class OnABucket(AnyDeployment, ht.TestCase):
+    kind = 'bucket'
+
+
+class OtherSettings(ht.TestCase):
+    def test_a_promotion_fetches_what_a_mirror_lacks_and_copies_between_stores(self):
+        upstream = self.server('upstream')
+        image = push_signed(upstream, 'hub/app', '1')
+        mirror = {'urls': [f'http://127.0.0.1:{upstream.port}'], 'onDemand': True, 'content': [{'prefix': 'hub/**'}]}
+        server = self.server(config={'extensions': {'sync': {'registries': [mirror]}},
+                                     'storage': {'subPaths': {'/far': {'rootDirectory': str(self.directory / 'far')}}}})
+        for source, target in (('hub/app', 'near/app'), ('near/app', 'far/app')):
+            ht.run(ht.BINARY, 'images', 'promote', f'{source}:1', target, server.config_file)
+            self.assertEqual(pullable(server, target, image), [True] * 5)
+
+    def test_the_preview_warns_of_a_deletion_that_fills_the_history(self):
+        server = self.server(config={'extensions': {'history': {'keepContentFor': '1h', 'maxKeptChanges': 100}}})
+        image = push(server, 'app')
+        pt.put(server, 'app', None, image, '?tag=' + ','.join(f't{i}' for i in range(100)))
+        preview = ht.run(ht.BINARY, 'repositories', 'delete', 'app', server.config_file).stdout
+        ht.run(ht.BINARY, 'repositories', 'delete', 'app', '--confirm', server.config_file)
+        ht.run(ht.BINARY, *re.search('warning: .*`hansa (.*)`', preview)[1].split(), server.config_file)
+        push(server, 'app', '1')
+
+    def test_conditions_see_each_tag(self):
+        condition = {'expression': 'req.action == "read" || req.reference != "prod"', 'message': 'not prod'}
+        grant = {'users': ['ann'], 'actions': ['read', 'create', 'update'], 'conditions': [condition]}
+        server = self.server(users={'ann': 'secret'},
+                             config={'http': {'accessControl': {'repositories': {'**': {'policies': [grant]}}}}})
+        server.push_image('app', '1', user='ann:secret')
+        for tag, status in (('prod', 403), ('test', 200)):
+            body = json.dumps({'repository': 'app', 'reference': '1', 'toRepository': 'other', 'tag': tag})
+            self.assertEqual(server.request('POST', COPIES, body, user='ann:secret').status, status)
