@@ -10,7 +10,7 @@ from bulk_load import LARGE, NAMESPACES, SMALL
 PAGE = 20  # A registry with 1,000 images fills a page of this size in every list.
 STATE = ('SignatureInfo {Status KeyName Reason} '
          'Vulnerabilities {Status Count CriticalCount HighCount MediumCount LowCount UnknownCount}')
-REPOSITORY = ('Name Description LastUpdated Size TagCount DownloadCount StarCount IsPublic Platforms {Os Arch} '
+REPOSITORY = ('Name Description LastUpdated Size TagCount DownloadCount StarCount Platforms {Os Arch} '
               f'NewestImage {{Tag Kind ArtifactType Description {STATE}}}')
 IMAGE = (f'RepoName Tag Digest Kind ArtifactType Size DownloadCount TaggedTimestamp TaggedBy {STATE} '
          'LastPullTimestamp Manifests {Digest Size Platform {Os Arch}}')
@@ -50,7 +50,7 @@ def groups(image, other):
         'list: repositories': [f'/v2/_catalog?n={PAGE}&last={SMALL}'],
         'list: referrers': [referrers],
         'page: home': [TOTALS, search('', 'UPDATE_TIME'), search('', 'DOWNLOADS'), search('', 'DOWNLOADS', 'IsBookmarked: true')],
-        'page: explore': [search('', 'ALPHABETIC_ASC')],
+        'page: explore': [search('', 'NATURAL_ASC')],
         'page: explore by name': [search('app-00001', 'RELEVANCE')],
         'page: explore by platform': [search('', 'UPDATE_TIME', 'Os: ["linux"], Arch: ["amd64"]')],
         'page: explore by tag': [search(f':{image.tag[:12]}', 'RELEVANCE')],

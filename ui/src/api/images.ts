@@ -17,6 +17,8 @@ export interface CopyResult {
   replaced: string | null;
   manifests: number;
   attachments: number;
+  /** The platforms that the source lacks. */
+  missing: number;
   bytes: number;
 }
 
@@ -31,6 +33,8 @@ export interface Deletion {
   /** Some repositories of a namespace, or else some tags. */
   names: string[];
   keepContentSeconds: number;
+  /** Says that the deletion would fill the history. */
+  warning?: string;
 }
 
 const changeTimeoutMs = 300_000;
@@ -57,6 +61,7 @@ export async function deleteImages(
     for (const key of ['repositories', 'manifests', 'tags', 'bytes'] as const) total[key] += page[key];
     total.names = [...new Set([...total.names, ...page.names])].slice(0, maxShownNames);
     total.keepContentSeconds = Math.min(total.keepContentSeconds, page.keepContentSeconds);
+    total.warning ??= page.warning;
     onProgress?.(total.manifests);
     last = page.next;
   } while (last);

@@ -53,7 +53,6 @@ export interface RepositorySummary {
   TagCount: number;
   DownloadCount: number;
   StarCount: number;
-  IsPublic: boolean;
   Platforms: Platform[] | null;
   NewestImage: {
     Tag: string;
@@ -131,7 +130,7 @@ interface Paginated<T> {
 
 const signatureFields = 'SignatureInfo { Status KeyName Reason }';
 const scanFields = 'Status Count CriticalCount HighCount MediumCount LowCount UnknownCount';
-const repositoryFields = `Name Description LastUpdated Size TagCount DownloadCount StarCount IsPublic Platforms { Os Arch }
+const repositoryFields = `Name Description LastUpdated Size TagCount DownloadCount StarCount Platforms { Os Arch }
   NewestImage { Tag Kind ArtifactType Description ${signatureFields} Vulnerabilities { ${scanFields} } }`;
 export const imageFields = `RepoName Tag Digest Kind ArtifactType Size DownloadCount TaggedTimestamp TaggedBy
   LastPullTimestamp ${signatureFields} Manifests { Digest Size Platform { Os Arch } } Vulnerabilities { ${scanFields} }`;

@@ -7,9 +7,10 @@ import { ConfirmDialog } from './Dialog';
 import { verbatim } from './Form';
 import { Loading, Notice } from './states';
 import { toast } from './Toasts';
+import { WithCode } from './WithCode';
 
 function Extent({ deletion, ofNamespace }: { deletion: Deletion; ofNamespace: boolean }) {
-  const { repositories, manifests, tags, bytes, names, keepContentSeconds } = deletion;
+  const { repositories, manifests, tags, bytes, names, keepContentSeconds, warning } = deletion;
   if (manifests === 0 && names.length === 0) return <p>It has no images.</p>;
   const unnamed = (ofNamespace ? repositories : tags) - names.length;
   return (
@@ -32,6 +33,11 @@ function Extent({ deletion, ofNamespace }: { deletion: Deletion; ofNamespace: bo
           ))}
           {unnamed > 0 && <li class="chip">and {numberText(unnamed)} more</li>}
         </ul>
+      )}
+      {warning && (
+        <Notice tone="warn">
+          <WithCode text={sentence(warning)} />
+        </Notice>
       )}
       {keepContentSeconds === 0 ? (
         <Notice tone="warn">The history keeps no images here, so this cannot be undone.</Notice>

@@ -58,11 +58,6 @@ function RepositoryRow({ repository }: { repository: RepositorySummary }) {
           <Link to={paths.repository(repository.Name)}>
             <RepositoryName name={repository.Name} />
           </Link>
-          {!repository.IsPublic && (
-            <span class="count quiet" role="img" aria-label="Not public" title="Not public">
-              <Icon name="lock" />
-            </span>
-          )}
           {newest && <SignatureBadge signatures={newest.SignatureInfo} />}
         </div>
         {description && <p class="row-description">{description}</p>}

@@ -25,7 +25,7 @@ const imageOrders: Orders = {
   pulls: { label: 'Most pulled', sortBy: 'DOWNLOADS' },
   size: { label: 'Largest', sortBy: 'SIZE' },
   severity: { label: 'Most vulnerable', sortBy: 'SEVERITY' },
-  name: { label: 'Name', sortBy: 'ALPHABETIC_ASC' },
+  name: { label: 'Name', sortBy: 'NATURAL_ASC' },
 };
 const repositoryOrders: Orders = { ...imageOrders, stars: { label: 'Most starred', sortBy: 'STARS' } };
 

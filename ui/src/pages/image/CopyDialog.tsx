@@ -67,6 +67,9 @@ export function CopyDialog({ image, promotes, onClose }: Props) {
           {sizeText(shown.bytes)} to <strong>{nameOf(shown)}</strong>.
         </p>
       )}
+      {shown && shown.missing > 0 && (
+        <Notice tone="warn">The image lacks {counted(shown.missing, 'platform')}, and so will its copy.</Notice>
+      )}
       {shown?.replaced && (
         <Notice tone="warn">
           {nameOf(shown)} exists. It would move from <code>{shortDigest(shown.replaced)}</code> to{' '}

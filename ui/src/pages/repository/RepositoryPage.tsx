@@ -105,7 +105,7 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
           </h1>
           {description && <p class="subtitle">{description}</p>}
         </div>
-        {(namespace || !repository.IsPublic) && <VisibilityBadge visibility={namespace?.visibility ?? 'private'} />}
+        {namespace && <VisibilityBadge visibility={namespace.visibility} />}
         <Marks repository={repository} />
       </div>
       {lastPushed && (
