@@ -139,6 +139,31 @@ TEST_F(LargeTable, SkippingChunksChangesNoPage) {
   }
 }
 
+TEST_F(LargeTable, NamespaceAcrossChunksHasExactlyItsRepositories) {
+  constexpr std::uint32_t inside = 5000;
+  Table::Changes changes;
+  for (std::uint32_t i = 0; i < inside; ++i) {
+    auto entry = std::make_shared<RepositoryEntry>();
+    entry->name = "r5/app" + std::to_string(i);
+    entry->id = static_cast<std::uint32_t>(count) + i;
+    entry->size = count + i;
+    entry->tags = i == 2222 ? 0 : 1;
+    changes[entry->name] = entry;
+  }
+  table = table.with(changes);
+  const auto list = [this](const char* name, const char* text) {
+    RepositoryQuery query{.text = text, .page = {.limit = 1, .sort = Sort::size}};
+    query.filter.name_space = name;
+    ReadSet readable(caller, cache, budget);
+    return select_repositories(table, readable, query, {}).value();
+  };
+  EXPECT_EQ(list("r5", "").total, inside + 1);  // The repository r5 belongs to it too.
+  EXPECT_EQ(list("r5", "").items.at(0).repository->name, "r5/app4999");
+  EXPECT_EQ(list("r5", "app2222").total, 1U);
+  EXPECT_EQ(list("r6", "").total, 1U);
+  EXPECT_EQ(list("a", "").total + list("z", "").total, 0U);
+}
+
 TEST_F(LargeTable, TextFindsNamesAndDescriptionsInAnyChunk) {
   ReadSet readable(caller, cache, budget);
   const auto page = select_repositories(table, readable, {.text = "r999"}, {}, {"r2", "r5000"}).value();

@@ -7,6 +7,7 @@
 #include <cstring>
 #include <limits>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "extensions/search/image_tree.h"
@@ -196,11 +197,12 @@ std::string_view last_segment(std::string_view path) {
   return path.substr(path.rfind('/') + 1);  // Without a slash, this starts at 0.
 }
 
+using ChunkRange = std::span<const std::shared_ptr<const Table::Chunk>>;
 using SkippedChunks = std::vector<std::optional<std::size_t>>;  // The matches of each chunk that need not be visited.
 
 // Skips the chunks that have no match among the first `needed`. A chunk has none if `needed` others each have a better
 // repository. REQUIRES: the query has no text, and its filter names no marks.
-SkippedChunks chunks_beyond_page(const Table& table, const ReadSet& readable, const RepositoryQuery& query,
+SkippedChunks chunks_beyond_page(ChunkRange chunks, const ReadSet& readable, const RepositoryQuery& query,
                                  std::size_t needed) {
   struct Ranked {
     std::int64_t best_key = std::numeric_limits<std::int64_t>::max();
@@ -210,10 +212,10 @@ SkippedChunks chunks_beyond_page(const Table& table, const ReadSet& readable, co
     auto operator<=>(const Ranked&) const = default;
   };
   const Sort sort = query.page.sort;
-  SkippedChunks skipped(table.chunks().size());
+  SkippedChunks skipped(chunks.size());
   std::vector<Ranked> ranked;
   for (std::size_t i = 0; i < skipped.size(); ++i) {
-    const ChunkSummary& summary = table.chunks()[i]->summary();
+    const ChunkSummary& summary = chunks[i]->summary();
     Ranked one{.tie_breaker = reverses_names(sort) ? ~i : i, .chunk = i};
     for (const ChunkSummary::Group& group : summary.groups) {
       if (!accepts_repository(query.filter, group.greatest, {})) continue;
@@ -230,11 +232,10 @@ SkippedChunks chunks_beyond_page(const Table& table, const ReadSet& readable, co
 }
 
 // Every name that rank_of() accepts contains the last segment of the text.
-SkippedChunks chunks_without_text(const Table& table, std::string_view text,
-                                  const std::vector<std::string>& described) {
+SkippedChunks chunks_without_text(ChunkRange chunks, std::string_view text, const std::vector<std::string>& described) {
   const std::string_view part = last_segment(text);
   SkippedChunks skipped;
-  for (const auto& chunk : table.chunks()) {
+  for (const auto& chunk : chunks) {
     const std::string& names = chunk->summary().names;
     const auto next = std::ranges::lower_bound(described, chunk->entries.front()->name);
     // memmem() is several times faster than std::string::find() if the first character is frequent.
@@ -243,6 +244,16 @@ SkippedChunks chunks_without_text(const Table& table, std::string_view text,
     skipped.push_back(may_match ? std::nullopt : std::optional<std::size_t>(0));
   }
   return skipped;
+}
+
+// Returns the chunks that may have names with `prefix`. Only the first and the last can have other names too.
+ChunkRange chunks_with_prefix(ChunkRange chunks, const std::string& prefix) {
+  const auto first =
+      std::ranges::partition_point(chunks, [&](const auto& one) { return one->entries.back()->name < prefix; });
+  const auto is_not_beyond = [&](const auto& one) {
+    return one->entries.front()->name.compare(0, prefix.size(), prefix) <= 0;
+  };
+  return {first, std::partition_point(first, chunks.end(), is_not_beyond)};
 }
 
 std::optional<int> weighted_position(std::string_view part, std::string_view text, int weight) {
@@ -284,29 +295,41 @@ Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, c
     page.add(sort == Sort::relevance ? *rank : repository_key(sort, repository), {.repository = &repository});
   };
   const Filter& filter = query.filter;
-  if (!filter.name_space.empty()) {
+  const bool in_namespace = !filter.name_space.empty();
+  const auto add_chunks = [&](ChunkRange chunks) {
+    SkippedChunks skipped(chunks.size());
+    if (!query.text.empty()) {
+      skipped = chunks_without_text(chunks, query.text, described);
+    } else if (!filter.starred.has_value() && !filter.bookmarked.has_value()) {
+      skipped = chunks_beyond_page(chunks, readable, query, page.needed());
+    }
+    for (std::size_t i = 0; i < chunks.size(); ++i) {
+      // A summary omits the repositories without tags, which a namespace lists.
+      if (skipped[i] && (!in_namespace || chunks[i]->summary().ids.size() == chunks[i]->entries.size())) {
+        page.skip(*skipped[i]);
+      } else {
+        chunks[i]->for_each(add);
+      }
+    }
+  };
+  if (in_namespace) {
     if (const RepositoryEntry* own = table.find(filter.name_space)) add(*own);
-    for (const RepositoryEntry* repository : table.starting_with(filter.name_space + "/")) add(*repository);
-    return std::move(page).finish(readable);
-  }
-  if (filter.starred == true || filter.bookmarked == true) {
+    const std::string prefix = filter.name_space + "/";
+    const auto add_if_inside = [&](const RepositoryEntry& repository) {
+      if (repository.name.starts_with(prefix)) add(repository);
+    };
+    const ChunkRange chunks = chunks_with_prefix(table.chunks(), prefix);
+    if (!chunks.empty()) chunks.front()->for_each(add_if_inside);
+    if (chunks.size() > 1) {
+      add_chunks(chunks.subspan(1, chunks.size() - 2));
+      chunks.back()->for_each(add_if_inside);
+    }
+  } else if (filter.starred == true || filter.bookmarked == true) {
     for (const std::string& name : filter.starred == true ? marks.stars : marks.bookmarks) {
       if (const RepositoryEntry* repository = table.find(name)) add(*repository);
     }
-    return std::move(page).finish(readable);
-  }
-  SkippedChunks skipped(table.chunks().size());
-  if (!query.text.empty()) {
-    skipped = chunks_without_text(table, query.text, described);
-  } else if (!filter.starred.has_value() && !filter.bookmarked.has_value()) {
-    skipped = chunks_beyond_page(table, readable, query, page.needed());
-  }
-  for (std::size_t i = 0; i < skipped.size(); ++i) {
-    if (skipped[i]) {
-      page.skip(*skipped[i]);
-    } else {
-      table.chunks()[i]->for_each(add);
-    }
+  } else {
+    add_chunks(table.chunks());
   }
   return std::move(page).finish(readable);
 }

@@ -73,18 +73,6 @@ const RepositoryEntry* Table::find(std::string_view name) const {
   return found != chunk.end() && name_of(*found) == name ? found->get() : nullptr;
 }
 
-std::vector<const RepositoryEntry*> Table::starting_with(std::string_view prefix) const {
-  std::vector<const RepositoryEntry*> found;
-  for (std::size_t i = chunks_.empty() ? 0 : chunk_of(prefix); i < chunks_.size(); ++i) {
-    for (const Entry& entry : chunks_[i]->entries) {
-      if (entry->name < prefix) continue;
-      if (!entry->name.starts_with(prefix)) return found;
-      found.push_back(entry.get());
-    }
-  }
-  return found;
-}
-
 // The entries are scattered over the heap, so a scan would spend most of its time waiting for one cache line after
 // another. Requesting those of a whole chunk first lets the waits overlap.
 void Table::Chunk::prefetch() const {

@@ -152,7 +152,6 @@ class Table {
   Table with(const Changes& changes) const;
   const RepositoryEntry* find(std::string_view name) const;                            // Returns null if there is none.
   const std::vector<std::shared_ptr<const Chunk>>& chunks() const { return chunks_; }  // In the order of the names.
-  std::vector<const RepositoryEntry*> starting_with(std::string_view prefix) const;
   std::uint64_t repositories() const { return repositories_; }
   std::uint64_t manifests() const { return manifests_; }
 
