@@ -6,6 +6,7 @@
 #include "catalog/plan/plan_namespace.h"
 #include "extensions/push_mirror/paired/rights.h"
 #include "extensions/push_mirror/paired/site_login.h"
+#include "extensions/push_mirror/state/item_reader.h"
 
 namespace hansa::push_mirror {
 namespace {
