@@ -3,6 +3,8 @@ import json
 import shutil
 import urllib.parse
 
+import pytest
+
 import cache_testing
 import hansa_testing as ht
 import login_testing as lt
@@ -66,6 +68,7 @@ class Sharing(ht.TestCase):
         nt.create_namespace(url, 'web')
         self.assertEqual(rights(url, 'base/os', nt.create_robot(url, 'web', 'ci', 'maintainer')), '')
 
+    @pytest.mark.nightly
     def test_one_file_shares_a_new_robot_and_a_restore_suspends_that(self):
         url, file = self.start(), self.directory / 'teams.yaml'
         file.write_text(json.dumps({'namespaces': [
@@ -167,5 +170,10 @@ class Sharing(ht.TestCase):
         self.assertEqual([removed(each, charts), removed({'kinds': ['helm']})],
                          [(400, 'retention[0].keepTags[1]'), (400, 'retention[0].keepTags[0].kinds')])
         ok(url, 'PATCH', WEB, {'retention': [{'keepTags': [each]}], 'version': ok(url, 'GET', WEB)['version']})
+        for tag, padding in [('cache', 1), ('large', 300_000)]:
+            index = {'schemaVersion': 2, 'mediaType': ht.OCI_INDEX, 'annotations': {'padding': 'x' * padding},
+                     'manifests': [ht.descriptor('application/vnd.buildkit.cacheconfig.v0', b'{}')]}
+            ok(url, 'PUT', f'/v2/web/app/manifests/{tag}', index, ROOT | {'Content-Type': ht.OCI_INDEX})
+        self.assertEqual(removed({'kinds': ['image'], 'mostRecentlyPushedCount': 1}), set())
         self.hansa('gc')
-        self.assertEqual(ok(url, 'GET', '/v2/web/app/tags/list')['tags'], ['c1', 'c2', 'c3', 'image', 'model'])
+        self.assertEqual(ok(url, 'GET', '/v2/web/app/tags/list')['tags'], ['c1', 'c2', 'c3', 'cache', 'image', 'large', 'model'])

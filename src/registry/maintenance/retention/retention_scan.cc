@@ -48,6 +48,12 @@ Result<bool> has_lost_subject(catalog::Snapshot& view, const oci::RepositoryName
   return was_attached && (gone->record.swept || std::chrono::milliseconds(age) >= grace);
 }
 
+// The record of a very large index lacks the entries that tell an image from a build cache.
+std::optional<ArtifactKind> known_kind_of(const catalog::ManifestRecord& manifest) {
+  if (manifest.details_in_body && manifest.artifact_type.empty()) return std::nullopt;
+  return artifact_kind_of(manifest);
+}
+
 class TagScan {
  public:
   TagScan(const oci::RepositoryName& name, const RetentionPolicy& policy, io::Duration grace, const LastPulls& pulls,
@@ -117,9 +123,9 @@ class TagScan {
   Result<std::optional<ArtifactKind>> kind_of(catalog::Snapshot& view, const oci::Digest& digest) const {
     if (!has_kinds_) return std::optional(ArtifactKind::image);
     HANSA_TRY(const auto live, view.manifest_record(name_, digest));
-    if (live) return std::optional(artifact_kind_of(live->record));
+    if (live) return known_kind_of(live->record);
     HANSA_TRY(const auto gone, view.tombstone(name_, digest));
-    return gone.transform([](const auto& stored) { return artifact_kind_of(stored.record.manifest); });
+    return gone ? known_kind_of(gone->record.manifest) : std::nullopt;
   }
 
   // Returns the kind of all stored tags, if they have the same. A mirror expects it of those that it has not copied.
