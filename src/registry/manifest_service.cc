@@ -40,11 +40,15 @@ Result<void> require_no_tag_collision(const catalog::Planning& planning, const o
 }
 
 Result<void> require_unmodified(const catalog::Planning& planning, const oci::RepositoryName& repository,
-                                const oci::Digest& digest, catalog::Revision since) {
-  HANSA_TRY(const catalog::Revision mod, planning.view.mod_of(catalog::keys::manifest(repository, digest)));
+                                const oci::Reference& reference, catalog::Revision since) {
+  const auto* const tag = std::get_if<oci::Tag>(&reference);
+  const std::string key = tag != nullptr ? catalog::keys::tag(repository, *tag)
+                                         : catalog::keys::manifest(repository, std::get<oci::Digest>(reference));
+  HANSA_TRY(const catalog::Revision mod, planning.view.mod_of(key));
   if (mod <= since) return {};
-  return make_error(ErrorCode::wrong_state, Subject::manifest,
-                    repository.text() + "@" + digest.text() + " has just been pushed, tagged or used; check it again");
+  return make_error(
+      ErrorCode::wrong_state, Subject::manifest,
+      oci::to_string(reference) + " of " + repository.text() + " has just been pushed, tagged or used; check it again");
 }
 
 catalog::Author author_of_request(const auth::Access& who, const Hooks* hooks) {
@@ -264,11 +268,11 @@ io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::Repository
   catalog::Planner plan =
       [repository, reference, detect, since = who.unmodified_since(),
        author = author_of_request(who, deps_.hooks)](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    if (since != 0) HANSA_RETURN_IF_ERROR(require_unmodified(planning, repository, reference, since));
     if (const auto* tag = std::get_if<oci::Tag>(&reference)) {
       return made_by(author, plan_delete_tag(planning, repository, *tag));
     }
     const auto& digest = std::get<oci::Digest>(reference);
-    if (since != 0) HANSA_RETURN_IF_ERROR(require_unmodified(planning, repository, digest, since));
     if (detect) HANSA_RETURN_IF_ERROR(require_no_tag_collision(planning, repository, digest));
     return made_by(author, plan_delete_manifest(planning, repository, digest));
   };

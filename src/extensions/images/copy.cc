@@ -56,14 +56,19 @@ class Copy {
     const std::string named = request_.tag ? request_.tag->text() : oci::to_string(request_.reference);
     HANSA_CO_TRY(const auth::Access who, co_await agent_.access_for("PUT", named));
     HANSA_CO_RETURN_IF_ERROR(registry::require_push(who, target_));
+    reads_target_ = who.may(auth::Action::read, target_);
+    HANSA_CO_TRY(const auto began, co_await agent_.catalog.barrier());
     HANSA_CO_TRY(Part root, co_await pull_part(agent_, request_.source, request_.reference));
     PulledImage image{.parts = {root}};
     if (request_.source != target_) {
       HANSA_CO_TRY(image, co_await pull_image(agent_, request_.source, root));
     }
+    auto recheck = [&](catalog::Snapshot& view) { return require_not_deleted(view, root, began.revision); };
+    HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_current(io::Pool::query, std::move(recheck)));
     root.tag = request_.tag;
     HANSA_CO_RETURN_IF_ERROR(co_await settle_tag(root));
     Json answer = describe_copy(request_, root, image);
+    if (!reads_target_) answer["replaced"] = nullptr;
     std::vector<Part>& parts = image.parts;
     for (Part& part : parts) HANSA_CO_RETURN_IF_ERROR(co_await settle_tag(part));
     // The tag comes after the attachments, so that no client finds the image without its signatures.
@@ -77,10 +82,19 @@ class Copy {
   }
 
  private:
+  // A deletion takes the root first, so the walk has missed no part if the root has stayed.
+  Result<void> require_not_deleted(catalog::Snapshot& view, const Part& root, catalog::Revision since) const {
+    HANSA_TRY(const auto deleted, view.tombstone(request_.source, root.digest));
+    if (!deleted || deleted->record.deleted_at(deleted->mod) <= since) return {};
+    return make_error(ErrorCode::wrong_state, Subject::manifest,
+                      request_.source.text() + "@" + root.digest.text() + " has just been deleted; restore it first");
+  }
+
   Result<void> require_replace(const Part& part) const {
     if (request_.replace) return {};
     return field_error(ErrorCode::exists, "replace",
-                       target_.text() + ":" + part.tag->text() + " points to " + part.replaces->text() +
+                       target_.text() + ":" + part.tag->text() + " points to " +
+                           (reads_target_ ? part.replaces->text() : "another image") +
                            "; allow replacing it (--replace), or choose another target");
   }
 
@@ -192,6 +206,7 @@ class Copy {
   const Agent& agent_;
   const CopyRequest& request_;
   const oci::RepositoryName& target_;
+  bool reads_target_ = false;
   std::set<oci::Digest> linked_;  // The blobs that the target is known to have.
   std::size_t merged_bytes_ = 0;
   catalog::Usage::Content added_;  // What the checked parts add to the namespace.

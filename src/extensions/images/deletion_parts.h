@@ -15,7 +15,7 @@ Result<bool> is_needed(catalog::Snapshot& view, const oci::RepositoryName& name,
                        bool by_subjects);
 // Fails if the caller's rights or a rule forbid the deletion of the manifest.
 io::Task<Result<void>> check_deletion(const Agent& agent, const oci::RepositoryName& name, const oci::Digest& digest);
-// Deletes a tag, or a manifest whose record is not newer than `seen`. Returns false if it had gone already.
+// Deletes a tag or a manifest whose record is not newer than `seen`. Returns false if it had gone already.
 io::Task<Result<bool>> delete_seen(const Agent& agent, const oci::RepositoryName& name, oci::Reference reference,
                                    catalog::Revision seen);
 

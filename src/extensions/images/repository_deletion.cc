@@ -51,7 +51,7 @@ Result<DeletionCursor> parse_deletion_cursor(const RepositoryDeletion& request) 
 // The next manifest or blob of a pass.
 struct NextRecord {
   oci::Digest digest;
-  catalog::Revision mod = 0;
+  catalog::Revision seen = 0;
   std::vector<oci::Tag> tags = {};
   bool is_skipped = false;
 };
@@ -130,7 +130,7 @@ class DeletionStep {
     if (found.empty()) return std::nullopt;
     const meta::KeyValue& stored = found.front();
     HANSA_TRY(const auto digest, oci::Digest::parse(std::string_view(stored.key).substr(prefix.size())));
-    NextRecord record{.digest = digest, .mod = stored.mod};
+    NextRecord record{.digest = digest, .seen = view.revision()};
     const bool is_newer = !request_.dry_run && stored.mod > at_.began;
     if (at_.pass == blob_pass) {
       HANSA_TRY(const auto link, catalog::decode<catalog::LinkRecord>(stored.value));
@@ -164,13 +164,13 @@ class DeletionStep {
     if (at_.pass == check_pass) {
       HANSA_CO_RETURN_IF_ERROR(co_await check_deletion(agent_, name, record.digest));
     } else if (has_many_tags(record)) {
-      HANSA_CO_TRY(counts, co_await delete_seen(agent_, name, record.tags.front(), record.mod));
+      HANSA_CO_TRY(counts, co_await delete_seen(agent_, name, record.tags.front(), record.seen));
       if (counts) count_tag(record.tags.front(), record.digest);
       co_return {};
     } else if (!record.is_skipped && at_.pass == blob_pass) {
       HANSA_CO_RETURN_IF_ERROR(co_await delete_blob(record.digest));
     } else if (!record.is_skipped) {
-      HANSA_CO_TRY(counts, co_await delete_seen(agent_, name, record.digest, record.mod));
+      HANSA_CO_TRY(counts, co_await delete_seen(agent_, name, record.digest, record.seen));
     }
     at_.after = record.digest.text();
     if (!counts) co_return {};

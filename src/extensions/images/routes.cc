@@ -155,16 +155,30 @@ api::JsonAnswer get_tags(Ports ports, api::AdminCall& call) {
   });
 }
 
+using ImageHandler = api::JsonAnswer (*)(Ports, api::AdminCall&);
+
+api::JsonAnswer in_own_queue(std::shared_ptr<api::AdminLimits> queue, ImageHandler handler, Ports ports,
+                             api::AdminCall& call) {
+  using Rank = api::AdminLimits::Rank;
+  if (call.caller.privileges.local) co_return co_await handler(ports, call);
+  const std::string& user = call.access.identity().user;
+  const Rank rank = call.caller.privileges.admin ? Rank::admin : user.empty() ? Rank::anonymous : Rank::user;
+  HANSA_CO_TRY(const auto turn, co_await queue->take_turn(call.credentials.client + " " + user, rank, true));
+  co_return co_await handler(ports, call);
+}
+
 }  // namespace
 
+// The handlers check the rights, because those depend on the repositories that a request names.
 std::vector<api::Route> routes(Ports ports) {
-  // The handlers check the rights, because those depend on the repositories that a request names.
-  const auto route = [&ports](http::Method method, const char* path, auto handler) {
-    return api::json_route({.method = method, .pattern = path, .need = api::Need::identity},
-                           std::bind_front(handler, ports));
+  // These can take minutes, and must not delay other changes, such as the removal of a member.
+  const auto slow = [&ports](const char* path, ImageHandler handler) {
+    return api::json_route(
+        {.method = http::Method::post, .pattern = path, .need = api::Need::identity, .takes_turn = false},
+        std::bind_front(in_own_queue, std::make_shared<api::AdminLimits>(), handler, ports));
   };
-  return {route(http::Method::post, copies_path, post_copy), route(http::Method::post, deletions_path, post_deletion),
-          route(http::Method::get, tags_path, get_tags)};
+  return {slow(copies_path, post_copy), slow(deletions_path, post_deletion),
+          api::json_route({.pattern = tags_path, .need = api::Need::identity}, std::bind_front(get_tags, ports))};
 }
 
 }  // namespace hansa::images

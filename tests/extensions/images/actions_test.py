@@ -15,6 +15,7 @@ import login_testing as lt
 import mirror_testing as mt
 import namespace_testing as nt
 import policy_testing as pt
+import store_proxy
 
 COPIES, DELETIONS = '/v2/_hansa/copies', '/v2/_hansa/deletions'
 MEMBERS = {'owner': 'owner', 'writer': 'writer', 'reader': 'reader'}
@@ -169,17 +170,33 @@ class AnyDeployment:
         self.copy(200, 'loose/app:latest', tag='other')
         self.delete(409, repository='loose/app', tag='other')
 
+    def test_a_push_that_relies_on_a_deleted_platform_fails(self):
+        client = self.team('race')
+        _, shared, *_ = push_signed(client, 'race/app', '1')
+        client.expect(200, 'HEAD', f'/v2/race/app/manifests/{digest(shared)}')
+        self.delete(200, repository='race/app', tag='1')
+        self.assertIn(b'MANIFEST_BLOB_UNKNOWN', pt.put(client, 'race/app', '2', pt.index_of(shared)).body)
+        put(client, 'race/app', '2', pt.index_of(put(client, 'race/app', None, shared)))
+
+    def test_a_key_that_cannot_read_the_target_learns_no_digest(self):
+        client = self.team('blind')
+        _, secret = push(client, 'blind/a', '1'), push(client, 'blind/b', '1')
+        scopes = ['repository:blind/a:pull', 'repository:blind/b:push']
+        key = lt.basic('owner', nt.ok(self.url, 'POST', '/zot/auth/apikey', {'scopes': scopes}, OWNER)['apiKey'])
+        for status, dry_run in ((200, True), (409, False)):
+            answer = self.copy(status, 'blind/a:1', key, toRepository='blind/b', tag='1', dryRun=dry_run)
+            self.assertNotIn(digest(secret), str(answer))
+
     def test_a_deleted_repository_leaves_the_lists_and_the_history_restores_it(self):
         client = self.team('web')
         image = [*push_signed(client, 'web/app', '1'), push(client, 'web/app')]
         image.append(put(client, 'web/app', None, pt.index_of(image[-1]) | {'subject': pt.describe(image[-1])}))
-        pt.put(client, 'web/app', None, image[0], '?tag=' + ','.join(f't{i}' for i in range(100)))
         client.push_blob('web/app', b'loose')
         push(client, 'web/app/below', '1')
         before = self.activity('web/app/below')[0]['time']
         self.hansa('namespaces describe web/app Shop')
-        self.assertIn('would delete 1 repository with 7 manifests and 101 tags', self.hansa('repositories delete web/app'))
-        self.assertIn('deleted 1 repository with 7 manifests and 101 tags', self.hansa('repositories delete web/app --confirm'))
+        self.assertIn('would delete 1 repository with 7 manifests and 1 tag', self.hansa('repositories delete web/app'))
+        self.assertIn('deleted 1 repository with 7 manifests and 1 tag', self.hansa('repositories delete web/app --confirm'))
         self.assertEqual(self.repositories('web'), ['web/app/below'])
         self.delete(404, repository='web/app')
         self.hansa(f'history restore web/app --to {before}')
@@ -276,9 +293,22 @@ class OtherSettings(ht.TestCase):
             ht.run(ht.BINARY, 'images', 'promote', f'{source}:1', target, server.config_file)
             self.assertEqual(pullable(server, target, image), [True] * 5)
 
+    @pytest.mark.nightly
+    def test_slow_promotions_delay_no_other_change(self):
+        link = store_proxy.Proxy(f'http://127.0.0.1:{self.server("upstream").port}')
+        self.addCleanup(link.stop)
+        server = self.server(config=mt.sync_config({'urls': [link.url], 'onDemand': True}))
+        with (concurrent.futures.ThreadPoolExecutor(8) as pool,
+              link.failing(store_proxy.only(lambda request: '/manifests/' in request.path, store_proxy.hang))):
+            bodies = [json.dumps({'repository': f'app{i}', 'reference': '1', 'tag': '2'}) for i in range(8)]
+            copies = [pool.submit(server.request, 'POST', COPIES, body) for body in bodies]
+            ht.wait_for(lambda: len({one.path for one in link.requests if '/manifests/' in one.path}) == 8, 60, 'the pulls')
+            self.assertEqual(server.request('POST', '/v2/_hansa/restores', '{}').status, 400)
+            self.assertFalse(any(copy.done() for copy in copies))
+
     def test_the_preview_warns_of_a_deletion_that_fills_the_history(self):
         server = self.server(config={'extensions': {'history': {'keepContentFor': '1h', 'maxKeptChanges': 100}}})
-        image = push(server, 'app')
+        image = push(server, 'app', 'first')
         pt.put(server, 'app', None, image, '?tag=' + ','.join(f't{i}' for i in range(100)))
         preview = ht.run(ht.BINARY, 'repositories', 'delete', 'app', server.config_file).stdout
         ht.run(ht.BINARY, 'repositories', 'delete', 'app', '--confirm', server.config_file)

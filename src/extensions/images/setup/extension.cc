@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "extensions/images/deleted_children.h"
 #include "extensions/images/routes.h"
 #include "extensions/images/setup/commands.h"
 
@@ -15,6 +16,7 @@ class ImagesExtension final : public Extension {
 
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
     const node::Components& parts = host_.node.components();
+    parts.hooks.add(deleted_children_);
     const images::Ports ports{host_.node.catalog(), parts.hooks, host_.services.get<history::Service*>(),
                               parts.maintenance};
     std::ranges::move(images::routes(ports), std::back_inserter(endpoints.routes));
@@ -23,6 +25,7 @@ class ImagesExtension final : public Extension {
 
  private:
   Host& host_;
+  images::DeletedChildren deleted_children_;
 };
 
 }  // namespace

@@ -1,0 +1,18 @@
+// DeletedChildren refuses a new index that lists a manifest which a client has deleted within the grace period. The
+// children of an index need not exist (ADR 15), so a push would otherwise succeed although a platform that it had found
+// in the repository has since gone with another image. The error is missing_reference, as for a deleted layer.
+//
+// Thread safety: it keeps no state.
+#pragma once
+
+#include "registry/hooks.h"
+
+namespace hansa::images {
+
+class DeletedChildren final : public registry::WriteHook {
+ public:
+  io::Task<Result<registry::Amendment>> before_push(registry::ManifestWrite write) override;
+  io::Task<Result<registry::Amendment>> before_deletion(registry::ManifestDeletion deletion) override;
+};
+
+}  // namespace hansa::images
