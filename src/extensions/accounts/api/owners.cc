@@ -59,7 +59,8 @@ io::Task<Result<Owners::Groups>> Owners::groups_for(const accounts::Credential<a
     HANSA_CO_RETURN_IF_ERROR(check_stamp(*session.owner, &accounts::Binding::login_stamp, record.password_fingerprint));
   }
   if (record.origin != accounts::ldap_origin) co_return session.groups();
-  Result<Groups> groups = co_await groups_in_directory(record.user, *session.owner);
+  forget_earlier_password(record);
+  Result<Groups> groups = co_await groups_in_directory(record.user, *session.owner, record.password_fingerprint);
   // A recent login is as good as an answer. An older one is not, because this node may have forgotten a later refusal.
   const io::Duration lifetime = std::min(directory_recheck_interval, sources_.recheck_interval);
   const bool is_recent = record.created_ms > io::unix_ms(clock_.wall() - lifetime);
@@ -92,10 +93,23 @@ io::Task<Result<Owners::Groups>> Owners::groups_for(const accounts::Credential<a
   co_return auth::unauthenticated_error("it is suspended until its owner logs in at the identity provider again");
 }
 
-io::Task<Result<Owners::Groups>> Owners::groups_in_directory(const std::string& user,
-                                                             const accounts::UserRecord& owner) {
+// An answer from before the login must not end a session that began with a newer password.
+void Owners::forget_earlier_password(const accounts::SessionRecord& session) {
+  const MutexLock guard(mutex_);
+  const auto found = answers_.find(session.user);
+  if (found == answers_.end() || !found->second.entry) return;
+  const Answer& answer = found->second;
+  const io::WallTime received = clock_.wall() - (clock_.boot() - answer.received);
+  if (answer.entry->password_fingerprint != session.password_fingerprint && io::unix_ms(received) <= session.created_ms)
+    answers_.erase(found);
+}
+
+io::Task<Result<Owners::Groups>> Owners::groups_in_directory(const std::string& user, const accounts::UserRecord& owner,
+                                                             std::string password) {
   const accounts::Binding* const binding = owner.binding_of(std::string(accounts::ldap_origin));
   HANSA_CO_TRY(Entry entry, co_await ask_directory(user, binding));
+  if (is_bound_entry(entry, binding) && !password.empty() && password != entry->password_fingerprint)
+    co_return auth::unauthenticated_error("its owner's LDAP password has been replaced");
   if (is_bound_entry(entry, binding)) co_return std::move(entry->groups);
   co_return auth::unauthenticated_error(entry ? "another LDAP entry now has its owner's name"
                                               : "its owner has no active LDAP entry");

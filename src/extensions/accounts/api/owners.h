@@ -50,7 +50,10 @@ class Owners {
   Result<void> check_source(const std::string& user, const std::string& origin,
                             const accounts::UserRecord& owner) const;
   Result<void> check_local(const accounts::ApiKeyRecord& key) const;
-  io::Task<Result<Groups>> groups_in_directory(const std::string& user, const accounts::UserRecord& owner);
+  void forget_earlier_password(const accounts::SessionRecord& session);
+  // `password` is a fingerprint that the entry must still have, or empty.
+  io::Task<Result<Groups>> groups_in_directory(const std::string& user, const accounts::UserRecord& owner,
+                                               std::string password = {});
   io::Task<Result<Entry>> ask_directory(const std::string& user, const accounts::Binding* binding);
 
   const auth::UserDirectory& users_;
