@@ -254,7 +254,8 @@ class PairedImages(ht.TestCase):
             ht.htpasswd(files['east'], {'fay': 'another'})
             ht.wait_for(lambda: nt.call(url(east), 'GET', '/v2/', None, lt.basic('fay', 'another')).status == 200,
                         pm.SECONDS, 'the reload of the file')
-        good['new'] = push(west, 'new', lt.basic('lea', 'another'))
+        good['new'] = push(west, 'new', lt.start_session(url(west), lt.basic('lea', 'another')))
+        self.assertEqual(nt.call(url(west), 'GET', '/v2/', None, logins['lea-session']).status, 401)
         self.settle()
         self.assertEqual([tag for tag in good if value(east, tag) != good[tag]], [])
         self.assertIn('the password has been replaced', self.problems(west, 'east')[f'{APP}:fay']['error'])
@@ -266,21 +267,26 @@ class PairedImages(ht.TestCase):
         for tag in ('a', 'b', 'c'):
             nt.push(url(west), 'other', tag)
         digest = nt.push(url(west), APP)
+        nt.push(url(west), APP, 'v2')
         self.settle()
         nt.ok(url(east), 'DELETE', f'/v2/{APP}/manifests/{digest}')
         nt.ok(url(east), 'DELETE', WEB + '?purge=true')
         nt.create_namespace(url(east), 'web')
-        nt.push(url(east), APP)
+        nt.push(url(east), APP), nt.push(url(east), APP, 'v2')
         ht.wait_for(lambda: 'an earlier namespace' in str(st.status(west)), st.SECONDS, 'the next namespace waits')
         nt.ok(url(west), 'DELETE', f'/v2/{APP}/manifests/v1')
         nt.push(url(west), 'other', 'd')
         pm.command(west.config_file, 'wait', 'other:d')
         self.settle()
-        self.assertEqual(tags(east), {'v1'})
-        ht.run(ht.BINARY, *st.status(west)['problems'][0].split('`')[1].split()[1:], west.config_file)
-        st.settle(west)
+        self.assertEqual(tags(east), {'v1', 'v2'})
+
+        def only_access(handler, request):
+            return handler.relay(request) if request.path.endswith('/exchange') else store_proxy.disconnect(handler, request)
+        with self.links['east'].failing(only_access):
+            ht.run(ht.BINARY, *st.status(west)['problems'][0].split('`')[1].split()[1:], west.config_file)
+            st.settle(west)
         self.settle()
-        self.assertEqual((tags(east), tags(west)), ({'v1'}, set()))
+        self.assertEqual((tags(east), tags(west), self.problems(west, 'east')), ({'v1', 'v2'}, set(), {}))
 
     @pytest.mark.nightly
     def test_promotions_and_deletions_by_a_robot_of_another_namespace_need_its_role_at_both_sites(self):

@@ -1,4 +1,5 @@
 """Tests that each refusal which only paired sites have names a way out, and that it works."""
+import bisect
 import itertools
 
 import pytest
@@ -41,24 +42,26 @@ class Limits(ht.TestCase):
 
     def test_a_full_namespace_can_be_narrowed_and_deleted(self):
         url = self.east.url
-        self.assertEqual(self.apply(members=[group(f'{number:0500}') for number in range(200)], visibility='public').status, 200)
+        self.assertEqual(self.apply(members=[group(f'{number:0500}') for number in range(228)], visibility='public').status, 200)
         refusal = next(one for number in itertools.count()
-                       if (one := call(url, 'PUT', WEB + '/members', group(f'g{number:0100}'))).status >= 400)
+                       if (one := call(url, 'PUT', WEB + '/members', group(f'g{number:0500}'))).status >= 400)
         self.assertIn(b'replace members by a group', refusal.body)
-        next(size for size in itertools.count(1) if call(url, 'PATCH', WEB, {'description': 'x' * size}).status >= 400)
+        bisect.bisect(range(1000), False, key=lambda size: call(url, 'PATCH', WEB, {'description': 'x' * size}).status >= 400)
         ok(url, 'PATCH', WEB, {'visibility': 'private'})
         ok(url, 'DELETE', WEB)
         st.settle(self.west)
 
     def test_too_many_authors_refuse_a_grant_until_members_are_added_again(self):
         url = self.east.url
-        self.assertEqual(self.apply(members=[group(f'{number:0500}') for number in range(180)]).status, 200)
+        self.assertEqual(self.apply(members=[group(f'{number:0500}') for number in range(210)]).status, 200)
+        self.west.server.stop()
         for number in itertools.count():
             fields, key = lt.create_key(url, 'root', nt.ROOT)
             if (answer := call(url, 'PUT', WEB + '/members', group(f'g{number}'), key)).status >= 400:
                 break
             ok(url, 'DELETE', f'/zot/auth/apikey?id={fields["uuid"]}')
         self.assertIn(b'add them again with one login', answer.body)
+        self.west.server.start()
         st.settle(self.west)
         for name in ('g0', 'g1', 'g2', 'g3'):
             ok(url, 'DELETE', WEB + f'/members?group={name}&source=local')

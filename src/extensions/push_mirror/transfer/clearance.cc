@@ -26,11 +26,12 @@ Result<bool> clear_for_unpaired(const RuleSettings& settings, Item& item, Protec
                   auth::namespace_of(item.id.repository)));
 }
 
-// REQUIRES: the item is in a namespace.
-Result<bool> was_closed_since_change(catalog::Snapshot& view, const ItemId& id) {
+// A purge drops the entry of the change, so the age of the item's record then decides. REQUIRES: it is in a namespace.
+Result<bool> was_closed_since_change(catalog::Snapshot& view, const std::string& rule, const ItemId& id) {
   HANSA_TRY(const auto opened, view.mod_of(catalog::open_marker_key(auth::namespace_of(id.repository))));
   HANSA_TRY(const auto change, last_change_of(view, id));
-  return opened == 0 || (change.create != 0 && change.create < opened);
+  HANSA_TRY(const auto record, view.get(item_key(rule, id)));
+  return opened == 0 || (change.create == 0 && record ? record->create : change.create) < opened;
 }
 
 }  // namespace
@@ -49,7 +50,8 @@ io::Task<Result<bool>> Clearance::clear(Item& item, const ItemValue& at_target) 
   if (at_target == item.value()) co_return true;
   if (!item.local && !direction.from_primary && actor.site.empty() && protection != Protection::none) {
     // A secondary empties a deleted namespace only for itself, because the target may have the next one of that name.
-    HANSA_CO_TRY(const bool stays_here, rule_.ports.catalog.read(was_closed_since_change, item.id));
+    HANSA_CO_TRY(const bool stays_here,
+                 rule_.ports.catalog.read(was_closed_since_change, rule_.settings.name, item.id));
     if (stays_here) {
       HANSA_CO_RETURN_IF_ERROR(co_await writer_.save(item, after_keeping(item)));
       co_return false;
