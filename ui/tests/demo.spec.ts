@@ -92,7 +92,7 @@ test('a visitor sees public images, but no login name', async ({ page }) => {
 test('an owner finds and describes a repository, and sees what is private and immutable', async ({ page }) => {
   await logIn(page, 'ann', password, '/namespaces/shop');
   await expect(page.getByRole('region', { name: 'Storage' })).toContainText('MiB of 1.0 GiB');
-  await expect(row(page, 'shop/web').getByRole('cell')).toContainText(['3', 'MB']);
+  await expect(row(page, 'shop/web').getByRole('cell')).toContainText(['3', 'MiB']);
   await button(page, 'Describe shop/web').click();
   await field(page, 'Description').fill('The pages\n\n# Releases\nDeploy **only** `prod`.<script>alert(1)</script>');
   await submit(page, 'Save');
@@ -163,7 +163,7 @@ test("base images are closed to visitors, and then to all but another team's rob
   await expect(page.locator('tbody tr')).toHaveText([/^shop.*reader1/]);
   await link(page, 'shop').click();
   await tab(page, 'Robots').click();
-  await link(page, 'All roles of ci').click();
+  await link(page, 'Namespaces of ci').click();
   await expect(page.locator('tbody tr')).toHaveText([/^library.*reader3/, /^shop.*writer1/]);
   await page.getByLabel('Sort by').selectOption('Fullest quota');
   await expect(names(page)).toHaveText(['shop', 'library']);
@@ -211,7 +211,7 @@ test('an image is tagged and promoted with its attachment, and what is not neede
   await page.goto('image/shop/web:prod');
   await button(page, 'Promote').click();
   await promote(page, 'shpo/live');
-  await expect(page.getByRole('alert')).toContainText('namespace');
+  await expect(page.getByRole('alert')).toContainText('shpo');
   await promote(page, 'shop/live');
   await expect(dialog(page)).toContainText('1 manifest and 1 attachment');
   await inspect(page, 'demo-promotion');

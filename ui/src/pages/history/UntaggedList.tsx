@@ -32,7 +32,7 @@ function UntaggedRow({ repository, actions, image }: UntaggedProps & { image: Un
         )}
       </th>
       <td>{image.lastTag || '–'}</td>
-      <td>
+      <td class="wide-only">
         {image.pullable && <span class="badge">pullable by digest</span>}{' '}
         {image.kept && <span class="badge good">kept</span>}
       </td>
@@ -41,7 +41,7 @@ function UntaggedRow({ repository, actions, image }: UntaggedProps & { image: Un
         <Time time={image.pushedAt} />
         {image.pushedBy && <span class="detail">by {image.pushedBy}</span>}
       </td>
-      <td class="control row-actions">{actions(image)}</td>
+      <td class="control many row-actions">{actions(image)}</td>
     </tr>
   );
 }
@@ -77,7 +77,9 @@ export function UntaggedList({ repository, actions }: UntaggedProps) {
                   <tr>
                     <th scope="col">Digest</th>
                     <th scope="col">Last tag</th>
-                    <th scope="col">State</th>
+                    <th scope="col" class="wide-only">
+                      State
+                    </th>
                     <th scope="col" class="number">
                       Size
                     </th>

@@ -125,7 +125,7 @@ function NamespaceTable({ namespaces, member }: { namespaces: NamespaceSummary[]
             </td>
             <td>{memberRole ?? role}</td>
             <td class="number wide-only">{figures ? numberText(figures.get(name)!.repositories) : '–'}</td>
-            <td class="number">
+            <td class="number amount">
               {space && <Amount used={space.bytes.tagged + space.bytes.untagged} limit={space.limits.quota?.limit} />}
             </td>
             <td class="number wide-only">

@@ -50,7 +50,8 @@ function DescribeDialog({ repository, onClose }: { repository: DescribedReposito
   );
 }
 
-function RepositoryTable({ repositories, mayDescribe }: { repositories: Row[]; mayDescribe: boolean }) {
+function RepositoryTable({ repositories, namespace }: SectionProps & { repositories: Row[] }) {
+  const mayDescribe = namespace.may.describe;
   const [dialog, open] = useDialog();
   // The search does not have the version of a description, which protects it from a concurrent change.
   const describe = (name: string) =>
@@ -70,7 +71,7 @@ function RepositoryTable({ repositories, mayDescribe }: { repositories: Row[]; m
           <span class="detail">{partsOfDescription(Description).summary}</span>
         </th>
         <td class="number wide-only">{figures ? numberText(figures.TagCount) : '–'}</td>
-        <td class="number">{figures?.TagCount ? sizeText(figures.Size) : '–'}</td>
+        <td class="number">{figures?.TagCount ? sizeText(figures.Size, namespace.quota?.maxBytes) : '–'}</td>
         <td class="number wide-only">{figures ? <Pulls of={figures} /> : '–'}</td>
         <td class="number quiet wide-only">
           <Time time={figures?.LastPushTimestamp} />
@@ -112,7 +113,8 @@ function RepositoryTable({ repositories, mayDescribe }: { repositories: Row[]; m
 }
 
 /** Lists the names without the search, which fails while it builds its index. */
-function PlainList({ namespace: { name, may }, error }: SectionProps & { error: Error }) {
+function PlainList({ namespace, error }: SectionProps & { error: Error }) {
+  const { name } = namespace;
   const page = useLocation().query.get('page') ?? '';
   const last = page.startsWith(name) ? page : '';
   const listing = useQuery(['repositories', name, last], (signal) =>
@@ -127,7 +129,7 @@ function PlainList({ namespace: { name, may }, error }: SectionProps & { error: 
           </div>
           <RepositoryTable
             repositories={repositories.map((one) => ({ Name: one.name, Description: one.description }))}
-            mayDescribe={may.describe}
+            namespace={namespace}
           />
           <CursorPagination current={last} next={next} />
         </>
@@ -162,7 +164,7 @@ export function Repositories({ namespace }: SectionProps) {
           {({ items, total }) =>
             total > 0 ? (
               <>
-                <RepositoryTable repositories={items} mayDescribe={namespace.may.describe} />
+                <RepositoryTable repositories={items} namespace={namespace} />
                 <Pagination paging={paging} total={total} />
               </>
             ) : text ? (

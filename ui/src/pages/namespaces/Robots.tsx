@@ -132,13 +132,13 @@ export function Robots({ namespace }: SectionProps) {
         {robot.expired && <span class="badge warn">expired</span>}{' '}
         {robot.suspended && <span class="badge warn">suspended: rotate the secret</span>}
         <span class="detail">{robot.description}</span>
+        <span class="detail">
+          <Link aria-label={`Namespaces of ${robot.name}`} to={paths.namespacesOf(robot.username)}>
+            Namespaces
+          </Link>
+        </span>
       </th>
-      <td>
-        {robot.role}
-        <Link class="detail" aria-label={`All roles of ${robot.name}`} to={paths.namespacesOf(robot.username)}>
-          all roles
-        </Link>
-      </td>
+      <td>{robot.role}</td>
       <td>
         <Time time={robot.lastUsedAt} />
       </td>
