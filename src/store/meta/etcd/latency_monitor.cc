@@ -53,17 +53,20 @@ io::Task<void> LatencyMonitor::measure_while_slow() {
     const bool known = !failed_ && ports_.endpoints.is_slow();
     const io::Duration attempt = std::min(ports_.endpoints.stretched(attempt_deadline), max_measured_latency);
     // Voters with frozen disks still name a leader, so on an external etcd only this limit ends the stretching.
-    const io::Duration limit = ports_.endpoints.is_slow() ? attempt + max_wait_for_latency : max_measured_latency;
+    const bool sees_disks = ports_.disks_frozen != nullptr;
+    const io::Duration patience = (sees_disks ? max_measured_latency : attempt) + max_wait_for_latency;
+    const io::Duration limit = ports_.endpoints.is_slow() ? patience : max_measured_latency;
     const io::MonotonicTime began = ports_.clock.monotonic();
     const auto sample = co_await measure(known ? attempt : std::max(limit - unanswered, max_wait_for_latency));
-    unanswered = sample || !has_quorum_ ? io::Duration::zero() : unanswered + (ports_.clock.monotonic() - began);
+    const io::Duration took = ports_.clock.monotonic() - began;
+    unanswered = sample || !has_quorum_ ? io::Duration::zero() : unanswered + took;
+    // With a leader and no frozen disks, the first measurement that times out shows that a commit takes longer still.
+    const bool timed_out = sees_disks && !failed_ && unanswered >= min_read_delay;
+    if (sample || timed_out) samples_.push_back(sample.value_or(took));
+    if (samples_.size() > max_latency_samples) samples_.pop_front();
     if (unanswered >= limit) samples_.clear();
     failed_ = !sample;
-    if (sample) {
-      measured_at_ = ports_.clock.monotonic();
-      samples_.push_back(*sample);
-      if (samples_.size() > max_latency_samples) samples_.pop_front();
-    }
+    if (sample) measured_at_ = ports_.clock.monotonic();
     if (sample ? *sample < fast_latency : ports_.clock.monotonic() - measured_at_ > latency_lifetime) samples_.clear();
     publish();
     undecided_until_ = io::MonotonicTime();
