@@ -80,13 +80,22 @@ Result<DataVerdict> classify_data(const LocalIdentity& own, const NodeRecords& s
 io::Task<Result<DataVerdict>> check_with_voters(Channels others, std::string prefix, LocalIdentity own,
                                                 bool slow_disk) {
   const int factor = slow_disk ? slow_stale_check_factor : 1;
+  const io::Duration limit = lease_expiry_timeout * factor;
   io::Duration added_ttl{};
-  for (io::Duration waited{};; waited += recheck_interval) {
-    HANSA_CO_TRY(const DataVerdict verdict,
-                 co_await check_once(others, prefix, own, stale_check_deadline * factor, &added_ttl));
-    if (verdict != DataVerdict::in_use || waited >= lease_expiry_timeout * factor + added_ttl) co_return verdict;
-    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(recheck_interval));
-  }
+  const auto check = [&] { return check_once(others, prefix, own, stale_check_deadline * factor, &added_ttl); };
+  const auto check_while_in_use = [&]() -> io::Task<Result<DataVerdict>> {
+    while (true) {
+      HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(recheck_interval));
+      HANSA_CO_TRY(const DataVerdict verdict, co_await check());
+      if (verdict != DataVerdict::in_use) co_return verdict;
+    }
+  };
+  HANSA_CO_TRY(const DataVerdict first, co_await check());
+  if (first != DataVerdict::in_use) co_return first;
+  // The time of the reads counts too, because a busy etcd would otherwise delay the refusal of a clone.
+  auto verdict = co_await io::with_deadline(limit + added_ttl, check_while_in_use());
+  if (verdict || verdict.error().code != ErrorCode::timeout) co_return verdict;
+  co_return co_await check();
 }
 
 }  // namespace hansa::managed_etcd
