@@ -225,6 +225,7 @@ test('an image is tagged and promoted with its attachment, and what is not neede
   await button(page, 'Delete the repository').click();
   await expect(dialog(page)).toContainText('1 tag and 2 manifests');
   await expect(button(page, 'Delete')).toBeDisabled();
+  await expect(page.locator('.page-head')).toContainText('private');
   await page.getByLabel('to confirm').fill('shop/live');
   await submit(page, 'Delete');
   await expect(names(page)).toHaveText(['shop/web']);

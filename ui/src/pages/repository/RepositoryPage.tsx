@@ -1,8 +1,8 @@
+import { useState } from 'preact/hooks';
 import { Link, Redirect } from 'wouter-preact';
 import { fetchDescription, fetchNamespace, namespaceOf, type Namespace } from '../../api/namespaces';
 import { fetchRepository, fetchTags, type ImageSummary, type Repository } from '../../api/search';
 import { DeletionDialog } from '../../components/DeletionDialog';
-import { useDialog } from '../../components/Dialog';
 import { Card, Fact, KindEmblem, Platforms, RepositoryName, Time } from '../../components/display';
 import { Markdown } from '../../components/Markdown';
 import { PullCommand } from '../../components/PullCommand';
@@ -69,14 +69,15 @@ function About({ repository, namespace }: { repository: Repository; namespace?: 
 }
 
 function DeleteButton({ repository, namespace }: { repository: string; namespace?: Namespace }) {
-  const [dialog, open] = useDialog();
+  // useDialog() would miss a namespace that is loaded after the dialog has opened.
+  const [deleting, setDeleting] = useState(false);
   const onDeleted = () => navigate(namespace ? paths.namespace(namespace.name) : paths.explore(), { replace: true });
   return (
     <>
-      <button class="button destructive" onClick={() => open(DeletionDialog, { scope: { repository }, onDeleted })}>
+      <button class="button destructive" onClick={() => setDeleting(true)}>
         Delete the repository
       </button>
-      {dialog}
+      {deleting && <DeletionDialog scope={{ repository }} onDeleted={onDeleted} onClose={() => setDeleting(false)} />}
     </>
   );
 }

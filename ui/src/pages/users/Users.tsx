@@ -41,10 +41,10 @@ function UserRow({ user, open }: { user: LocalUser; open: OpenDialog }) {
           ))}
         </ul>
       </td>
-      <td>
+      <td class="wide-only">
         <Time time={user.passwordSetAt} />
       </td>
-      <td class="control">
+      <td class="control many">
         <Link class="button" aria-label={`Namespaces of ${user.name}`} to={paths.namespacesOf(user.name)}>
           Namespaces
         </Link>{' '}
@@ -70,7 +70,9 @@ function UserTable({ users, open }: { users: LocalUser[]; open: OpenDialog }) {
         <tr>
           <th scope="col">User</th>
           <th scope="col">Groups</th>
-          <th scope="col">Password set</th>
+          <th scope="col" class="wide-only">
+            Password set
+          </th>
           <td />
         </tr>
       </thead>
