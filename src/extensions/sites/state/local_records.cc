@@ -200,7 +200,10 @@ Result<void> check_take_over(AccessEdit& edit, const RecordUpdate& update) {
 
 Result<void> require_no_content(catalog::Snapshot& view, const std::string& name) {
   HANSA_TRY(const bool has_content, has_content_under(view, name));
-  if (!has_content) return {};
+  // Tombstones outlast a purge, so the next namespace cannot open before that has made them all unrestorable.
+  HANSA_TRY(const auto below, view.range("grave/" + name + "/", "", 1));
+  HANSA_TRY(const auto at_top, view.range("grave/" + name + "@", "", 1));
+  if (!has_content && below.empty() && at_top.empty()) return {};
   return make_error(ErrorCode::wrong_state,
                     fmt::format("an earlier namespace of this name still has content; at the secondary, run `hansa "
                                 "namespaces delete {} --with-repositories --purge --confirm`",
