@@ -216,6 +216,7 @@ class AnyDeployment:
         self.assertIn('deleted old', self.hansa('namespaces delete old --with-repositories --confirm'))
         self.assertEqual((self.repositories('old'), pullable(client, 'old-2/a', [neighbour])), ([], [True]))
 
+    @pytest.mark.nightly
     def test_a_large_deletion_takes_steps_stops_at_a_push_and_resumes(self):
         client, count = self.team('big'), int(os.environ.get('HANSA_DELETED_IMAGES', 520))
         base = pt.stage(client, 'big/app')
