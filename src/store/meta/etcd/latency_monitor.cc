@@ -54,8 +54,8 @@ io::Task<void> LatencyMonitor::measure_while_slow() {
     const io::Duration attempt = std::min(ports_.endpoints.stretched(attempt_deadline), max_measured_latency);
     // Voters with frozen disks still name a leader, so on an external etcd only this limit ends the stretching.
     const bool sees_disks = ports_.disks_frozen != nullptr;
-    const io::Duration patience = (sees_disks ? max_measured_latency : attempt) + max_wait_for_latency;
-    const io::Duration limit = ports_.endpoints.is_slow() ? patience : max_measured_latency;
+    const io::Duration timeout = (sees_disks ? max_measured_latency : attempt) + max_wait_for_latency;
+    const io::Duration limit = ports_.endpoints.is_slow() ? timeout : max_measured_latency;
     const io::MonotonicTime began = ports_.clock.monotonic();
     const auto sample = co_await measure(known ? attempt : std::max(limit - unanswered, max_wait_for_latency));
     const io::Duration took = ports_.clock.monotonic() - began;
