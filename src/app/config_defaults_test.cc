@@ -92,11 +92,11 @@ std::string differences(const Config& a, const Config& b) {
   const auto http_of = [](const Config& config) {
     const auto& [address, port, origin, url, transfer, shutdown, tls, limits, realm, rates, logins, access] =
         config.http;
-    const auto& [htpasswd, delay, mtls, fallback, directory, local_users, keys, browsers, providers, workloads,
-                 token_server, token_realm, service, files, settings] = logins;
+    const auto& [htpasswd, delay, mtls, fallback, only_namespaces, directory, local_users, keys, browsers, providers,
+                 workloads, token_server, token_realm, service, files, settings] = logins;
     return std::tuple(address, port, origin, url, transfer, shutdown, tls.has_value(), limits, realm, rates, htpasswd,
-                      delay, mtls, fallback, directory, local_users, keys, providers.size(), workloads, token_server,
-                      token_realm, service, access ? access->canonical() : "none");
+                      delay, mtls, fallback, only_namespaces, directory, local_users, keys, providers.size(), workloads,
+                      token_server, token_realm, service, access ? access->canonical() : "none");
   };
   const auto rest_of = [](const Config& config) {
     const auto& [file, files, storage, listener, members, cache_node, extensions, groups, level, output, audit, metrics,
