@@ -205,4 +205,10 @@ class Row:
                 self.wait_for_push(index, deadline)
             self.assertLess(time.monotonic(), deadline)
             for index in everyone:
-                self.wait_health(('healthy', 'degraded'), index)  # A warning about space may remain.
+                # A warning about space may remain. Late removals can fill an external etcd once more, and the next
+                # refusal then says what to do.
+                end = time.monotonic() + HEALTH_SECONDS
+                while (status := self.cluster_status(index))['health'] not in ('healthy', 'degraded'):
+                    self.assertLess(time.monotonic(), end, status)
+                    self.wait_for_push(index, end)
+                    time.sleep(RETRY_PAUSE)
