@@ -215,6 +215,11 @@ TEST(ThreeSites, ANamespaceThatTwoPrimariesCreatedClosesAtTheFormerOne) {
   EXPECT_TRUE(administrator.repair_access());
 }
 
+// In this seed, east and west are both primary when north joins east again. Only north then serves a release.
+TEST(ThreeSites, RetentionWaitsForASiteThatOnlyARivalPrimaryKnows) {
+  EXPECT_NO_THROW(Scenario(76, trace).run());
+}
+
 TEST(ThreeSites, ASeedRepeatsExactly) {
   EXPECT_EQ(Scenario(1, Trace::none).run(), Scenario(1, Trace::none).run());
 }

@@ -56,7 +56,8 @@ struct PullsAnswer {
   // By catalog::pull_id(): the Unix time of the last pull and a lower bound on its age, both in milliseconds.
   std::map<std::string, std::tuple<std::int64_t, std::int64_t>> pulls = {};
   std::uint64_t revision = 0;
-  std::string next = {};  // Empty on the last page.
+  std::string next = {};                // Empty on the last page.
+  std::vector<std::string> sites = {};  // With `pulls`, the names of all sites that the answering one knows.
 };
 
 void for_fields(Is<Proposal> auto& proposal, auto field) {
@@ -93,6 +94,7 @@ void for_fields(Is<PullsAnswer> auto& answer, auto field) {
   field("pulls", answer.pulls);
   field("revision", answer.revision);
   field("next", answer.next);
+  field.sparse("sites", answer.sites);
 }
 
 // Fails with the errors of the target, or with ErrorCode::invalid. `site` must outlive the task.

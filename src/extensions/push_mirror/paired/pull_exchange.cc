@@ -48,7 +48,20 @@ Result<PullsAnswer> read_last_pulls(catalog::Snapshot& view, const PullsQuestion
   HANSA_TRY(const std::int64_t now_ms, view.measured_now());
   for (const auto& [id, pull] : pulls) answer.pulls[id] = {pull.last_ms, now_ms - pull.measured_ms};
   if (rows.size() == pull_records_per_answer) answer.next = rows.back().key;
+  HANSA_TRY(const auto pairing, sites::read_pairing(view));
+  if (!pairing) return answer;
+  for (const sites::Member& member : pairing->group.members) answer.sites.push_back(member.name);
   return answer;
+}
+
+// A site can ask only the sites that it knows. It does not know one that has just joined, or has joined a rival primary.
+Result<void> require_known_sites(const sites::Group& asked, const PullsAnswer& answer) {
+  for (const std::string& name : answer.sites) {
+    if (asked.find(name) != nullptr) continue;
+    return make_error(ErrorCode::unavailable,
+                      "it is paired with " + name + ", which this site does not know yet; see `hansa sites status`");
+  }
+  return {};
 }
 
 }  // namespace
@@ -74,10 +87,11 @@ Result<std::unique_ptr<PullExchange::Site>> PullExchange::connect(const sites::P
   return connect_(connection);
 }
 
-io::Task<Result<void>> PullExchange::copy_pulls(Site& site, PullsQuestion question) {
+io::Task<Result<void>> PullExchange::copy_pulls(Site& site, PullsQuestion question, const sites::Group* asked) {
   constexpr std::int64_t max_ms = std::int64_t{1} << 50;  // No sum of such times overflows.
   do {
     HANSA_CO_TRY(const auto answer, co_await ask_site<PullsAnswer>(site, pulls_path, json_of(question)));
+    if (asked != nullptr) HANSA_CO_RETURN_IF_ERROR(require_known_sites(*asked, answer));
     catalog::PullCounts pulls;
     for (const auto& [id, times] : answer.pulls) {
       const auto [wall_ms, age_ms] = times;
@@ -107,8 +121,8 @@ io::Task<Result<void>> PullExchange::fetch(oci::RepositoryName repository, io::B
   for (const sites::Member& peer : pairing->peers()) {
     const auto age_ms = std::clamp<std::int64_t>(io::milliseconds_in(ports_.clock.boot() - since), 0, UINT32_MAX);
     HANSA_CO_TRY(const auto site, connect(*pairing, peer));
-    const auto copied =
-        co_await copy_pulls(*site, {.repository = repository, .max_age_ms = static_cast<std::uint32_t>(age_ms)});
+    const auto copied = co_await copy_pulls(
+        *site, {.repository = repository, .max_age_ms = static_cast<std::uint32_t>(age_ms)}, &pairing->group);
     if (copied || mutant(Mutant::site_pulls_assumed_known)) continue;
     const Error error = Error(copied.error()).with_context("the pulls of the site " + peer.name + " are unknown");
     const MutexLock lock(mutex_);

@@ -42,7 +42,8 @@ class PullExchange {
     io::MonotonicTime began = {};  // When `revision` last started from 0.
   };
   Result<std::unique_ptr<Site>> connect(const sites::Pairing& pairing, const sites::Member& peer) const;
-  io::Task<Result<void>> copy_pulls(Site& site, PullsQuestion question);
+  // With `asked`, it fails if `site` is paired with a site outside that group.
+  io::Task<Result<void>> copy_pulls(Site& site, PullsQuestion question, const sites::Group* asked = nullptr);
   io::Task<Result<void>> copy_changes(Site& site, Position& position);
 
   const Ports ports_;
