@@ -22,6 +22,7 @@ class Demo(ht.TestCase):
         return ht.run(sys.executable, ht.ROOT / 'tools/demo.py', '--dir', directory).stdout
 
     @pytest.mark.release_only
+    @pytest.mark.nightly
     def test_each_suggested_step_and_a_day_of_the_team_work_in_a_browser(self):
         text = self.start(self.directory / 'demo')
         url, password = re.search(r'is at (\S+)\. .* password (\w+)', text).groups()
