@@ -402,14 +402,15 @@ class HostileRobot(OnOneNode):
         self.assertEqual(list(owner.restore(namespace='web', to=before, removeNewer=True).values()), ['removed'] * 12)
 
     def test_later_namespace_of_the_same_name_cannot_revive_content(self):
-        owner, robot = self.start_team()
+        owner, robot = self.start_team({'gcDelay': '2s'})
         digest, blobs = robot.push_image('web/a', 'prod')
         bait = json.dumps({'schemaVersion': 2, 'mediaType': INDEX,
                            'manifests': [ht.descriptor(ht.OCI_MANIFEST, robot.body('web/a', digest))]})
         robot.delete('web/a', digest)
         self.manage('DELETE', '/web?purge=true')
         self.create_namespace('web')
-        owner.expect(201, 'PUT', '/v2/web/a/manifests/x', bait, {'Content-Type': INDEX})
+        put = ('PUT', '/v2/web/a/manifests/x', bait, {'Content-Type': INDEX})
+        ht.wait_for(lambda: owner.expect((201, 400), *put).status == 201, SECONDS, 'the grace period of the child ends')
         owner.delete('web/a', 'x')
         self.assertEqual(owner.restore(repository='web/a', digest=digest), {digest: 'failed'})
         owner.expect(404, 'GET', f'/v2/web/a/blobs/{blobs[1]}')
