@@ -57,7 +57,10 @@ io::Task<void> LatencyMonitor::measure_while_slow() {
     const io::Duration timeout = (sees_disks ? max_measured_latency : attempt) + max_wait_for_latency;
     const io::Duration limit = ports_.endpoints.is_slow() ? timeout : max_measured_latency;
     const io::MonotonicTime began = ports_.clock.monotonic();
-    const auto sample = co_await measure(known ? attempt : std::max(limit - unanswered, max_wait_for_latency));
+    io::Duration deadline = known ? attempt : std::max(limit - unanswered, max_wait_for_latency);
+    // The first measurement must end within max_wait_for_latency, or late calls would count as an outage meanwhile.
+    if (sees_disks && !known && !failed_) deadline = frozen_after;
+    const auto sample = co_await measure(deadline);
     const io::Duration took = ports_.clock.monotonic() - began;
     unanswered = sample || !has_quorum_ ? io::Duration::zero() : unanswered + took;
     // With a leader and no frozen disks, the first measurement that times out shows that a commit takes longer still.
