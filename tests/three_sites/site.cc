@@ -160,6 +160,7 @@ std::unique_ptr<node::Node> Site::start_node(bool restoring) {
   options.reserve = node::Options().reserve;
   options.displaced = node::Options().displaced;
   options.restoring = restoring;
+  options.check_health = !restoring;  // As in a real server. It includes the journal of pulls.
   const node::Ports ports{.disk = disk_, .clock = clock_, .random = random_, .executor = executor_, .log = log_};
   return run(node::Node::start(ports, std::move(options)));
 }
