@@ -54,7 +54,7 @@ Result<PullsAnswer> read_last_pulls(catalog::Snapshot& view, const PullsQuestion
   return answer;
 }
 
-// A site can ask only the sites that it knows. It does not know one that has just joined, or has joined a rival primary.
+// A site can ask only the sites that it knows. It misses one that has just joined, or has joined a rival primary.
 Result<void> require_known_sites(const sites::Group& asked, const PullsAnswer& answer) {
   for (const std::string& name : answer.sites) {
     if (asked.find(name) != nullptr) continue;
