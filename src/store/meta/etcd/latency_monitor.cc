@@ -17,6 +17,14 @@ constexpr io::Duration min_read_delay = std::chrono::seconds(1);
 constexpr io::Duration max_read_delay = std::chrono::seconds(5);
 constexpr io::Duration leader_check_interval = std::chrono::milliseconds(400);
 constexpr io::Duration disk_check_interval = std::chrono::milliseconds(200);
+// Both follow from etcd's default election timeout of one second.
+constexpr io::Duration filler_write_interval = std::chrono::milliseconds(400);
+constexpr io::Duration latency_that_risks_elections = std::chrono::seconds(1);
+
+io::Task<void> send_filler_write(std::shared_ptr<Channel> channel, TxnRequest write) {
+  // etcd appends the entry although the call has timed out.
+  static_cast<void>(co_await channel->txn(std::move(write), filler_write_interval));
+}
 
 }  // namespace
 
@@ -37,6 +45,7 @@ io::Task<void> LatencyMonitor::run() {
     io::TaskScope scope(context.executor());
     scope.spawn("etcd quorum", watch_quorum());
     if (ports_.disks_frozen) scope.spawn("etcd disks", watch_disks());
+    scope.spawn("etcd filler writes", keep_voters_syncing());
     co_await measure_while_slow();
     co_await scope.close();
     has_quorum_ = false;
@@ -74,8 +83,7 @@ io::Task<void> LatencyMonitor::measure_while_slow() {
     publish();
     undecided_until_ = io::MonotonicTime();
     if (sample && samples_.size() == 1) continue;  // A single pause of etcd should stretch deadlines only briefly.
-    const auto pauses = static_cast<int>(1 + ports_.members() / members_per_measurement_pause);
-    if (!co_await io::sleep_for(measurement_pause * pauses)) break;
+    if (!co_await io::sleep_for(measurement_pause * pause_factor())) break;
   } while (!samples_.empty() || frozen_);
 }
 
@@ -153,6 +161,23 @@ io::Task<void> LatencyMonitor::watch_disks() {
     lose_quorum();
     ports_.on_frozen();
   }
+}
+
+// A voter neither answers nor advances its election timer during an fsync. If an fsync outlasts the election timeout,
+// an idle voter therefore takes the busy ones for dead, and the leader steps down. Steady writes leave no voter idle.
+io::Task<void> LatencyMonitor::keep_voters_syncing() {
+  io::TaskScope scope((co_await io::current_context()).executor());
+  while (co_await io::sleep_for(filler_write_interval * pause_factor())) {
+    if (!is_undecided() && ports_.endpoints.latency() < latency_that_risks_elections) continue;
+    for (auto& channel : ports_.endpoints.all()) {
+      scope.spawn("etcd filler write", send_filler_write(std::move(channel), ports_.empty_write));
+    }
+  }
+  co_await scope.close();
+}
+
+int LatencyMonitor::pause_factor() const {
+  return static_cast<int>(1 + ports_.members() / members_per_measurement_pause);
 }
 
 void LatencyMonitor::lose_quorum() {

@@ -41,6 +41,8 @@ class LatencyMonitor {
   void note_call(io::MonotonicTime began);
   // Returns true while etcd has a quorum and the first measurement is running, for at most max_wait_for_latency.
   bool is_undecided() const { return has_quorum_ && ports_.clock.monotonic() < undecided_until_.load(); }
+  // Returns true if etcd has a quorum and is or may be slow, so that a late call is no sign of an outage.
+  bool explains_delays() const { return is_undecided() || ports_.endpoints.is_slow(); }
   // Returns true if frozen disks have left etcd without a quorum for at least frozen_after.
   bool is_frozen() const { return frozen_; }
 
@@ -53,6 +55,8 @@ class LatencyMonitor {
   io::Task<void> watch_quorum();
   io::Task<void> check_leader_at(std::shared_ptr<Channel> channel, std::size_t* missing);
   io::Task<void> watch_disks();
+  io::Task<void> keep_voters_syncing();
+  int pause_factor() const;
   void lose_quorum();
   void publish();
 

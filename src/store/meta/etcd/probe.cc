@@ -35,7 +35,7 @@ bool is_refusal(const Error& error) {
 }  // namespace
 
 void EtcdStore::set_reachable(bool reachable) {
-  if (!reachable && (latency_.is_undecided() || endpoints_.is_slow())) return;  // etcd has a quorum.
+  if (!reachable && latency_.explains_delays()) return;
   if (!reachable && latency_.is_frozen()) waiting_.answer(0, waiting_.newest(), frozen_disks_error());
   bool changed = false;
   {
@@ -67,7 +67,8 @@ std::optional<Result<void>> EtcdStore::known_availability() const {
   if (latency_.is_frozen()) return frozen_disks_error();
   const MutexLock guard(health_mutex_);
   if (refusal_) return *refusal_;
-  if (health_.reachable) return Result<void>{};
+  // The first late calls can fail before the monitor has seen the quorum.
+  if (health_.reachable || latency_.explains_delays()) return Result<void>{};
   if (unreachable_since_ && clock_.boot() - *unreachable_since_ > short_outage) {
     return make_error(ErrorCode::unavailable,
                       "the metadata store has been unreachable for several seconds; try again later");
@@ -82,7 +83,7 @@ io::Task<Result<void>> EtcdStore::wait_until_available() {
     return health_.reachable;
   };
   HANSA_CO_TRY(const bool reached, co_await health_changed_.wait(is_reachable, options_.fast_fail));
-  if (reached) co_return {};
+  if (reached || latency_.explains_delays()) co_return {};
   co_return make_error(ErrorCode::unavailable, "the metadata store is unreachable; try again later");
 }
 
