@@ -14,7 +14,7 @@ REPOSITORY = ('Name Description LastUpdated Size TagCount DownloadCount StarCoun
               f'NewestImage {{Tag Kind ArtifactType Description {STATE}}}')
 IMAGE = (f'RepoName Tag Digest Kind ArtifactType Size DownloadCount TaggedTimestamp TaggedBy {STATE} '
          'LastPullTimestamp Manifests {Digest Size Platform {Os Arch}}')
-FIGURES = 'Name Description Size TagCount DownloadCount LastPushTimestamp LastPullTimestamp'
+FIGURES = 'Name Description Size UntaggedSize TagCount DownloadCount LastPushTimestamp LastPullTimestamp'
 TOTALS = 'Catalog {RepoCount TagCount Size Platforms {Os Arch} IndexState}'
 
 
@@ -50,7 +50,7 @@ def groups(image, other):
         'list: repositories': [f'/v2/_catalog?n={PAGE}&last={SMALL}'],
         'list: referrers': [referrers],
         'page: home': [TOTALS, search('', 'UPDATE_TIME'), search('', 'DOWNLOADS'), search('', 'DOWNLOADS', 'IsBookmarked: true')],
-        'page: explore': [search('', 'NATURAL_ASC')],
+        'page: explore': [search('', 'NATURAL_ASC'), f'/v2/_hansa/namespaces?names={",".join(NAMESPACES)}'],
         'page: explore by name': [search('app-00001', 'RELEVANCE')],
         'page: explore by platform': [search('', 'UPDATE_TIME', 'Os: ["linux"], Arch: ["amd64"]')],
         'page: explore by tag': [search(f':{image.tag[:12]}', 'RELEVANCE')],

@@ -801,7 +801,8 @@ paths:
                         artifactType: {type: string}
                         pushedAt: {type: string, format: date-time}
                         pushedBy: {type: string}
-                        size: {type: integer, description: In bytes with its platforms. Absent if it is not pullable or the page has too many layers.}
+                        size: {type: integer, description: In bytes with its platforms. Absent if it is unknown or the image has too many parts.}
+                        lastPulledAt: {type: string, format: date-time, description: Absent if this site has recorded no pull of this digest.}
                         lastTag: {type: string, description: Known only for a kept image.}
                         pullable: {type: boolean}
                         kept: {type: boolean}
@@ -1051,6 +1052,7 @@ paths:
         - {name: member, in: query, description: 'Lists instead those in which this user or robot has a role, also through a group. For administrators, and for the owners of the robot.', schema: {type: string}}
         - {name: source, in: query, description: The source of that user., schema: {type: string}}
         - {name: prefix, in: query, description: The start of the names., schema: {type: string}}
+        - {name: names, in: query, description: 'Only these names, separated by commas, in at most 6,500 bytes.', schema: {type: string}}
         - &pageSize {name: n, in: query, description: The page size., schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
         - &pageStart {name: last, in: query, description: The field `next` of the previous page., schema: {type: string}}
       responses:

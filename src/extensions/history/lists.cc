@@ -1,11 +1,13 @@
 #include "extensions/history/lists.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
 
 #include "base/json_fields.h"
 #include "base/oci/image_walk.h"
+#include "catalog/query/pulls.h"
 
 namespace hansa::history {
 namespace {
@@ -89,11 +91,13 @@ Result<Json> activity_page(const Manager& manager, catalog::Snapshot& view, cons
 Result<std::optional<std::uint64_t>> untagged_bytes(catalog::Snapshot& view, const oci::RepositoryName& name,
                                                     const oci::Digest& root, std::size_t& rows) {
   std::set<oci::Digest> files;
+  HANSA_TRY(const auto pullable, view.manifest(name, root));
   oci::ImageWalk walk(root);
   while (const auto digest = walk.next()) {
     if (++rows > max_rows_per_page) return std::nullopt;
     HANSA_TRY(const auto present, view.manifest(name, *digest));
-    if (!present) continue;
+    HANSA_TRY(const bool kept, pullable ? false : catalog::History(view).keeps_tombstone(name, *digest));
+    if (!present && !kept) continue;
     HANSA_TRY(const auto references, view.references(name, *digest));
     if (!references) return std::nullopt;
     rows += references->blobs.size() + references->children.size();
@@ -126,6 +130,52 @@ Result<Json> describe_untagged(catalog::Snapshot& view, const oci::RepositoryNam
               {"kept", !keeping.empty()}};
 }
 
+// Returns the Unix time of each manifest's last pull in milliseconds, or 0. It reads only the pages of pulls that have
+// these manifests, and each of them once.
+Result<std::vector<std::int64_t>> last_pulls_of(catalog::Snapshot& view, const oci::RepositoryName& name,
+                                                const std::vector<oci::Digest>& digests) {
+  std::map<std::string, std::size_t> positions;
+  for (std::size_t i = 0; i < digests.size(); ++i) positions[catalog::pull_id(digests[i].text())] = i;
+  HANSA_TRY(catalog::PullCounts recent, catalog::pulls_outside_pages(view, name));
+  const std::string prefix = catalog::pull_pages_of(name);
+  std::vector<std::int64_t> times(digests.size());
+  std::string page_key;
+  catalog::PullPageRecord page;
+  for (const auto& [id, position] : positions) {
+    HANSA_TRY(const auto stored, view.range(prefix, prefix + id, 1));
+    if (!stored.empty() && stored.front().key != page_key) {
+      HANSA_TRY(page, catalog::decode<catalog::PullPageRecord>(stored.front().value));
+      page_key = stored.front().key;
+    }
+    times[position] = std::max(recent[id].last_ms, page.entries[id].last_ms);
+  }
+  return times;
+}
+
+Result<Json> untagged_page(catalog::Snapshot& view, const UntaggedQuery& query) {
+  const auto list = [&](std::size_t limit) {
+    return catalog::History(view).untagged(query.repository, query.before, limit, max_rows_per_page);
+  };
+  HANSA_TRY(auto found, list(query.limit));
+  HANSA_TRY(const auto pulled_ms, last_pulls_of(view, query.repository, found.digests));
+  Json page = {{"images", Json::array()}};
+  std::size_t rows = 0;
+  for (std::size_t i = 0; i < found.digests.size(); ++i) {
+    HANSA_TRY(const auto bytes, untagged_bytes(view, query.repository, found.digests[i], rows));
+    if (!bytes && rows > max_rows_per_page && i > 0) {
+      // The image starts the next page, where it gets its size.
+      HANSA_TRY(found, list(i));
+      break;
+    }
+    HANSA_TRY(Json image, describe_untagged(view, query.repository, found.digests[i]));
+    if (bytes) image["size"] = *bytes;
+    if (pulled_ms[i] != 0) image["lastPulledAt"] = format_instant(pulled_ms[i]);
+    page["images"].push_back(std::move(image));
+  }
+  if (found.next) page["next"] = std::to_string(*found.next);
+  return page;
+}
+
 }  // namespace
 
 io::Task<Result<Json>> list_activity(const Manager& manager, const Caller& caller, ActivityQuery query) {
@@ -149,20 +199,7 @@ io::Task<Result<Json>> list_activity(const Manager& manager, const Caller& calle
 
 io::Task<Result<Json>> list_untagged(const Manager& manager, const Caller& caller, UntaggedQuery query) {
   HANSA_CO_RETURN_IF_ERROR(require_history(caller, query.repository));
-  auto read = [&query](catalog::Snapshot& view) -> Result<Json> {
-    HANSA_TRY(const auto found,
-              catalog::History(view).untagged(query.repository, query.before, query.limit, max_rows_per_page));
-    Json page = {{"images", Json::array()}};
-    std::size_t rows = 0;
-    for (const oci::Digest& digest : found.digests) {
-      HANSA_TRY(Json image, describe_untagged(view, query.repository, digest));
-      HANSA_TRY(const auto bytes, untagged_bytes(view, query.repository, digest, rows));
-      if (bytes) image["size"] = *bytes;
-      page["images"].push_back(std::move(image));
-    }
-    if (found.next) page["next"] = std::to_string(*found.next);
-    return page;
-  };
+  auto read = [&query](catalog::Snapshot& view) { return untagged_page(view, query); };
   co_return co_await manager.catalog().read_current(io::Pool::query, std::move(read));
 }
 

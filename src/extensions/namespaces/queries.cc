@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "base/strings.h"
 #include "catalog/query/usage.h"
 #include "extensions/accounts/times.h"
 #include "extensions/namespaces/retention_preview.h"
@@ -15,6 +16,8 @@ namespace hansa::namespaces {
 namespace {
 
 using auth::Role;
+
+constexpr std::size_t max_names_bytes = default_page_size * (max_name_bytes + 1);  // Of the parameter `names`.
 
 Json summary_json(const Namespace& record, Role role) {
   Json json = {{"name", record.name},
@@ -53,17 +56,22 @@ Result<Json> page_of_namespaces(const Request& request, const auth::NamespaceTab
                                 const std::optional<auth::Identity>& member, catalog::Snapshot& view) {
   const std::size_t size = request.query.page_size(default_page_size, max_page_size);
   const std::string prefix = request.query.word("prefix");
+  const std::string names = request.query.word("names", max_names_bytes);
   const std::string after = request.query.word("last");
   HANSA_RETURN_IF_ERROR(request.query.finish());
   const auth::Visibility needed = visibility_needed_by(request);
   std::map<std::string, Role> visible;
-  table.for_each([&](const std::string& name, const auth::NamespaceRules& rules) {
+  const auto consider = [&](const std::string& name, const auth::NamespaceRules& rules) {
     if (name <= after || !name.starts_with(prefix) || (visible.size() > size && name > visible.rbegin()->first)) return;
     const Role role = request.caller.role_in(name);
     const bool is_visible = role != Role::none || rules.visibility() >= needed;
     if (member ? rules.role_of(*member) != Role::none : is_visible) visible.emplace(name, role);
     if (visible.size() > size + 1) visible.erase(std::prev(visible.end()));
-  });
+  };
+  if (names.empty()) table.for_each(consider);
+  for (const std::string_view name : strings::split(names, ',')) {
+    if (const auto rules = table.find(name)) consider(std::string(name), *rules);
+  }
   Json page = {{"namespaces", Json::array()}};
   if (visible.size() > size) {
     visible.erase(std::prev(visible.end()));

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "catalog/query/usage.h"
 #include "extensions/accounts/descriptions.h"
 
 namespace hansa::search {
@@ -60,6 +61,12 @@ Result<Repository> QueryRunner::read_repository(const RepositoryEntry& entry, co
   repository.starred = std::ranges::binary_search(caller_.marks.stars, entry.name);
   repository.bookmarked = std::ranges::binary_search(caller_.marks.bookmarks, entry.name);
   HANSA_TRY(repository.description, catalog_.read(accounts::description_text, entry.name));
+  if (detail.untagged_size) {
+    HANSA_TRY(const auto name, oci::RepositoryName::parse(entry.name));
+    HANSA_TRY(auto view, catalog_.snapshot());
+    HANSA_TRY(const catalog::Space space, catalog::Usage(view).space_in(name));
+    repository.untagged_size = space.untagged;
+  }
   return repository;
 }
 

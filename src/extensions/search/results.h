@@ -175,11 +175,12 @@ struct Image {
 
 struct Repository {
   std::string name;
-  std::string description;  // What its owners have written, or empty.
-  Timestamp updated;        // The latest time at which one of its images was built or tagged.
-  Timestamp last_push;      // Of a tag.
-  Timestamp last_pull;      // Of any manifest.
-  std::uint64_t size = 0;   // Of the distinct blobs and manifests that its tags reach.
+  std::string description;          // What its owners have written, or empty.
+  Timestamp updated;                // The latest time at which one of its images was built or tagged.
+  Timestamp last_push;              // Of a tag.
+  Timestamp last_pull;              // Of any manifest.
+  std::uint64_t size = 0;           // Of the distinct blobs and manifests that its tags reach.
+  std::uint64_t untagged_size = 0;  // What its pushed images without a tag add. Only with Detail::untagged_size.
   std::uint64_t tags = 0;
   std::vector<Platform> platforms;
   std::vector<std::string> vendors;

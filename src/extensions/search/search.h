@@ -81,6 +81,7 @@ struct Detail {
   bool referrers = false;
   bool metadata = false;  // Annotations, labels and the configuration.
   bool scans = false;
+  bool untagged_size = false;
 };
 
 struct RepositoryQuery {

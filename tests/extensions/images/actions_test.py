@@ -170,6 +170,17 @@ class AnyDeployment:
         self.copy(200, 'loose/app:latest', tag='other')
         self.delete(409, repository='loose/app', tag='other')
 
+    def test_a_page_of_untagged_images_ends_before_a_size_would_be_missing(self):
+        client = self.team('wide')
+        image = pt.stage(client, 'wide/app', *(b'%d' % number for number in range(100)))
+        platforms = [put(client, 'wide/app', None, image | {'annotations': {'n': str(number)}}) for number in range(15)]
+        pushed = [digest(put(client, 'wide/app', None, pt.index_of(*platforms) | {'annotations': {'n': str(number)}}))
+                  for number in range(9)]
+        self.delete(200, repository='wide/app', digest=pushed[0])
+        first = nt.ok(self.url, 'GET', '/v2/_hansa/untagged?repository=wide/app')
+        images = first['images'] + nt.ok(self.url, 'GET', f'/v2/_hansa/untagged?repository=wide/app&last={first["next"]}')['images']
+        self.assertCountEqual([(one['digest'], one['size']) for one in images], [(one, images[0]['size']) for one in pushed])
+
     def test_a_push_that_relies_on_a_deleted_platform_fails(self):
         client = self.team('race')
         _, shared, *_ = push_signed(client, 'race/app', '1')
@@ -254,7 +265,7 @@ class AnyDeployment:
 
         def repositories(order, text=''):
             return search('GlobalSearch(query: "%s", filter: {Namespace: "list"}, requestedPage: {sortBy: %s})'
-                          '{Repos {Name LastPushTimestamp LastPullTimestamp}}' % (text, order))['Repos']
+                          '{Repos {Name UntaggedSize LastPushTimestamp LastPullTimestamp}}' % (text, order))['Repos']
 
         client, tags = self.team('list'), ['1.9', '1.10', '02', '10', 'v2', 'v2-b', 'v10']
         for repository, tag in (('list/z', None), ('list-2/a', '1'), ('list/b', '1'), *(('list/a', tag) for tag in tags)):
@@ -263,6 +274,13 @@ class AnyDeployment:
         ht.wait_for(lambda: [one['Name'] for one in repositories('PULL_TIME')] == ['list/b', 'list/a', 'list/z'], 90, 'the pull')
         [used] = repositories('SIZE', 'b')
         self.assertTrue(used['LastPushTimestamp'] and used['LastPullTimestamp'])
+        client.expect(202, 'DELETE', '/v2/list/b/manifests/1')
+        [pulled], [unused] = (nt.ok(self.url, 'GET', f'/v2/_hansa/untagged?repository=list/{one}')['images'] for one in 'bz')
+        self.assertEqual((pulled['lastPulledAt'][:19], unused.get('lastPulledAt')), (used['LastPullTimestamp'][:19], None))
+        self.assertEqual([int(one['UntaggedSize']) for one in repositories('ALPHABETIC_ASC')], [0, pulled['size'], unused['size']])
+        nt.ok(self.url, 'POST', '/v2/_hansa/namespaces', {'name': 'unlisted'})
+        named = nt.ok(self.url, 'GET', '/v2/_hansa/namespaces?names=unlisted,list,,absent,list', None, READER)
+        self.assertEqual([one['name'] for one in named['namespaces']], ['list'])
         for order, expected in (('NATURAL_ASC', tags), ('NATURAL_DSC', tags[::-1])):
             for narrowed in ('', 'filter: {Kind: "image"},'):
                 found = search('Tags(repo: "list/a", %s requestedPage: {sortBy: %s}) {Results {Tag}}' % (narrowed, order))

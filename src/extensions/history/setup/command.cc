@@ -85,6 +85,7 @@ void print_untagged(const Json& answer) {
                                               {"PUSHED", "pushedAt"},
                                               {"BY", "pushedBy"},
                                               {"SIZE", "size", size_cell},
+                                              {"LAST PULL", "lastPulledAt"},
                                               {"PULLABLE", "pullable"},
                                               {"KEPT", "kept"}});
 }

@@ -102,7 +102,8 @@ hansa::search::Detail detail_of(const graphql::Field& field) {
   return {.newest_image = field.selects("NewestImage"),
           .history = field.selects("History"),
           .referrers = field.selects("Referrers"),
-          .scans = field.selects("Vulnerabilities")};
+          .scans = field.selects("Vulnerabilities"),
+          .untagged_size = field.selects("UntaggedSize")};
 }
 
 Result<hansa::search::RepositoryQuery> repository_query(const graphql::Field& field, Sort order) {

@@ -131,6 +131,7 @@ Output repository_output(const results::Repository& repository, const auth::Acce
     if (field == "LastPushTimestamp") return time_output(repository.last_push);
     if (field == "LastPullTimestamp") return time_output(repository.last_pull);
     if (field == "Size") return std::to_string(repository.size);
+    if (field == "UntaggedSize") return std::to_string(repository.untagged_size);
     if (field == "Platforms") return list(repository.platforms, platform_output);
     if (field == "Vendors") return list(repository.vendors, [](const std::string& vendor) { return Output(vendor); });
     if (field == "NewestImage") return repository.newest ? image_output(*repository.newest, caller) : Output();
