@@ -76,6 +76,13 @@ test('the push of bob is undone under Activity, and he gets another role', async
   await field(page, 'Role').selectOption('reader');
   await submit(page, 'Save');
   expect(run(`${askForBob} || true`)).toContain('no: ');
+  await button(page, 'Add a member').click();
+  await field(page, 'Name').fill('admin');
+  await submit(page, 'Add the member');
+  await expect(page.getByRole('rowheader')).toHaveText([/^admin/, /^ann/, /^bob/]);
+  await page.getByLabel('Sort by').selectOption('Highest role');
+  await expect(page.getByRole('rowheader')).toHaveText([/^ann/, /^admin/, /^bob/]);
+  await inspect(page, 'demo-members');
   await tab(page, 'Retention').click();
   await expect(page.getByRole('main')).toContainText('Keep all other tags.');
 });
@@ -87,6 +94,19 @@ test('a visitor sees public images, but no login name', async ({ page }) => {
   await link(page, 'latest').click();
   await expect(link(page, 'Compare')).toBeVisible();
   await expect(page.locator('.page-head').getByRole('button')).toHaveCount(0);
+});
+
+test('the search marks what is private', async ({ page }) => {
+  await logIn(page, 'ann', password, '/explore');
+  const marked = (mark: string) => page.locator('.row-title').filter({ hasText: mark }).getByRole('link');
+  await expect(marked('private')).toHaveText(['shop/web']);
+  await expect(marked('public')).toHaveCount(3);
+  await inspect(page, 'demo-explore');
+  await page.goto('explore?q=:prod');
+  await expect(marked('private')).toHaveText(['shop/web:prod']);
+  await page.goto('');
+  await expect(marked('private')).toHaveText(['shop/web']);
+  await inspect(page, 'demo-home');
 });
 
 test('an owner finds and describes a repository, and sees what is private and immutable', async ({ page }) => {
@@ -221,9 +241,15 @@ test('an image is tagged and promoted with its attachment, and what is not neede
 
   await page.goto('namespaces/shop?sort=size');
   await expect(names(page)).toHaveText(['shop/web', 'shop/live']);
+  await expect(await page.request.delete('v2/shop/live/manifests/prod', { headers: as('ann') })).toBeOK();
+  await page.reload();
+  await expect(row(page, 'shop/live')).toContainText(/0 B\+ [\d.]+ .iB untagged/);
+  await inspect(page, 'demo-sizes');
   await link(page, 'shop/live').click();
+  await expect(page.getByRole('region', { name: 'About' })).toContainText(/Untagged images[\d.]+ .iB/);
+  await inspect(page, 'demo-without-tags');
   await button(page, 'Delete the repository').click();
-  await expect(dialog(page)).toContainText('1 tag and 2 manifests');
+  await expect(dialog(page)).toContainText('2 manifests');
   await expect(button(page, 'Delete')).toBeDisabled();
   await expect(page.locator('.page-head')).toContainText('private');
   await page.getByLabel('to confirm').fill('shop/live');

@@ -31,7 +31,12 @@ test('tags are restored one by one and to a point in time, and an image is purge
   await check(page, 'tags');
   await link(page, 'Untagged').click();
   await expect(rows(page)).toHaveCount(3);
+  await page.getByLabel('Sort by').selectOption('Oldest');
+  await expect(rows(page)).toContainText([/prod.*B/, /v1.*B/, /v2.*B/]);
   await check(page, 'untagged');
+  await page.getByLabel('Filter images').fill(process.env.HANSA_V2!);
+  await expect(rows(page)).toHaveText([/v2/]);
+  await page.getByLabel('Filter images').clear();
   await rows(page)
     .filter({ hasText: 'v2' })
     .getByRole('button', { name: /^Purge/ })

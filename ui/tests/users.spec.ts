@@ -1,4 +1,5 @@
 import type { Page } from '@playwright/test';
+import { readFileSync } from 'node:fs';
 import {
   basic,
   button,
@@ -7,6 +8,7 @@ import {
   expectToast,
   expectToFitPhone,
   fillNewPassword,
+  inspect,
   link,
   logIn,
   test,
@@ -63,6 +65,32 @@ test('an administrator creates, edits, imports and deletes users', async ({ page
   await button(page, 'Delete ann').click();
   await button(page, 'Delete').click();
   await expect(row(page, 'ann')).toHaveCount(0);
+});
+
+test('users are sorted across the pages of the registry', async ({ page }) => {
+  const line = readFileSync(process.env.HANSA_HTPASSWD!, 'utf8').trim();
+  const htpasswd = Array.from({ length: 55 }, (_, i) => line.replace('bob', `m${i + 10}`)).join('\n');
+  const headers = { Authorization: basic('root', 'root-secret') };
+  await expect(await page.request.post('v2/_hansa/admin/user-imports', { headers, data: { htpasswd } })).toBeOK();
+  // With smaller pages, these few users need several requests.
+  await page.route(/n=1000/, (route) => route.continue({ url: route.request().url().replace('n=1000', 'n=20') }));
+  await logIn(page, 'root', 'root-secret', '/admin/users');
+  const names = page.getByRole('rowheader');
+  await link(page, 'Next').click();
+  await expect(names.last()).toContainText('root');
+  await page.getByLabel('Sort by').selectOption('Administrators first');
+  await expect(names.first()).toContainText('root');
+  await expect(page.getByText('57 users')).toBeVisible();
+  await link(page, 'Next').click();
+  await expect(names).toContainText(['m58', 'm59', 'm60', 'm61', 'm62', 'm63', 'm64']);
+  await inspect(page, 'users-sorted');
+
+  const [user] = (await (await page.request.get('v2/_hansa/admin/users', { headers })).json()).users;
+  let count = 0;
+  const endless = () => ({ users: Array.from({ length: 1000 }, () => ({ ...user, name: `u${count++}` })), next: 'u' });
+  await page.route(/n=1000/, (route) => route.fulfill({ json: endless() }));
+  await page.reload();
+  await expect(page.getByText('only the first 10,000 entries')).toBeVisible();
 });
 
 test('a user changes the own password and stays logged in', async ({ page }) => {

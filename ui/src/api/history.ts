@@ -43,6 +43,7 @@ export interface UntaggedImage {
   pushedAt: string;
   pushedBy: string;
   lastTag: string;
+  lastPulledAt?: string;
   size?: number;
   pullable: boolean;
   kept: boolean;

@@ -110,14 +110,22 @@ export interface Decision {
 
 const namespacesPath = '/v2/_hansa/namespaces';
 const pathOf = (name: string, ...rest: string[]) => [namespacesPath, name, ...rest].join('/');
+const maxNameLength = 64;
 const previewTimeoutMs = 300_000;
 
 export const namespaceOf = (repository: string) => repository.split('/')[0]!;
 
 export const fetchNamespaces = (
-  filter: { prefix?: string; member?: string; last?: string; n?: number },
+  filter: { prefix?: string; names?: string; member?: string; last?: string; n?: number },
   signal: AbortSignal,
 ) => requestJson<NamespaceListing>(withQuery(namespacesPath, filter), { signal });
+
+/** Returns the visibility of at most 100 namespaces, as far as they exist and the caller may see them. */
+export async function fetchVisibilities(wanted: string[], signal: AbortSignal) {
+  const names = wanted.filter((name) => name.length <= maxNameLength).join();
+  const found = names ? (await fetchNamespaces({ names }, signal)).namespaces : [];
+  return new Map(found.map(({ name, visibility }) => [name, visibility]));
+}
 
 export const fetchNamespace = (name: string, signal?: AbortSignal) => requestJson<Namespace>(pathOf(name), { signal });
 

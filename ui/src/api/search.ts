@@ -67,6 +67,7 @@ export interface RepositorySummary {
 export type Permissions = Record<'Create' | 'Delete', boolean>;
 
 export interface Repository extends RepositorySummary {
+  UntaggedSize: string;
   IsStarred: boolean;
   IsBookmarked: boolean;
   LastPullTimestamp: string | null;
@@ -192,7 +193,7 @@ export const fetchRepository = (name: string, signal: AbortSignal) =>
   graphql<Repository | null>(
     `query ($name: String!) {
       result: Repository(name: $name) {
-        ${repositoryFields} IsStarred IsBookmarked LastPullTimestamp Permissions { Delete }
+        ${repositoryFields} UntaggedSize IsStarred IsBookmarked LastPullTimestamp Permissions { Delete }
         NewestImage { Licenses Vendor Authors Source Documentation }
       }
     }`,
@@ -212,11 +213,12 @@ export interface RepositoryFigures extends Pick<
   RepositorySummary,
   'Name' | 'Description' | 'Size' | 'TagCount' | 'DownloadCount'
 > {
+  UntaggedSize: string;
   LastPushTimestamp: string | null;
   LastPullTimestamp: string | null;
 }
 
-const figureFields = 'Name Description Size TagCount DownloadCount LastPushTimestamp LastPullTimestamp';
+const figureFields = 'Name Description Size UntaggedSize TagCount DownloadCount LastPushTimestamp LastPullTimestamp';
 
 /** Lists the repositories of a namespace that match `text`, also those with only untagged images. */
 export const searchNamespace = (namespace: string, text: string, page: PageRequest, signal: AbortSignal) =>

@@ -26,7 +26,7 @@ const usersPath = '/v2/_hansa/admin/users';
 const pathOf = (user: LocalUser) => `${usersPath}/${encodeURIComponent(user.name)}`;
 const importTimeoutMs = 300_000;
 
-export const fetchUsers = (filter: { prefix: string; last: string }, signal: AbortSignal) =>
+export const fetchUsers = (filter: { prefix: string; last: string; n: number }, signal: AbortSignal) =>
   requestJson<{ users: LocalUser[]; next?: string }>(withQuery(usersPath, filter), { signal });
 
 export const createUser = (name: string, values: UserChange) =>

@@ -1,13 +1,18 @@
 // Rows of repositories and images, as the start page, the search and the related images show them.
+import type { ComponentChildren } from 'preact';
 import { Link } from 'wouter-preact';
+import { fetchVisibilities, namespaceOf } from '../api/namespaces';
 import type { ImageSummary, RepositorySummary } from '../api/search';
 import { compactText, counted, numberText, partsOfDescription, shortDigest, sizeText } from '../lib/format';
 import { paths } from '../lib/paths';
+import { useQuery } from '../lib/query';
+import { useViewer } from '../lib/viewer';
 import { platformNames } from '../model/manifest';
 import { KindEmblem, Platforms, RepositoryName, Time } from './display';
 import { Icon, type IconName } from './Icon';
 import { ScanBadges, showsScan } from './Severity';
 import { SignatureBadge } from './SignatureBadge';
+import { VisibilityBadge } from './VisibilityBadge';
 
 export const imagePath = (image: ImageSummary) => paths.image({ repository: image.RepoName, tag: image.Tag });
 export const imagePlatforms = (image: ImageSummary) =>
@@ -47,7 +52,7 @@ export function Pulls({ of }: { of: { DownloadCount: number; LastPullTimestamp: 
   );
 }
 
-function RepositoryRow({ repository }: { repository: RepositorySummary }) {
+function RepositoryRow({ repository, mark }: { repository: RepositorySummary; mark: ComponentChildren }) {
   const newest = repository.NewestImage;
   const description = partsOfDescription(repository.Description).summary || newest?.Description;
   return (
@@ -58,6 +63,7 @@ function RepositoryRow({ repository }: { repository: RepositorySummary }) {
           <Link to={paths.repository(repository.Name)}>
             <RepositoryName name={repository.Name} />
           </Link>
+          {mark}
           {newest && <SignatureBadge signatures={newest.SignatureInfo} />}
         </div>
         {description && <p class="row-description">{description}</p>}
@@ -77,7 +83,7 @@ function RepositoryRow({ repository }: { repository: RepositorySummary }) {
   );
 }
 
-function ImageRow({ image, to }: { image: ImageSummary; to: string }) {
+function ImageRow({ image, to, mark }: { image: ImageSummary; to: string; mark: ComponentChildren }) {
   return (
     <li class="row">
       <KindEmblem kind={image.Kind} />
@@ -86,6 +92,7 @@ function ImageRow({ image, to }: { image: ImageSummary; to: string }) {
           <Link to={to}>
             <RepositoryName name={image.RepoName} />:{image.Tag}
           </Link>
+          {mark}
           <SignatureBadge signatures={image.SignatureInfo} />
         </div>
         <div class="row-meta">
@@ -112,13 +119,23 @@ export function ResultList({
   images?: ImageSummary[];
   pathOf?: (image: ImageSummary) => string;
 }) {
+  const listed = [...repositories.map(({ Name }) => Name), ...images.map(({ RepoName }) => RepoName)];
+  // A visitor sees only what is public.
+  const names = useViewer().caller?.user ? [...new Set(listed.map(namespaceOf))].sort() : [];
+  const visibilities = useQuery(['visibilities', names], (signal) => fetchVisibilities(names, signal), {
+    keepPrevious: true,
+  }).data;
+  function markOf(repository: string) {
+    const visibility = visibilities?.get(namespaceOf(repository));
+    return visibility && <VisibilityBadge visibility={visibility} />;
+  }
   return (
     <ul class="rows">
       {repositories.map((repository) => (
-        <RepositoryRow key={repository.Name} repository={repository} />
+        <RepositoryRow key={repository.Name} repository={repository} mark={markOf(repository.Name)} />
       ))}
       {images.map((image) => (
-        <ImageRow key={imagePath(image)} image={image} to={pathOf(image)} />
+        <ImageRow key={imagePath(image)} image={image} to={pathOf(image)} mark={markOf(image.RepoName)} />
       ))}
     </ul>
   );

@@ -2,19 +2,29 @@ import type { ComponentChildren } from 'preact';
 import { Link } from 'wouter-preact';
 import { fetchUntagged, type UntaggedImage } from '../../api/history';
 import { fetchPermissions } from '../../api/search';
+import { useCursorList } from '../../components/CursorList';
 import { DeletionDialog } from '../../components/DeletionDialog';
 import { useDialog } from '../../components/Dialog';
 import { Card, Table, Time } from '../../components/display';
-import { CursorPagination } from '../../components/navigation';
+import { FilterField, SortSelect } from '../../components/navigation';
 import { Async, EmptyState } from '../../components/states';
-import { shortDigest, sizeText } from '../../lib/format';
+import { counted, dateOf, shortDigest, sizeText } from '../../lib/format';
 import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
-import { useLocation } from '../../lib/router';
+import { chosen, useLocation } from '../../lib/router';
 import { RowButton } from '../namespaces/parts';
 
 const pageSize = 25;
 const imageConfigType = /\.(image\.config|container\.image)\.v1\+json$/;
+
+const timeOf = (time?: string) => dateOf(time)?.getTime() ?? 0;
+
+const orders = {
+  newest: { label: 'Newest', keyOf: undefined },
+  oldest: { label: 'Oldest', keyOf: (image: UntaggedImage) => timeOf(image.pushedAt) },
+  pulled: { label: 'Recently pulled', keyOf: (image: UntaggedImage) => -timeOf(image.lastPulledAt) },
+  size: { label: 'Largest', keyOf: (image: UntaggedImage) => -(image.size ?? 0) },
+};
 
 interface UntaggedProps {
   repository: string;
@@ -41,14 +51,28 @@ function UntaggedRow({ repository, actions, image }: UntaggedProps & { image: Un
         <Time time={image.pushedAt} />
         {image.pushedBy && <span class="detail">by {image.pushedBy}</span>}
       </td>
+      <td class="quiet wide-only">
+        <Time time={image.lastPulledAt} />
+      </td>
       <td class="control many row-actions">{actions(image)}</td>
     </tr>
   );
 }
 
 export function UntaggedList({ repository, actions }: UntaggedProps) {
-  const filter = { repository, last: useLocation().query.get('page') ?? '', n: pageSize };
-  const listing = useQuery(['untagged', filter], (signal) => fetchUntagged(filter, signal), { keepPrevious: true });
+  const { query } = useLocation();
+  const order = chosen(query.get('sort'), orders);
+  const text = query.get('q')?.trim().toLowerCase() ?? '';
+  // Any short text is somewhere in most digests, so only their start counts.
+  const matches = ({ digest, lastTag, pushedBy }: UntaggedImage) =>
+    digest.includes(text.includes(':') ? text : `:${text}`) || `${lastTag} ${pushedBy}`.toLowerCase().includes(text);
+  const { listing, shown, note, pages, total } = useCursorList(['untagged', repository], {
+    pageSize,
+    load: (range, signal) =>
+      fetchUntagged({ repository, ...range }, signal).then(({ images, next }) => ({ items: images, next })),
+    keyOf: orders[order].keyOf,
+    matches: text ? matches : undefined,
+  });
   const may = useQuery(['permissions', repository], (signal) => fetchPermissions(repository, signal)).data;
   const [dialog, open] = useDialog();
   const buttons = (image: UntaggedImage) => (
@@ -65,11 +89,16 @@ export function UntaggedList({ repository, actions }: UntaggedProps) {
     </>
   );
   return (
-    <Card title="Untagged images">
+    <Card title="Untagged images" aside={total !== undefined && <span class="quiet">{counted(total, 'image')}</span>}>
+      <div class="toolbar">
+        <FilterField label="Filter images" placeholder="Digest, last tag or user" />
+        <SortSelect orders={orders} value={order} />
+      </div>
       <Async query={listing}>
-        {({ images, next }) => (
+        {() => (
           <>
-            {images.length === 0 ? (
+            {note}
+            {shown.length === 0 ? (
               <EmptyState icon="tag" title="No untagged image was found" />
             ) : (
               <Table label="Table of untagged images">
@@ -86,17 +115,20 @@ export function UntaggedList({ repository, actions }: UntaggedProps) {
                     <th scope="col" class="wide-only">
                       Pushed
                     </th>
+                    <th scope="col" class="wide-only">
+                      Last pull
+                    </th>
                     <td />
                   </tr>
                 </thead>
                 <tbody>
-                  {images.map((image) => (
+                  {shown.map((image) => (
                     <UntaggedRow key={image.digest} image={image} repository={repository} actions={buttons} />
                   ))}
                 </tbody>
               </Table>
             )}
-            <CursorPagination current={filter.last} next={next} />
+            {pages}
           </>
         )}
       </Async>

@@ -4,10 +4,12 @@ import { addMember, changeNamespace, fetchNamespaces, removeMember, type Member 
 import { ConfirmDialog, useDialog } from '../../components/Dialog';
 import { Card, Table } from '../../components/display';
 import { Field, FormDialog, Select, textIn, verbatim } from '../../components/Form';
-import { FilterField, useFiltered } from '../../components/navigation';
+import { FilterField, SortSelect, useFiltered } from '../../components/navigation';
 import { Async, EmptyState } from '../../components/states';
 import { toast } from '../../components/Toasts';
+import { counted } from '../../lib/format';
 import { refreshQueries, useQuery } from '../../lib/query';
+import { chosen, useLocation } from '../../lib/router';
 import { AccessCheck } from './AccessCheck';
 import { RoleField, roleIn, roleRights } from './fields';
 import { AddButton, RowButton, type NamespaceDialogProps, type SectionProps } from './parts';
@@ -20,6 +22,14 @@ const isRobot = ({ source }: Member) => source === 'robot';
 
 const owns = ({ role, stale, suspended }: Member) => role === 'owner' && !stale && !suspended;
 const isLastOwner = (member: Member, all: Member[]) => owns(member) && all.filter(owns).length === 1;
+
+const orders = {
+  name: { label: 'Name', keyOf: () => 0 },
+  role: { label: 'Highest role', keyOf: ({ role }: Member) => -Object.keys(roleRights).indexOf(role) },
+  kind: { label: 'Users, groups, robots', keyOf: (member: Member) => (isRobot(member) ? 2 : member.group ? 1 : 0) },
+};
+const byName = (a: Member, b: Member) =>
+  (a.user ?? a.group!).localeCompare(b.user ?? b.group!, 'en', { numeric: true });
 
 function SourceField({ kind }: { kind: MemberKind }) {
   const listing = useQuery(['member sources'], (signal) => fetchNamespaces({ n: 1 }, signal));
@@ -113,7 +123,11 @@ function RemoveDialog({ namespace, member, onClose }: MemberDialogProps) {
 
 function MemberList({ namespace }: SectionProps) {
   const { members = [], may } = namespace;
-  const matches = useFiltered(members, (member) => `${member.user ?? member.group} ${member.role}`);
+  const order = chosen(useLocation().query.get('sort'), orders);
+  const { keyOf } = orders[order];
+  const matches = useFiltered(members, (member) => `${member.user ?? member.group} ${member.role}`).sort(
+    (a, b) => keyOf(a) - keyOf(b) || byName(a, b),
+  );
   const [dialog, open] = useDialog();
   const row = (member: Member) => (
     <tr key={`${member.source} ${nameOf(member)}`}>
@@ -150,6 +164,8 @@ function MemberList({ namespace }: SectionProps) {
       {members.length > 0 && (
         <div class="toolbar">
           <FilterField label="Filter members" placeholder="Filter by name or role" />
+          <span class="quiet">{counted(matches.length, 'member')}</span>
+          <SortSelect orders={orders} value={order} />
         </div>
       )}
       {matches.length > 0 ? (

@@ -3,32 +3,32 @@ import { Link } from 'wouter-preact';
 import { problemOf, refusedField } from '../../api/http';
 import { createNamespace, fetchNamespaces, type NamespaceListing, type NamespaceSummary } from '../../api/namespaces';
 import { fetchNamespaceFigures, maxFigures } from '../../api/search';
+import { useCursorList } from '../../components/CursorList';
 import { useDialog } from '../../components/Dialog';
 import { Table, Time } from '../../components/display';
 import { Field, FormDialog, textIn, verbatim } from '../../components/Form';
-import { CursorPagination, FilterField, Pagination, SortSelect, usePaging } from '../../components/navigation';
+import { FilterField, SortSelect } from '../../components/navigation';
 import { Amount } from '../../components/Space';
 import { Async, EmptyState, Notice } from '../../components/states';
+import { VisibilityBadge } from '../../components/VisibilityBadge';
 import { numberText, sentence } from '../../lib/format';
 import { useDebounced, useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { chosen, navigate, useLocation } from '../../lib/router';
 import { GeneralFields, generalIn, QuotaFields, quotaIn } from './fields';
-import { AddButton, VisibilityBadge } from './parts';
+import { AddButton } from './parts';
 
 const pageSize = maxFigures;
-/** The registry lists namespaces only by name, so the other orders apply to its largest page. */
-const maxSorted = 1000;
 
 const bytesOf = ({ space }: NamespaceSummary) => (space ? space.bytes.tagged + space.bytes.untagged : 0);
 
 const orders = {
   name: { label: 'Name', keyOf: undefined },
-  size: { label: 'Largest', keyOf: bytesOf },
+  size: { label: 'Largest', keyOf: (one: NamespaceSummary) => -bytesOf(one) },
   quota: {
     label: 'Fullest quota',
-    keyOf: (one: NamespaceSummary) => bytesOf(one) / (one.space?.limits.quota?.limit || Infinity),
+    keyOf: (one: NamespaceSummary) => -bytesOf(one) / (one.space?.limits.quota?.limit || Infinity),
   },
 };
 
@@ -145,14 +145,14 @@ export function NamespacesPage() {
   const { query } = useLocation();
   const member = query.get('member') ?? '';
   const order = chosen(query.get('sort'), orders);
-  const { keyOf } = orders[order];
-  const paging = usePaging(pageSize);
-  const range = keyOf ? { last: '', n: maxSorted } : { last: query.get('page') ?? '', n: pageSize };
-  const filter = { prefix: useDebounced(query.get('q')?.trim() ?? ''), member, ...range };
-  const shownOf = (all: NamespaceSummary[]) =>
-    (keyOf ? all.toSorted((a, b) => keyOf(b) - keyOf(a)).slice(paging.range.offset) : all).slice(0, pageSize);
+  const filter = { prefix: useDebounced(query.get('q')?.trim() ?? ''), member };
   const title = member ? `Namespaces of ${member}` : 'Namespaces';
-  const listing = useQuery(['namespaces', filter], (signal) => fetchNamespaces(filter, signal), { keepPrevious: true });
+  const { listing, shown, note, pages } = useCursorList(['namespaces', filter], {
+    pageSize,
+    load: (range, signal) =>
+      fetchNamespaces({ ...filter, ...range }, signal).then((page) => ({ ...page, items: page.namespaces })),
+    keyOf: orders[order].keyOf,
+  });
   const [dialog, open] = useDialog();
   useTitle(title);
   return (
@@ -179,21 +179,13 @@ export function NamespacesPage() {
         <Async query={listing}>
           {(page) => (
             <>
-              {keyOf && page.next && !listing.loading && (
-                <p class="card-note">
-                  Only the first {numberText(maxSorted)} names are sorted. Use the filter for the others.
-                </p>
-              )}
-              {page.namespaces.length > 0 ? (
-                <NamespaceTable namespaces={shownOf(page.namespaces)} member={member} />
+              {note}
+              {shown.length > 0 ? (
+                <NamespaceTable namespaces={shown} member={member} />
               ) : (
-                <NoNamespaces listing={page} filtered={Boolean(filter.prefix || filter.last || member)} />
+                <NoNamespaces listing={page} filtered={Boolean(filter.prefix || query.get('page') || member)} />
               )}
-              {keyOf ? (
-                <Pagination paging={paging} total={page.namespaces.length} />
-              ) : (
-                <CursorPagination current={filter.last} next={page.next} />
-              )}
+              {pages}
             </>
           )}
         </Async>

@@ -51,6 +51,7 @@ function DescribeDialog({ repository, onClose }: { repository: DescribedReposito
 }
 
 function RepositoryTable({ repositories, namespace }: SectionProps & { repositories: Row[] }) {
+  const quota = namespace.quota?.maxBytes;
   const mayDescribe = namespace.may.describe;
   const [dialog, open] = useDialog();
   // The search does not have the version of a description, which protects it from a concurrent change.
@@ -71,7 +72,14 @@ function RepositoryTable({ repositories, namespace }: SectionProps & { repositor
           <span class="detail">{partsOfDescription(Description).summary}</span>
         </th>
         <td class="number wide-only">{figures ? numberText(figures.TagCount) : '–'}</td>
-        <td class="number">{figures?.TagCount ? sizeText(figures.Size, namespace.quota?.maxBytes) : '–'}</td>
+        <td class="number">
+          {figures ? sizeText(figures.Size, quota) : '–'}
+          {figures && Number(figures.UntaggedSize) > 0 && (
+            <span class="detail untagged-size">
+              <span>+ {sizeText(figures.UntaggedSize, quota)}</span> untagged
+            </span>
+          )}
+        </td>
         <td class="number wide-only">{figures ? <Pulls of={figures} /> : '–'}</td>
         <td class="number quiet wide-only">
           <Time time={figures?.LastPushTimestamp} />

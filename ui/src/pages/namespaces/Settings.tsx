@@ -4,13 +4,14 @@ import { useDialog } from '../../components/Dialog';
 import { Card, Fact, Time } from '../../components/display';
 import { Field, FormDialog, textIn } from '../../components/Form';
 import { Notice } from '../../components/states';
+import { visibilityTexts } from '../../components/VisibilityBadge';
 import { sizeText } from '../../lib/format';
 import { paths } from '../../lib/paths';
 import { navigate } from '../../lib/router';
 import { useViewer } from '../../lib/viewer';
 import { periodText, withDays } from '../../model/restrictions';
 import { durationInput } from './entries';
-import { GeneralFields, generalIn, QuotaFields, quotaIn, visibilityTexts } from './fields';
+import { GeneralFields, generalIn, QuotaFields, quotaIn } from './fields';
 import type { NamespaceDialogProps, SectionProps } from './parts';
 
 function SettingsDialog({ namespace, onClose }: NamespaceDialogProps) {

@@ -1,6 +1,7 @@
 // The fields that several forms about namespaces share, each with the function that reads them.
 import type { Namespace, Role, Visibility } from '../../api/namespaces';
 import { Field, Select, textIn } from '../../components/Form';
+import { visibilityTexts } from '../../components/VisibilityBadge';
 import { isBinary } from '../../lib/format';
 
 export const roleRights: Record<Role, string> = {
@@ -20,12 +21,6 @@ export function RoleField({ role = 'writer', forRobot = false }: { role?: Role; 
 }
 
 export const roleIn = (fields: FormData) => fields.get('role') as Role;
-
-export const visibilityTexts: Record<Visibility, string> = {
-  private: 'Private: only members and robots may pull',
-  internal: 'Internal: all who are logged in may pull',
-  public: 'Public: anyone may pull, without a login',
-};
 
 export function GeneralFields({ namespace }: { namespace?: Namespace }) {
   return (

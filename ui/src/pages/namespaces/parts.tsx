@@ -1,8 +1,7 @@
 // What several sections of a namespace's page share.
 import type { ComponentChildren } from 'preact';
-import type { Namespace, NamespaceSummary } from '../../api/namespaces';
+import type { Namespace } from '../../api/namespaces';
 import { Icon } from '../../components/Icon';
-import { visibilityTexts } from './fields';
 
 export interface SectionProps {
   namespace: Namespace;
@@ -11,15 +10,6 @@ export interface SectionProps {
 /** `namespace` is as it was when the dialog opened, so that the dialog cannot overwrite a later change. */
 export interface NamespaceDialogProps extends SectionProps {
   onClose: () => void;
-}
-
-export function VisibilityBadge({ visibility, deletedAt }: Pick<NamespaceSummary, 'visibility' | 'deletedAt'>) {
-  if (deletedAt) return <span class="badge">deleted</span>;
-  return (
-    <span class="badge" title={visibilityTexts[visibility]}>
-      {visibility !== 'public' && <Icon name={visibility === 'internal' ? 'team' : 'lock'} />} {visibility}
-    </span>
-  );
 }
 
 export function AddButton({ onClick, children }: { onClick: () => void; children: ComponentChildren }) {

@@ -8,6 +8,7 @@ import { Markdown } from '../../components/Markdown';
 import { PullCommand } from '../../components/PullCommand';
 import { Async } from '../../components/states';
 import { TextOrLink } from '../../components/TextOrLink';
+import { VisibilityBadge } from '../../components/VisibilityBadge';
 import { numberText, partsOfDescription, sizeText } from '../../lib/format';
 import { useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
@@ -17,7 +18,6 @@ import { hasLogins, useViewer } from '../../lib/viewer';
 import { platformNames } from '../../model/manifest';
 import { parseZotReference } from '../../model/reference';
 import { RepositoryTabs } from '../history/RepositoryTabs';
-import { VisibilityBadge } from '../namespaces/parts';
 import { NotFoundPage } from '../NotFoundPage';
 import { Marks } from './Marks';
 import { TagList } from './TagList';
@@ -27,6 +27,7 @@ const maxPlatforms = 12;
 function About({ repository, namespace }: { repository: Repository; namespace?: Namespace }) {
   const newest = repository.NewestImage;
   const platforms = platformNames(repository.Platforms);
+  const quota = namespace?.quota?.maxBytes;
   const labels = {
     Source: newest?.Source,
     Documentation: newest?.Documentation,
@@ -49,7 +50,10 @@ function About({ repository, namespace }: { repository: Repository; namespace?: 
         <Fact name="Last pull">
           <Time time={repository.LastPullTimestamp} />
         </Fact>
-        <Fact name="Size of all tags">{sizeText(repository.Size)}</Fact>
+        <Fact name="Size of all tags">{sizeText(repository.Size, quota)}</Fact>
+        {Number(repository.UntaggedSize) > 0 && (
+          <Fact name="Untagged images">{sizeText(repository.UntaggedSize, quota)}</Fact>
+        )}
         {platforms.length > 0 && (
           <Fact name="Platforms">
             <Platforms names={platforms} limit={maxPlatforms} />

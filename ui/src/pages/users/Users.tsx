@@ -2,14 +2,15 @@ import type { FunctionComponent, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Link } from 'wouter-preact';
 import { fetchUsers, type LocalUser } from '../../api/users';
+import { useCursorList } from '../../components/CursorList';
 import { Table, Time } from '../../components/display';
 import { Icon } from '../../components/Icon';
-import { CursorPagination, FilterField } from '../../components/navigation';
+import { FilterField, SortSelect } from '../../components/navigation';
 import { Async, EmptyState } from '../../components/states';
+import { counted } from '../../lib/format';
 import { useDebounced } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
-import { useQuery } from '../../lib/query';
-import { useLocation } from '../../lib/router';
+import { chosen, useLocation } from '../../lib/router';
 import {
   DeleteDialog,
   EditDialog,
@@ -18,6 +19,16 @@ import {
   ResetDialog,
   type UserDialogProps,
 } from './UserDialogs';
+
+const pageSize = 50;
+
+const orders = {
+  name: { label: 'Name', keyOf: undefined },
+  created: { label: 'Recently created', keyOf: (user: LocalUser) => -Date.parse(user.createdAt) },
+  password: { label: 'Oldest password', keyOf: (user: LocalUser) => Date.parse(user.passwordSetAt) },
+  admin: { label: 'Administrators first', keyOf: (user: LocalUser) => Number(!user.admin) },
+  disabled: { label: 'Disabled first', keyOf: (user: LocalUser) => Number(!user.disabled) },
+};
 
 type OpenDialog = (Dialog: FunctionComponent<UserDialogProps>, user: LocalUser) => void;
 
@@ -87,8 +98,14 @@ function UserTable({ users, open }: { users: LocalUser[]; open: OpenDialog }) {
 
 export function Users() {
   const { query } = useLocation();
-  const filter = { prefix: useDebounced(query.get('q')?.trim() ?? ''), last: query.get('page') ?? '' };
-  const listing = useQuery(['users', filter], (signal) => fetchUsers(filter, signal), { keepPrevious: true });
+  const prefix = useDebounced(query.get('q')?.trim() ?? '');
+  const order = chosen(query.get('sort'), orders);
+  const { listing, shown, note, pages, total } = useCursorList(['users', prefix], {
+    pageSize,
+    load: (range, signal) =>
+      fetchUsers({ prefix, ...range }, signal).then(({ users, next }) => ({ items: users, next })),
+    keyOf: orders[order].keyOf,
+  });
   const [dialog, setDialog] = useState<VNode>();
   const close = () => setDialog(undefined);
   const open: OpenDialog = (Dialog, user) => setDialog(<Dialog user={user} onClose={close} />);
@@ -96,6 +113,8 @@ export function Users() {
     <div class="card" aria-busy={listing.loading}>
       <div class="toolbar">
         <FilterField label="Start of the name" />
+        {total !== undefined && <span class="quiet">{counted(total, 'user')}</span>}
+        <SortSelect orders={orders} value={order} />
         <button class="button" onClick={() => setDialog(<ImportDialog onClose={close} />)}>
           Import
         </button>
@@ -104,10 +123,11 @@ export function Users() {
         </button>
       </div>
       <Async query={listing}>
-        {({ users, next }) => (
+        {() => (
           <>
-            <UserTable users={users} open={open} />
-            <CursorPagination current={filter.last} next={next} />
+            {note}
+            <UserTable users={shown} open={open} />
+            {pages}
           </>
         )}
       </Async>
