@@ -6,12 +6,14 @@ import concurrent.futures
 import json
 import os
 import pathlib
+import shutil
 
 import pytest
 
 import bucket_testing as bt
 import cluster_testing as ct
 import hansa_testing as ht
+import namespace_testing as nt
 import trust_testing as tt
 from rolling_client import Client
 
@@ -165,6 +167,35 @@ class PulledImages(ct.TestCase):
         self.push(client, ['idle'])
         ht.wait_for(lambda: 'idle' not in self.collect(client, config), 120, 'the removal of a tag that was never pulled')
         self.assertEqual(self.collect(client, config), self.used)
+
+
+class SharedNamespaces(ht.TestCase):
+    __test__ = PREVIOUS != CURRENT
+
+    def test_no_version_that_would_show_them_as_private_can_open_them(self):
+        server = self.server(program=PREVIOUS, config={'http': {'auth': {'localUsers': True}}})
+        server.stop()
+        server.program = CURRENT
+        server.start()
+        if 'format: 4' in bt.hansa(server, 'cluster', 'status').stdout:
+            self.skipTest('the previous version has format 4')
+        url = f'http://127.0.0.1:{server.port}'
+        nt.create_root(server.config_file)
+        nt.create_namespace(url, 'web')
+        nt.create_robot(url, 'web', 'ci', 'reader')
+        shared = [{'name': 'a', 'visibility': 'internal'}, {'name': 'b', 'members': [{'user': 'robot/web/ci', 'role': 'reader'}]},
+                  {'name': 'c', 'retention': [{'keepTags': [{'kinds': ['chart'], 'mostRecentlyPushedCount': 1}]}]}]
+        for one in shared:
+            self.assertIn(b'`hansa cluster raise-format`', nt.call(url, 'POST', nt.NAMESPACES, one).body)
+        bt.hansa(server, 'cluster', 'raise-format')
+        for one in shared:
+            nt.ok(url, 'POST', nt.NAMESPACES, one)
+        bt.hansa(server, 'backup', self.directory / 'backup')
+        server.stop()
+        self.assertIn('has format 4', ht.run(PREVIOUS, 'serve', server.config_file, check=False).stderr)
+        shutil.rmtree(server.root)
+        self.assertIn('has format 4', ht.run(PREVIOUS, 'restore', '--credentials', 'keep', self.directory / 'backup',
+                                             server.config_file, check=False).stderr)
 
 
 class Formats(ht.TestCase):

@@ -5,6 +5,7 @@
 #include <string>
 #include <type_traits>
 
+#include "catalog/plan/format_plan.h"
 #include "catalog/testing/fixture.h"
 #include "extensions/accounts/times.h"
 #include "extensions/namespaces/caller.h"
@@ -63,6 +64,18 @@ TEST_F(NamespacePlans, LosingTheLastOwnerNeedsAConfirmation) {
   EXPECT_EQ(apply(R"("members": [])", true), "changed");
   EXPECT_TRUE(outcome.removes_last_owner);
   EXPECT_EQ(apply(R"("description": "still no members")"), "changed");
+}
+
+TEST_F(NamespacePlans, WhatAnEarlierVersionWouldMisreadWaitsForTheFormat) {
+  editor.is_admin = true;
+  const auto outcomes = [this] {
+    return std::vector{apply(R"("visibility": "internal")", true),
+                       apply(R"("members": [{"user": "robot/web/ci", "role": "reader"}])", true),
+                       apply(R"("retention": [{"keepTags": [{"Kinds": ["chart"]}]}])", true)};
+  };
+  EXPECT_EQ(outcomes(), (std::vector<std::string>{"visibility", "members[0].user", "retention"}));
+  ASSERT_TRUE(store.submit([](const catalog::Planning& now) { return catalog::plan_raise_format(now, 4); }));
+  EXPECT_EQ(outcomes(), std::vector<std::string>(3, "changed"));
 }
 
 TEST_F(NamespacePlans, AStaleOrSuspendedOwnerDoesNotCount) {
