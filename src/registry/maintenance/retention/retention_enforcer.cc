@@ -1,6 +1,7 @@
 #include "registry/maintenance/retention/retention_enforcer.h"
 
 #include <algorithm>
+#include <span>
 
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
@@ -33,6 +34,22 @@ Result<catalog::Plan> only_while_unchanged(const RepositoryRetention& retention,
   if (mod != retention.mod) return catalog::Plan{};
   plan->commit->compares.push_back({retention.key, mod});
   return plan;
+}
+
+// Logs those of `tags` that have expired since they were selected, and returns their number.
+Result<std::size_t> log_removed_tags(catalog::Snapshot& view, Logger& log, const oci::RepositoryName& name,
+                                     const std::vector<Expiring>& tags) {
+  std::size_t logged = 0;
+  for (const Expiring& one : tags) {
+    HANSA_TRY(const catalog::Revision expired, view.mod_of(catalog::keys::expired(name, one.tag.tag)));
+    if (expired <= one.tag.mod) continue;
+    ++logged;
+    log.info("removed a tag under the retention policy", {{"repository", name.text()},
+                                                          {"tag", one.tag.tag.text()},
+                                                          {"digest", one.digest.text()},
+                                                          {"cause", one.reason}});
+  }
+  return logged;
 }
 
 }  // namespace
@@ -258,14 +275,12 @@ io::Task<Result<void>> RetentionEnforcer::expire_tags(oci::RepositoryName name) 
     const std::size_t round = tags_of_round(expiring.size());
     const bool more = expiring.size() > round;
     if (more) expiring.resize(round);
-    for (const Expiring& one : expiring) {
-      if (++reported > max_reported_removals) break;
-      deps_.log.info("removing a tag under the retention policy", {{"repository", name.text()},
-                                                                   {"tag", one.tag.tag.text()},
-                                                                   {"digest", one.digest.text()},
-                                                                   {"cause", one.reason}});
-    }
-    HANSA_CO_TRY(const std::size_t removed, co_await remove_tags(name, std::move(expiring), retention, deadline));
+    const auto first = std::span(expiring).first(std::min(expiring.size(), max_reported_removals - reported));
+    const std::vector<Expiring> reportable(first.begin(), first.end());
+    auto outcome = co_await remove_tags(name, std::move(expiring), retention, deadline);
+    auto report = [&](catalog::Snapshot& view) { return log_removed_tags(view, deps_.log, name, reportable); };
+    reported += (co_await deps_.catalog.read_view(io::Pool::metadata, std::move(report))).value_or(0);
+    HANSA_CO_TRY(const std::size_t removed, std::move(outcome));
     if (deps_.clock.boot() > deadline) {
       overruns += removed == 0 ? 1 : 0;
       continue;
