@@ -5,10 +5,14 @@
 #include <string>
 #include <utility>
 
+#include "base/io/asio/event_loops.h"
+#include "base/io/http_retry.h"
+#include "base/io/wait.h"
 #include "extensions/images/deletion.h"
 #include "extensions/images/routes.h"
 #include "extensions/images/setup/commands.h"
 #include "host/cli/progress_bar.h"
+#include "host/server/main_thread.h"
 
 namespace hansa::cli {
 namespace {
@@ -20,6 +24,9 @@ Examples:
   hansa images tag web/shop:build-41 stable --replace
   hansa images promote web/shop:build-41 prod/shop:1.4.0
   hansa images delete web/shop@sha256:0123456789ab --confirm)";
+
+constexpr int max_deletion_step_retries = 30;
+constexpr io::Duration deletion_retry_pause = std::chrono::seconds(2);
 
 struct NamedImage {
   std::string repository;
@@ -69,11 +76,25 @@ Result<void> copy_named_image(bool promotes, Call& call) {
                    [promotes](const Json& copy) { print_image_copy(copy, promotes); });
 }
 
+// A deletion that has begun outlasts a restart or an election. Its cursor makes it safe to repeat a step.
+Result<Json> send_deletion_step(Call& call, const Json& body, ProgressBar& bar) {
+  for (int retries = 0;; ++retries) {
+    auto step = call.send({.method = "POST", .path = images::deletions_path, .body = body});
+    if (step || !body.contains("last") || retries == max_deletion_step_retries) return step;
+    if (!io::is_transient(step.error().code) && !is_starting(step.error())) return step;
+    bar.clear();
+    if (retries == 0) print_note("hansa: warning: " + step.error().message + "; trying again");
+    io::asio::EventLoops loops(1);
+    HANSA_RETURN_IF_ERROR(server::wait_for_result(loops.executor(0), io::sleep_for(deletion_retry_pause)));
+  }
+}
+
 // `expected` is the number of manifests in the preview, or 0 for the preview itself.
 Result<Json> sum_of_deletion_steps(Call& call, Json body, std::uint64_t expected) {
   Json sums = {{"names", Json::array()}};
   ProgressBar bar;
-  const auto add = [&](const Json& step) {
+  while (true) {
+    HANSA_TRY(const Json step, send_deletion_step(call, body, bar));
     for (const char* field : {"repositories", "manifests", "tags", "bytes"})
       sums[field] = json_number(sums, field) + json_number(step, field);
     for (const char* field : {"dryRun", "keepContentSeconds", "warning"}) {
@@ -82,19 +103,18 @@ Result<Json> sum_of_deletion_steps(Call& call, Json body, std::uint64_t expected
     for (const std::string& name : json_strings(step, "names")) {
       if (sums["names"].size() < images::max_previewed_names) sums["names"].push_back(name);
     }
-    if (!step.contains("next")) return true;
+    if (!step.contains("next")) return sums;
+    body["last"] = step["next"];
     const std::uint64_t done = json_number(sums, "manifests");
     if (expected == 0) {
       bar.show(0, fmt::format("checked {} manifests", done));
+    } else if (done >= expected) {
+      bar.show(1, fmt::format("deleted {} manifests; deleting their blobs", done));
     } else {
-      bar.show(std::min(1.0, static_cast<double>(done) / static_cast<double>(expected)),
+      bar.show(static_cast<double>(done) / static_cast<double>(expected),
                fmt::format("deleted {} of {} manifests", done, expected));
     }
-    return true;
-  };
-  HANSA_RETURN_IF_ERROR(
-      call.for_each_page({.method = "POST", .path = images::deletions_path, .body = std::move(body)}, add));
-  return sums;
+  }
 }
 
 // Previews the deletion that `what` names and, with --confirm, carries it out. Returns the sums of all its steps.
@@ -106,6 +126,10 @@ Result<Json> run_deletion(Call& call, const Json& what) {
   auto sums = sum_of_deletion_steps(call, what, json_number(preview, "manifests"));
   if (!sums) return std::move(sums).error().with_context("the deletion has stopped, and the same command resumes it");
   for (const char* field : {"bytes", "names"}) (*sums)[field] = preview[field];
+  // A step that failed halfway has not reported its work. Of an image, a part may have stayed.
+  if (json_number(preview, "repositories") == 0) return sums;
+  for (const char* field : {"repositories", "manifests", "tags"})
+    (*sums)[field] = std::max(json_number(*sums, field), json_number(preview, field));
   return sums;
 }
 
