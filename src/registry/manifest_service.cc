@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "registry/permissions.h"
+#include "registry/preview_reads.h"
 
 namespace hansa::registry {
 namespace {
@@ -154,7 +155,7 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
     HANSA_CO_RETURN_IF_ERROR(co_await deps_.reader.once_stable(hook->check(std::move(read))));
   }
   // Another registry's periodic sync asks for all tags, which would make them look equally popular.
-  if (deps_.pulls != nullptr && !renews && who.mirror_hints().via.empty()) {
+  if (deps_.pulls != nullptr && !renews && who.mirror_hints().via.empty() && !is_preview(who)) {
     deps_.pulls->note_use(repository, found.state->digest, std::get_if<oci::Tag>(&reference));
   }
   if (found.renewable && renews) {
@@ -176,14 +177,16 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
 io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::RepositoryName repository,
                                                        oci::Reference reference) {
   std::string client = quota_key(who.identity().user, who.client());
-  const bool is_pull = who.identity().method != auth::Method::site;  // A site reads only to decide about a delete.
+  const bool is_use = !is_preview(who);
+  // A site reads only to decide about a delete.
+  const bool is_pull = is_use && who.identity().method != auth::Method::site;
   PullHook* const hook = pull_hook(repository);
   HANSA_CO_TRY(const auto found, co_await find(who, repository, reference, Freshness::lease));
   if (hook != nullptr) {
     ManifestRead read{.who = std::move(who), .repository = repository, .digest = found.state->digest};
     HANSA_CO_RETURN_IF_ERROR(co_await deps_.reader.once_stable(hook->check(std::move(read))));
   }
-  if (deps_.recent_pulls != nullptr && std::holds_alternative<oci::Digest>(reference)) {
+  if (deps_.recent_pulls != nullptr && is_use && std::holds_alternative<oci::Digest>(reference)) {
     deps_.recent_pulls->note(repository, found.state->digest);
   }
   HANSA_CO_TRY(auto body,

@@ -34,6 +34,7 @@ class Manager final : public Service {
   io::Task<Result<void>> forget(std::string name_space, Fence fence) override;
   const Settings& settings() const override { return settings_; }
   Result<std::vector<std::string>> warnings_of(catalog::Snapshot& view, const std::string& name_space) const override;
+  Result<void> admit(catalog::Snapshot& view, const oci::RepositoryName& repository, bool adds_manifest) const override;
   std::uint64_t changes_ended_early() const override { return ended_early_; }
   void set_targets(Targets targets) override { targets_ = std::move(targets); }
   // Writes a line to `log` for each change that this node commits from now on. `log` may be null.
@@ -62,7 +63,6 @@ class Manager final : public Service {
   io::Task<Result<void>> commit_until_none_selected(Select select, PlanFor plan_for);
   Result<std::vector<std::string>> expired_holds(catalog::Snapshot& view, std::string& after) const;
   Result<Terms> terms_of(catalog::Snapshot& view, std::string_view scope) const;
-  Result<void> admit(catalog::Snapshot& view, const oci::RepositoryName& repository, bool adds_manifest) const;
   Result<std::vector<LimitUse>> near_limits(catalog::Snapshot& view, const Shortage& shortage) const;
   void warn_once(const std::vector<LimitUse>& near);
   io::Task<Result<void>> shorten(const LimitUse& reached);

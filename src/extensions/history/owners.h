@@ -52,6 +52,9 @@ class Service {
   virtual const Settings& settings() const = 0;
   // Returns how long the replaced and deleted images of the repository are kept.
   virtual Result<io::Duration> keep_time(catalog::Snapshot& view, const oci::RepositoryName& repository) const = 0;
+  // Fails if the limits of the history refuse a push that changes a tag or, with `adds_manifest`, adds a manifest.
+  virtual Result<void> admit(catalog::Snapshot& view, const oci::RepositoryName& repository,
+                             bool adds_manifest) const = 0;
   // Returns a sentence for each limit that the history of the namespace is near to.
   virtual Result<std::vector<std::string>> warnings_of(catalog::Snapshot& view,
                                                        const std::string& name_space) const = 0;

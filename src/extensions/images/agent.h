@@ -7,6 +7,7 @@
 #include <functional>
 #include <string>
 
+#include "extensions/history/owners.h"
 #include "registry/hooks.h"
 #include "registry/registry.h"
 
@@ -18,6 +19,7 @@ struct Agent {
   const registry::Hooks& hooks;  // A preview asks them directly.
   // Returns the caller's rights in a request with this method and reference, as api::StepAccess does.
   std::function<io::Task<Result<auth::Access>>(std::string method, std::string reference)> access_for;
+  const history::Service* history = nullptr;  // A preview asks its limits, unless it is null.
 };
 
 // Returns the caller's rights to read a tag or a digest, which may be empty. Fails like registry::require().

@@ -1,21 +1,42 @@
 #include "extensions/images/copy.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
+#include "base/io/byte_source.h"
 #include "base/request_fields.h"
+#include "catalog/plan/plan_namespace.h"
 #include "catalog/query/usage.h"
 #include "extensions/images/pulled_image.h"
 #include "registry/manifest_loader.h"
 #include "registry/permissions.h"
+#include "registry/preview_reads.h"
 
 namespace hansa::images {
 namespace {
 
+struct MergedList {
+  std::string manifest;
+  std::string config = {};  // A new blob that the manifest needs, or empty.
+};
+
+// cosign cannot add to a list unless its configuration names every layer. Those are not compressed.
+MergedList with_matching_config(Json manifest) {
+  Json layers = Json::array();
+  for (const Json& layer : json_member(manifest, "layers")) layers.push_back(json_string(layer, "digest"));
+  const Json rootfs = {{"type", "layers"}, {"diff_ids", std::move(layers)}};
+  std::string config = format_json(Json{{"architecture", ""}, {"os", ""}, {"rootfs", rootfs}});
+  manifest["config"] = {{"mediaType", json_string(json_member(manifest, "config"), "mediaType")},
+                        {"digest", oci::Digest::compute(oci::Algorithm::sha256, as_bytes(config)).text()},
+                        {"size", config.size()}};
+  return {format_json(manifest), std::move(config)};
+}
+
 // Returns a manifest with the entries of `kept` and then the others of `added`. It is one of the two if that suffices.
 // A signature of cosign is an annotation of its layer, so whole entries are compared.
-std::string with_entries_of(const std::string& kept, const std::string& added, const char* list) {
+MergedList with_entries_of(const std::string& kept, const std::string& added, const char* list) {
   Json merged = parse_json(kept);
   const Json other = parse_json(added);
   if (!merged.is_object() || !other.is_object()) return {};
@@ -25,8 +46,12 @@ std::string with_entries_of(const std::string& kept, const std::string& added, c
   for (const Json& entry : json_member(other, list)) {
     if (known.insert(format_json(entry)).second) merged[list].push_back(entry);
   }
-  if (known.size() == before) return kept;
-  return json_member(merged, list) == json_member(other, list) ? added : format_json(merged);
+  if (known.size() == before) return {kept};
+  if (json_member(merged, list) == json_member(other, list)) return {added};
+  const std::string type = json_string(json_member(merged, "config"), "mediaType");
+  const bool names_layers =
+      type == oci::media_type::image_config || type == "application/vnd.docker.container.image.v1+json";
+  return names_layers ? with_matching_config(std::move(merged)) : MergedList{format_json(merged)};
 }
 
 Json describe_copy(const CopyRequest& request, const Part& root, const PulledImage& image) {
@@ -48,6 +73,22 @@ Json describe_copy(const CopyRequest& request, const Part& root, const PulledIma
           {"bytes", bytes}};
 }
 
+// Adds the reason of the access policy to a refusal, as the answer to a client's push does.
+Result<void> with_policy_reason(Result<void> allowed, const auth::Access& who, auth::Action action,
+                                const oci::RepositoryName& name) {
+  if (allowed || allowed.error().code != ErrorCode::denied) return allowed;
+  Error error = std::move(allowed).error();
+  const std::string reason = who.policy()->denial_message(who.identity(), action, name);
+  if (!reason.empty()) error.message += "; " + reason;
+  return error;
+}
+
+io::Task<Result<auth::Access>> access_in_preview(const Agent& agent, std::string method, std::string reference) {
+  HANSA_CO_TRY(auth::Access who, co_await agent.access_for(method, std::move(reference)));
+  if (method == "GET" || method == "HEAD") registry::mark_as_preview(who);
+  co_return who;
+}
+
 class Copy {
  public:
   Copy(const Agent& agent, const CopyRequest& request) : agent_(agent), request_(request), target_(request.target) {}
@@ -55,7 +96,8 @@ class Copy {
   io::Task<Result<Json>> run() {
     const std::string named = request_.tag ? request_.tag->text() : oci::to_string(request_.reference);
     HANSA_CO_TRY(const auth::Access who, co_await agent_.access_for("PUT", named));
-    HANSA_CO_RETURN_IF_ERROR(registry::require_push(who, target_));
+    HANSA_CO_RETURN_IF_ERROR(
+        with_policy_reason(registry::require_push(who, target_), who, auth::Action::create, target_));
     reads_target_ = who.may(auth::Action::read, target_);
     HANSA_CO_TRY(const auto began, co_await agent_.catalog.barrier());
     HANSA_CO_TRY(Part root, co_await pull_part(agent_, request_.source, request_.reference));
@@ -124,11 +166,12 @@ class Copy {
     }
     const char* const list = own.manifest->kind == oci::ManifestKind::index ? "manifests" : "layers";
     auto combine = [&] { return with_entries_of(*own.body, *part.body, list); };
-    const std::string body = co_await registry::offload_if_large(own.body->size() + part.body->size(), combine);
+    const auto [body, config] = co_await registry::offload_if_large(own.body->size() + part.body->size(), combine);
     if (body == *part.body) co_return {};
     const auto digest = oci::Digest::compute(own.digest.algorithm(), as_bytes(body));
     HANSA_CO_TRY(const Part merged, co_await make_part(digest, own.manifest->media_type, body));
     for (const oci::Descriptor& blob : own.manifest->blobs) linked_.insert(blob.digest);
+    if (!config.empty() && merged.manifest->config) new_configs_[merged.manifest->config->digest] = config;
     part.digest = merged.digest;
     part.body = merged.body;
     part.manifest = merged.manifest;
@@ -155,22 +198,68 @@ class Copy {
     return agent_.access_for("PUT", part.tag ? part.tag->text() : part.digest.text());
   }
 
+  Result<void> require_in_target(const auth::Access& who, auth::Action action) const {
+    return with_policy_reason(registry::require(who, action, target_), who, action, target_);
+  }
+
+  // Asks what the commit of a push checks without a hook.
+  Result<void> check_commit(catalog::Snapshot& view, const auth::Access& who, const Part& part) const {
+    HANSA_TRY(const auto present, view.manifest(target_, part.digest));
+    if (present && !part.tag) return {};
+    if (registry::allowed_by(who, target_) == registry::AllowedBy::name_space) {
+      meta::Commit dropped;
+      HANSA_RETURN_IF_ERROR(catalog::require_open(view, auth::namespace_of(target_), dropped));
+    }
+    return agent_.history != nullptr ? agent_.history->admit(view, target_, !present) : Result<void>();
+  }
+
+  // The blobs that would have been mounted before count as open uploads, because the view lacks them.
+  io::Task<Result<void>> check_mounts(const Part& part) {
+    registry::UploadHook* const hook = agent_.hooks.upload_hook();
+    std::uint64_t unattached = 0;
+    for (const oci::Descriptor& blob : part.manifest->blobs) {
+      if (linked_.contains(blob.digest) || !checked_blobs_.insert(blob.digest).second) continue;
+      HANSA_CO_TRY(const auth::Access who, co_await agent_.access_for("POST", blob.digest.text()));
+      HANSA_CO_RETURN_IF_ERROR(require_in_target(who, auth::Action::create));
+      if (hook == nullptr) continue;
+      const registry::UploadGrowth growth{target_, blob.size, unattached, mounted_bytes_, blob.digest};
+      HANSA_CO_RETURN_IF_ERROR(co_await hook->before_growth(growth));
+      auto count = [&](catalog::Snapshot& view) -> Result<void> {
+        HANSA_TRY(const auto present, view.blob(target_, blob.digest));
+        HANSA_TRY(const auto uses, catalog::Usage(view).uses_of(auth::namespace_of(target_), blob.digest, blob.size));
+        if (!present) unattached += blob.size;
+        if (uses.stored == 0) mounted_bytes_ += blob.size;
+        return {};
+      };
+      HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_view(io::Pool::query, std::move(count)));
+    }
+    co_return {};
+  }
+
   io::Task<Result<void>> check(const Part& part) {
     HANSA_CO_TRY(const auth::Access who, co_await pusher_of(part));
-    HANSA_CO_RETURN_IF_ERROR(
-        registry::require(who, part.replaces ? auth::Action::update : auth::Action::create, target_));
+    HANSA_CO_RETURN_IF_ERROR(require_in_target(who, part.replaces ? auth::Action::update : auth::Action::create));
     registry::ManifestWrite write{who, target_, part.digest, {}, part.manifest, part.body};
     if (part.tag) write.tags = {*part.tag};
     auto sizes = [&](catalog::Snapshot& view) { return measure(view, part); };
     HANSA_CO_TRY(write.preview, co_await agent_.catalog.read_view(io::Pool::query, std::move(sizes)));
     HANSA_CO_TRY(const registry::Amendment rules, co_await agent_.hooks.before_push(std::move(write)));
-    auto ask = [&](catalog::Snapshot& view) { return ask_rules(view, rules); };
-    co_return co_await agent_.catalog.read_current(io::Pool::query, std::move(ask));
+    auto ask = [&](catalog::Snapshot& view) -> Result<void> {
+      HANSA_RETURN_IF_ERROR(ask_rules(view, rules));
+      return check_commit(view, who, part);
+    };
+    HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_current(io::Pool::query, std::move(ask)));
+    if (request_.source == target_) co_return {};
+    co_return co_await check_mounts(part);
   }
 
   io::Task<Result<void>> link(const oci::Digest& blob) {
     if (request_.source == target_ || linked_.contains(blob)) co_return {};
     HANSA_CO_TRY(const auth::Access who, co_await agent_.access_for("POST", blob.text()));
+    if (new_configs_.contains(blob)) {
+      io::BufferedSource config(new_configs_.at(blob));
+      co_return co_await agent_.registry.push_blob(who, target_, blob, config);
+    }
     // The target has the blob if an earlier attempt has copied it from another store.
     for (const oci::RepositoryName* from : {&request_.source, &target_}) {
       HANSA_CO_TRY(const bool mounted, co_await agent_.registry.mount_blob(who, target_, blob, *from));
@@ -207,18 +296,23 @@ class Copy {
   const CopyRequest& request_;
   const oci::RepositoryName& target_;
   bool reads_target_ = false;
-  std::set<oci::Digest> linked_;  // The blobs that the target is known to have.
+  std::set<oci::Digest> linked_;                    // The blobs that the target is known to have.
+  std::map<oci::Digest, std::string> new_configs_;  // Those of the merged lists.
   std::size_t merged_bytes_ = 0;
   catalog::Usage::Content added_;  // What the checked parts add to the namespace.
   std::uint64_t added_bytes_ = 0;
   std::set<oci::Digest> new_layers_;  // What the checked platforms add to the repository.
   std::uint64_t new_layer_bytes_ = 0;
+  std::set<oci::Digest> checked_blobs_;
+  std::uint64_t mounted_bytes_ = 0;  // What those add to the namespace.
 };
 
 }  // namespace
 
 io::Task<Result<Json>> copy_image(const Agent& agent, const CopyRequest& request) {
-  Copy copy(agent, request);
+  Agent acting = agent;
+  if (request.dry_run) acting.access_for = std::bind_front(access_in_preview, std::cref(agent));
+  Copy copy(acting, request);
   co_return co_await copy.run();
 }
 

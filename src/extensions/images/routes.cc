@@ -20,7 +20,7 @@ namespace hansa::images {
 namespace {
 
 Agent agent_of(const Ports& ports, const api::Call& call) {
-  return {ports.catalog, call.services.registry, ports.hooks, api::StepAccess(call)};
+  return {ports.catalog, call.services.registry, ports.hooks, api::StepAccess(call), ports.history};
 }
 
 api::JsonAnswer post_copy(Ports ports, api::AdminCall& call) {
@@ -34,6 +34,8 @@ api::JsonAnswer post_copy(Ports ports, api::AdminCall& call) {
                       .dry_run = call.body.flag("dryRun")};
   if (request.target == source) call.body.require("tag");
   HANSA_CO_RETURN_IF_ERROR(call.finish());
+  if (call.access.identity().method == auth::Method::site)
+    co_return make_error(ErrorCode::denied, Subject::request, "a paired site may only pass on single pushes");
   const Agent agent = agent_of(ports, call);
   HANSA_CO_TRY(request.reference, co_await whole_reference(agent, source, reference));
   HANSA_CO_TRY(Json answer, co_await copy_image(agent, request));

@@ -10,6 +10,7 @@
 #include "catalog/query/history.h"
 #include "extensions/policy/attachments.h"
 #include "registry/maintenance/retention/retention.h"
+#include "registry/registry.h"
 
 namespace hansa::policy {
 namespace {
@@ -65,6 +66,7 @@ io::Task<Result<registry::Amendment>> Lint::before_push(registry::ManifestWrite 
   if (missing.empty() || !is_linted(write)) co_return registry::Amendment();
   const oci::Digest& config = write.manifest->config->digest;
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());  // Another node may have received the configuration.
+  registry::ManifestWrite labelled = write;               // Its repository has the configuration.
   {
     HANSA_CO_TRY(auto view, catalog_.snapshot());
     HANSA_CO_TRY(const bool repeated, changes_nothing(view, write));
@@ -72,15 +74,19 @@ io::Task<Result<registry::Amendment>> Lint::before_push(registry::ManifestWrite 
     // Reading a blob of another repository would reveal its labels.
     HANSA_CO_TRY(const bool present, view.satisfies_push(write.repository, config));
     HANSA_CO_TRY(const bool kept, catalog::History(view).keeps_tombstone(write.repository, write.digest));
-    if (!present && !kept) {
-      if (write.preview) co_return registry::Amendment();  // A promotion mounts it only after its preview.
+    if (!present && !kept && write.preview) {  // A promotion mounts it only after its preview.
+      HANSA_CO_TRY(auto sources, view.repositories_with_blob(config, registry::max_mount_candidates));
+      std::erase_if(sources, [&write](const auto& source) { return !write.who.may(auth::Action::read, source); });
+      if (sources.empty()) co_return registry::Amendment();
+      labelled.repository = sources.front();
+    } else if (!present && !kept) {
       co_return make_error(ErrorCode::missing_reference, Subject::manifest,
                            "the configuration " + config.text() + " is not in repository " + write.repository.text() +
                                "; push that first")
           .with_details({{"digest", config.text()}});
     }
   }
-  HANSA_CO_TRY(missing, co_await without_labels(write, std::move(missing)));
+  HANSA_CO_TRY(missing, co_await without_labels(labelled, std::move(missing)));
   if (missing.empty()) co_return registry::Amendment();
   if (!write.preview) co_await record_failure(write);
   co_return registry::lint_refusal(write.digest, config, missing);

@@ -102,19 +102,22 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
 
 // A restore is exempt, because it stores no new byte.
 Result<void> limit_pushed_bytes(catalog::Snapshot& view, const registry::ManifestWrite& write, std::uint64_t quota) {
-  if (write.is_restore || write.preview) return {};
+  if (write.is_restore) return {};
   const std::uint64_t limit = pushed_limit(quota);
+  // The repository grows by at least what a preview adds to the namespace.
+  const std::uint64_t previewed = write.preview ? write.preview->earlier_bytes + write.preview->added_bytes : 0;
   const std::string_view name_space = catalog::namespace_of(write.repository.text());
   // This sum also helps while the references of a tombstone are not loaded.
   HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(name_space));
   HANSA_TRY(const std::uint64_t added, catalog::Usage(view).added_by(name_space, write.digest, *write.manifest));
-  if (usage.complete && usage.bytes + added <= limit) return {};
+  if (usage.complete && usage.bytes + std::max(added, previewed) <= limit) return {};
   catalog::Reachability reachability(view);
   const catalog::Reachability::Push push{.digest = write.digest, .manifest = *write.manifest, .tags = write.tags};
-  HANSA_TRY(const std::uint64_t projected, reachability.pushed_bytes(write.repository, &push));
-  if (projected <= limit) return {};
+  HANSA_TRY(std::uint64_t projected, reachability.pushed_bytes(write.repository, &push));
+  if (projected + previewed <= limit) return {};
   HANSA_TRY(const std::uint64_t current, reachability.pushed_bytes(write.repository));
-  if (projected <= current) return {};
+  projected = std::max(projected, current + previewed);
+  if (projected <= std::max(current, limit)) return {};
   return registry::quota_refusal(
       fmt::format("with its untagged images and attachments, repository {} would exceed {} times its quota; delete "
                   "untagged images with `hansa space prune --untagged --namespace {}`, which needs --force for recent "
@@ -148,7 +151,9 @@ Result<void> limit_repository(const catalog::Planning& planning, const registry:
     return make_error(ErrorCode::unavailable, "the push must wait for the earlier ones");
   }
   if (of_tagged == QuotaDistance::beyond) HANSA_RETURN_IF_ERROR(limit_bytes(view, write, quota));
-  if (of_all == QuotaDistance::beyond) HANSA_RETURN_IF_ERROR(limit_pushed_bytes(view, write, quota));
+  const bool preview_fits =
+      write.preview && space.total() + write.preview->earlier_bytes + plan.growth <= pushed_limit(quota);
+  if (of_all == QuotaDistance::beyond && !preview_fits) HANSA_RETURN_IF_ERROR(limit_pushed_bytes(view, write, quota));
   // A node of the first format writes only the push guard.
   HANSA_TRY(const std::uint32_t format, catalog::format_of(view));
   if (format == catalog::first_format) {

@@ -15,7 +15,9 @@ import login_testing as lt
 import mirror_testing as mt
 import namespace_testing as nt
 import policy_testing as pt
+import signers
 import store_proxy
+import trust_testing as tt
 
 COPIES, DELETIONS = '/v2/_hansa/copies', '/v2/_hansa/deletions'
 MEMBERS = {'owner': 'owner', 'writer': 'writer', 'reader': 'reader'}
@@ -54,6 +56,10 @@ def pullable(client, repository, manifests):
         paths = [f'manifests/{digest(manifest)}', *(f'blobs/{one["digest"]}' for one in manifest.get('layers', []))]
         return all(client.request('GET', f'/v2/{repository}/{path}').status == 200 for path in paths)
     return list(map(is_whole, manifests))
+
+
+def refusal_of_preview(server, image, target):
+    return ht.run(ht.BINARY, 'images', 'promote', '--dry-run', image, target, server.config_file, check=False).stderr
 
 
 class AnyDeployment:
@@ -125,6 +131,8 @@ class AnyDeployment:
             self.hansa('images promote dev/app:b1 prod/app:v1')
         merged = nt.ok(self.url, 'GET', f'/v2/prod/app/manifests/{signature_tag(image[0])}')
         self.assertEqual(merged['layers'], own['layers'] + image[3]['layers'])
+        config = json.loads(client.blob('prod/app', merged['config']['digest']))
+        self.assertEqual(config['rootfs']['diff_ids'], [one['digest'] for one in merged['layers']])
 
     def test_a_refused_promotion_writes_nothing(self):
         client = self.team('from', rules=[{'repositories': ['checked'], 'requireSignature': True}])
@@ -141,6 +149,18 @@ class AnyDeployment:
             self.assertIn('signature', str(self.copy(403, 'from/checked:1', **target)))
             self.copy(413, 'from/app:large', **target)
         self.assertEqual(self.repositories('to'), [])
+
+    def test_a_preview_knows_the_limit_of_uploads_and_a_deleted_namespace(self):
+        client, _ = self.team('built'), self.team('busy', quota={'maxBytes': 1 << 20})
+        put(client, 'built/app', '1', pt.stage(client, 'built/app', os.urandom(200_000), os.urandom(200_000)))
+        for status in (200, 413):
+            client.push_blob('busy/app', os.urandom(900_000))
+            self.copy(status, 'built/app:1', toRepository='busy/app', dryRun=True)
+        self.team('gone')
+        self.hansa('namespaces delete gone')
+        promotion = {'repository': 'built/app', 'reference': '1', 'toRepository': 'gone/app'}
+        preview, real = (nt.call(self.url, 'POST', COPIES, promotion | {'dryRun': dry_run}) for dry_run in (True, False))
+        self.assertEqual(preview.body, real.body)
 
     def test_the_command_in_the_refusal_of_a_quota_makes_space_at_once(self):
         client = self.team('full', quota={'maxBytes': 100_000})
@@ -331,8 +351,53 @@ class OtherSettings(ht.TestCase):
         pt.put(server, 'app', None, image, '?tag=' + ','.join(f't{i}' for i in range(100)))
         preview = ht.run(ht.BINARY, 'repositories', 'delete', 'app', server.config_file).stdout
         ht.run(ht.BINARY, 'repositories', 'delete', 'app', '--confirm', server.config_file)
+        push(server, 'other', '1')
+        self.assertIn('keeps too many changes', refusal_of_preview(server, 'other:1', 'app'))
         ht.run(ht.BINARY, *re.search('warning: .*`hansa (.*)`', preview)[1].split(), server.config_file)
         push(server, 'app', '1')
+
+    def test_a_preview_is_no_pull_and_asks_lint_and_the_limit_of_untagged_images(self):
+        server = self.server(config={'extensions': {'search': {'enable': True}}})
+        labelled = json.dumps({'config': {'Labels': {'team': 'web'}}}).encode()
+        push_signed(server, 'app', 'bare')
+        push(server, 'app', 'labelled', config=labelled)
+        large = push(server, 'app', None, 600_000, config=labelled)
+        push(server, 'prod', None, 600_000, config=b'{ }')
+        server.stop()
+        ht.merge(server.config, {'storage': {'maxRepoBytes': 10_000},
+                                 'extensions': {'lint': {'enable': True, 'mandatoryAnnotations': ['team']}}})
+        server.start()
+        self.assertEqual(refusal_of_preview(server, 'app:labelled', 'prod'), '')
+        self.assertIn('mandatory annotations', refusal_of_preview(server, 'app:bare', 'prod'))
+        self.assertIn('10 times its quota', refusal_of_preview(server, f'app@{digest(large)}', 'prod'))
+        server.request('GET', '/v2/app/manifests/labelled')
+        server.stop()  # It commits its pulls.
+        server.start()
+
+        def downloads():
+            return tt.query(server, 'Repository(name: "app") {DownloadCount}')['DownloadCount']
+        ht.wait_for(downloads, 60, 'the pull')
+        self.assertEqual(downloads(), 1)
+
+    @pytest.mark.nightly
+    def test_cosign_verifies_and_extends_merged_signatures_and_attestations(self):
+        server = self.server()
+        image = digest(push(server, 'dev', '1'))
+        dev, prod = (f'{server.name}/{name}@{image}' for name in ('dev', 'prod'))
+        keys = [signers.Cosign(self.directory / name) for name in ('release', 'build', 'audit')]
+        for key, signed in zip(keys, (prod, dev, prod)):
+            ht.run(ht.BINARY, 'images', 'promote', 'dev:1', 'prod', server.config_file)
+            key.sign(signed, legacy=True)
+            key.attest(signed, legacy=True)
+            if signed == dev:
+                ht.run(ht.BINARY, 'images', 'promote', 'dev:1', 'prod', server.config_file)
+            for earlier in keys[:keys.index(key) + 1]:
+                self.assertEqual(len(earlier.verify(prod, legacy=True)), 1)
+                earlier.run('verify-attestation', '--key', 'cosign.pub', '--insecure-ignore-tlog=true', '--type',
+                            signers.REVIEW, *earlier.options(True), prod)
+        keys[1].sign(dev)
+        ht.run(ht.BINARY, 'images', 'promote', 'dev:1', 'prod', server.config_file)
+        self.assertTrue(keys[1].verify(prod))
 
     def test_conditions_see_each_tag(self):
         condition = {'expression': 'req.action == "read" || req.reference != "prod"', 'message': 'not prod'}

@@ -145,6 +145,8 @@ class Sharing(ht.TestCase):
         self.assertIn('pushOnlyToNamespaces', self.hansa('can-i', 'push', 'wbe/app', '--as', 'gus', check=False))
         nt.create_namespace(url, 'web', {'fay': 'writer'})
         self.assertEqual(nt.put_manifest(url, 'web/app', '1', GUS).body, free.body)
+        promotion = {'repository': 'web/app', 'reference': '1', 'toRepository': 'wbe/app'}
+        self.assertIn(b'only into namespaces', call(url, 'POST', '/v2/_hansa/copies', promotion, FAY).body)
         ok(url, 'DELETE', f'/v2/web/app/manifests/{nt.push(url, "web/app", credential=FAY)}')
         ok(url, 'DELETE', f'{WEB}?purge=true')
         self.assertEqual(nt.put_manifest(url, 'web/app', '1', FAY).status, 403)
@@ -177,3 +179,4 @@ class Sharing(ht.TestCase):
         self.assertEqual(removed({'kinds': ['image'], 'mostRecentlyPushedCount': 1}), set())
         self.hansa('gc')
         self.assertEqual(ok(url, 'GET', '/v2/web/app/tags/list')['tags'], ['c1', 'c2', 'c3', 'cache', 'image', 'large', 'model'])
+        ht.wait_for(lambda: self.node.log().count('removed a tag under the retention policy') == 1, 60, 'the log line')

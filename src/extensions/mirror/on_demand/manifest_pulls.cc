@@ -7,6 +7,7 @@
 #include "registry/consistent_reader.h"
 #include "registry/hooks.h"
 #include "registry/permissions.h"
+#include "registry/preview_reads.h"
 
 namespace hansa::mirror {
 namespace {
@@ -125,7 +126,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::incomplete(const Pull& pull, const
                              ", which have not arrived from the upstream; try again");
   }
   catalog::IncompleteManifest& record = found->record;
-  if (pull.with_body && context_.ports.pulls != nullptr)
+  if (pull.with_body && context_.ports.pulls != nullptr && !registry::is_preview(pull.who))
     context_.ports.pulls->count_pull(pull.route.local, digest, tag);
   registry::ManifestHead head{.digest = digest, .media_type = std::move(record.media_type), .size = record.body.size()};
   co_return registry::ManifestContent{std::move(head), std::make_shared<const std::string>(std::move(record.body))};
