@@ -52,9 +52,9 @@ class EtcdModel::ModelChannel final : public meta::etcd::Channel {
     if (etcd_.commit_time == io::Duration::zero()) return call;
     return answer_after(etcd_.commit_time, deadline, std::move(call));
   }
-  static io::Task<Result<TxnReply>> answer_after(io::Duration delay, io::Duration deadline,
-                                                 io::Task<Result<TxnReply>> call) {
-    HANSA_CO_TRY(TxnReply reply, co_await std::move(call));
+  template <class T>
+  static io::Task<Result<T>> answer_after(io::Duration delay, io::Duration deadline, io::Task<Result<T>> call) {
+    HANSA_CO_TRY(T reply, co_await std::move(call));
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::min(delay, deadline)));
     if (delay > deadline) co_return make_error(ErrorCode::ambiguous, "the commit took too long");
     co_return reply;
@@ -63,8 +63,10 @@ class EtcdModel::ModelChannel final : public meta::etcd::Channel {
     HANSA_CO_RETURN_IF_ERROR(co_await etcd_.call<bool>(route_, open_deadline, [] { return Result<bool>(true); }));
     co_return etcd_.open_stream(route_, std::move(key), std::move(end), from);
   }
-  io::Task<Result<LeaseId>> lease_grant(io::Duration ttl, io::Duration deadline) override {
-    return etcd_.call<LeaseId>(route_, deadline, [etcd = &etcd_, ttl] { return etcd->grant(ttl); });
+  io::Task<Result<LeaseId>> lease_grant(LeaseId id, io::Duration ttl, io::Duration deadline) override {
+    auto call = etcd_.call<LeaseId>(route_, deadline, [etcd = &etcd_, id, ttl] { return etcd->grant(id, ttl); });
+    if (etcd_.commit_time == io::Duration::zero()) return call;
+    return answer_after(etcd_.commit_time, deadline, std::move(call));
   }
   io::Task<Result<io::Duration>> lease_keep_alive(LeaseId lease, io::Duration deadline) override {
     return etcd_.call<io::Duration>(route_, deadline, [etcd = &etcd_, lease] { return etcd->keep_alive(lease); });
@@ -346,11 +348,13 @@ Result<TxnReply> EtcdModel::apply_txn(const TxnRequest& request) {
 
 // ---- leases -----------------------------------------------------------------------------------------------------
 
-Result<LeaseId> EtcdModel::grant(io::Duration ttl) {
+Result<LeaseId> EtcdModel::grant(LeaseId id, io::Duration ttl) {
   if (no_space) return make_error(ErrorCode::out_of_space, "mvcc: database space exceeded");
-  leases_[++last_lease_].ttl = ttl;
-  restart_lease_timer(last_lease_);
-  return last_lease_;
+  if (id == 0) id = ++last_lease_;
+  if (leases_.contains(id)) return make_error(ErrorCode::exists, "lease already exists");
+  leases_[id].ttl = ttl;
+  restart_lease_timer(id);
+  return id;
 }
 
 Result<io::Duration> EtcdModel::keep_alive(LeaseId lease) {

@@ -133,7 +133,7 @@ class EtcdModel {
   void lose(meta::Revision revision) { lost_.insert(revision); }
   void repeat_all() { repeat_all_ = true; }  // The next reply starts with events that were already sent.
 
-  io::Duration commit_time{};  // Added to each transaction, as by slow disks.
+  io::Duration commit_time{};  // Added to each transaction and each grant of a lease, as by slow disks.
 
   // Values reported by the status call.
   std::string version = "3.6.9";
@@ -179,7 +179,7 @@ class EtcdModel {
   meta::etcd::Header header() const;
   Result<meta::etcd::RangeReply> range(const meta::etcd::RangeRequest& request, const std::string& endpoint);
   Result<meta::etcd::TxnReply> apply_txn(const meta::etcd::TxnRequest& request);
-  Result<meta::LeaseId> grant(io::Duration ttl);
+  Result<meta::LeaseId> grant(meta::LeaseId id, io::Duration ttl);
   Result<io::Duration> keep_alive(meta::LeaseId lease);
   void restart_lease_timer(meta::LeaseId lease);
   void end_lease(meta::LeaseId lease);

@@ -240,7 +240,7 @@ TEST_F(EtcdModelTest, AWatchLosesEventsOfRevisionsWithAHead) {
 }
 
 TEST_F(EtcdModelTest, WatchCanLoseALeaseExpiry) {
-  must_put("a", "mine", run(channel_->lease_grant(2s, 1s)).value());
+  must_put("a", "mine", run(channel_->lease_grant(0, 2s, 1s)).value());
   const auto one = watch(3);
   etcd_.set_faults({.lost_lease_expiry = always});
   world_.run_for(3s);
@@ -322,7 +322,7 @@ TEST_F(EtcdModelTest, NoSpaceAlarmRejectsPutsButAllowsDeletes) {
   must_put("a", "1");
   etcd_.no_space = true;
   EXPECT_EQ(outcome(put("b", "1")), "out_of_space");
-  EXPECT_EQ(outcome(run(channel_->lease_grant(1s, 1s))), "out_of_space");
+  EXPECT_EQ(outcome(run(channel_->lease_grant(0, 1s, 1s))), "out_of_space");
   TxnRequest removing;
   removing.success.push_back({.kind = TxnOperation::Kind::remove, .key = "a", .value = {}, .lease = 0});
   EXPECT_EQ(outcome(run(channel_->txn(std::move(removing), 1s))), "ok");
@@ -332,7 +332,7 @@ TEST_F(EtcdModelTest, NoSpaceAlarmRejectsPutsButAllowsDeletes) {
 TEST_F(EtcdModelTest, LeaseExpiresOnTimeEarlyOrLateAndDeletesItsKeys) {
   const auto lifetime = [this](EtcdFaults faults) {
     etcd_.set_faults(faults);
-    const LeaseId lease = run(channel_->lease_grant(10s, 1s)).value();
+    const LeaseId lease = run(channel_->lease_grant(0, 10s, 1s)).value();
     const auto before = world_.now();
     must_put("a", "mine", lease);
     EXPECT_TRUE(world_.run_until([this] { return !etcd_.state().keys.contains("a"); }, 1min));
@@ -347,7 +347,7 @@ TEST_F(EtcdModelTest, LeaseExpiresOnTimeEarlyOrLateAndDeletesItsKeys) {
 }
 
 TEST_F(EtcdModelTest, LeaseSurvivesWithKeepAlivesAndWithoutAQuorum) {
-  const LeaseId lease = run(channel_->lease_grant(2s, 1s)).value();
+  const LeaseId lease = run(channel_->lease_grant(0, 2s, 1s)).value();
   must_put("a", "mine", lease);
   for (int i = 0; i < 5; ++i) {
     world_.run_for(1s);

@@ -63,8 +63,8 @@ class MixedVersions::VersionedChannel final : public meta::etcd::Channel {
                                                              meta::Revision from) override {
     return base_->watch(std::move(key), std::move(end), from);
   }
-  io::Task<Result<meta::LeaseId>> lease_grant(io::Duration ttl, io::Duration deadline) override {
-    return base_->lease_grant(ttl, deadline);
+  io::Task<Result<meta::LeaseId>> lease_grant(meta::LeaseId id, io::Duration ttl, io::Duration deadline) override {
+    return base_->lease_grant(id, ttl, deadline);
   }
   io::Task<Result<io::Duration>> lease_keep_alive(meta::LeaseId lease, io::Duration deadline) override {
     return base_->lease_keep_alive(lease, deadline);

@@ -117,9 +117,9 @@ class MeteredChannel final : public meta::etcd::Channel {
     HANSA_CO_TRY(auto opened, co_await base_->watch(std::move(key), std::move(end), from));
     co_return std::unique_ptr<meta::etcd::Watch>(std::make_unique<MeteredWatch>(meter_, std::move(opened)));
   }
-  io::Task<Result<meta::LeaseId>> lease_grant(io::Duration ttl, io::Duration deadline) override {
+  io::Task<Result<meta::LeaseId>> lease_grant(meta::LeaseId id, io::Duration ttl, io::Duration deadline) override {
     count();
-    return base_->lease_grant(ttl, deadline);
+    return base_->lease_grant(id, ttl, deadline);
   }
   io::Task<Result<io::Duration>> lease_keep_alive(meta::LeaseId lease, io::Duration deadline) override {
     count();

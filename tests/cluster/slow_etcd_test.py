@@ -88,9 +88,13 @@ class FrozenDisksTest(ct.TestCase):
 class AllDisksSlowTest(ct.TestCase):
     def test_disks_that_slow_down_together_fail_nothing(self):
         cluster = self.cluster(kind=slow_machines.SlowCluster)
-        for seconds in (0, 2, 0):
+        term = cluster.etcd_status(cluster.wait_leader())['raftTerm']
+        for seconds in (0, 2):
             cluster.delay_syncs(seconds)
             push_and_pull(cluster.nodes)
+        assert cluster.etcd_status(cluster.wait_leader())['raftTerm'] == term
+        cluster.delay_syncs(0)
+        push_and_pull(cluster.nodes)
 
     def test_restart_outwaits_a_lease_that_slow_disks_have_lengthened(self):
         cluster = self.cluster(kind=slow_machines.SlowCluster)

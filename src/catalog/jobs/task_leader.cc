@@ -6,6 +6,7 @@ namespace hansa::jobs {
 namespace {
 
 constexpr io::Duration lease_ttl = std::chrono::seconds(10);
+constexpr int slow_store_factor = 5;  // Deadlines stretch this much when a commit takes a second.
 
 // Returns a planner that creates task/<name> with the lease, unless the record exists.
 catalog::Planner plan_acquire(std::string key, meta::LeaseId lease) {
@@ -33,6 +34,11 @@ io::Task<Result<std::optional<catalog::TaskLeadership>>> TaskLeader::hold() {
     if (view_confirms_hold()) co_return held_;
   }
   release();
+  // Each lease costs a slow store several fsyncs, so the view alone decides there that the task is taken.
+  const bool is_slow = catalog_.stretched(lease_ttl) >= slow_store_factor * lease_ttl;
+  if (is_slow && catalog_.read(&catalog::Snapshot::mod_of, key_).value_or(0) != 0) {
+    co_return std::optional<catalog::TaskLeadership>{};
+  }
   HANSA_CO_TRY(lease_, co_await store_.lease(lease_ttl));
   auto acquired = co_await catalog_.submit(plan_acquire(key_, lease_->id()));
   if (!acquired) {

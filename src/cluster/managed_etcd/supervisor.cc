@@ -23,8 +23,9 @@ io::Task<Result<void>> archive_stuck_voter(EtcdProcess& process, Logger& log) {
   co_return co_await io::blocking(io::Pool::programs, std::move(archive));
 }
 
-// etcd gives up a request after five seconds and two election timeouts.
-constexpr io::Duration latency_near_etcd_limit = std::chrono::seconds(5);
+// etcd gives up a request after five seconds and two election timeouts. Under load, a commit takes twice as long as at
+// the first measurement.
+constexpr io::Duration latency_near_etcd_limit = std::chrono::seconds(3);
 
 // Without a leader, a restart interrupts nothing. Otherwise only the follower with the lowest id restarts, and only if
 // the others keep the quorum. One is enough, because nodes stay with an endpoint on which their requests succeed.

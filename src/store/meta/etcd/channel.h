@@ -139,7 +139,8 @@ class Channel {
   // was compacted.
   virtual io::Task<Result<std::unique_ptr<Watch>>> watch(std::string key, std::string end, Revision from) = 0;
 
-  virtual io::Task<Result<LeaseId>> lease_grant(io::Duration ttl, io::Duration deadline) = 0;
+  // Creates the lease `id`, or lets etcd choose the id if it is 0. Fails with ErrorCode::exists if the id is in use.
+  virtual io::Task<Result<LeaseId>> lease_grant(LeaseId id, io::Duration ttl, io::Duration deadline) = 0;
   // Renews the lease and returns its new TTL. Fails with ErrorCode::not_found if it has expired.
   virtual io::Task<Result<io::Duration>> lease_keep_alive(LeaseId lease, io::Duration deadline) = 0;
   virtual io::Task<Result<void>> lease_revoke(LeaseId lease, io::Duration deadline) = 0;

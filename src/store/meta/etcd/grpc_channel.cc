@@ -108,10 +108,11 @@ class GrpcChannel final : public Channel {
     co_return co_await open_watch(connection_, std::move(key), std::move(end), from);
   }
 
-  io::Task<Result<LeaseId>> lease_grant(io::Duration ttl, io::Duration deadline) override {
+  io::Task<Result<LeaseId>> lease_grant(LeaseId id, io::Duration ttl, io::Duration deadline) override {
     pb::LeaseGrantRequest message;
     const auto seconds = std::chrono::ceil<std::chrono::seconds>(ttl).count();
     message.set_ttl(std::max<std::int64_t>(seconds, 1));
+    message.set_id(static_cast<std::int64_t>(id));
     HANSA_CO_TRY(const auto reply, co_await unary<pb::LeaseGrantResponse>(
                                        connection_, HANSA_PREPARE(lease_, LeaseGrant), std::move(message), deadline));
     if (!reply.error().empty())

@@ -342,7 +342,8 @@ TEST_P(GrpcChannelTest, AFullStoreIsOutOfSpaceUntilItIsDisarmed) {
 TEST_P(GrpcChannelTest, ALeaseIsGrantedKeptAliveAndRevokedWithItsKeys) {
   const auto etcd = server();
   const auto channel = open(*etcd);
-  const auto lease = run(channel->lease_grant(60s, soon)).value();
+  const auto lease = run(channel->lease_grant(0, 60s, soon)).value();
+  EXPECT_EQ(run(channel->lease_grant(lease, 60s, soon)).error().code, ErrorCode::exists);
   ASSERT_TRUE(run(channel->txn(put("a", "1", lease), soon)));
   EXPECT_EQ(run(channel->lease_keep_alive(lease, soon)).value(), 60s);
   ASSERT_TRUE(run(channel->lease_revoke(lease, soon)));

@@ -81,6 +81,7 @@ ErrorCode code_of(const grpc::Status& status) {
     case grpc::StatusCode::NOT_FOUND: return ErrorCode::not_found;
     case grpc::StatusCode::ALREADY_EXISTS: return ErrorCode::exists;
     case grpc::StatusCode::FAILED_PRECONDITION:
+      if (mentions("lease already exists")) return ErrorCode::exists;
       return mentions("not leader") ? ErrorCode::unavailable : ErrorCode::precondition;
     case grpc::StatusCode::UNKNOWN:  // Raft reports a rejected proposal with this code.
       return mentions("raft proposal dropped") ? ErrorCode::unavailable : ErrorCode::ambiguous;

@@ -69,7 +69,11 @@ io::Task<void> LatencyMonitor::measure_while_slow() {
     io::Duration deadline = known ? attempt : std::max(limit - unanswered, max_wait_for_latency);
     // The first measurement must end within max_wait_for_latency, or late calls would count as an outage meanwhile.
     if (sees_disks && !known && !failed_) deadline = frozen_after;
-    const auto sample = co_await measure(deadline);
+    auto sample = co_await measure(deadline);
+    if (sample) applied_ = 0;
+    if (!sample && sees_disks && ports_.endpoints.is_slow() && co_await has_applied_more()) {
+      sample = std::min(ports_.clock.monotonic() - began, max_measured_latency);
+    }
     const io::Duration took = ports_.clock.monotonic() - began;
     unanswered = sample || !has_quorum_ ? io::Duration::zero() : unanswered + took;
     // With a leader and no frozen disks, the first measurement that times out shows that a commit takes longer still.
@@ -124,6 +128,15 @@ io::Task<void> LatencyMonitor::read_from(std::shared_ptr<Channel> channel, io::D
   if (!co_await channel->range(std::move(request), deadline) || race->fastest) co_return;
   race->fastest = ports_.clock.monotonic() - race->began;
   writes_->cancel();
+}
+
+// Returns true if etcd has applied entries since the last measurement that got no response. With a backlog of entries,
+// it gives up reads as well as writes although it works.
+io::Task<bool> LatencyMonitor::has_applied_more() {
+  const auto channel = ports_.endpoints.current();
+  const auto status = co_await ports_.endpoints.while_slow(*channel, channel->status(max_wait_for_latency));
+  if (!status || status->raft_applied <= applied_) co_return false;
+  co_return std::exchange(applied_, status->raft_applied) != 0;
 }
 
 io::Task<void> LatencyMonitor::watch_quorum() {

@@ -52,6 +52,7 @@ class LatencyMonitor {
   io::Task<std::optional<io::Duration>> measure(io::Duration deadline);
   io::Task<void> write_to(std::shared_ptr<Channel> channel, io::Duration deadline, Race* race);
   io::Task<void> read_from(std::shared_ptr<Channel> channel, io::Duration deadline, Race* race);
+  io::Task<bool> has_applied_more();
   io::Task<void> watch_quorum();
   io::Task<void> check_leader_at(std::shared_ptr<Channel> channel, std::size_t* missing);
   io::Task<void> watch_disks();
@@ -68,6 +69,7 @@ class LatencyMonitor {
   io::MonotonicTime measured_at_;     // The last response to a measurement, or the start of the first one.
   std::deque<io::Duration> samples_;  // The newest measurements since the last fast one.
   bool failed_ = false;               // The last measurement got no response.
+  std::uint64_t applied_ = 0;         // The index that etcd had applied then, or 0.
   io::TaskScope* writes_ = nullptr;   // Of the running measurement.
 };
 

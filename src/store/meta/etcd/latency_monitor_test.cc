@@ -64,6 +64,23 @@ TEST_F(SlowEtcdTest, DeadlinesAndLeasesFollowTheLatencyUpToTheCeiling) {
   EXPECT_FALSE(lease->is_outdated());
 }
 
+TEST_F(SlowEtcdTest, CommitsThatOutlastTheFirstMeasurementAreNoOutage) {
+  etcd_.commit_time = max_wait_for_latency + 2s;
+  EXPECT_FALSE(commits());
+  for (int second = 0; second < 30; ++second) {
+    world_.run_for(1s);
+    EXPECT_TRUE(store_->health().reachable) << second;
+  }
+  EXPECT_TRUE(commits());
+}
+
+TEST_F(SlowEtcdTest, RepeatedGrantCreatesOneLease) {
+  etcd_.commit_time = 4s;
+  const auto lease = sim::run(world_, executor_, store_->lease(10s));
+  EXPECT_TRUE(lease && (*lease)->alive());
+  EXPECT_EQ(etcd_.save().leases.size(), 1U);
+}
+
 TEST_F(SlowEtcdTest, LostQuorumFailsABarrierWithinTheFixedDeadline) {
   slow_down();
   for (const auto& settings : options_.endpoints) etcd_.pause(settings.endpoint);

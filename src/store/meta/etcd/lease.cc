@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <limits>
+#include <utility>
 
 #include "store/meta/etcd/store_impl.h"
 
@@ -11,9 +13,13 @@ constexpr int attempts_per_ttl = 4;  // Leaves time to try another endpoint if o
 
 // A member that has died on a slow etcd counts as alive for at most this long.
 constexpr io::Duration max_stretched_ttl = std::chrono::seconds(20);
+// From this latency on, renewals can fail for longer than that, so all leases get the longer TTL.
+constexpr io::Duration very_slow_commit = std::chrono::seconds(3);
+constexpr io::Duration very_slow_ttl = std::chrono::minutes(1);
 
 // etcd counts in whole seconds.
 io::Duration ttl_to_grant(io::Duration wanted, const Endpoints& endpoints) {
+  if (endpoints.latency() >= very_slow_commit) wanted = std::max(wanted, very_slow_ttl);
   const io::Duration ttl = std::max(wanted, std::min(endpoints.stretched(wanted), max_stretched_ttl));
   return std::max<io::Duration>(std::chrono::ceil<std::chrono::seconds>(ttl), std::chrono::seconds(1));
 }
@@ -91,8 +97,23 @@ class EtcdLease final : public Lease {
 io::Task<Result<std::unique_ptr<Lease>>> EtcdStore::lease(io::Duration ttl) {
   HANSA_CO_RETURN_IF_ERROR(co_await wait_until_available());
   const io::Duration whole = ttl_to_grant(ttl, endpoints_);
-  const io::MonotonicTime requested_at = clock_.monotonic();
-  const auto call = [whole](Channel& channel, io::Duration deadline) { return channel.lease_grant(whole, deadline); };
+  io::MonotonicTime requested_at = clock_.monotonic();
+  // All attempts use one id, so that those that time out leave no unused leases. etcd 3.6 stops applying entries for
+  // two fsyncs whenever a lease ends, so on slow disks each unused lease would cause further timeouts.
+  const LeaseId chosen = 1 + random_.below(std::numeric_limits<std::int64_t>::max());
+  bool is_repeated = false;
+  const auto call = [&](Channel& channel, io::Duration deadline) -> io::Task<Result<LeaseId>> {
+    if (std::exchange(is_repeated, true) && endpoints_.is_slow()) {  // A renewal needs no commit to find the lease.
+      const io::MonotonicTime began = clock_.monotonic();
+      if (co_await channel.lease_keep_alive(chosen, deadline)) {
+        requested_at = began;
+        co_return chosen;
+      }
+    }
+    auto granted = co_await channel.lease_grant(chosen, whole, deadline);
+    if (!granted && granted.error().code == ErrorCode::exists) co_return chosen;
+    co_return granted;
+  };
   auto id = co_await endpoints_.read<LeaseId>(call);
   latency_.note_call(requested_at);
   if (!id && Endpoints::is_retryable(id.error())) {
