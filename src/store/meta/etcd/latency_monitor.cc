@@ -55,6 +55,7 @@ io::Task<void> LatencyMonitor::run() {
 
 io::Task<void> LatencyMonitor::measure_while_slow() {
   measured_at_ = ports_.clock.monotonic();
+  if (!failed_) applied_ = 0;  // A restore lowers the index.
   if (!failed_) undecided_until_ = measured_at_ + max_wait_for_latency;
   io::Duration unanswered{};  // The time of the measurements that have failed in a row although etcd had a leader.
   do {
@@ -70,7 +71,6 @@ io::Task<void> LatencyMonitor::measure_while_slow() {
     // The first measurement must end within max_wait_for_latency, or late calls would count as an outage meanwhile.
     if (sees_disks && !known && !failed_) deadline = frozen_after;
     auto sample = co_await measure(deadline);
-    if (sample) applied_ = 0;
     if (!sample && sees_disks && ports_.endpoints.is_slow() && co_await has_applied_more()) {
       sample = std::min(ports_.clock.monotonic() - began, max_measured_latency);
     }
@@ -134,9 +134,10 @@ io::Task<void> LatencyMonitor::read_from(std::shared_ptr<Channel> channel, io::D
 // it gives up reads as well as writes although it works.
 io::Task<bool> LatencyMonitor::has_applied_more() {
   const auto channel = ports_.endpoints.current();
-  const auto status = co_await ports_.endpoints.while_slow(*channel, channel->status(max_wait_for_latency));
+  const auto status = co_await ports_.endpoints.while_slow(*channel, channel->status(max_measured_latency));
   if (!status || status->raft_applied <= applied_) co_return false;
-  co_return std::exchange(applied_, status->raft_applied) != 0;
+  applied_ = status->raft_applied;
+  co_return true;
 }
 
 io::Task<void> LatencyMonitor::watch_quorum() {
