@@ -5,7 +5,8 @@
 #include <string>
 #include <type_traits>
 
-#include "catalog/plan/format_plan.h"
+#include "catalog/plan/record_writes.h"
+#include "catalog/records/format_record.h"
 #include "catalog/testing/fixture.h"
 #include "extensions/accounts/times.h"
 #include "extensions/namespaces/caller.h"
@@ -74,7 +75,14 @@ TEST_F(NamespacePlans, WhatAnEarlierVersionWouldMisreadWaitsForTheFormat) {
                        apply(R"("retention": [{"keepTags": [{"Kinds": ["chart"]}]}])", true)};
   };
   EXPECT_EQ(outcomes(), (std::vector<std::string>{"visibility", "members[0].user", "retention"}));
-  ASSERT_TRUE(store.submit([](const catalog::Planning& now) { return catalog::plan_raise_format(now, 4); }));
+  ASSERT_TRUE(store.submit([](const catalog::Planning& now) -> Result<catalog::Plan> {
+    meta::Commit commit = catalog::empty_commit(now);
+    HANSA_RETURN_IF_ERROR(compare_unchanged(now.view, std::string(catalog::format_key), commit));
+    catalog::FormatRecord format;
+    format.number = catalog::newest_format;
+    catalog::put_record(commit, std::string(catalog::format_key), format);
+    return catalog::plan_of(std::move(commit));
+  }));
   EXPECT_EQ(outcomes(), std::vector<std::string>(3, "changed"));
 }
 

@@ -131,7 +131,7 @@ class AnyDeployment:
             self.hansa('images promote dev/app:b1 prod/app:v1')
         merged = nt.ok(self.url, 'GET', f'/v2/prod/app/manifests/{signature_tag(image[0])}')
         self.assertEqual(merged['layers'], own['layers'] + image[3]['layers'])
-        config = json.loads(client.blob('prod/app', merged['config']['digest']))
+        config = nt.ok(self.url, 'GET', '/v2/prod/app/blobs/' + merged['config']['digest'])
         self.assertEqual(config['rootfs']['diff_ids'], [one['digest'] for one in merged['layers']])
 
     def test_a_refused_promotion_writes_nothing(self):

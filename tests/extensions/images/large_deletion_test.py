@@ -1,0 +1,91 @@
+"""Tests the deletion of a repository across a restart, and on stores that it has filled."""
+import concurrent.futures
+import contextlib
+import json
+import signal
+import time
+
+import pytest
+
+import cluster_testing as ct
+import full_etcd
+import full_resources as fr
+import hansa_testing as ht
+import namespace_testing as nt
+import policy_testing as pt
+import small_disks as sd
+
+pytestmark = pytest.mark.nightly
+
+
+def delete_repository(config):
+    return ht.run(ht.BINARY, 'repositories', 'delete', 'team/app', '--confirm', config, check=False)
+
+
+class Restart(ht.TestCase):
+    def test_the_command_outlasts_a_crash_of_the_server(self):
+        server = self.server()
+        base = pt.stage(server, 'team/app')
+        for number in range(1500):
+            pt.put(server, 'team/app', f'b{number}', base | {'annotations': {'build': str(number)}})
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            command = pool.submit(delete_repository, server.config_file)
+            ht.wait_for(lambda: len(json.loads(server.request('GET', '/v2/team/app/tags/list?n=1500').body)['tags']) < 1500,
+                        60, 'the first delete')
+            server.stop(signal.SIGKILL)
+            server.start()
+        self.assertIn('deleted 1 repository with 1500 manifests', command.result().stdout, command.result().stderr)
+        self.assertEqual(json.loads(server.request('GET', '/v2/_catalog').body)['repositories'], [])
+
+
+class DeletesTheRepository:
+    """Repeats the command, and does what its refusals say in between."""
+
+    def follow(self, advice):
+        config, deadline = self.members[0].config, time.monotonic() + fr.RECOVERY_SECONDS
+        while (done := delete_repository(config)).returncode != 0:
+            self.assertLess(time.monotonic(), deadline, done.stderr)
+            self.while_waiting(fr.Advice(done.stderr, config))
+            time.sleep(fr.RETRY_PAUSE)
+        self.pushed.clear()  # Their blobs have gone too.
+
+    def while_waiting(self, advice):
+        for command in ('hansa history purge', 'hansa gc'):
+            with contextlib.suppress(AssertionError):  # It is not advised, or has nothing to do yet.
+                advice.run(command, NAME='team')
+
+
+class FullDisk(DeletesTheRepository, fr.Row, ct.TestCase):
+    credential, grace_seconds, layer_size = nt.ROOT, 4, 10
+
+    def start(self):
+        server = self.server(root=sd.tmpfs(self, self.directory / 'disk', 24) / 'root',
+                             config={'storage': {'gcDelay': '4s'}, 'http': {'auth': {'localUsers': True}}})
+        nt.create_root(server.config_file)
+        nt.create_namespace(f'http://127.0.0.1:{server.port}', 'team')
+        return server
+
+    def fill(self):
+        try:
+            super().fill()
+        finally:
+            self.layer_size = 1_000_000
+            (self.directory / 'disk/other').write_bytes(bytes(1 << 20))
+            self.wait_health(('down',))
+
+
+class FullEtcd(DeletesTheRepository, full_etcd.Row, ct.TestCase):
+    nodes, layers = 1, full_etcd.Row.layers[:8]
+
+    def test_retention_logs_no_removal_that_was_refused(self):
+        self.deployment = cluster = self.start()
+        nt.create_namespace(cluster.urls[0], 'web', retention=[{'keepTags': [{'mostRecentlyPushedCount': 1}]}])
+        for tag in ('old', 'new'):
+            nt.push(cluster.urls[0], 'web/app', tag)
+        self.occupy(70)
+        self.occupy(92 - self.live_percent())
+        self.members = fr.members_of(cluster)
+        ht.wait_for(lambda: 'deletes are refused' in self.problem().text, 60, 'a full etcd')
+        ht.run(ht.BINARY, 'gc', cluster.nodes[0].config, check=False)
+        self.assertEqual(nt.ok(cluster.urls[0], 'GET', '/v2/web/app/tags/list')['tags'], ['new', 'old'])
+        self.assertNotIn('a tag under the retention policy', cluster.nodes[0].log.read_text())
