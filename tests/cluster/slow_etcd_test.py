@@ -4,6 +4,8 @@ import concurrent.futures
 import contextlib
 import itertools
 import json
+import os
+import unittest.mock
 
 import pytest
 
@@ -86,6 +88,10 @@ class FrozenDisksTest(ct.TestCase):
 @pytest.mark.nightly
 @pytest.mark.timeout(2000)
 class AllDisksSlowTest(ct.TestCase):
+    def test_disks_that_slow_down_together_fail_nothing_on_the_current_etcd(self):
+        with unittest.mock.patch.dict(os.environ, HANSA_ETCD=str(ht.tool('etcd'))):
+            self.test_disks_that_slow_down_together_fail_nothing()
+
     def test_disks_that_slow_down_together_fail_nothing(self):
         cluster = self.cluster(kind=slow_machines.SlowCluster)
         term = cluster.etcd_status(cluster.wait_leader())['raftTerm']

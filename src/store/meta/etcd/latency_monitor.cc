@@ -141,13 +141,23 @@ io::Task<bool> LatencyMonitor::has_applied_more() {
 }
 
 io::Task<void> LatencyMonitor::watch_quorum() {
+  std::optional<io::MonotonicTime> doubted_since;
   do {
+    if (!doubted_since) doubted_since = ports_.clock.monotonic();
     io::TaskScope scope((co_await io::current_context()).executor());
     const auto channels = ports_.endpoints.all();
-    std::size_t missing = channels.size() / 2 + 1;
+    const std::size_t majority = channels.size() / 2 + 1;
+    std::size_t missing = majority;
     for (const auto& channel : channels) scope.spawn("etcd leader", check_leader_at(channel, &missing));
     co_await scope.join();
-    if (missing > 0) lose_quorum();
+    if (missing == 0) {
+      doubted_since.reset();
+      continue;
+    }
+    // A follower that has missed its leader for a moment reports none until its next fsync has ended.
+    const bool may_be_syncing = missing < majority && ports_.endpoints.latency() >= frozen_after &&
+                                ports_.clock.monotonic() - *doubted_since < frozen_after;
+    if (!may_be_syncing) lose_quorum();
   } while (co_await io::sleep_for(leader_check_interval));
 }
 

@@ -81,6 +81,15 @@ TEST_F(SlowEtcdTest, RepeatedGrantCreatesOneLease) {
   EXPECT_EQ(etcd_.save().leases.size(), 1U);
 }
 
+TEST_F(SlowEtcdTest, FollowersMayMissTheirLeaderForOneSlowFsync) {
+  slow_down();
+  etcd_.set_down_endpoints({"two", "three"});
+  world_.run_for(2s);
+  EXPECT_GE(store_->health().slow_commit, 4s);
+  world_.run_for(2s);
+  EXPECT_EQ(store_->health().slow_commit, 0s);
+}
+
 TEST_F(SlowEtcdTest, LostQuorumFailsABarrierWithinTheFixedDeadline) {
   slow_down();
   for (const auto& settings : options_.endpoints) etcd_.pause(settings.endpoint);
