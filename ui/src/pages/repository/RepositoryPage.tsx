@@ -27,7 +27,6 @@ const maxPlatforms = 12;
 function About({ repository, namespace }: { repository: Repository; namespace?: Namespace }) {
   const newest = repository.NewestImage;
   const platforms = platformNames(repository.Platforms);
-  const quota = namespace?.quota?.maxBytes;
   const labels = {
     Source: newest?.Source,
     Documentation: newest?.Documentation,
@@ -50,10 +49,8 @@ function About({ repository, namespace }: { repository: Repository; namespace?: 
         <Fact name="Last pull">
           <Time time={repository.LastPullTimestamp} />
         </Fact>
-        <Fact name="Size of all tags">{sizeText(repository.Size, quota)}</Fact>
-        {Number(repository.UntaggedSize) > 0 && (
-          <Fact name="Untagged images">{sizeText(repository.UntaggedSize, quota)}</Fact>
-        )}
+        <Fact name="Size of all tags">{sizeText(repository.Size)}</Fact>
+        {Number(repository.UntaggedSize) > 0 && <Fact name="Untagged images">{sizeText(repository.UntaggedSize)}</Fact>}
         {platforms.length > 0 && (
           <Fact name="Platforms">
             <Platforms names={platforms} limit={maxPlatforms} />
