@@ -89,7 +89,9 @@ class FrozenDisksTest(ct.TestCase):
 @pytest.mark.timeout(2000)
 class AllDisksSlowTest(ct.TestCase):
     def test_disks_that_slow_down_together_fail_nothing_on_the_current_etcd(self):
-        with unittest.mock.patch.dict(os.environ, HANSA_ETCD=str(ht.tool('etcd'))):
+        if not (ht.CLIENTS / 'etcd').exists():
+            ht.missing_tool('the current etcd is not installed; ./dev clients builds it')
+        with unittest.mock.patch.dict(os.environ, HANSA_ETCD=str(ht.CLIENTS / 'etcd')):
             self.test_disks_that_slow_down_together_fail_nothing()
 
     def test_disks_that_slow_down_together_fail_nothing(self):
