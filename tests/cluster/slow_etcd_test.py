@@ -96,11 +96,12 @@ class AllDisksSlowTest(ct.TestCase):
 
     def test_disks_that_slow_down_together_fail_nothing(self):
         cluster = self.cluster(kind=slow_machines.SlowCluster)
-        term = cluster.etcd_status(cluster.wait_leader())['raftTerm']
+        leader = cluster.wait_leader()
+        term = cluster.etcd_status(leader)['raftTerm']
         for seconds in (0, 2):
             cluster.delay_syncs(seconds)
             push_and_pull(cluster.nodes)
-        assert cluster.etcd_status(cluster.wait_leader())['raftTerm'] == term
+        assert leader.etcd_call('/v3/maintenance/status', {}, timeout=SECONDS)['raftTerm'] == term
         cluster.delay_syncs(0)
         push_and_pull(cluster.nodes)
 
