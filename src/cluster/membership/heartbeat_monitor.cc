@@ -51,6 +51,9 @@ void for_fields(Is<MemberLoad> auto& load, auto field) {
 namespace {
 
 constexpr std::size_t max_ping_error_bytes = 512;
+constexpr const char* ping_timeout_error = "no response in time";
+constexpr unsigned timeouts_before_long_ping = 2;
+constexpr unsigned timeouts_per_long_ping = 6;
 // A response names at most this many members whose state has changed, each for this long.
 constexpr std::size_t max_state_changes = 16;
 constexpr io::Duration state_change_ttl = std::chrono::seconds(3);
@@ -193,15 +196,23 @@ std::vector<io::NodeId> HeartbeatMonitor::begin_round(const MemberList& members)
 }
 
 io::Task<void> HeartbeatMonitor::ping(io::NodeId id) {
-  auto call = peers_.call(id, {.verb = "ping", .arguments = "{}", .body = nullptr});
-  const auto response = co_await io::with_deadline(heartbeat_timeout, std::move(call));
+  const auto call = [&] { return peers_.call(id, {.verb = "ping", .arguments = "{}", .body = nullptr}); };
+  const auto response = co_await io::with_deadline(heartbeat_timeout, call());
   if (response) {
     receive_pong(id, response->result);
   } else {
     record_failure(id, response.error());
   }
-  const MutexLock guard(mutex_);
-  known_.at(id).in_flight = false;
+  {
+    const MutexLock guard(mutex_);
+    known_.at(id).in_flight = false;
+  }
+  if (response || response.error().code != ErrorCode::timeout) co_return;
+  if (report(id).failed_pings % timeouts_per_long_ping != timeouts_before_long_ping) co_return;
+  // A timeout closes the connection, and on a congested link the handshakes of a new one outlast every ordinary ping.
+  // The member would then count as down and not as slow. The ordinary pings continue beside this one.
+  const auto late = co_await io::with_deadline(timeouts_per_long_ping * heartbeat_timeout, call());
+  if (late && report(id).error == ping_timeout_error) receive_pong(id, late->result);
 }
 
 void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& text) {
@@ -248,7 +259,7 @@ void HeartbeatMonitor::record_failure(const io::NodeId& id, const Error& error) 
   const MutexLock guard(mutex_);
   Peer& peer = known_.at(id);
   ++peer.report.failed_pings;
-  peer.report.error = slow ? "no response in time" : error.message.substr(0, max_ping_error_bytes);
+  peer.report.error = slow ? ping_timeout_error : error.message.substr(0, max_ping_error_bytes);
   peer.report.reverse_error.clear();
   // A refused or broken connection invalidates the last response at once, so that a client that retries immediately is
   // not redirected to the same member. A single timeout does not, because the member may only be slow.

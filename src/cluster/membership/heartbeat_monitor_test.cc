@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 
+#include "base/io/wait.h"
 #include "cluster/membership/scaling.h"
 #include "sim/ports/clock.h"
 #include "sim/ports/network.h"
@@ -35,9 +36,10 @@ struct PingingNode final : Membership {
         clock(world, id.value()),
         peer(network, id, executor) {
     monitor.serve(dispatch, "boot");
-    peer.serve([this](io::NodeId from, io::PeerRequest request) {
+    peer.serve([this](io::NodeId from, io::PeerRequest request) -> io::Task<Result<io::PeerResponse>> {
       ++pings_from[from];
-      return dispatch.handle(std::move(from), std::move(request));
+      if (delay > 0s) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(delay));
+      co_return co_await dispatch.handle(std::move(from), std::move(request));
     });
   }
   const io::NodeId& self() const override { return id; }
@@ -52,6 +54,7 @@ struct PingingNode final : Membership {
   HeartbeatMonitor monitor{peer, *this, clock};
   io::TaskScope scope{executor};
   std::map<io::NodeId, std::size_t> pings_from;
+  io::Duration delay{};  // Of each response.
 };
 
 class Heartbeats : public ::testing::Test {
@@ -98,6 +101,13 @@ TEST_F(Heartbeats, SmallClusterPingsEveryMemberInEveryRound) {
   world.run_for(heartbeat_ttl + 10ms);
   EXPECT_EQ(trusting(1), 0U);
   world.run_for(5s);
+}
+
+TEST_F(Heartbeats, MemberThatAnswersEveryPingLateIsStillHeard) {
+  start(3);
+  nodes[1].delay = 3 * heartbeat_timeout;
+  world.run_for(30s);
+  EXPECT_LT(nodes[0].clock.monotonic() - nodes[0].monitor.report(numbered_id(1)).received, 6s);
 }
 
 TEST_F(Heartbeats, LargeClusterKnowsEveryMemberAtAllTimesWithAFewPingsPerRound) {
