@@ -22,12 +22,16 @@ def delete_repository(config):
     return ht.run(ht.BINARY, 'repositories', 'delete', 'team/app', '--confirm', config, check=False)
 
 
+def push_builds(client, count):
+    base = pt.stage(client, 'team/app')
+    for number in range(count):
+        pt.put(client, 'team/app', f'b{number}', base | {'annotations': {'build': str(number)}})
+
+
 class Restart(ht.TestCase):
     def test_the_command_outlasts_a_crash_of_the_server(self):
         server = self.server()
-        base = pt.stage(server, 'team/app')
-        for number in range(1500):
-            pt.put(server, 'team/app', f'b{number}', base | {'annotations': {'build': str(number)}})
+        push_builds(server, 1500)
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             command = pool.submit(delete_repository, server.config_file)
             ht.wait_for(lambda: len(json.loads(server.request('GET', '/v2/team/app/tags/list?n=1500').body)['tags']) < 1500,
@@ -89,3 +93,26 @@ class FullEtcd(DeletesTheRepository, full_etcd.Row, ct.TestCase):
         ht.run(ht.BINARY, 'gc', cluster.nodes[0].config, check=False)
         self.assertEqual(nt.ok(cluster.urls[0], 'GET', '/v2/web/app/tags/list')['tags'], ['new', 'old'])
         self.assertNotIn('a tag under the retention policy', cluster.nodes[0].log.read_text())
+
+    def test_a_deletion_that_was_refused_half_way_continues_with_a_larger_quota(self):
+        self.deployment = cluster = self.start()
+        self.members, node, count = fr.members_of(cluster), cluster.nodes[0], 520
+        with self.client() as client:
+            push_builds(client, count)
+        request = {'repository': 'team/app'}
+        while not (step := nt.ok(node.url, 'POST', '/v2/_hansa/deletions', request))['manifests']:
+            request['last'] = step['next']
+        self.occupy(60)
+        self.occupy(92 - self.live_percent())
+        ht.wait_for(lambda: 'deletes are refused' in self.problem().text, 60, 'a full etcd')
+        self.assertIn('raise cluster.metadata.managed.quota', delete_repository(node.config).stderr)
+        tags = nt.ok(node.url, 'GET', f'/v2/team/app/tags/list?n={count}')['tags']
+        self.assertEqual(len(tags), count - step['manifests'])
+        nt.ok(node.url, 'GET', f'/v2/team/app/manifests/{tags[0]}')
+
+        cluster.kill(node.number)
+        full_etcd.set_quota(node, 'managed', 2 * full_etcd.QUOTA)
+        cluster.start(node.number)
+        ht.wait_for(lambda: not self.problem().text, 60, 'the larger quota')
+        done = delete_repository(node.config)
+        self.assertIn(f'deleted 1 repository with {len(tags)} manifests', done.stdout, done.stderr)

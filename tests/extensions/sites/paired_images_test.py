@@ -166,6 +166,8 @@ class PairedImages(ht.TestCase):
             self.assertEqual(nt.call(url(east), 'DELETE', f'/v2/{APP}/manifests/prod', None, headers).status, 403, headers)
         for method, path, body in (('GET', USERS, None), ('PATCH', WEB, {'visibility': 'public'}), ('POST', '/zot/auth/apikey', {}),
                                    ('DELETE', f'/v2/{APP}/blobs/{ht.sha256(b"{}")}', None),
+                                   ('POST', '/v2/_hansa/copies', {'repository': APP, 'reference': 'prod', 'tag': 'copy'}),
+                                   ('POST', '/v2/_hansa/deletions', {'repository': APP}),
                                    ('POST', '/v2/_hansa/purges', {'repository': APP, 'all': True})):
             self.assertIn(nt.call(url(east), method, path, body, stating(user='root')).status, (401, 403), path)
         self.assertEqual(nt.call(url(self.sites['west']), 'GET', '/v2/', None, site).status, 401)
