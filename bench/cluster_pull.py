@@ -23,6 +23,7 @@ import cluster_testing as ct
 import hansa_testing as ht
 import plot
 import report
+import summary
 from net_cluster import CLIENT, NetCluster, NetNode, Network, run
 
 LAYERS, CLIENTS, PARALLEL = 8, 20, 3
@@ -160,6 +161,12 @@ def row(figures, rate):
             f'{(sent[0] / sum(sent) * payload - own) / payload * 100:+.1f} % | {figures["busy"] * 100:.0f} % |')
 
 
+def overview(rates, link_rate):
+    """Compares each cluster with one node. `rates` has Mbit/s by the number of nodes."""
+    return [summary.Row(f'Pull one image from {nodes} nodes with links of {link_rate} Mbit/s', 'Mbit/s', rate,
+                        'one Hansa node', rates[1]) for nodes, rate in rates.items() if nodes > 1 and 1 in rates]
+
+
 def with_replicas(options):
     """Measures one layer, which is the worst case: without extra copies it could use only R links."""
     options.nodes = options.nodes or '5'
@@ -212,7 +219,7 @@ def main():
             series.setdefault(kind, {})[figures['nodes']] = figures['payload'] / figures['seconds'] * 8 / 1e6
             print(lines[-1], file=sys.stderr)
     if options.write:
-        report.forget_other_builds()
+        summary.record('cluster-pull', overview(series.get(f'{LAYERS} layers', {}), options.rate))
         plot.chart(ht.ROOT / 'docs/hot-image.svg', 'Pulling one image from N nodes through one address', series, options.rate, LEAST)
         lines += ['', '![aggregate throughput by number of nodes](hot-image.svg)']
     show(lines, HEADING, options.write)

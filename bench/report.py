@@ -1,6 +1,7 @@
 """Prints a benchmark's table and, with --write, replaces its section in docs/benchmarks.md.
 
-All published figures are from one build. The first --write with another build removes the earlier figures.
+The published figures are from one build, so the first --write with another build removes the earlier ones. A section
+stays if it names the commit that it measured, or if it measures only etcd.
 """
 import argparse
 import hashlib
@@ -18,6 +19,7 @@ DOCS = ht.ROOT / 'docs'
 PAGE, RESULTS, README = DOCS / 'benchmarks.md', DOCS / 'benchmarks.json', ht.ROOT / 'README.md'
 OVERVIEW, METHOD = '## Overview', '## How the results were measured'
 CHARTS = ('overview.svg', 'one-node.svg', 'hot-image.svg', 'scale.svg')
+INDEPENDENT_SECTION = re.compile(r'\A## etcd |\bbuild\s+of\s[^|]*?commit\s+[0-9a-f]{8}\b')
 README_TABLE = r'(<!-- {} -->\n)(?:\|.*\n)*'
 
 
@@ -27,11 +29,12 @@ def forget_other_builds():
         return
     RESULTS.write_text(json.dumps({'build': build, 'overview': {}}, indent=1) + '\n')
     title, *sections = re.split(r'^(?=## )', PAGE.read_text(), flags=re.MULTILINE)
-    method = next(section for section in sections if section.startswith(METHOD))
-    PAGE.write_text(f'{title}{OVERVIEW}\n\n{method}')
+    kept = ''.join(section for section in sections if section.startswith(METHOD) or INDEPENDENT_SECTION.search(section))
+    PAGE.write_text(f'{title}{OVERVIEW}\n\n{kept}')
     README.write_text(re.sub(README_TABLE.format(r'\./dev bench .*'), r'\1', README.read_text()))
     for chart in CHARTS:
-        (DOCS / chart).unlink(missing_ok=True)
+        if chart not in kept:
+            (DOCS / chart).unlink(missing_ok=True)
 
 
 def write_readme(table, command):
