@@ -258,6 +258,7 @@ class AllMachinesLost(ct.TestCase):
         again.tool.prepare(1)
         again.hansa('metadata', *SNAPSHOT, copy, again.nodes[0].config)
         again.start(1)  # the restored liveness leases of the former members have not expired yet
+        again.wait(lambda: any(m['alive'] for m in again.nodes[0].members()), 30, 'a ready node also registers as alive')
         self.assertEqual([m['id'] for m in again.nodes[0].members() if m['alive']], [again.nodes[0].id])
         client = again.clients(30.0)[0]
         self.assertEqual(json.loads(client.expect(200, 'GET', '/v2/lost/app/tags/list').body)['tags'], ['v1'])
