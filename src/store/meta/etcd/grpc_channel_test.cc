@@ -389,9 +389,10 @@ TEST_P(GrpcChannelTest, TlsNeedsTheServersCaAndAClientCertificate) {
   auto anonymous = settings();
   anonymous.tls->certificate = anonymous.tls->key = "";
   EXPECT_FALSE(run(open(anonymous)->txn(put("a", "2"), 2s)));
+  const TlsFiles unrelated;
   auto wrong_ca = settings();
-  wrong_ca.tls->ca = "/etc/ssl/certs/ca-certificates.crt";
-  EXPECT_EQ(code(run(open(wrong_ca)->txn(put("a", "2"), 2s))), "unavailable");
+  wrong_ca.tls->ca = unrelated.client(etcd).tls->ca;
+  EXPECT_EQ(code(run(open(wrong_ca)->txn(put("a", "2"), soon))), "unavailable");
   auto missing = settings();
   missing.tls->ca = files.directory + "/absent.pem";
   EXPECT_EQ(code(runtime_.channels()(missing)), "invalid");
