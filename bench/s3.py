@@ -9,6 +9,7 @@ import dataclasses
 import inspect
 import os
 import pathlib
+import signal
 import statistics
 import sys
 import tempfile
@@ -165,6 +166,8 @@ def main():
     if unknown := set(options.rows) - {row.name for row in ROWS}:
         parser.error(f'no row is named {", ".join(sorted(unknown))}; --help lists the rows')
     chosen = [row for row in ROWS if row.name in options.rows or not options.rows]
+    # SIGINT stops the servers. A shell's background job ignores it, and docker-registry would inherit that.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     systems = [System(HANSA, ht.BINARY)]
     if not options.alone:
         systems += [System(ZOT, os.environ['ZOT_BIN'])] if os.environ.get('ZOT_BIN') else []
