@@ -166,10 +166,12 @@ class PairedImages(ht.TestCase):
             self.assertEqual(nt.call(url(east), 'DELETE', f'/v2/{APP}/manifests/prod', None, headers).status, 403, headers)
         for method, path, body in (('GET', USERS, None), ('PATCH', WEB, {'visibility': 'public'}), ('POST', '/zot/auth/apikey', {}),
                                    ('DELETE', f'/v2/{APP}/blobs/{ht.sha256(b"{}")}', None),
-                                   ('POST', '/v2/_hansa/copies', {'repository': APP, 'reference': 'prod', 'tag': 'copy'}),
-                                   ('POST', '/v2/_hansa/deletions', {'repository': APP}),
                                    ('POST', '/v2/_hansa/purges', {'repository': APP, 'all': True})):
             self.assertIn(nt.call(url(east), method, path, body, stating(user='root')).status, (401, 403), path)
+        for route, body in (('copies', {'reference': 'prod', 'tag': 'copy'}), ('deletions', {})):
+            response = nt.call(url(east), 'POST', f'/v2/_hansa/{route}', {'repository': APP} | body, stating(user='root'))
+            self.assertEqual(response.status, 403, route)
+            self.assertIn(b'a paired site may only pass on', response.body)
         self.assertEqual(nt.call(url(self.sites['west']), 'GET', '/v2/', None, site).status, 401)
 
     def test_a_pull_at_one_site_keeps_an_image_at_both_and_unknown_pulls_keep_all(self):
