@@ -49,7 +49,7 @@ io::Task<Result<void>> check_access(object_store::ObjectStore& store, io::Random
 // because pushes and pulls do not need one.
 io::Task<Result<void>> probe_access(object_store::ObjectStore& store, std::string node);
 
-// Makes one request that transfers and changes nothing, so that `node` can measure its path to the bucket.
+// Makes one lookup that transfers and changes nothing, so that `node` can measure its path to the bucket.
 io::Task<Result<void>> probe_path(object_store::ObjectStore& store, std::string node);
 
 // Returns the descriptor, or nullopt if the bucket has no cluster. Fails with ErrorCode::invalid if the cluster's
