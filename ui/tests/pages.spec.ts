@@ -1,5 +1,5 @@
 // Visits each page once, as an administrator, and checks its content, its accessibility and its width.
-import { expect, expectAccessible, expectToFitPhone, startSession, test } from './fixtures';
+import { expect, inspect, startSession, test } from './fixtures';
 
 const pages: Record<string, string> = {
   '/': 'Takes, prices and tracks the orders',
@@ -40,8 +40,7 @@ test('each page shows its content, is accessible and fits a phone', async ({ pag
         dispatchEvent(new PopStateEvent('popstate'));
       }, path);
       await expect(page.getByRole('main')).toContainText(text);
-      await expectAccessible(page);
-      await expectToFitPhone(page);
+      await inspect(page, `page${path.replace(/\W+/g, '-')}`);
     });
   }
 });

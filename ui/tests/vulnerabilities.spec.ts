@@ -2,16 +2,11 @@
 import { readFile } from 'node:fs/promises';
 import type { Page } from '@playwright/test';
 import { toCsv } from '../src/model/vulnerabilities';
-import { button, expect, expectAccessible, expectToFitPhone, heading, link, test } from './fixtures';
+import { button, expect, heading, inspect, link, test } from './fixtures';
 
 const searchApi = '**/v2/_zot/ext/search';
 const listedIds = (page: Page) => page.locator('.finding a');
 const ids = (...numbers: number[]) => numbers.map((number) => `CVE-2030-000${number}`);
-
-async function expectUsable(page: Page) {
-  await expectAccessible(page);
-  await expectToFitPhone(page);
-}
 
 async function exported(page: Page, format: string) {
   const [file] = await Promise.all([page.waitForEvent('download'), button(page, `Export ${format}`).click()]);
@@ -31,14 +26,14 @@ test('lists show the worst severities, and tell a missing result from a clean on
     'No vulnerabilities found',
     'No vulnerabilities found',
   ]);
-  await expectUsable(page);
+  await inspect(page, 'scanned-images');
   await page.goto('image/team/app');
   await expect(page.getByRole('row', { name: 'v2' })).toContainText('1 high1 low');
-  await expectUsable(page);
+  await inspect(page, 'scanned-tags');
   await page.goto('image/odd/broken:v1?tab=vulnerabilities');
   await expect(page.locator('.tiles')).toContainText('VulnerabilitiesScan failed');
   await expect(page.getByRole('main')).toContainText('Whether this image has vulnerabilities is not known');
-  await expectUsable(page);
+  await inspect(page, 'failed-scan');
 });
 
 test('the vulnerabilities of an image can be filtered and exported', async ({ page }) => {
@@ -49,7 +44,7 @@ test('the vulnerabilities of an image can be filtered and exported', async ({ pa
   await button(page, '2 Medium').click();
   await button(page, '1 Low').click();
   await expect(listedIds(page)).toHaveText(ids(3, 8, 4));
-  await expectUsable(page);
+  await inspect(page, 'findings');
   await page.getByLabel('Only with a fix').check();
   await expect(listedIds(page)).toHaveText(ids(3, 8));
   await page.getByLabel('Filter vulnerabilities').fill('CART');
@@ -80,7 +75,7 @@ test('the overview counts all images and lists the worst first', async ({ page }
     'None found2',
   ]);
   await expect(page.locator('.row').last()).toContainText('odd/broken');
-  await expectUsable(page);
+  await inspect(page, 'vulnerabilities');
   await page.locator('.row a').first().click();
   await expect(listedIds(page)).toHaveText(ids(1, 2, 6, 3, 8, 4, 5));
 });
@@ -99,7 +94,7 @@ test('an identifier in the search field leads to the affected images and platfor
   await expect(page.locator('.row-title')).toHaveText(['team/multi:v1', 'team/app:v1']);
   await expect(page.getByRole('main')).toContainText('The description of CVE-2030-0003.');
   await expect(page.getByRole('main')).toContainText('1 other image may have this vulnerability too');
-  await expectUsable(page);
+  await inspect(page, 'affected-images');
   await link(page, 'team/multi:v1').click();
   await expect(page.locator('.platform-picker [aria-current=true]')).toContainText('linux/arm64');
   await expect(listedIds(page)).toHaveText(ids(3));
@@ -134,7 +129,7 @@ test('an answer from a late index is marked until it is loaded again', async ({ 
   await page.goto('image/team/app');
   await expect(link(page, 'v2')).toBeVisible();
   await expect(page.getByRole('main')).toContainText('The search index of this node is behind');
-  await expectAccessible(page);
+  await inspect(page, 'late-index');
   await page.unrouteAll({ behavior: 'wait' });
   await button(page, 'Load again').click();
   await expect(page.getByRole('main')).not.toContainText('is behind');
