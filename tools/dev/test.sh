@@ -82,7 +82,7 @@ run_suites() { # preset, pattern
   [ $failed -eq 0 ] && [ $status -eq 0 ]
 }
 
-NIGHTLY_STAGES=fuzz,asan,tsan,full,mutants,seeds,kubernetes,keycloak,openapi,hosts,arm64
+NIGHTLY_STAGES=dev,fuzz,asan,tsan,full,mutants,seeds,kubernetes,keycloak,openapi,hosts,arm64
 NIGHTLY_STAGES_WITH_PATTERN=asan,tsan,full  # A pattern without stages runs these.
 
 run_tests() {
@@ -123,6 +123,7 @@ run_tests() {
 run_nightly_stage() { # stage, pattern
   say "nightly stage: $1"
   case $1 in
+    dev) build dev ;;  # It compiles each file alone, which reveals the missing includes that a merged unit hides.
     fuzz) fuzz 60 ;;
     asan | tsan)
       build "$1"

@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "catalog/catalog.h"
+#include "extensions/accounts/records.h"
 
 namespace hansa::accounts {
 

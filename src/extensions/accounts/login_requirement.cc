@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "catalog/catalog.h"
+#include "extensions/accounts/records.h"
 
 namespace hansa::accounts {
 namespace {
