@@ -193,6 +193,10 @@ HANSA_MUTANT(history_never_gives_way, "year_test", 1000,
              "A full history refuses pushes although it has content beyond its minimum time.")
 HANSA_MUTANT(old_tombstone_stays, "year_test", 1000,
              "The sweep leaves tombstones that nothing keeps, so the stored bytes grow for ever.")
+HANSA_MUTANT(running_push_ages, "year_test", 1000,
+             "P7: The parts of a push age although its other parts keep arriving, so a slow push loses them.")
+HANSA_MUTANT(learner_not_compared, "cluster_managed_etcd_test --gtest_filter=*LearnerWithOtherData*", 1000,
+             "H3: A learner becomes a voter although its data was not compared with the leader's.")
 HANSA_MUTANT(nemesis_control, "nemesis control", 1000,
              "Commits compare neither the conflict keys between pushes and deletes nor the tag that they write. The "
              "cluster loses updates and parts of images, and the nemesis checkers must report that.")
