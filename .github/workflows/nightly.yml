@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [dev, fuzz, asan, tsan, full, mutants, seeds, kubernetes, keycloak, openapi]
+        stage: [dev, fuzz, asan, tsan, full, mutants, seeds, kubernetes, keycloak, builders, openapi]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:

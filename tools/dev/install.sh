@@ -187,6 +187,23 @@ install_rare_clients() {
   (cd tests/stargz-reader && go_compile build -o "$CLIENTS/stargz-reader" .) || die "go build stargz-reader failed"
 }
 
+# Debian's Docker is only unpacked, because its installation would start a daemon and replace another Docker.
+install_builders() {
+  need_go "the tests with BuildKit"
+  need "the builders" "${BUILDER_PACKAGES[@]}"
+  local program work package packages=(docker.io)
+  for program in buildkitd buildctl; do
+    module_program $program "$BUILDKIT_MODULE/cmd/$program" "$BUILDKIT_MODULE" "$BUILDKIT_VERSION"
+  done
+  if [ -d "$CLIENTS/docker.io" ]; then return; fi
+  if is_offered docker-cli; then packages+=(docker-cli); fi  # Debian 13 has the client in a package of its own.
+  work=$(mktemp -d)
+  (cd "$work" && apt-get download "${packages[@]}") || die "apt-get could not download ${packages[*]}; run apt-get update"
+  for package in "$work"/*.deb; do dpkg-deb --extract "$package" "$work/files"; done
+  mv "$work/files" "$CLIENTS/docker.io"
+  rm -rf "$work"
+}
+
 install_schemathesis() {
   local directory=$CLIENTS/schemathesis requirements=tests/schemathesis/requirements.txt
   if cmp -s $requirements "$directory.version" && [ -d "$directory" ]; then return; fi

@@ -16,6 +16,8 @@ NOTATION_VERSION=v1.3.2
 ZOT_MODULE=zotregistry.dev/zot/v2
 ZOT_VERSION=v2.1.23
 ZOT_TOOLCHAIN=go1.27.3
+BUILDKIT_MODULE=github.com/moby/buildkit
+BUILDKIT_VERSION=v0.35.1
 OLLAMA_PACKAGE='ollama=0.24.0=cpu*'  # From conda-forge. The builds for GPUs are far larger.
 COSIGN_PACKAGE='cosign=3.0.4'        # From conda-forge.
 APPTAINER_PACKAGE='apptainer=1.4.5'  # From conda-forge.

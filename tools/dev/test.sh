@@ -82,7 +82,7 @@ run_suites() { # preset, pattern
   [ $failed -eq 0 ] && [ $status -eq 0 ]
 }
 
-NIGHTLY_STAGES=dev,fuzz,asan,tsan,full,mutants,seeds,kubernetes,keycloak,openapi,hosts,arm64
+NIGHTLY_STAGES=dev,fuzz,asan,tsan,full,mutants,seeds,kubernetes,keycloak,builders,openapi,hosts,arm64
 NIGHTLY_STAGES_WITH_PATTERN=asan,tsan,full  # A pattern without stages runs these.
 
 run_tests() {
@@ -133,6 +133,7 @@ run_nightly_stage() { # stage, pattern
       need "the real image" "${IMAGE_PACKAGES[@]}"
       if go_is_new_enough; then zot; fi
       install_rare_clients
+      if go_is_new_enough; then install_builders; fi
       install_keycloak
       install_schemathesis
       build release
@@ -151,6 +152,11 @@ run_nightly_stage() { # stage, pattern
       install_keycloak
       build release hansa
       run_pytest release --nightly tests/extensions/openid/keycloak_test.py -k "${2//[^[:alnum:]_.-]/_}"
+      ;;
+    builders)
+      install_builders
+      build release hansa
+      run_pytest release --nightly tests/clients/builders_test.py -k "${2//[^[:alnum:]_.-]/_}"
       ;;
     openapi)
       install_schemathesis
