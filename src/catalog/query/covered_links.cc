@@ -57,6 +57,17 @@ Result<std::optional<oci::Digest>> CoveredLinks::deleted_cover_of(const oci::Rep
   return std::optional(cover);
 }
 
+Result<bool> CoveredLinks::has_deleted_cover(const oci::RepositoryName& name) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  HANSA_TRY(const Snapshot::Id found,
+            view_.lookup("SELECT 1 FROM catalog_holder h CROSS JOIN catalog_ref r ON r.holder=h.id "
+                         "WHERE h.repo=?1 AND h.shows_blobs=1 AND r.kind<2 "
+                         "AND NOT EXISTS(SELECT 1 FROM catalog_link l WHERE l.digest=r.digest AND l.repo=?1) "
+                         "AND NOT EXISTS(SELECT 1 FROM catalog_holder o WHERE o.digest=r.digest AND o.repo=?1) LIMIT 1",
+                         repo));
+  return found != 0;
+}
+
 Result<bool> CoveredLinks::is_layer(const oci::RepositoryName& name, const oci::Digest& blob) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   HANSA_TRY(const Snapshot::Id digest, view_.digest_id(blob));

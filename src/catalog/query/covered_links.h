@@ -22,6 +22,9 @@ class CoveredLinks {
   // or is a manifest, even a deleted one, because that record then decides (P8).
   Result<std::optional<oci::Digest>> deleted_cover_of(const oci::RepositoryName& name, const oci::Digest& blob);
 
+  // Returns true if any blob of the repository has a deleted_cover_of(). Its time grows with the repository.
+  Result<bool> has_deleted_cover(const oci::RepositoryName& name);
+
   // Returns true if a manifest or tombstone of the repository has the blob as its config or as a layer.
   Result<bool> is_layer(const oci::RepositoryName& name, const oci::Digest& blob);
 

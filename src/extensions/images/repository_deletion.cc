@@ -1,5 +1,7 @@
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/oci/attachment.h"
@@ -7,6 +9,8 @@
 #include "base/request_fields.h"
 #include "base/strings.h"
 #include "catalog/plan/plan_namespace.h"
+#include "catalog/query/covered_links.h"
+#include "catalog/query/history.h"
 #include "catalog/query/image_parts.h"
 #include "catalog/query/usage.h"
 #include "extensions/images/deletion.h"
@@ -18,12 +22,14 @@ namespace hansa::images {
 namespace {
 
 // The check covers all repositories first. Then each repository gets passes over its manifests until it has none, each
-// of which deletes at least one level of its images, and a last one over its blobs.
+// of which deletes at least one level of its images. One pass over its links deletes their blobs. The last pass visits
+// its tombstones, because the layers of old images have no links (ADR 86).
 constexpr unsigned check_pass = 0;
 constexpr unsigned first_pass = 1;
 // Later passes do not wait for subjects, because an attachment may be an index that lists its own subject.
 constexpr unsigned last_pass_by_subjects = 8;
 constexpr unsigned blob_pass = last_pass_by_subjects + oci::max_image_depth + 2;
+constexpr unsigned tombstone_pass = blob_pass + 1;
 
 // The caller may forge it, which gains nothing, because each delete checks the rights and rules itself.
 struct DeletionCursor {
@@ -31,19 +37,20 @@ struct DeletionCursor {
   unsigned pass = check_pass;
   oci::RepositoryName repository = {};  // Empty at the end.
   std::string after = {};               // The last digest that this pass has handled.
+  std::string layer = {};               // "TOMBSTONE/LAYER" of the last layer that the last pass has handled.
 
-  std::string text() const { return fmt::format("{},{},{},{}", began, pass, repository.text(), after); }
+  std::string text() const { return fmt::format("{},{},{},{},{}", began, pass, repository.text(), after, layer); }
 };
 
 Result<DeletionCursor> parse_deletion_cursor(const RepositoryDeletion& request) {
   auto parts = strings::split(request.last, ',');
-  parts.resize(4);
+  parts.resize(5);
   const auto began = strings::parse_number<catalog::Revision>(parts[0]);
   const auto pass = strings::parse_number<unsigned>(parts[1]);
   const auto name = oci::RepositoryName::parse(parts[2]);
-  if (began && pass && name && *pass <= (request.dry_run ? check_pass : blob_pass) &&
+  if (began && pass && name && *pass <= (request.dry_run ? check_pass : tombstone_pass) &&
       (request.is_namespace ? auth::namespace_of(*name) : parts[2]) == request.name.text()) {
-    return DeletionCursor{*began, *pass, *name, std::string(parts[3])};
+    return DeletionCursor{*began, *pass, *name, std::string(parts[3]), std::string(parts[4])};
   }
   return field_error(ErrorCode::invalid, "last", "must be the `next` of an answer to the same request");
 }
@@ -54,7 +61,39 @@ struct NextRecord {
   catalog::Revision seen = 0;
   std::vector<oci::Tag> tags = {};
   bool is_skipped = false;
+  std::optional<oci::Digest> layer = {};  // Of a tombstone, the next one to delete.
 };
+
+// Returns the first blob of the tombstone after `after` that has no link, and that a client can still pull or use.
+Result<std::optional<oci::Digest>> next_unlinked_layer(catalog::Snapshot& view, const oci::RepositoryName& name,
+                                                       const oci::Digest& tombstone, const std::string& after) {
+  HANSA_TRY(const auto references, view.references(name, tombstone));
+  std::map<std::string, oci::Digest> blobs;
+  if (references) {
+    for (const oci::Digest& blob : references->blobs) blobs.emplace(tombstone.text() + "/" + blob.text(), blob);
+  }
+  for (auto blob = blobs.upper_bound(after); blob != blobs.end(); ++blob) {
+    HANSA_TRY(const catalog::Revision link, view.mod_of(catalog::keys::link(name, blob->second)));
+    if (link != 0) continue;
+    HANSA_TRY(const bool usable, view.satisfies_push(name, blob->second));
+    if (usable) return std::optional(blob->second);
+  }
+  return std::nullopt;
+}
+
+// Returns the namespace's next repository that has a manifest or a blob, or an empty name.
+Result<oci::RepositoryName> next_with_content(catalog::Snapshot& view, const std::string& name_space,
+                                              std::string after) {
+  HANSA_TRY(const auto listed, namespaces::repositories_in(view, name_space, after, 1));
+  while (true) {
+    HANSA_TRY(after, catalog::History(view).unpurged_repository(name_space, after));
+    if (after.empty() || (!listed.empty() && after >= listed.front().text())) break;
+    HANSA_TRY(auto name, oci::RepositoryName::parse(after));
+    HANSA_TRY(const bool has_layers, catalog::CoveredLinks(view).has_deleted_cover(name));
+    if (has_layers) return name;
+  }
+  return listed.empty() ? oci::RepositoryName() : listed.front();
+}
 
 class DeletionStep {
  public:
@@ -98,14 +137,15 @@ class DeletionStep {
     HANSA_TRY(const auto state, view.repository_state(request_.name));
     HANSA_TRY(const auto description, namespaces::description_of(view, request_.name));
     if ((state && state->populated()) || !description.text.empty()) return {};
+    HANSA_TRY(const bool has_layers, catalog::CoveredLinks(view).has_deleted_cover(request_.name));
+    if (has_layers) return {};
     return make_error(ErrorCode::not_found, Subject::repository, "there is no repository " + request_.name.text());
   }
 
   Result<void> go_to_next_repository(catalog::Snapshot& view) {
     const oci::RepositoryName last = std::exchange(at_.repository, {});
     if (request_.is_namespace) {
-      HANSA_TRY(const auto next, namespaces::repositories_in(view, request_.name.text(), last.text(), 1));
-      if (!next.empty()) at_.repository = next.front();
+      HANSA_TRY(at_.repository, next_with_content(view, request_.name.text(), last.text()));
     } else if (last.text().empty()) {
       at_.repository = request_.name;
     }
@@ -125,12 +165,18 @@ class DeletionStep {
 
   Result<std::optional<NextRecord>> next_record(catalog::Snapshot& view) const {
     const oci::RepositoryName& name = at_.repository;
-    const std::string prefix = (at_.pass == blob_pass ? "link/" : "manifest/") + name.text() + "@";
+    const char* const kind = at_.pass < blob_pass ? "manifest/" : at_.pass == blob_pass ? "link/" : "grave/";
+    const std::string prefix = kind + name.text() + "@";
     HANSA_TRY(const auto found, view.range(prefix, prefix + at_.after, 1));
     if (found.empty()) return std::nullopt;
     const meta::KeyValue& stored = found.front();
     HANSA_TRY(const auto digest, oci::Digest::parse(std::string_view(stored.key).substr(prefix.size())));
     NextRecord record{.digest = digest, .seen = view.revision()};
+    if (at_.pass == tombstone_pass) {
+      HANSA_TRY(record.layer, next_unlinked_layer(view, name, digest, at_.layer));
+      record.is_skipped = true;
+      return record;
+    }
     const bool is_newer = !request_.dry_run && stored.mod > at_.began;
     if (at_.pass == blob_pass) {
       HANSA_TRY(const auto link, catalog::decode<catalog::LinkRecord>(stored.value));
@@ -160,6 +206,8 @@ class DeletionStep {
 
   io::Task<Result<void>> handle(const NextRecord& record) {
     const oci::RepositoryName& name = at_.repository;
+    at_.layer = record.layer ? record.digest.text() + "/" + record.layer->text() : "";
+    if (record.layer) co_return co_await delete_blob(*record.layer);
     bool counts = request_.dry_run;
     if (at_.pass == check_pass) {
       HANSA_CO_RETURN_IF_ERROR(co_await check_deletion(agent_, name, record.digest));
@@ -187,7 +235,7 @@ class DeletionStep {
   }
 
   io::Task<Result<void>> end_pass() {
-    const bool is_last = at_.pass == blob_pass && !request_.is_namespace;
+    const bool is_last = at_.pass == tombstone_pass && !request_.is_namespace;
     auto advance = std::bind_front(&DeletionStep::go_to_next_pass, this);
     HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_current(io::Pool::query, std::move(advance)));
     if (!is_last) co_return {};
@@ -204,15 +252,17 @@ class DeletionStep {
 
   Result<void> go_to_next_pass(catalog::Snapshot& view) {
     at_.after.clear();
+    at_.layer.clear();
     if (at_.pass == check_pass) return end_check(view);
     HANSA_TRY(const auto state, view.repository_state(at_.repository));
     if (state && state->manifests > 0) {
-      if (at_.pass == blob_pass) return pushed_meanwhile();
+      if (at_.pass >= blob_pass) return pushed_meanwhile();
       if (++at_.pass < blob_pass) return {};
       return make_error(ErrorCode::wrong_state, Subject::repository,
                         at_.repository.text() + " has deeply nested indexes; delete again to remove what remains");
     }
-    if (std::exchange(at_.pass, blob_pass) != blob_pass) return {};
+    at_.pass = std::max(at_.pass + 1, blob_pass);
+    if (at_.pass <= tombstone_pass) return {};
     ++result_.repositories;
     at_.pass = first_pass;
     return go_to_next_repository(view);
