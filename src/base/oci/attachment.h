@@ -26,6 +26,16 @@ inline constexpr std::array<std::string_view, 3> signature_types = {"application
 // Returns true for one of `signature_types`, and for any other version of the Sigstore bundle.
 bool is_signature_type(std::string_view artifact_type);
 
+// The artifact type of BuildKit's attestations. Each describes one build of its subject, which is a platform.
+inline constexpr std::string_view build_attestation_type = "application/vnd.docker.attestation.manifest.v1+json";
+
+// Decides whether a referrer is a part of its subject (ADR 105). `has_index` is true if an index states which builds
+// belong to the image: one has listed the referrer with its subject, or the caller takes the subject as a platform of
+// an index. No other type depends on an index, or a writer could remove a signature by listing it in one.
+constexpr bool belongs_to_subject(std::string_view artifact_type, bool has_index) {
+  return artifact_type != build_attestation_type || !has_index;
+}
+
 // Returns the tag "sha256-<hex><suffix>", or nullopt for a digest that is too long for a tag. Without a suffix it is
 // the tag of the index of referrers (distribution-spec, "Referrers Tag Schema").
 std::optional<Tag> attachment_tag(const Digest& subject, std::string_view suffix);

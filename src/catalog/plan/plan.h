@@ -29,6 +29,9 @@
 namespace hansa::catalog {
 
 inline constexpr std::size_t max_tags_per_commit = 100;
+// One push of an index marks this many attestations as listed, and stops earlier once the commit has these bytes.
+inline constexpr std::size_t max_marked_attestations = 32;
+inline constexpr std::size_t max_marking_bytes = 96 * 1024;
 inline constexpr std::size_t max_sweep_records = 50;
 inline constexpr std::uint64_t renew_age = 2;   // Age in ticks at which HEAD and mount renew an unreferenced record.
 inline constexpr std::uint64_t sweep_age = 10;  // Age in ticks at which a sweep removes an unreferenced record.

@@ -325,7 +325,7 @@ class PurgedParts {
     HANSA_TRY(const auto present, view_.manifest_record(name_, part));
     HANSA_TRY(const auto deleted, view_.tombstone(name_, part));
     if (!present && !deleted) return true;  // There is nothing to purge.
-    const auto& subject = present ? present->record.subject : deleted->record.manifest.subject;
+    const auto subject = (present ? present->record : deleted->record.manifest).owning_subject();
     if (subject && !note_owner(*subject, part)) return true;
     HANSA_TRY(const auto users, History(view_).users_of(part, &name_, max_examined_owners));
     HANSA_RETURN_IF_ERROR(count_rows(users.size()));

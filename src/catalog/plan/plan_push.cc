@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 #include <fmt/core.h>
@@ -244,6 +245,36 @@ Result<void> draft_needed_links(const Planning& planning, const ManifestPut& put
   return {};
 }
 
+// Marks the attestations that the index lists together with their subjects, which an index of the referrers tag schema
+// never does. An attestation that does not fit in the commit stays with its subject until the index is pushed again.
+Result<void> draft_listed_attestations(const Planning& planning, const ManifestPut& put, Draft& draft) {
+  std::set<oci::Digest> children;
+  for (const oci::Descriptor& child : put.manifest->children) children.insert(child.digest);
+  std::size_t space =
+      std::min(max_marked_attestations, max_tags_per_commit - std::min(max_tags_per_commit, draft.writes()));
+  std::vector<oci::Digest> absent;
+  for (const oci::Digest& child : children) {
+    if (space == 0) break;
+    auto found = planning.view.manifest_record(put.repository, child);
+    if (!found) continue;  // A record that cannot be read does not prevent the push.
+    if (!*found) {
+      absent.push_back(child);
+      continue;
+    }
+    ManifestRecord& record = (*found)->record;
+    if (!record.owning_subject() || !children.contains(*record.subject)) continue;
+    record.listed = true;
+    if (record.owning_subject() || draft.bytes() + encode(record).size() > max_marking_bytes) continue;
+    record.pushed_mod = record.pushed_at((*found)->mod);
+    draft.replace(keys::manifest(put.repository, child), (*found)->mod, record);
+    --space;
+  }
+  // A stale view may be missing an attestation that another node has just accepted (H9).
+  for (const oci::Digest& child : absent | std::views::take(space))
+    draft.same(keys::manifest(put.repository, child), 0);
+  return {};
+}
+
 Result<bool> is_mirrored_subject(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto stored, planning.view.manifest_record(name, digest));
   if (stored) return !stored->record.upstream.empty();
@@ -268,6 +299,7 @@ ManifestRecord record_for_push(const Planning& planning, const ManifestPut& put)
     record.extra.clear();
   }
   const ManifestRecord* const earlier = stored ? &stored->record : deleted ? &deleted->record.manifest : nullptr;
+  record.listed = earlier != nullptr && earlier->listed;
   record.first_credential = earlier != nullptr ? earlier->first_credential : put.credential;
   if (!record.first_credential.empty()) {
     record.first_pushed_ms = earlier != nullptr ? earlier->first_pushed_ms : wall_ms(planning);
@@ -370,6 +402,10 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   HANSA_RETURN_IF_ERROR(add_push_guards(planning, put.repository, draft));
   if (mod == 0) HANSA_RETURN_IF_ERROR(draft_needed_links(planning, put, max_tags_per_commit - tags.size(), draft));
   ManifestRecord record = record_for_push(planning, put);
+  if (record.owning_subject() && !oci::belongs_to_subject(record.artifact_type, /*has_index=*/true)) {
+    // The index may have arrived first, as it does in a mirror.
+    HANSA_TRY(record.listed, Reachability(planning.view).share_index(put.repository, put.digest, *record.subject));
+  }
   if (record.subject) {
     HANSA_TRY(const auto subject, planning.view.manifest(put.repository, *record.subject));
     HANSA_TRY(const auto before, planning.view.manifest_record(put.repository, put.digest));
@@ -387,9 +423,10 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   record.pushed_by = put.user;
   if (record.subject) record.actor = put.actor;
   record.upstream = put.upstream;
-  if (put.from_history && !record.subject) HANSA_RETURN_IF_ERROR(keep_former_push(planning.view, put, record));
+  if (put.from_history && !record.owning_subject()) HANSA_RETURN_IF_ERROR(keep_former_push(planning.view, put, record));
   draft.replace(key, mod, record);
   for (const oci::Tag& tag : tags) HANSA_RETURN_IF_ERROR(draft_tag(planning, put, record.media_type, tag, draft));
+  HANSA_RETURN_IF_ERROR(draft_listed_attestations(planning, put, draft));
 
   Plan plan = std::move(draft).plan(put.from_history ? cause::restore : cause::push);
   plan.author.user = put.user;

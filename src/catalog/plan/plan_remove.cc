@@ -23,7 +23,7 @@ Result<void> draft_tombstone(const Planning& planning, const oci::RepositoryName
   ManifestTombstone tombstone;
   tombstone.manifest = std::move(manifest.record);
   // A referrer is not ranked, and its return must count as later than the deletion of its subject.
-  if (!tombstone.manifest.subject) tombstone.manifest.pushed_mod = tombstone.manifest.pushed_at(manifest.mod);
+  if (!tombstone.manifest.owning_subject()) tombstone.manifest.pushed_mod = tombstone.manifest.pushed_at(manifest.mod);
   tombstone.swept = swept;
   draft.erase(manifest_key, manifest.mod).replace(tombstone_key, tombstone_mod, tombstone);
   return {};

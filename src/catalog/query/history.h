@@ -116,7 +116,7 @@ class History {
   Result<std::vector<ChangeRow>> last_loss(const oci::RepositoryName& name, std::string_view changed,
                                            const oci::Digest& digest);
 
-  // Lists the manifests and tombstones whose subject is `digest`.
+  // Lists the manifests and tombstones whose ManifestRecord::owning_subject() is `digest`.
   Result<std::vector<oci::Digest>> referrers_of(const oci::RepositoryName& name, const oci::Digest& digest,
                                                 std::size_t limit);
   // Lists the manifests and tombstones that are `digest` or reference it, other than as a non-distributable layer.

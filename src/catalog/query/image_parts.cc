@@ -8,11 +8,6 @@
 #include "catalog/query/reachability.h"
 
 namespace hansa::catalog {
-namespace {
-
-constexpr std::size_t max_attachment_annotation_bytes = 16 * MiB;
-
-}  // namespace
 
 Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::RepositoryName& name,
                                                      const oci::Digest& subject, std::size_t limit) {
@@ -21,24 +16,20 @@ Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::
     HANSA_TRY(const auto tagged, view.tag(name, tag));
     if (tagged && tagged->manifest.digest != subject) found.push_back({tagged->manifest.digest, tag});
   }
-  for (std::optional<oci::Digest> after;; after = found.back().digest) {
-    HANSA_TRY(const auto page,
-              view.list_referrers(name, subject, {}, after, max_listed_attachments, max_attachment_annotation_bytes));
-    for (const ReferrerState& referrer : page.referrers) found.push_back({referrer.manifest.digest});
-    if (found.size() > limit) {
-      return make_error(ErrorCode::too_many, Subject::manifest,
-                        fmt::format("{}@{} has more than {} attachments; delete those that are not needed", name.text(),
-                                    subject.text(), limit));
-    }
-    if (!page.more) return found;
-  }
+  HANSA_TRY(const auto referrers,
+            Reachability(view).referrers_of(name, subject, std::nullopt, limit + 1, Reachability::Order::oldest_first));
+  for (const Reachability::Arrival& referrer : referrers) found.push_back({referrer.digest});
+  if (found.size() <= limit) return found;
+  return make_error(ErrorCode::too_many, Subject::manifest,
+                    fmt::format("{}@{} has more than {} attachments; delete those that are not needed", name.text(),
+                                subject.text(), limit));
 }
 
 Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::RepositoryName& name,
                                              const oci::Digest& digest) {
   std::vector<oci::Digest> subjects;
   HANSA_TRY(const auto stored, view.manifest_record(name, digest));
-  if (stored && stored->record.subject) subjects.push_back(*stored->record.subject);
+  if (stored && stored->record.owning_subject()) subjects.push_back(*stored->record.subject);
   HANSA_TRY(const auto tags, view.tags_of(name, digest, max_examined_tags));
   if (tags.size() == max_examined_tags) {
     return make_error(ErrorCode::too_many, Subject::manifest,
@@ -49,6 +40,15 @@ Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::Reposito
     if (const auto subject = oci::subject_of(tag.text(), digest)) subjects.push_back(*subject);
   }
   return subjects;
+}
+
+Result<std::optional<oci::Digest>> subject_in_copies(Snapshot& view, const oci::RepositoryName& name,
+                                                     const oci::Digest& referrer) {
+  HANSA_TRY(const auto stored, view.manifest_record(name, referrer));
+  const auto subject = stored ? stored->record.owning_subject() : std::nullopt;
+  if (!subject) return subject;
+  HANSA_TRY(const bool is_platform, view.is_child(name, *subject));
+  return oci::belongs_to_subject(stored->record.artifact_type, is_platform) ? subject : std::nullopt;
 }
 
 Result<std::optional<oci::Tag>> find_tag_above(Snapshot& view, const oci::RepositoryName& name,

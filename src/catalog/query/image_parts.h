@@ -1,6 +1,6 @@
-// The one definition of what belongs to an image. Its parts are the children of an index, its referrers, and the
-// manifests under its attachment tags (base/oci/attachment.h), at any depth. The functions follow the rules of
-// Snapshot.
+// What belongs to an image. Its parts are the children of an index, the referrers for which oci::belongs_to_subject()
+// holds, and the manifests under its attachment tags (base/oci/attachment.h), at any depth. The functions follow the
+// rules of Snapshot.
 //
 // A pusher chooses subjects and tags freely, so being a part proves nothing about the content of a manifest.
 #pragma once
@@ -17,8 +17,7 @@ namespace hansa::catalog {
 inline constexpr std::size_t max_examined_tags = 10'000;  // Of one manifest.
 // The indexes and subjects that are searched above one manifest, at all depths together.
 inline constexpr std::size_t max_examined_owners = 256;
-inline constexpr std::size_t max_listed_attachments = 2000;  // In one query.
-inline constexpr std::size_t max_attachments = 20'000;       // Of one manifest.
+inline constexpr std::size_t max_attachments = 20'000;  // Of one manifest.
 
 struct AttachedManifest {
   oci::Digest digest;
@@ -33,6 +32,11 @@ Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::
 // it has max_examined_tags tags or more.
 Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::RepositoryName& name,
                                              const oci::Digest& digest);
+
+// Returns the subject with which a copy takes the referrer, or nullopt. A platform of an index takes no attestation of
+// BuildKit along, not even one whose own index is still to come or was refused.
+Result<std::optional<oci::Digest>> subject_in_copies(Snapshot& view, const oci::RepositoryName& name,
+                                                     const oci::Digest& referrer);
 
 // Returns a tag that `wanted` accepts, of the manifest or of one that it is a part of. Returns nullopt if there is
 // none. Fails with ErrorCode::too_many if a limit above ends the search before it finds one.

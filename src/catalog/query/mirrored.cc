@@ -56,7 +56,7 @@ Result<MirroredPage> list_mirrored(Snapshot& view, const oci::RepositoryName& na
     manifest.size = record.size;
     manifest.stored_ms = record.pushed_ms;
     manifest.mod = row.mod;
-    manifest.subject = record.subject;
+    manifest.subject = record.owning_subject();
     HANSA_RETURN_IF_ERROR(add_tags(view, name, manifest));
     HANSA_RETURN_IF_ERROR(add_references(view, name, record, manifest));
     page.manifests.push_back(std::move(manifest));

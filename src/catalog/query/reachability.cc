@@ -228,6 +228,20 @@ Result<std::vector<oci::Digest>> Reachability::indexes_of(const oci::RepositoryN
   }
 }
 
+Result<bool> Reachability::share_index(const oci::RepositoryName& name, const oci::Digest& one,
+                                       const oci::Digest& other) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  HANSA_TRY(const Snapshot::Id first, view_.digest_id(one));
+  HANSA_TRY(const Snapshot::Id second, view_.digest_id(other));
+  HANSA_TRY(
+      auto find,
+      view_.read_->connection().prepare(
+          "SELECT 1 FROM catalog_ref r CROSS JOIN catalog_ref f ON f.digest=?3 AND f.repo=?2 AND f.holder=r.holder "
+          "CROSS JOIN catalog_holder h ON h.id=r.holder "
+          "WHERE r.digest=?1 AND r.repo=?2 AND r.kind=2 AND f.kind=2 AND h.manifest_create>0 LIMIT 1"));
+  return find.bind(1, first).bind(2, repo).bind(3, second).step();
+}
+
 Result<bool> Reachability::has_tag_record(const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   HANSA_TRY(const Snapshot::Id id, view_.digest_id(digest));

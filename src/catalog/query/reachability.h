@@ -30,13 +30,16 @@ class Reachability {
     Revision create = 0;
     oci::Digest digest;
   };
-  // Lists the referrers of `subject` that arrived after `after`. The time does not depend on how many there are.
+  // Lists the referrers that belong to `subject` and arrived after `after`. The time does not depend on their number.
   Result<std::vector<Arrival>> referrers_of(const oci::RepositoryName& name, const oci::Digest& subject,
                                             const std::optional<Arrival>& after, std::size_t limit, Order order);
 
   // Returns the first `limit` indexes of the repository that list `child`.
   Result<std::vector<oci::Digest>> indexes_of(const oci::RepositoryName& name, const oci::Digest& child,
                                               std::size_t limit, Order order = Order::newest_first);
+
+  // Returns true if an index of the repository lists both manifests.
+  Result<bool> share_index(const oci::RepositoryName& name, const oci::Digest& one, const oci::Digest& other);
 
   // Returns true if the record of a tag names the manifest, even if the deletion of the manifest hides it (H13).
   Result<bool> has_tag_record(const oci::RepositoryName& name, const oci::Digest& digest);

@@ -240,7 +240,7 @@ TEST(Lists, RepositoryScanIsBoundedAndResumable) {
 
 TEST(Lists, AttachmentsAreCompleteOrRefused) {
   Fixture fixture;
-  const std::size_t count = max_listed_attachments + 1;
+  const std::size_t count = 20;
   for (std::size_t i = 0; i < count; ++i) fixture.put("app", std::to_string(i), referrer("subject", "note"));
   auto view = fixture.now();
   EXPECT_EQ(attachments_of(view, app(), digest("subject"), count).value().size(), count);

@@ -22,7 +22,7 @@ class Ranker {
   }
   // A referrer is never ranked, and must not seem to precede the deletion of its subject.
   void convert(ManifestRecord& record, Revision mod) {
-    set_push_order(record, record.subject ? PushOrder{} : convert(push_order_of(record, mod)));
+    set_push_order(record, record.owning_subject() ? PushOrder{} : convert(push_order_of(record, mod)));
   }
   std::optional<RankedRecord> finish(const auto& record) const { return RankedRecord{encode(record), earlier_}; }
 

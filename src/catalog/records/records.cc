@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/oci/attachment.h"
 #include "catalog/records/record_kinds.h"
 
 namespace hansa::catalog {
@@ -116,6 +117,10 @@ std::size_t escaped_size(std::string_view text) {
 }
 
 }  // namespace
+
+std::optional<oci::Digest> ManifestRecord::owning_subject() const {
+  return oci::belongs_to_subject(artifact_type, listed) ? subject : std::nullopt;
+}
 
 ManifestRecord make_manifest_record(const oci::Manifest& manifest) {
   ManifestRecord record;

@@ -123,6 +123,8 @@ struct ManifestRecord : RecordBase {
   // True for a referrer that does not depend on its subject, because the subject is mirrored, or because the referrer
   // was pushed without a tag while the subject was absent. Signatures are sometimes stored in a separate repository.
   bool alone = false;
+  // True for an attestation of BuildKit that an index has listed together with its subject. It outlasts that index.
+  bool listed = false;
   std::int64_t pushed_ms = 0;
   std::string pushed_by;
   Revision pushed_mod = 0;  // If the record was rewritten without a push, the revision of the last push; otherwise 0.
@@ -134,6 +136,8 @@ struct ManifestRecord : RecordBase {
   std::int64_t created_ms = 0;
   std::string created_by;
   std::string actor = {};  // As in TagRecord. Only a referrer has it.
+  // Returns the subject if the manifest is a part of it. Only the referrers API goes by `subject` alone.
+  std::optional<oci::Digest> owning_subject() const;
   std::int64_t first_push_ms() const { return created_ms != 0 ? created_ms : pushed_ms; }
   const std::string& first_pusher() const { return created_ms != 0 ? created_by : pushed_by; }
   Revision pushed_at(Revision mod) const { return pushed_mod != 0 ? pushed_mod : mod; }

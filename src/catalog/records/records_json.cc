@@ -28,6 +28,7 @@ void for_fields(Is<ManifestRecord> auto& record, auto field) {
   field.sparse("at", record.artifact_type);
   field.sparse("subject", record.subject);
   field.sparse("alone", record.alone);
+  field.sparse("listed", record.listed);
   field.sparse("body", record.details_in_body);
   field.sparse("ann", record.annotations);
   field.sparse("when", record.pushed_ms);

@@ -112,8 +112,8 @@ Result<void> Applier::manifest(const meta::Change& change, std::int64_t reposito
   usage_.note_parent(parent.id);
   deltas_[repository].count(origin, 1);
   if (parent.manifest_create != 0) deltas_[repository].count(parent.origin, -1);
-  if (parent.manifest_create != 0 || parent.subject == 0) return {};
-  return put_referrer(repository, parent.subject, digest, record.artifact_type);
+  if (parent.manifest_create != 0) HANSA_RETURN_IF_ERROR(drop_referrer(parent.id));
+  return record.subject ? put_referrer(repository, parent.id, digest, record) : Result<void>();
 }
 
 Result<void> Applier::manifest_removed(std::int64_t repository, const oci::Digest& digest) {
@@ -122,7 +122,7 @@ Result<void> Applier::manifest_removed(std::int64_t repository, const oci::Diges
   if (parent.id == 0 || parent.manifest_create == 0) return {};
   deltas_[repository].count(parent.origin, -1);
   parent.manifest_create = 0;
-  if (parent.subject != 0) HANSA_RETURN_IF_ERROR(drop_referrer(repository, parent.subject, digest));
+  HANSA_RETURN_IF_ERROR(drop_referrer(parent.id));
   // The tombstone's key sorts first and was already applied, so this never drops references that are still needed.
   if (parent.tombstone_mod == 0) return drop_parent(repository, id, parent);
   usage_.note_parent(parent.id);
@@ -150,7 +150,8 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     const ManifestTombstone record = decode<ManifestTombstone>(change.now.value).value_or(std::move(unreadable));
     std::string manifest_key("manifest");
     manifest_key.append(std::string_view(change.now.key).substr(std::string_view("grave").size()));  // Stored name.
-    HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest));
+    released = deleted_revision = record.deleted_at(change.now.mod);
+    HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest, deleted_revision));
     if (parent.tombstone_mod == 0) deltas_[repository].tombstones += 1;
     state = record.state;
     shows_blobs = state == TombstoneState::recent && !record.swept && record.manifest.upstream.empty();
@@ -158,7 +159,6 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
       HANSA_TRY(auto origin, connection_.prepare("UPDATE catalog_holder SET origin=?2 WHERE id=?1"));
       HANSA_RETURN_IF_ERROR(origin.bind(1, parent.id).bind(2, static_cast<std::int64_t>(Origin::mirrored)).run());
     }
-    released = deleted_revision = record.deleted_at(change.now.mod);
     if (record.swept && parent.manifest_create != 0) {
       HANSA_TRY(const std::int64_t id, find_digest(digest));
       HANSA_TRY(released, unreferenced_since(connection_, repository, id, deleted_revision));
@@ -190,13 +190,15 @@ Result<Applier::ParentRow> Applier::find_parent(std::int64_t repository, std::in
 }
 
 Result<Applier::ParentRow> Applier::ensure_parent(std::int64_t repository, const oci::Digest& digest,
-                                                  const std::string& manifest_key, const ManifestRecord& record) {
+                                                  const std::string& manifest_key, const ManifestRecord& record,
+                                                  std::optional<Revision> deleted) {
   HANSA_TRY(const std::int64_t id, intern_digest(digest));
   HANSA_TRY(ParentRow parent, find_parent(repository, id));
-  if (parent.id != 0) HANSA_RETURN_IF_ERROR(follow_type(repository, digest, record, parent));
+  const bool is_outdated = deleted && *deleted < parent.manifest_create;  // The manifest has returned since.
+  if (parent.id != 0 && !is_outdated) HANSA_RETURN_IF_ERROR(follow_record(record, parent));
   if (parent.id != 0 && parent.loaded) return parent;  // The same digest has the same references.
   if (parent.id == 0) {
-    if (record.subject) {
+    if (record.owning_subject()) {
       HANSA_TRY(parent.subject, intern_digest(*record.subject));
     }
     HANSA_TRY(const std::int64_t media, intern_media(record.media_type));
@@ -217,20 +219,15 @@ Result<Applier::ParentRow> Applier::ensure_parent(std::int64_t repository, const
 }
 
 // After a deletion, the same bytes can be pushed with another media type, and only the OCI types have a subject.
-Result<void> Applier::follow_type(std::int64_t repository, const oci::Digest& digest, const ManifestRecord& record,
-                                  ParentRow& parent) {
+// An attestation leaves its subject when an index lists it.
+Result<void> Applier::follow_record(const ManifestRecord& record, ParentRow& parent) {
   HANSA_TRY(const std::int64_t media, intern_media(record.media_type));
   std::int64_t subject = 0;
-  if (record.subject) {
+  if (record.owning_subject()) {
     HANSA_TRY(subject, intern_digest(*record.subject));
   }
   if (parent.media == media && parent.subject == subject) return {};
-  const bool listed = parent.manifest_create != 0;
-  if (parent.subject != 0) {
-    maybe_free_.insert(parent.subject);
-    if (listed) HANSA_RETURN_IF_ERROR(drop_referrer(repository, parent.subject, digest));
-  }
-  if (listed && subject != 0) HANSA_RETURN_IF_ERROR(put_referrer(repository, subject, digest, record.artifact_type));
+  if (parent.subject != 0) maybe_free_.insert(parent.subject);
   parent.media = media;
   parent.subject = subject;
   HANSA_TRY(auto update,
@@ -292,20 +289,25 @@ Result<void> Applier::drop_parent(std::int64_t repository, std::int64_t digest, 
   return row.run();
 }
 
-Result<void> Applier::put_referrer(std::int64_t repository, std::int64_t subject, const oci::Digest& digest,
-                                   const std::string& artifact_type) {
+Result<void> Applier::put_referrer(std::int64_t repository, std::int64_t parent, const oci::Digest& digest,
+                                   const ManifestRecord& record) {
+  HANSA_TRY(const std::int64_t subject, intern_digest(*record.subject));
   const std::string blob = digest_blob(digest);
   HANSA_TRY(auto insert, connection_.prepare("INSERT OR REPLACE INTO catalog_referrer(repo, subject, name, "
-                                             "artifact_type) VALUES(?1, ?2, ?3, ?4)"));
-  insert.bind(1, repository).bind(2, subject).bind(3, as_bytes(blob)).bind(4, std::string_view(artifact_type));
-  return insert.run();
+                                             "artifact_type, parent) VALUES(?1, ?2, ?3, ?4, ?5)"));
+  insert.bind(1, repository).bind(2, subject).bind(3, as_bytes(blob)).bind(4, std::string_view(record.artifact_type));
+  return insert.bind(5, parent).run();
 }
 
-Result<void> Applier::drop_referrer(std::int64_t repository, std::int64_t subject, const oci::Digest& digest) {
-  const std::string blob = digest_blob(digest);
-  HANSA_TRY(auto remove, connection_.prepare("DELETE FROM catalog_referrer WHERE repo=?1 AND subject=?2 AND name=?3"));
-  remove.bind(1, repository).bind(2, subject).bind(3, as_bytes(blob));
-  return remove.run();
+Result<void> Applier::drop_referrer(std::int64_t parent) {
+  {
+    HANSA_TRY(auto find, connection_.prepare("SELECT subject FROM catalog_referrer WHERE parent=?1"));
+    HANSA_TRY(const bool found, find.bind(1, parent).step());
+    if (!found) return {};
+    maybe_free_.insert(find.column_int(0));
+  }
+  HANSA_TRY(auto remove, connection_.prepare("DELETE FROM catalog_referrer WHERE parent=?1"));
+  return remove.bind(1, parent).run();
 }
 
 // ---- tags and links ---------------------------------------------------------------------------------------------
@@ -467,6 +469,7 @@ Result<void> Applier::release(std::int64_t digest) {
                                 "AND NOT EXISTS(SELECT 1 FROM catalog_ref WHERE digest=?1) "
                                 "AND NOT EXISTS(SELECT 1 FROM catalog_holder WHERE digest=?1) "
                                 "AND NOT EXISTS(SELECT 1 FROM catalog_holder WHERE subject=?1 AND subject>0) "
+                                "AND NOT EXISTS(SELECT 1 FROM catalog_referrer WHERE subject=?1) "
                                 "AND NOT EXISTS(SELECT 1 FROM catalog_tag WHERE digest=?1)"));
   remove.bind(1, digest);
   return remove.run();

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -67,19 +68,19 @@ class Applier {
   Result<std::int64_t> intern_media(std::string_view name);
   Result<std::int64_t> find_digest(const oci::Digest& digest);            // Returns 0 if absent.
   Result<ParentRow> find_parent(std::int64_t repo, std::int64_t digest);  // The id is 0 if absent.
+  // `deleted` is set if the record comes from a tombstone.
   Result<ParentRow> ensure_parent(std::int64_t repo, const oci::Digest& digest, const std::string& manifest_key,
-                                  const ManifestRecord& record);
-  Result<void> follow_type(std::int64_t repo, const oci::Digest& digest, const ManifestRecord& record,
-                           ParentRow& parent);
+                                  const ManifestRecord& record, std::optional<Revision> deleted = std::nullopt);
+  Result<void> follow_record(const ManifestRecord& record, ParentRow& parent);
   Result<bool> load(std::int64_t repo, std::int64_t parent, const std::string& manifest_key,
                     const ManifestRecord& record);
   Result<void> insert_reference(std::int64_t repo, std::int64_t parent, const ReferenceItem& item);
   Result<void> drop_parent(std::int64_t repo, std::int64_t digest, const ParentRow& parent);
   Result<void> flush(std::int64_t repo, const Delta& delta);
   Result<void> release(std::int64_t digest);
-  Result<void> put_referrer(std::int64_t repo, std::int64_t subject, const oci::Digest& digest,
-                            const std::string& artifact_type);
-  Result<void> drop_referrer(std::int64_t repo, std::int64_t subject, const oci::Digest& digest);
+  Result<void> put_referrer(std::int64_t repo, std::int64_t parent, const oci::Digest& digest,
+                            const ManifestRecord& record);
+  Result<void> drop_referrer(std::int64_t parent);
 
   meta::sqlite::Connection& connection_;
   Revision revision_;

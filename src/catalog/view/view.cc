@@ -42,7 +42,8 @@ CREATE TABLE catalog_ref(digest INTEGER NOT NULL, repo INTEGER NOT NULL, holder 
   size INTEGER NOT NULL, media INTEGER NOT NULL, PRIMARY KEY(digest, repo, holder, kind)) WITHOUT ROWID;
 CREATE INDEX catalog_ref_holder ON catalog_ref(holder);
 CREATE TABLE catalog_referrer(repo INTEGER NOT NULL, subject INTEGER NOT NULL, name BLOB NOT NULL,
-  artifact_type TEXT NOT NULL, PRIMARY KEY(repo, subject, name)) WITHOUT ROWID;
+  artifact_type TEXT NOT NULL, parent INTEGER NOT NULL, PRIMARY KEY(subject, repo, name)) WITHOUT ROWID;
+CREATE INDEX catalog_referrer_parent ON catalog_referrer(parent);
 CREATE TABLE catalog_tag(repo INTEGER NOT NULL, name TEXT NOT NULL, digest INTEGER NOT NULL, mod INTEGER NOT NULL,
   PRIMARY KEY(repo, name)) WITHOUT ROWID;
 CREATE INDEX catalog_tag_digest ON catalog_tag(digest, repo, mod);

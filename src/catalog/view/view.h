@@ -22,6 +22,9 @@
 // the view through supply(). A parent whose references are missing is "unloaded". Until it is loaded, only old
 // tombstones are swept from its repository (see Snapshot::unloaded() and plan_load_references()).
 //
+// The subject of a parent is ManifestRecord::owning_subject(), so every query about lifetimes follows that rule. Only
+// catalog_referrer, which serves the referrers API, has the subject of every referrer.
+//
 // `lost` is the revision at which a manifest last lost a visible tag. A rebuild or reload sets it to the current
 // revision, so that an age is never overestimated (H6).
 //
@@ -44,7 +47,7 @@ namespace hansa::catalog {
 class View final : public meta::sqlite::Projection {
  public:
   std::string_view name() const override { return "catalog"; }
-  int schema_version() const override { return 8; }
+  int schema_version() const override { return 9; }
   Result<void> create(meta::sqlite::Connection& connection) override;
   Result<void> apply(meta::sqlite::Connection& connection, const meta::ChangeSet& changes) override;
   Result<void> history_lost(meta::sqlite::Connection& connection, meta::Revision revision) override;

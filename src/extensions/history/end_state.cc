@@ -108,7 +108,7 @@ Result<bool> stands_alone(Snapshot& view, const oci::RepositoryName& name, const
   HANSA_TRY(const auto present, view.manifest(name, digest));
   HANSA_TRY(const auto deleted, view.tombstone(name, digest));
   HANSA_TRY(const auto users, History(view).users_of(digest, &name, 2));
-  return !present && deleted && !deleted->record.manifest.subject && users.size() == 1;
+  return !present && deleted && !deleted->record.manifest.owning_subject() && users.size() == 1;
 }
 
 }  // namespace

@@ -102,7 +102,7 @@ class ChangeScan {
                                   const std::set<oci::Digest>* subjects) {
     HANSA_TRY(const auto digest, oci::Digest::parse(arrival.name.substr(catalog::deleted_manifest_mark.size())));
     HANSA_TRY(const auto present, view_.manifest_record(name, digest));
-    if (!present || !present->record.subject) return {};
+    if (!present || !present->record.owning_subject()) return {};
     if (subjects != nullptr && !subjects->contains(*present->record.subject)) return {};
     HANSA_TRY(const bool wrong, is_wrongly_timed(view_, name, arrival, times_));
     page_.steps.push_back({name, std::nullopt, digest, std::nullopt, wrong});

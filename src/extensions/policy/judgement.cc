@@ -156,7 +156,7 @@ io::Task<Judgement::Examined> Judgement::examine(oci::Digest digest) {
     if (!stored) co_return std::nullopt;
     record = std::move(stored->record);
     HANSA_CO_TRY(const auto tags, view.tags_of(repository, digest, max_attachment_tags));
-    if ((record.subject || !tags.empty()) && !has_ordinary_tag(tags, digest)) {
+    if ((record.owning_subject() || !tags.empty()) && !has_ordinary_tag(tags, digest)) {
       HANSA_CO_TRY(const bool listed, is_in_ordinary_index(view, repository, digest));
       is_attached = !listed;
     }

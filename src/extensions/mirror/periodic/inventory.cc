@@ -138,7 +138,7 @@ Result<bool> has_pushed_referrer(catalog::Snapshot& view, const oci::RepositoryN
             view.list_referrers(name, digest, {}, std::nullopt, max_examined_referrers, max_referrer_bytes));
   for (const catalog::ReferrerState& referrer : page.referrers) {
     HANSA_TRY(const auto stored, view.manifest_record(name, referrer.manifest.digest));
-    if (stored && stored->record.upstream.empty()) return true;
+    if (stored && stored->record.upstream.empty() && stored->record.owning_subject()) return true;
   }
   return page.more;
 }

@@ -85,7 +85,7 @@ Result<void> require_unused(catalog::Snapshot& view, const Pruning& pruning, con
   HANSA_TRY(const auto stored, view.manifest_record(item.first, item.second));
   if (!stored) return {};
   HANSA_TRY(const bool left_over, catalog::Usage(view).is_left_over(item));
-  if (const auto& subject = stored->record.subject) {
+  if (const auto subject = stored->record.owning_subject()) {
     HANSA_TRY(const auto present, view.manifest(item.first, *subject));
     HANSA_TRY(const bool deleted, view.subject_deleted_since(item.first, *stored));
     if (present || (stored->record.alone && !deleted)) return spared_because("it belongs to " + subject->text());
