@@ -1,6 +1,7 @@
 #include "extensions/search/image_reader.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace hansa::search {
@@ -74,6 +75,10 @@ Result<Image> ImageReader::image(const TagEntry& tag, const ManifestSet* matchin
 
 Result<Image> ImageReader::image(const ManifestRow& root, const TagEntry* tag, const ManifestSet* matching) {
   HANSA_TRY(ImageTree found, tree(root));
+  std::set<std::string_view> listed;
+  if (detail_.referrers) {
+    for (const Leaf& leaf : found.leaves) listed.insert(leaf.row->digest);
+  }
   if (matching != nullptr && !matching->contains(root.id)) {
     std::erase_if(found.leaves, [matching](const Leaf& leaf) { return !matching->contains(leaf.row->id); });
   }
@@ -116,6 +121,9 @@ Result<Image> ImageReader::image(const ManifestRow& root, const TagEntry* tag, c
     HANSA_TRY(Document child, document(*leaf.row, with_extras));
     if (image.manifests.empty()) fill_description(image.description, child.summary.description);
     HANSA_TRY(image.manifests.emplace_back(), manifest(leaf, std::move(child)));
+    std::erase_if(image.manifests.back().referrers, [&listed](const Referrer& one) {
+      return !oci::belongs_to_subject(one.artifact_type, /*has_index=*/true) && !listed.contains(one.digest);
+    });
   }
   HANSA_TRY(image.signatures, signatures(root.digest));
   if (detail_.referrers) {

@@ -8,6 +8,7 @@ import pytest
 
 import hansa_testing as ht
 import push_mirror_testing as pm
+import recorded_pushes
 import scan_testing
 import search_catalog
 import signers
@@ -134,6 +135,12 @@ class OtherDeployments(ht.TestCase):
         server = self.server(config=with_ui(scan_testing.config()))
         vulnerability_catalog.push(server)
         run_playwright('vulnerabilities', f'http://127.0.0.1:{server.port}/')
+
+    def test_a_platform_shows_the_attestation_of_its_own_build(self):
+        server = self.server(config=with_ui({}))
+        for name in ('release', 'rebuild'):
+            push = recorded_pushes.load(f'buildkit-{name}').replay(server, 'app', name)
+        run_playwright('builds', f'http://127.0.0.1:{server.port}/', HANSA_ATTESTATION=push.attestations[0])
 
     def test_login_at_an_identity_provider_and_with_a_token(self):
         port = ht.free_port()

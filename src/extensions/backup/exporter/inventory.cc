@@ -36,6 +36,7 @@ class InventoryBuilder {
     if (!unparsed_.empty() || records_ != expected_records_) {
       return make_error(ErrorCode::corrupt, "the snapshot of the metadata ended early; run the command again");
     }
+    drop_left_attestations();
     std::erase_if(inventory_, [](const auto& listed) { return listed.second.manifests.empty(); });
     for (const oci::Glob& pattern : patterns_) {
       const auto matches = [&pattern](const auto& listed) { return pattern.matches(listed.first.text()); };
@@ -75,6 +76,11 @@ class InventoryBuilder {
     }
     HANSA_TRY(const auto digest, oci::Digest::parse(key.rest));
     HANSA_TRY(auto stored, catalog::decode<catalog::ManifestRecord>(record.value));
+    if (stored.subject && !stored.owning_subject()) attestations_.emplace_back(name, digest);
+    if (stored.kind == oci::ManifestKind::index) {
+      if (stored.details_in_body) with_unknown_children_.insert(name);
+      for (const catalog::ReferenceItem& item : stored.references) children_.emplace(name, item.descriptor.digest);
+    }
     ListedManifest& manifest = inventory_[name].manifests[digest];
     manifest.media_type = std::move(stored.media_type);
     manifest.artifact_type = std::move(stored.artifact_type);
@@ -83,8 +89,20 @@ class InventoryBuilder {
     return {};
   }
 
+  // A layout cannot say that an attestation has lost its last index, so an import would give it to its subject.
+  void drop_left_attestations() {
+    for (const auto& [name, digest] : attestations_) {
+      if (children_.contains({name, digest}) || with_unknown_children_.contains(name)) continue;
+      auto& manifests = inventory_[name].manifests;
+      if (manifests[digest].tags.empty()) manifests.erase(digest);
+    }
+  }
+
   const std::vector<oci::Glob> patterns_;
   Inventory inventory_;
+  std::vector<std::pair<oci::RepositoryName, oci::Digest>> attestations_;  // Those that belong only to indexes.
+  std::set<std::pair<oci::RepositoryName, oci::Digest>> children_;
+  std::set<oci::RepositoryName> with_unknown_children_;
   std::string unparsed_;
   std::uint64_t records_ = 0;
   std::optional<std::uint64_t> expected_records_;

@@ -137,7 +137,8 @@ io::Task<Result<void>> ImageCopy::copy_tree(oci::Digest digest, const PlatformFi
     HANSA_CO_TRY(document, std::move(loaded));
   }
   const auto& stated = document->manifest->subject;
-  if (subject && (!stated || stated->digest != *subject)) {
+  if (subject &&
+      (!stated || stated->digest != *subject || !takes_referrer(*subject, document->manifest->artifact_type))) {
     visited_.erase(digest);
     co_return {};
   }
@@ -163,6 +164,10 @@ io::Task<Result<void>> ImageCopy::copy_tree(oci::Digest digest, const PlatformFi
   co_return {};
 }
 
+bool ImageCopy::takes_referrer(const oci::Digest& subject, std::string_view artifact_type) const {
+  return oci::belongs_to_subject(artifact_type, copied_root_ && subject != *copied_root_);
+}
+
 io::Task<Result<std::size_t>> ImageCopy::copy_referrers(oci::Digest subject, std::vector<std::string> types) {
   const auto listed = co_await target_.client().list_referrers(target_.source, subject);
   if (!listed && listed.error().code == ErrorCode::not_found) co_return std::size_t{0};
@@ -173,6 +178,7 @@ io::Task<Result<std::size_t>> ImageCopy::copy_referrers(oci::Digest subject, std
   for (const upstream::ListedReferrer& referrer : *listed) {
     const bool wanted = types.empty() || lacks_type(referrer) || std::ranges::count(types, referrer.artifact_type) > 0;
     if (!wanted || !oci::manifest_kind(referrer.descriptor.media_type)) continue;
+    if (!takes_referrer(subject, referrer.artifact_type)) continue;
     HANSA_CO_RETURN_IF_ERROR(failures.note(co_await copy_tree(referrer.descriptor.digest, all, 0, subject)));
   }
   HANSA_CO_RETURN_IF_ERROR(failures.first());

@@ -47,6 +47,8 @@ class ImageCopy {
   io::Task<Result<void>> copy_tree(oci::Digest digest, const PlatformFilter& platforms, std::size_t depth,
                                    std::optional<oci::Digest> subject = std::nullopt);
   io::Task<Result<void>> copy_attachments();
+  // Returns false for a referrer that the copied image has only if its index lists it.
+  bool takes_referrer(const oci::Digest& subject, std::string_view artifact_type) const;
   // Returns true if there is any.
   io::Task<Result<bool>> copy_cosign_tags(oci::Digest subject, std::span<const std::string_view> suffixes);
   io::Task<Result<void>> remove_unlisted(const oci::Digest& subject,

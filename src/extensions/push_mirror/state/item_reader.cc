@@ -204,7 +204,8 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
   } else {
     const auto& digest = std::get<oci::Digest>(item.id.reference);
     HANSA_TRY(const auto stored, view_.manifest_record(repository, digest));
-    item.subject = stored ? stored->record.subject : item.record.subject;
+    HANSA_TRY(const auto subject, catalog::subject_in_copies(view_, repository, digest));
+    item.subject = stored ? subject : item.record.subject;
     if (stored && item.subject) take(digest, *stored);
   }
   if (standing_.first == item.pushed()) item.standing = standing_.second;
@@ -296,6 +297,8 @@ Result<std::vector<ItemId>> ItemReader::attachments_of(const oci::RepositoryName
     HANSA_TRY(const auto attached, catalog::attachments_of(view_, repository, *part));
     for (const auto& [manifest, tag] : attached) {
       if (tag && is_named_after_digest(*tag)) continue;
+      HANSA_TRY(const auto subject, catalog::subject_in_copies(view_, repository, manifest));
+      if (!tag && !subject) continue;
       found.push_back({repository, tag ? oci::Reference(*tag) : oci::Reference(manifest)});
       walk.add_attachment(manifest);
     }
@@ -365,7 +368,7 @@ io::Task<Result<std::set<ItemId>>> list_items(const Rule& rule, const oci::Repos
   };
   const auto add_referrer = [&](std::string_view digest, std::string_view value) -> Result<void> {
     HANSA_TRY(const auto manifest, catalog::decode<catalog::ManifestRecord>(value));
-    return manifest.subject ? add(digest, value) : Result<void>{};
+    return manifest.owning_subject() ? add(digest, value) : Result<void>{};
   };
   catalog::Catalog& catalog = rule.ports.catalog;
   HANSA_CO_RETURN_IF_ERROR(

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/oci/attachment.h"
 #include "catalog/jobs/parallel.h"
 #include "extensions/push_mirror/state/item_reader.h"
 
@@ -101,9 +102,11 @@ io::Task<Result<Sender::Manifest>> Sender::send_references(const Item& item, oci
   }
   const auto send_child = [&](const oci::Digest& child) -> io::Task<Result<void>> {
     HANSA_CO_TRY(const auto present, co_await rule_.target->find_manifest(item.destination, child));
-    HANSA_CO_TRY(const Manifest loaded, co_await load_own_manifest(rule_, item, child));
+    HANSA_CO_TRY(Manifest loaded, co_await load_own_manifest(rule_, item, child));
     HANSA_CO_RETURN_IF_ERROR(co_await send_blobs(item, loaded));
     if (present) co_return {};
+    // An entry in the target's index of referrers would keep the attestation for as long as its subject.
+    if (!oci::belongs_to_subject(loaded.parsed.artifact_type, /*has_index=*/true)) loaded.parsed.subject.reset();
     co_return co_await rule_.target->put_manifest(item.destination, loaded);
   };
   HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(images.size(), parallel_children,

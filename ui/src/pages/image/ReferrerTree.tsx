@@ -22,6 +22,8 @@ const cosignTypes = {
   sbom: 'application/vnd.dev.cosign.artifact.sbom.v1+json',
 };
 
+const buildAttestationType = 'application/vnd.docker.attestation.manifest.v1+json';
+
 interface Referrer {
   digest: string;
   type: string;
@@ -32,15 +34,22 @@ interface Referrer {
 interface Walk {
   repository: string;
   signal: AbortSignal;
+  /** The children of the subject's index, if the subject is shown as its platform. */
+  siblings?: Descriptor[];
   expanded: number;
   complete: boolean;
 }
 
+/** An attestation of BuildKit belongs only to the indexes that list it, as in oci::belongs_to_subject(). */
+const belongsToImage = ({ siblings }: Walk, { artifactType, digest }: Descriptor) =>
+  artifactType !== buildAttestationType || !siblings || siblings.some((child) => child.digest === digest);
+
 async function fetchTree(walk: Walk, digest: string, depth = 1): Promise<Referrer[]> {
   const { items, more } = await fetchReferrers(walk.repository, digest, walk.signal);
   if (more) walk.complete = false;
+  const own = items.filter((item) => belongsToImage(walk, item));
   return Promise.all(
-    items.map(async (item) => {
+    own.map(async (item) => {
       const expand = depth < maxDepth && walk.expanded++ < maxExpandedReferrers;
       if (!expand) walk.complete = false;
       return {
@@ -93,17 +102,18 @@ interface SubjectProps {
   siblings?: Descriptor[];
 }
 
-function Subject({ repository, label, digest, siblings = [] }: SubjectProps) {
-  const tree = useQuery(['referrers', repository, digest], async (signal) => {
-    const walk = { repository, signal, expanded: 0, complete: true };
-    const [referrers, tagged] = await Promise.all([fetchTree(walk, digest), fetchTagged(walk, digest)]);
-    referrers.push(...tagged.filter((one) => !referrers.some((other) => other.digest === one.digest)));
-    return { referrers, complete: walk.complete };
-  });
-  // BuildKit lists its attestations in the index instead of giving them a subject.
-  const attestations = siblings
+function Subject({ repository, label, digest, siblings }: SubjectProps) {
+  // Older versions of BuildKit give their attestations no subject.
+  const listed = (siblings ?? [])
     .filter((child) => attestedDigest(child) === digest)
     .map((child) => ({ digest: child.digest, type: 'attestation-manifest', children: [] }));
+  const index = siblings?.map((child) => child.digest).join() ?? '';
+  const tree = useQuery(['referrers', repository, digest, index], async (signal) => {
+    const walk = { repository, signal, siblings, expanded: 0, complete: true };
+    const [referrers, tagged] = await Promise.all([fetchTree(walk, digest), fetchTagged(walk, digest)]);
+    referrers.push(...[...tagged, ...listed].filter((one) => !referrers.some((other) => other.digest === one.digest)));
+    return { referrers, complete: walk.complete };
+  });
   return (
     <div class="tree">
       <div class="tree-node">
@@ -114,8 +124,8 @@ function Subject({ repository, label, digest, siblings = [] }: SubjectProps) {
       <Async query={tree}>
         {({ referrers, complete }) => (
           <>
-            <Branch repository={repository} referrers={[...referrers, ...attestations]} />
-            {referrers.length + attestations.length === 0 && <p class="quiet">It has no referrers.</p>}
+            <Branch repository={repository} referrers={referrers} />
+            {referrers.length === 0 && <p class="quiet">It has no referrers.</p>}
             {!complete && <p class="quiet">There may be more. Open a referrer to see what is attached to it.</p>}
           </>
         )}
