@@ -24,6 +24,10 @@ inline constexpr std::string_view docker_list = "application/vnd.docker.distribu
 inline constexpr std::string_view octet_stream = "application/octet-stream";
 }  // namespace media_type
 
+// The digest of "{}" (image-spec, manifest.md, "Guidance for an Empty Descriptor").
+inline constexpr std::string_view empty_config_digest =
+    "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a";
+
 inline constexpr std::size_t max_manifest_size = 4 * 1024 * 1024;  // In bytes.
 inline constexpr std::size_t max_references = 10'000;              // Per manifest (H15).
 inline constexpr std::size_t max_json_depth = 64;

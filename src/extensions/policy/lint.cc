@@ -16,9 +16,6 @@ namespace hansa::policy {
 namespace {
 
 constexpr std::uint64_t max_config_bytes = oci::max_manifest_size;  // A larger one counts as having no labels.
-// The digest of "{}" (image-spec, manifest.md, "Guidance for an Empty Descriptor").
-constexpr std::string_view empty_config_digest =
-    "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a";
 
 bool is_file_system_layer(const catalog::ReferenceItem& item) {
   const std::string_view type = item.descriptor.media_type;
@@ -38,7 +35,7 @@ bool is_linted(const registry::ManifestWrite& write) {
     return !has_only_attachment_layers(references) || !std::ranges::all_of(write.tags, names_subject);
   }
   // oras gives plain files the media type of a layer, but nothing runs with the empty configuration.
-  return write.manifest->config->digest.text() != empty_config_digest &&
+  return write.manifest->config->digest.text() != oci::empty_config_digest &&
          std::ranges::any_of(references, is_file_system_layer);
 }
 
