@@ -960,6 +960,7 @@ paths:
                 toRepository: {type: string, description: By default the same.}
                 tag: {type: string, description: Required within one repository.}
                 replace: {type: boolean, description: 'Without it, a tag of another image gets 409 with this field, except in a dry run.'}
+                skipRefused: {type: boolean, description: Omit the attachments that a policy or lint refuses.}
                 dryRun: {type: boolean}
       responses:
         '200':
@@ -968,7 +969,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [dryRun, repository, tag, digest, replaced, manifests, attachments, missing, bytes]
+                required: [dryRun, repository, tag, digest, replaced, manifests, attachments, missing, skipped, bytes]
                 properties:
                   dryRun: {type: boolean}
                   repository: {type: string}
@@ -978,6 +979,15 @@ paths:
                   manifests: {type: integer, description: The image and its platforms.}
                   attachments: {type: integer}
                   missing: {type: integer, description: The platforms that the source lacks.}
+                  skipped:
+                    type: array
+                    description: The attachments that `skipRefused` has omitted. What is attached to them is omitted too.
+                    items:
+                      type: object
+                      required: [digest, artifactType]
+                      properties:
+                        digest: {type: string}
+                        artifactType: {type: string}
                   bytes: {type: integer}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/deletions:

@@ -92,4 +92,8 @@ Error lint_refusal(const oci::Digest& manifest, const oci::Digest& config, const
       .with_details({{"refusedBy", "lint"}, {"missingAnnotations", report}});
 }
 
+bool is_lint_refusal(const Error& error) {
+  return error.details != nullptr && error.details->contains("missingAnnotations");
+}
+
 }  // namespace hansa::registry

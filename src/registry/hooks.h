@@ -168,5 +168,6 @@ bool is_quota_refusal(const Error& error);
 
 // The details have "missingAnnotations".
 Error lint_refusal(const oci::Digest& manifest, const oci::Digest& config, const std::vector<std::string>& missing);
+bool is_lint_refusal(const Error& error);
 
 }  // namespace hansa::registry

@@ -54,7 +54,8 @@ MergedList with_entries_of(const std::string& kept, const std::string& added, co
   return names_layers ? with_matching_config(std::move(merged)) : MergedList{format_json(merged)};
 }
 
-Json describe_copy(const CopyRequest& request, const Part& root, const PulledImage& image) {
+Json describe_copy(const CopyRequest& request, const Part& root, const PulledImage& image,
+                   const SkippedAttachments& skipped) {
   catalog::Usage::Content content;
   for (const Part& part : image.parts) {
     content.emplace(part.digest, part.body->size());
@@ -62,6 +63,9 @@ Json describe_copy(const CopyRequest& request, const Part& root, const PulledIma
   }
   std::uint64_t bytes = 0;
   for (const auto& [digest, size] : content) bytes += std::min(size, catalog::max_counted_size);
+  Json omitted = Json::array();
+  for (const auto& [digest, type] : skipped.types)
+    omitted.push_back({{"digest", digest.text()}, {"artifactType", type}});
   return {{"dryRun", request.dry_run},
           {"repository", request.target.text()},
           {"tag", json_of(request.tag)},
@@ -70,6 +74,7 @@ Json describe_copy(const CopyRequest& request, const Part& root, const PulledIma
           {"manifests", std::ranges::count(image.parts, false, &Part::is_attachment)},
           {"attachments", std::ranges::count(image.parts, true, &Part::is_attachment)},
           {"missing", image.missing},
+          {"skipped", std::move(omitted)},
           {"bytes", bytes}};
 }
 
@@ -103,20 +108,21 @@ class Copy {
     HANSA_CO_TRY(Part root, co_await pull_part(agent_, request_.source, request_.reference));
     PulledImage image{.parts = {root}};
     if (request_.source != target_) {
-      HANSA_CO_TRY(image, co_await pull_image(agent_, request_.source, root));
+      HANSA_CO_TRY(image, co_await pull_image(agent_, request_.source, root, skipped_));
     }
     auto recheck = [&](catalog::Snapshot& view) { return require_not_deleted(view, root, began.revision); };
     HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_current(io::Pool::query, std::move(recheck)));
     root.tag = request_.tag;
     HANSA_CO_RETURN_IF_ERROR(co_await settle_tag(root));
-    Json answer = describe_copy(request_, root, image);
-    if (!reads_target_) answer["replaced"] = nullptr;
-    std::vector<Part>& parts = image.parts;
+    std::vector<Part> parts = image.parts;
     for (Part& part : parts) HANSA_CO_RETURN_IF_ERROR(co_await settle_tag(part));
     // The tag comes after the attachments, so that no client finds the image without its signatures.
     if (root.tag && !parts.back().is_attachment) parts.pop_back();
     if (root.tag) parts.push_back(root);
-    for (const Part& part : parts) HANSA_CO_RETURN_IF_ERROR(co_await check(part));
+    HANSA_CO_RETURN_IF_ERROR(co_await check_all(parts));
+    std::erase_if(image.parts, std::bind_front(&Copy::is_skipped, this));
+    Json answer = describe_copy(request_, root, image, skipped_);
+    if (!reads_target_) answer["replaced"] = nullptr;
     if (request_.dry_run) co_return answer;
     if (root.replaces) HANSA_CO_RETURN_IF_ERROR(require_replace(root));
     for (const Part& part : parts) HANSA_CO_RETURN_IF_ERROR(co_await push(part));
@@ -253,6 +259,24 @@ class Copy {
     co_return co_await check_mounts(part);
   }
 
+  bool is_skipped(const Part& part) const { return part.is_attachment && skipped_.types.contains(part.digest); }
+
+  // Removes the attachments that are skipped, and their referrers.
+  io::Task<Result<void>> check_all(std::vector<Part>& parts) {
+    for (const Part& part : parts) {
+      const oci::Manifest& manifest = *part.manifest;
+      if (part.is_attachment && manifest.subject && skipped_.types.contains(manifest.subject->digest)) {
+        skipped_.types.emplace(part.digest, manifest.artifact_type);
+        continue;
+      }
+      Result<void> checked = co_await check(part);
+      if (!checked && part.is_attachment) checked = skipped_.add(part.digest, manifest.artifact_type, checked.error());
+      HANSA_CO_RETURN_IF_ERROR(std::move(checked));
+    }
+    std::erase_if(parts, std::bind_front(&Copy::is_skipped, this));
+    co_return {};
+  }
+
   io::Task<Result<void>> link(const oci::Digest& blob) {
     if (request_.source == target_ || linked_.contains(blob)) co_return {};
     HANSA_CO_TRY(const auth::Access who, co_await agent_.access_for("POST", blob.text()));
@@ -296,6 +320,7 @@ class Copy {
   const CopyRequest& request_;
   const oci::RepositoryName& target_;
   bool reads_target_ = false;
+  SkippedAttachments skipped_{.are_allowed = request_.skip_refused};
   std::set<oci::Digest> linked_;                    // The blobs that the target is known to have.
   std::map<oci::Digest, std::string> new_configs_;  // Those of the merged lists.
   std::size_t merged_bytes_ = 0;

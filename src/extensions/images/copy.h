@@ -15,7 +15,8 @@ struct CopyRequest {
   oci::Reference reference;
   oci::RepositoryName target;  // May be the source.
   std::optional<oci::Tag> tag = {};
-  bool replace = false;  // The tag, or cosign's tag of a bill of materials, may lose another manifest.
+  bool replace = false;       // The tag, or cosign's tag of a bill of materials, may lose another manifest.
+  bool skip_refused = false;  // The copy omits the attachments that a rule refuses.
   bool dry_run = false;
 };
 

@@ -31,6 +31,7 @@ api::JsonAnswer post_copy(Ports ports, api::AdminCall& call) {
                       .target = call.body.optional<oci::RepositoryName>("toRepository").value_or(source),
                       .tag = call.body.optional<oci::Tag>("tag"),
                       .replace = call.body.flag("replace"),
+                      .skip_refused = call.body.flag("skipRefused"),
                       .dry_run = call.body.flag("dryRun")};
   if (request.target == source) call.body.require("tag");
   HANSA_CO_RETURN_IF_ERROR(call.finish());

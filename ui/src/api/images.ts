@@ -7,6 +7,7 @@ export interface CopyRequest {
   reference: string;
   toRepository?: string;
   tag?: string;
+  skipRefused?: boolean;
 }
 
 export interface CopyResult {
@@ -19,6 +20,8 @@ export interface CopyResult {
   attachments: number;
   /** The platforms that the source lacks. */
   missing: number;
+  /** The attachments that a rule refuses, and that the copy lacks. */
+  skipped: { digest: string; artifactType: string }[];
   bytes: number;
 }
 

@@ -58,6 +58,10 @@ void print_image_copy(const Json& copy, bool promotes) {
                          replaced.empty() ? "" : " instead of " + replaced));
   if (const std::uint64_t missing = json_number(copy, "missing"))
     print_line(fmt::format("warning: the source lacks {} of the manifests that the index lists", missing));
+  for (const Json& one : json_member(copy, "skipped")) {
+    print_line(fmt::format("warning: without the refused attachment {} {}", json_string(one, "digest"),
+                           json_string(one, "artifactType")));
+  }
 }
 
 Result<void> copy_named_image(bool promotes, Call& call) {
@@ -185,6 +189,7 @@ void add_images_commands(Commands& commands) {
       .anywhere(std::bind_front(copy_named_image, false));
   command.verb("promote", "Copy an image with its platforms and attachments to another repository")
       .with({image, argument("TARGET", "REPOSITORY, or REPOSITORY:TAG for another tag")})
+      .with({flag("--skip-refused", "Leave out the attachments that a rule refuses").field("skipRefused")})
       .with(copying)
       .anywhere(std::bind_front(copy_named_image, true));
   command.verb("delete", "Delete an image with its tags, platforms and attachments", {image, confirm})

@@ -26,6 +26,7 @@ export function CopyDialog({ image, promotes, onClose }: Props) {
       reference: image.digest,
       toRepository: promotes ? textIn(fields, 'toRepository') : undefined,
       tag: textIn(fields, 'tag') || undefined,
+      skipRefused: fields.has('skipRefused'),
     };
     // The form or the target may have changed since the last preview.
     const preview = await copyImage({ ...request, dryRun: true });
@@ -61,6 +62,11 @@ export function CopyDialog({ image, promotes, onClose }: Props) {
       <Field name="tag" label="Tag" hint={promotes && 'Without a tag, it can be pulled only by its digest.'}>
         <input {...verbatim} required={!promotes} defaultValue={promotes ? image.tag : ''} />
       </Field>
+      {promotes && (
+        <Field name="skipRefused" label="Skip refused attachments">
+          <input type="checkbox" />
+        </Field>
+      )}
       {shown && promotes && (
         <p role="status">
           This copies {counted(shown.manifests, 'manifest')} and {counted(shown.attachments, 'attachment')} of{' '}
@@ -70,6 +76,11 @@ export function CopyDialog({ image, promotes, onClose }: Props) {
       {shown && shown.missing > 0 && (
         <Notice tone="warn">The image lacks {counted(shown.missing, 'platform')}, and so will its copy.</Notice>
       )}
+      {shown?.skipped.map(({ digest, artifactType }) => (
+        <Notice key={digest} tone="warn">
+          The copy will lack the refused attachment <code>{shortDigest(digest)}</code> {artifactType}
+        </Notice>
+      ))}
       {shown?.replaced && (
         <Notice tone="warn">
           {nameOf(shown)} exists. It would move from <code>{shortDigest(shown.replaced)}</code> to{' '}
