@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/oci/name.h"
 #include "base/strings.h"
 
 namespace hansa::oci {
@@ -200,6 +201,18 @@ bool glob_matches(const std::vector<Component>& pattern, const std::vector<std::
   return reach[parts.size()];
 }
 
+// Returns text that the component matches. It prefers letters and digits, which are valid anywhere in a name.
+std::string example_of(const Component& component) {
+  constexpr std::string_view characters = "abcdefghijklmnopqrstuvwxyz0123456789-_.";
+  std::string text = component.any_depth ? "a" : "";
+  for (const Token& token : component.tokens) {
+    const auto fits = [&token](char c) { return token.kind == Token::Kind::star || glob_matches(token, c); };
+    const auto found = std::ranges::find_if(characters, fits);
+    text += found != characters.end() ? *found : '?';
+  }
+  return text;
+}
+
 }  // namespace
 
 Result<Glob> Glob::compile(std::string_view pattern) {
@@ -218,6 +231,19 @@ Result<Glob> Glob::compile(std::string_view pattern) {
     glob.alternatives_.push_back(std::move(alternative));
   }
   return glob;
+}
+
+Result<void> Glob::require_matchable() const {
+  for (const Pattern& alternative : alternatives_) {
+    if (std::ranges::all_of(alternative,
+                            [](const Component& one) { return RepositoryName::parse(example_of(one)).has_value(); }))
+      continue;
+    return make_error(ErrorCode::invalid, Subject::config,
+                      fmt::format("{}\"{}\" can match no repository, because a name has only lower-case letters and "
+                                  "digits with . _ - or / between them; write one glob such as \"app-*\" per entry",
+                                  alternatives_.size() > 1 ? "an alternative of " : "", text_));
+  }
+  return {};
 }
 
 bool Glob::matches(std::string_view name) const {

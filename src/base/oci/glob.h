@@ -28,6 +28,8 @@ class Glob {
   // Fails with invalid(config) on an unterminated bracket, brace or escape, an empty class, or an exceeded limit.
   static Result<Glob> compile(std::string_view pattern);
   bool matches(std::string_view name) const;
+  // Fails with invalid(config) if no repository name can match the pattern, or one of its alternatives.
+  Result<void> require_matchable() const;
   const std::string& text() const { return text_; }
 
   struct Token {

@@ -1,4 +1,6 @@
 // Reads http.accessControl.
+#include "base/oci/glob.h"
+#include "base/strings.h"
 #include "host/config/auth.h"
 #include "registry/auth/conditions.h"
 #include "registry/auth/policy.h"
@@ -55,6 +57,7 @@ auth::RepositoryPolicy read_repository(const std::string& pattern, const Keys& i
   in.bind(out.anonymous_actions, "anonymousPolicy", "", "Actions allowed to unauthenticated clients", to_actions,
           Type::texts);
   if (const auto valid = auth::check_repository_pattern(pattern); !valid) in.error(valid.error().message);
+  warn_if_unmatchable(in, oci::Glob::compile(strings::replace_all(pattern, "${username}", "*")));
   return out;
 }
 

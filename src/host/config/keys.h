@@ -211,12 +211,20 @@ struct ToBytes {
   std::uint64_t operator()(const Setting& key) const;
 };
 
+// Warns if a glob or a regular expression can match nothing. An invalid one is left to its reader.
+template <class Pattern>
+void warn_if_unmatchable(const Setting& key, const Result<Pattern>& pattern) {
+  if (!pattern) return;
+  if (const auto matchable = pattern->require_matchable(); !matchable) key.warn(matchable.error().message);
+}
+
 // Compiles a list of globs or regular expressions, and omits those that it reports as invalid.
 template <class Pattern>
 std::vector<Pattern> to_patterns(const Setting& key) {
   std::vector<Pattern> patterns;
   for (const std::string& text : key.texts()) {
     if (auto pattern = Pattern::compile(text)) {
+      warn_if_unmatchable(key, pattern);
       patterns.push_back(*std::move(pattern));
     } else {
       key.error(pattern.error().message);

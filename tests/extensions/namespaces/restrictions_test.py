@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import json
 import pathlib
+import re
 import tempfile
 import threading
 
@@ -210,6 +211,42 @@ class OneNode(ht.TestCase):
                 for ran in (applied, ht.run(ht.BINARY, 'verify', checked)):
                     self.assertEqual('has no effect' in ran.stdout + ran.stderr, bool(field))
                     self.assertIn(field or '', ran.stdout + ran.stderr)
+
+    def test_a_pattern_that_can_match_nothing_is_refused(self):
+        self.start()
+        globs = (['a,b', 'A b', 'app:1', 'team/a,team/b', 'app/', '/app', '^app$', '.*', 'a//b', '[A-Z]*', '*-'],
+                 ['.', '**', 'a*-*', 'a/**/b', '[!a]?', 'a[._]b', 'a__b'])
+        tags = (['v1,v2', 'v1 v2', '^app:v', '/^v/', '^$', '$v', 'v^', '^-rc', r'^v\d+\+b', '(a,|b;)c', r'a\sb', '[,;]+', 'é', '{a,b}'],
+                [r'^v\d{1,3}(\+.*)?$', 'a,|b', '-rc$', '(?i)^V', '^(?P<n>v)[],[:digit:]]', 'a,*?b', 'a,{0,2}', r'\x41\pL\101', r'\Qv.\E',
+                 r'(^|-)rc\b', '^[^,]+$'])
+        for (impossible, possible), fields_with in [
+                (globs, lambda one: {'rules': [{'repositories': [one], 'immutableTags': ['.*']}]}),
+                (globs, lambda one: {'retention': [{'repositories': [one]}]}),
+                (tags, lambda one: {'rules': [{'immutableTags': [one]}]}),
+                (tags, lambda one: {'rules': [{'immutableTags': ['.*'], 'mutableTags': [one]}]}),
+                ((['.*', '^v'], ['^v0']), lambda one: {'rules': [{'immutableTags': ['^v'], 'mutableTags': [one]}]}),
+                (tags, lambda one: {'retention': [{'keepTags': [{'patterns': [one]}]}]})]:
+            for pattern in impossible + possible:
+                response = change(self.url, 'team', ROOT, **fields_with(pattern))
+                self.assertEqual((response.status, b'can match no' in response.body),
+                                 (400, True) if pattern in impossible else (200, False), (pattern, response.body))
+
+    def test_verify_warns_about_each_pattern_of_the_file_that_can_match_nothing(self):
+        readers = {'anonymousPolicy': ['read']}
+        file = self.directory / 'checked.json'
+        file.write_text(json.dumps({
+            'http': {'address': '127.0.0.1', 'port': '5000',
+                     'accessControl': {'repositories': {'a,1': readers, 'home/${username}/**': readers}}},
+            'storage': {'rootDirectory': str(self.directory),
+                        'retention': {'policies': [{'repositories': ['{a, 2}'], 'keepTags': [{'patterns': ['a,3']}]}]}},
+            'extensions': {
+                'policy': {'rules': [{'repositories': ['a,4'], 'immutableTags': ['a,5']}]},
+                'sync': {'registries': [{'urls': ['https://a.example'], 'pollInterval': '1h',
+                                         'content': [{'prefix': 'a,6', 'tags': {'regex': 'a,7'}}, {'prefix': '/good/**'}]}]},
+                'pushMirrors': {'registries': [{'name': 'b', 'url': 'https://b.example',
+                                                'content': [{'prefix': 'a,8', 'tags': {'excludeRegex': 'a,9'}}]}]}}}))
+        verified = ht.run(ht.BINARY, 'verify', file)
+        self.assertCountEqual(re.findall(r'(.)}?" can match no', verified.stdout + verified.stderr), '123456789')
 
     def test_collision_detection_of_the_file_holds_in_a_namespace(self):
         self.start(http={'accessControl': {'repositories': {'**': {'defaultPolicy': ['read', 'detectManifestCollision']}}}})

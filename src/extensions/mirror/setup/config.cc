@@ -8,8 +8,10 @@
 #include <optional>
 #include <utility>
 
+#include "base/strings.h"
 #include "extensions/mirror/content_rules.h"
 #include "net/upstream/remote/remote_client.h"
+#include "registry/maintenance/retention/retention.h"
 
 namespace hansa::config {
 namespace {
@@ -96,6 +98,7 @@ void read_content(const Keys& in, bool polls, mirror::ContentSettings& out) {
             {.min = 0});
   in.bind_optional(out.platforms, "platforms", "", "Replaces the upstream's platforms for this entry")
       .unused_if(!polls, only_periodic);
+  warn_about_unmatchable_content(in, out);
 }
 
 // Reads what is mirrored, and whether on demand or periodically.
@@ -210,6 +213,15 @@ Setting read_registry_credentials(const Keys& in, upstream::Settings& out) {
   read_oauth2(oauth2.when(uses_oauth2), out.oauth2);
   return in.bind(out.cert_dir, "certDir", "",
                  "Directory with CAs in *.crt, and a client certificate in NAME.cert and NAME.key");
+}
+
+void warn_about_unmatchable_content(const Keys& in, const mirror::ContentSettings& content) {
+  const std::string_view prefix = strings::trim(content.prefix, "/");
+  in.warn_if(prefix.empty(), "has no prefix, so it can match no repository; \"**\" selects all");
+  warn_if_unmatchable(in, oci::Glob::compile(prefix));
+  for (const auto& expression : {content.tag_regex, content.tag_exclude_regex}) {
+    if (expression) warn_if_unmatchable(in, maintenance::TagPattern::compile(*expression));
+  }
 }
 
 std::string shared_content_settings(const mirror::ContentSettings& content) {

@@ -35,6 +35,9 @@ std::string shared_sync_settings(const Sync& sync);
 // Reads the keys of a registry that push mirrors have too: the credential helper and certDir. Returns the latter.
 Setting read_registry_credentials(const Keys& in, upstream::Settings& out);
 
+// Warns about the patterns of one entry of `content` that can match nothing.
+void warn_about_unmatchable_content(const Keys& in, const mirror::ContentSettings& content);
+
 // Returns the part of shared_sync_settings() for one entry of `content`.
 std::string shared_content_settings(const mirror::ContentSettings& content);
 

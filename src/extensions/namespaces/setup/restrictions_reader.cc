@@ -90,7 +90,9 @@ class PatternRewriter {
     // Braces are refused, because one short pattern with them can stand for hundreds.
     if (pattern.contains('{')) problems_.error(at, "must not have braces; list each alternative");
     const std::string prefix = std::string(name_) + "/";
-    if (pattern.starts_with(prefix)) {
+    // A pattern that can match nothing gets its own objection, which the advice below would hide.
+    const auto glob = oci::Glob::compile(pattern);
+    if (pattern.starts_with(prefix) && glob && glob->require_matchable()) {
       problems_.error(at, fmt::format("is relative to the namespace; write \"{}\"", pattern.substr(prefix.size())));
     }
     if (pattern.empty() || pattern == name_) {

@@ -26,13 +26,25 @@ std::vector<Pattern> to_rule_patterns(const Setting& key) {
   return to_patterns<Pattern>(key);
 }
 
+bool names_all_tags(const maintenance::TagPattern& pattern) {
+  constexpr std::string_view deliberate[] = {".*", "^.*", ".*$", "^.*$"};
+  return std::ranges::count(deliberate, std::string_view(pattern.text())) > 0;
+}
+
 // A pattern such as "v*" is meant as a glob, but it finds the empty string in every tag.
 bool matches_all_tags_by_mistake(const maintenance::TagPattern& pattern) {
   // An anchored pattern such as "^[0-9]*$" matches the empty string too, but not this.
   constexpr std::string_view all_tag_characters = "_.-0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-  constexpr std::string_view deliberate[] = {".*", "^.*", ".*$", "^.*$"};
-  return pattern.matches("") && pattern.matches(all_tag_characters) &&
-         std::ranges::count(deliberate, std::string_view(pattern.text())) == 0;
+  return pattern.matches("") && pattern.matches(all_tag_characters) && !names_all_tags(pattern);
+}
+
+// Returns true if the exceptions certainly leave no tag immutable.
+bool excepts_all_tags(const policy::Rule& rule) {
+  const auto is_repeated = [&rule](const maintenance::TagPattern& pattern) {
+    return std::ranges::count(rule.mutable_tags, pattern.text(), &maintenance::TagPattern::text) > 0;
+  };
+  return !rule.immutable_tags.empty() && (std::ranges::any_of(rule.mutable_tags, names_all_tags) ||
+                                          std::ranges::all_of(rule.immutable_tags, is_repeated));
 }
 
 std::vector<maintenance::TagPattern> to_rule_tags(const Setting& key) {
@@ -176,6 +188,7 @@ policy::Rule read_policy_rule(const Keys& in, PolicyEvidence evidence) {
   options_of(in, "immutableTags", !out.immutable_tags.empty())
       .bind(out.mutable_tags, "mutableTags", "", "Regular expressions of exceptions to immutableTags", to_rule_tags,
             Type::texts);
+  in.warn_if(excepts_all_tags(out), "can match no tag, because mutableTags covers immutableTags; narrow mutableTags");
   const Setting signature = in.bind(out.require_signature, "requireSignature", "false",
                                     "Refuse pulls of manifests without a trusted signature");
   if (out.require_signature && !evidence.signatures) signature.error("needs extensions.trust with cosign or notation");

@@ -48,6 +48,7 @@ void read_pushed_content(const Keys& in, mirror::ContentSettings& out) {
   tags.bind_optional(out.tag_exclude_regex, "excludeRegex", "", "Regular expression for the tags to skip");
   tags.bind_optional(out.semver, "semver", "false", "Replicate only the tags that are semantic versions");
   if (out.semver == false) out.semver.reset();  // Members compare this, so the default has one form.
+  warn_about_unmatchable_content(in, out);
 }
 
 void read_sharing(const Keys& in, push_mirror::RuleSettings& out) {

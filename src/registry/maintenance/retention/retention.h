@@ -48,6 +48,8 @@ class TagPattern {
   // Fails with ErrorCode::invalid if `text` is not a valid expression or is longer than `max_tag_pattern`.
   static Result<TagPattern> compile(std::string_view text);
   bool matches(std::string_view tag) const;
+  // Fails with ErrorCode::invalid if the characters or anchors of the expression certainly exclude every tag.
+  Result<void> require_matchable() const;
   const std::string& text() const { return text_; }
 
  private:
