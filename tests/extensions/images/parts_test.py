@@ -11,6 +11,7 @@ import policy_testing as pt
 import push_mirror_testing as pm
 import recorded_pushes as rp
 import trust_testing as tt
+import upstreams
 
 RELEASE, REBUILD = rp.load('buildkit-release'), rp.load('buildkit-rebuild')
 ATTESTATIONS = RELEASE.attestations + REBUILD.attestations
@@ -153,6 +154,13 @@ class Attestations(WithTeam):
             ht.wait_for(lambda: pm.value(target, 'app', tag), 60, 'the tag')
             self.assertEqual(pm.settle(source.config_file), {})
             self.assertEqual(referrers(target, 'app'), {*RELEASE.attestations})
+
+    def test_a_push_mirror_adds_none_to_the_referrers_tag_of_a_target(self):
+        target = self.enterContext(upstreams.DockerRegistry(self.directory / 'target'))
+        source = self.server(config=pm.config(pm.rule(pm.url_of(target), content=[{'prefix': '**', 'tags': {'regex': '^v'}}])))
+        RELEASE.replay(source, 'app', 'v1')
+        ht.wait_for(lambda: pm.value(target, 'app', 'v1'), 60, 'the tag')
+        self.assertEqual([pm.value(target, 'app', one) for one in (REFERRERS_TAG, *RELEASE.attestations)], [None, *RELEASE.attestations])
 
     def test_sync_copies_only_those_of_the_selected_tags(self):
         upstream = self.server('upstream')
