@@ -259,7 +259,10 @@ io::Task<Result<bool>> BlobService::mount_from(const auth::Access& who, const oc
     catalog::Mount change{.repository = repository, .from = source, .digest = digest};
     catalog::Planner plan = [change](const catalog::Planning& planning) { return plan_mount(planning, change); };
     auto mounted = co_await deps_.catalog.submit(fenced(std::move(plan), repository, allowed_by(who, repository)));
-    if (mounted) co_return true;
+    if (mounted) {
+      deps_.pushes.note_arrival(repository);
+      co_return true;
+    }
     if (mounted.error().code != ErrorCode::not_found) co_return mounted.error();
   }
   co_return false;

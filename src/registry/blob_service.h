@@ -6,6 +6,7 @@
 
 #include "base/io/random.h"
 #include "base/key_ring.h"
+#include "catalog/running_pushes.h"
 #include "registry/consistent_reader.h"
 #include "registry/deleter.h"
 #include "registry/hooks.h"
@@ -21,6 +22,7 @@ class BlobService {
     BlobPlane& plane;
     ConsistentReader& reader;
     Deleter& deleter;
+    catalog::RunningPushes& pushes;
     io::Random& random;
     Logger& log;
     const Hooks* hooks = nullptr;

@@ -79,6 +79,7 @@ class RegistryFacade final : public RegistryService {
         reader_(catalog, options.max_staleness),
         loader_(plane, options.manifest_cache),
         deleter_(catalog, plane, loader_, log),
+        pushes_(catalog),
         peer_lookup_(cluster ? std::make_unique<PeerManifestLookup>(catalog, reader_, cluster->peers, cluster->members)
                              : nullptr),
         manifests_({.catalog = catalog,
@@ -94,6 +95,7 @@ class RegistryFacade final : public RegistryService {
                 .plane = plane,
                 .reader = reader_,
                 .deleter = deleter_,
+                .pushes = pushes_,
                 .random = random,
                 .log = log,
                 .hooks = options.hooks,
@@ -104,6 +106,7 @@ class RegistryFacade final : public RegistryService {
                    .plane = plane,
                    .relaying = traits_.relaying,
                    .space = space_,
+                   .pushes = pushes_,
                    .hooks = options.hooks,
                    .random = random,
                    .log = log},
@@ -194,6 +197,7 @@ class RegistryFacade final : public RegistryService {
   }
 
   io::Task<Result<std::size_t>> expire_uploads() override { return sessions_.expire(); }
+  io::Task<Result<void>> commit_running_pushes() override { return pushes_.commit(); }
   io::Task<Result<void>> reclaim_uploads(bool disk_is_short) override { return space_.reclaim(disk_is_short); }
   io::Task<void> await_uploads(io::Duration limit) override {
     return sessions_.await_none_open(traits_.staging_survives_restart ? io::Duration::zero() : limit);
@@ -220,6 +224,7 @@ class RegistryFacade final : public RegistryService {
   ConsistentReader reader_;
   ManifestLoader loader_;
   Deleter deleter_;
+  catalog::RunningPushes pushes_;
   std::unique_ptr<PeerManifestLookup> peer_lookup_;  // Null without other nodes.
   ManifestService manifests_;
   BlobService blobs_;

@@ -68,6 +68,8 @@ class RegistryService : public Registry {
  public:
   // Discards idle upload sessions and returns their number.
   virtual io::Task<Result<std::size_t>> expire_uploads() = 0;
+  // Records in which repositories bytes or blobs have arrived. Call it once per GC tick, from one task.
+  virtual io::Task<Result<void>> commit_running_pushes() = 0;
   // Discards abandoned uploads early if `disk_is_short`, or if an upload has lately been refused for lack of space.
   // Call it before the first request and then every few seconds, from one task. It needs no commit.
   virtual io::Task<Result<void>> reclaim_uploads(bool disk_is_short) = 0;

@@ -37,6 +37,9 @@ class UploadHook {
   // Called on any executor, before a body with a declared length, every few MiB of any body, and at its end. An error
   // refuses the request, and ErrorCode::too_large also ends the upload.
   virtual io::Task<Result<void>> before_growth(UploadGrowth growth) = 0;
+  // Returns true if content without a tag leaves too little of a quota for the pushes to this repository. It may be
+  // called from any thread, and blocks for a short read.
+  virtual Result<bool> is_quota_short(const oci::RepositoryName&) const { return false; }
 };
 
 }  // namespace hansa::registry

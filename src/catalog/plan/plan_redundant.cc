@@ -28,6 +28,15 @@ Result<void> add_covered_link(Snapshot& view, const oci::RepositoryName& name, c
   return {};
 }
 
+Result<void> add_ended_push(Snapshot& view, const oci::RepositoryName& /*name*/, const std::string& key,
+                            const SweepAge& grace, meta::Commit& commit) {
+  HANSA_TRY(const auto push, find_stored<RunningPushRecord>(view, key));
+  if (!push) return {};
+  HANSA_TRY(const bool has_ended, view.is_aged(push->record.last_arrival, grace));
+  if (has_ended) erase_record(commit, key, push->mod);
+  return {};
+}
+
 // Returns true if the repository has content, or any record of content that has gone or is arriving.
 Result<bool> has_content_records(Snapshot& view, const oci::RepositoryName& name) {
   HANSA_TRY(const auto state, view.repository_state(name));
@@ -72,6 +81,7 @@ constexpr std::size_t empty_repositories_per_commit = 25;  // Each takes four co
 // The prefixes are stored names.
 constexpr RedundantKind all_redundant_kinds[] = {
     {"link/", max_sweep_records, add_covered_link},
+    {"pushing/", max_sweep_records, add_ended_push},
     {"repo/", empty_repositories_per_commit, add_empty_repository},
     {"stats/", empty_repositories_per_commit, add_empty_repository},  // Pull counts can arrive after the removal.
 };

@@ -261,6 +261,16 @@ Result<Revision> Reachability::last_parent_removal(const oci::RepositoryName& na
   return unsigned_of(removed);
 }
 
+Result<Revision> Reachability::last_release(const oci::RepositoryName& name, const oci::Digest& digest) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  HANSA_TRY(const Snapshot::Id id, view_.digest_id(digest));
+  // RetentionLoss::own will not do, because a rebuilt view assumes that every manifest has just lost a tag.
+  HANSA_TRY(const Snapshot::Id tag,
+            view_.lookup("SELECT tag_lost FROM catalog_holder WHERE digest=?1 AND repo=?2", id, repo));
+  HANSA_TRY(const Snapshot::RetentionLoss loss, view_.retention_loss(repo, id));
+  return std::max({unsigned_of(tag), loss.parent, loss.subject});
+}
+
 Result<bool> Reachability::tag_keeps_manifest(const oci::RepositoryName& name, const oci::Digest& digest) {
   return tag_keeps(name, digest, false);
 }

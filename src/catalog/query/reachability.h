@@ -48,6 +48,10 @@ class Reachability {
   // tombstone.
   Result<Revision> last_parent_removal(const oci::RepositoryName& name, const oci::Digest& digest);
 
+  // Returns the revision at which the manifest or blob last lost a tag, a parent or its subject, or 0. A rebuilt view
+  // does not know of the tags that were lost before.
+  Result<Revision> last_release(const oci::RepositoryName& name, const oci::Digest& digest);
+
   // Return true if a tag keeps the manifest or blob, directly or through manifests and subjects. It then gets a full
   // grace period when that ends (H6). The search is bounded, so the result may be false although there is such a tag.
   Result<bool> tag_keeps_manifest(const oci::RepositoryName& name, const oci::Digest& digest);

@@ -218,6 +218,7 @@ class Snapshot final : public meta::Snapshot {
   // Return the age of `mod` and the current time on the GC clock, in milliseconds.
   Result<std::int64_t> measured_age(Revision mod);
   Result<std::int64_t> measured_now();
+  Result<bool> is_aged(Revision mod, const SweepAge& wanted);
 
   // Repository contents.
   Result<std::optional<RepositoryState>> repository_state(const oci::RepositoryName& name);
@@ -325,7 +326,6 @@ class Snapshot final : public meta::Snapshot {
   // Runs a query with up to two parameters and returns the first column of the first row, or 0 if there is none.
   Result<Id> lookup(std::string_view sql, Id a, Id b = 0);
   Result<const Stored<TickRecord>*> gc_clock();  // Fails with ErrorCode::unavailable before bootstrap.
-  Result<bool> is_aged(Revision mod, const SweepAge& wanted);
   // The revisions at which a manifest was last written or untagged, lost its newest parent, and lost its subject.
   struct RetentionLoss {
     Revision own = 0;

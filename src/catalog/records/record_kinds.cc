@@ -25,6 +25,7 @@ constexpr RecordKind record_kinds[] = {
     {"folded/", InBackup::omitted, LeaseScope::none},
     // Conflict keys and work in progress.
     {"in/", InBackup::omitted, LeaseScope::none, KeyKind::push_guard},
+    {"pushing/", InBackup::omitted, LeaseScope::none},
     {"quota/", InBackup::omitted, LeaseScope::none},
     {"task/", InBackup::omitted, LeaseScope::none},
     {"restore", InBackup::omitted, LeaseScope::key},

@@ -57,6 +57,9 @@ std::string pulls(std::string_view id, std::string_view batch) {
 std::string folded(std::string_view id) {
   return std::string("folded/").append(id);
 }
+std::string running_push(const oci::RepositoryName& name) {
+  return "pushing/" + name.text();
+}
 std::string stats(const oci::RepositoryName& name) {
   return "stats/" + name.text();
 }

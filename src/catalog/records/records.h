@@ -52,6 +52,7 @@ std::string alive(std::string_view id);
 std::string watermark(std::string_view id);
 std::string pulls(std::string_view id, std::string_view batch);
 std::string folded(std::string_view id);
+std::string running_push(const oci::RepositoryName& name);
 std::string stats(const oci::RepositoryName& name);
 std::string task(std::string_view name);
 }  // namespace keys
@@ -94,6 +95,12 @@ struct RepositoryRecord : RecordBase {
   static const Codec<RepositoryRecord> codec;
   std::int64_t created_ms = 0;
   std::string settings;  // A JSON object that the catalog does not interpret; may be empty.
+};
+
+// Says that a push may still be going on in a repository (catalog/running_pushes.h).
+struct RunningPushRecord : RecordBase {
+  static const Codec<RunningPushRecord> codec;
+  Revision last_arrival = 0;  // A revision of the GC tick in which bytes or a blob last arrived.
 };
 
 // The role of a descriptor in a manifest. A `child` and a `foreign` blob need not exist in the registry.

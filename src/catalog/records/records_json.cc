@@ -18,6 +18,12 @@ void for_fields(Is<RepositoryRecord> auto& record, auto field) {
 
 constinit const Codec<RepositoryRecord> RepositoryRecord::codec = json::codec<RepositoryRecord>("repository");
 
+void for_fields(Is<RunningPushRecord> auto& record, auto field) {
+  field("lastArrival", record.last_arrival);
+}
+
+constinit const Codec<RunningPushRecord> RunningPushRecord::codec = json::codec<RunningPushRecord>("running push");
+
 auto for_items(Is<ReferenceItem> auto& item) {
   return std::tie(item.kind, item.descriptor.digest, item.descriptor.size, item.descriptor.media_type);
 }

@@ -349,8 +349,8 @@ Result<void> Applier::tag(const meta::Change& change, std::int64_t repository, s
 Result<void> Applier::tag_lost(std::int64_t repository, std::int64_t digest, Revision tag_mod) {
   HANSA_RETURN_IF_ERROR(usage_.note_parent(repository, digest));
   maybe_free_.insert(digest);
-  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET lost=?4 WHERE digest=?1 AND repo=?2 AND "
-                                             "manifest_create>0 AND manifest_create<=?3"));
+  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET lost=?4, tag_lost=?4 WHERE digest=?1 AND "
+                                             "repo=?2 AND manifest_create>0 AND manifest_create<=?3"));
   update.bind(1, digest).bind(2, repository).bind(3, signed_of(tag_mod)).bind(4, signed_of(revision_));
   return update.run();
 }

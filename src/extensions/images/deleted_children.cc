@@ -14,12 +14,14 @@ Result<void> require_no_deleted_child(catalog::Snapshot& view, const registry::M
     HANSA_TRY(const catalog::Revision present, view.mod_of(catalog::keys::manifest(name, child.digest)));
     if (present != 0) continue;
     HANSA_TRY(const auto deleted, view.tombstone(name, child.digest));
-    if (!deleted || deleted->record.swept || !deleted->record.manifest.upstream.empty()) continue;
+    if (!deleted || !deleted->record.manifest.upstream.empty()) continue;
     HANSA_TRY(const std::uint64_t age, view.age(deleted->record.deleted_at(deleted->mod)));
-    if (age >= catalog::sweep_age) continue;
+    if (!deleted->record.swept && age >= catalog::sweep_age) continue;
     return make_error(ErrorCode::missing_reference, Subject::manifest,
-                      "the index lists " + child.digest.text() + ", which has just been deleted from repository " +
-                          name.text() + "; push the whole image again")
+                      "the index lists " + child.digest.text() +
+                          (deleted->record.swept ? ", which garbage collection has removed"
+                                                 : ", which has just been deleted") +
+                          " from repository " + name.text() + "; push the whole image again")
         .with_details({{"digest", child.digest.text()}});
   }
   return {};

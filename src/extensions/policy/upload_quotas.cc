@@ -16,10 +16,19 @@ using registry::SpacePart;
 
 constexpr std::uint64_t max_effective_quota = std::uint64_t{1} << 59U;  // Its multiples do not overflow.
 
+// Returns the largest blob that a repository accepts. Its unfinished pushes may take twice as much.
+std::uint64_t largest_blob(std::uint64_t quota) {
+  return std::clamp(quota, min_upload_allowance, max_effective_quota);
+}
+
+bool exceeds_free_space(std::uint64_t part, std::uint64_t others, std::uint64_t limit) {
+  return part > (limit - std::min(limit, others)) / 2;
+}
+
 Result<void> check_repository_upload(catalog::Snapshot& view, const registry::UploadGrowth& growth,
                                      std::uint64_t quota) {
   const std::string& name = growth.repository.text();
-  const std::uint64_t largest = std::clamp(quota, min_upload_allowance, max_effective_quota);
+  const std::uint64_t largest = largest_blob(quota);
   const std::uint64_t limit = 2 * largest;
   if (growth.digest && growth.others_in_repository <= limit) {
     HANSA_TRY(const auto present, view.blob(growth.repository, *growth.digest));
@@ -119,6 +128,28 @@ Result<void> check_upload(const registry::SpaceAccount& account, std::uint64_t q
                            "administrator runs `hansa namespaces update {} --quota {}MiB`",
                            account.name, sufficient_mib),
                {SpacePart::waiting}, waiting_limit(quota));
+}
+
+bool is_namespace_short(const catalog::Space& space, std::uint64_t quota) {
+  return exceeds_free_space(space.untagged, space.tagged, quota) ||
+         exceeds_free_space(space.unattached, space.images(), upload_limit(quota)) ||
+         exceeds_free_space(space.waiting, 0, waiting_limit(quota));
+}
+
+bool is_repository_short(const catalog::Space& space, std::uint64_t quota) {
+  return exceeds_free_space(space.untagged, space.tagged, pushed_limit(quota)) ||
+         space.unattached > largest_blob(quota);
+}
+
+Result<bool> UploadQuotas::is_quota_short(const oci::RepositoryName& repository) const {
+  HANSA_TRY(const RepositorySettings settings, settings_.of(repository));
+  const std::uint64_t of_repository = settings.file->max_bytes_of(repository);
+  const std::uint64_t of_namespace = settings.of_namespace ? settings.of_namespace->max_namespace_bytes : 0;
+  HANSA_TRY(auto view, catalog_.snapshot());
+  HANSA_TRY(const catalog::Space own, catalog::Usage(view).space_in(repository));
+  HANSA_TRY(const catalog::Space all, catalog::Usage(view).space_of(catalog::namespace_of(repository.text())));
+  return (of_repository != 0 && is_repository_short(own, of_repository)) ||
+         (of_namespace != 0 && is_namespace_short(all, of_namespace));
 }
 
 io::Task<Result<void>> UploadQuotas::before_growth(registry::UploadGrowth growth) {

@@ -33,10 +33,18 @@ std::uint64_t waiting_limit(std::uint64_t quota);  // For example, 10 GiB for a 
 Result<void> check_upload(const registry::SpaceAccount& account, std::uint64_t quota, std::uint64_t size,
                           const catalog::BlobUses& uses);
 
+// Returns true if the untagged images, the blobs without a manifest or the deleted content of a namespace take more
+// than remains free below their limit. For example, with a quota of 10 GiB and 4 GiB of tagged images, it is true for
+// more than 3 GiB of untagged images.
+bool is_namespace_short(const catalog::Space& space, std::uint64_t quota);
+// Does the same for a repository and maxRepoBytes.
+bool is_repository_short(const catalog::Space& space, std::uint64_t quota);
+
 class UploadQuotas final : public registry::UploadHook {
  public:
   UploadQuotas(const CurrentSettings& settings, catalog::Catalog& catalog) : settings_(settings), catalog_(catalog) {}
   io::Task<Result<void>> before_growth(registry::UploadGrowth growth) override;
+  Result<bool> is_quota_short(const oci::RepositoryName& repository) const override;
 
  private:
   Result<void> check(const registry::UploadGrowth& growth) const;

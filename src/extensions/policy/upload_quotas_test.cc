@@ -39,6 +39,16 @@ TEST(UploadQuotas, StoredContentNeedsNoSpaceButItsOpenUploadsAreBounded) {
   EXPECT_NE(upload_refusal({.tagged = 1}, 1, stored, 3 * test_quota), "");
 }
 
+TEST(UploadQuotas, AQuotaIsShortOnceLeftoversTakeMoreThanRemainsFree) {
+  for (const std::uint64_t more : {0U, 1U}) {
+    EXPECT_EQ(is_namespace_short({.tagged = 4 * GiB, .untagged = 3 * GiB + more}, 10 * GiB), more > 0);
+    EXPECT_EQ(is_namespace_short({.tagged = 4 * GiB, .unattached = 8 * GiB + more}, 10 * GiB), more > 0);
+    EXPECT_EQ(is_namespace_short({.tagged = 11 * GiB, .waiting = 50 * GiB + more}, 10 * GiB), more > 0);
+    EXPECT_EQ(is_repository_short({.tagged = 4 * GiB, .untagged = 48 * GiB + more}, 10 * GiB), more > 0);
+    EXPECT_EQ(is_repository_short({.unattached = 10 * GiB + more}, 10 * GiB), more > 0);
+  }
+}
+
 TEST(UploadQuotas, ALateForeignLayerMustFitTheQuotaItself) {
   const catalog::BlobUses awaited{.stored = 0, .by_use = {1}};
   EXPECT_EQ(upload_refusal({.tagged = test_quota - 1}, 1, awaited), "");

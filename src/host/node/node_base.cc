@@ -7,6 +7,7 @@
 #include "base/io/wait.h"
 #include "base/version.h"
 #include "catalog/plan/format_plan.h"
+#include "catalog/query/usage.h"
 #include "catalog/records/backup_records.h"
 #include "cluster/placement/placement_service.h"
 #include "cluster/status/status.h"
@@ -30,6 +31,26 @@ bool is_short_of_space(io::Disk& disk, const Options& options) {
   return space->available < std::min(min_free, cluster::effective_min_free(*space, 0));
 }
 
+// Returns true if this node's disk or another member's is full, or if the repository's content without a tag takes more
+// than remains free on one of them.
+Result<bool> is_disk_short_for(catalog::Snapshot& view, io::Disk& disk, const Options& options,
+                               const oci::RepositoryName& name) {
+  if (options.bucket) return false;
+  HANSA_TRY(const catalog::Space used, catalog::Usage(view).space_in(name));
+  const auto is_short = [&](io::DiskSpace space) {
+    return cluster::is_disk_full(space, options.cluster ? options.cluster->min_free_space : 0, true) ||
+           used.untagged + used.unattached + used.waiting > space.available;
+  };
+  HANSA_TRY(const auto members, view.nodes());
+  for (const catalog::Member& member : members) {
+    HANSA_TRY(const auto alive, view.alive(member.id));
+    if (!alive || alive->record.disk_total == 0) continue;
+    if (is_short({.total = alive->record.disk_total, .available = alive->record.disk_available})) return true;
+  }
+  const auto own = disk.space(options.root);
+  return own && is_short(*own);
+}
+
 io::Task<void> reclaim_uploads_loop(const Ports& ports, const Options& options, registry::RegistryService& registry) {
   constexpr io::Duration interval = std::chrono::seconds(5);
   const auto step = [&]() -> io::Task<Result<void>> {
@@ -38,6 +59,13 @@ io::Task<void> reclaim_uploads_loop(const Ports& ports, const Options& options, 
     co_return co_await registry.reclaim_uploads(is_short);
   };
   return io::every(interval, step, {ports.log, LogLevel::warn, "failed to discard idle uploads"});
+}
+
+io::Task<void> commit_pushes_loop(const Ports& ports, const maintenance::Options& options,
+                                  registry::RegistryService& registry) {
+  const auto step = [&registry] { return registry.commit_running_pushes(); };
+  return io::every(maintenance::tick_length(options), step,
+                   {ports.log, LogLevel::info, "failed to protect running pushes from garbage collection; retrying"});
 }
 
 }  // namespace
@@ -63,6 +91,12 @@ maintenance::Options NodeBase::maintenance_options() const {
   options.stored_retention = options_.stored_retention;
   options.mirror_use = options_.mirror_use;
   options.site_pulls = options_.site_pulls;
+  options.is_space_short = [this](const oci::RepositoryName& name) -> Result<bool> {
+    HANSA_TRY(const bool on_disk, catalog_->read(is_disk_short_for, ports_.disk, options_, name));
+    const registry::UploadHook* const quotas = hooks_.upload_hook();
+    if (on_disk || quotas == nullptr) return on_disk;
+    return quotas->is_quota_short(name);
+  };
   if (options_.bucket) {
     options.upload_lifetime = options_.bucket->upload_lifetime;
     options.orphan_scan_interval = options_.bucket->orphan_scan_interval;
@@ -197,6 +231,7 @@ io::Task<Result<void>> NodeBase::start_parts() {
     HANSA_CO_RETURN_IF_ERROR(co_await registry_->reclaim_uploads(false));
     scope_.spawn("reclaim uploads", reclaim_uploads_loop(ports_, options_, *registry_));
   }
+  scope_.spawn("commit running pushes", commit_pushes_loop(ports_, components_->maintenance, *registry_));
   for (const auto& part : parts_) HANSA_CO_RETURN_IF_ERROR(co_await part->start());
   co_return {};
 }

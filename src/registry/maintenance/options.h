@@ -62,6 +62,10 @@ struct MirrorUse {
 using FindMirrorUse = std::function<MirrorUse(const oci::RepositoryName&)>;  // It may be called from any thread.
 inline constexpr io::Duration cache_lifetime = std::chrono::days(30);        // Counted from the last pull or fetch.
 
+// Returns true if a quota or a disk is too short for the repository to keep the parts of running pushes beyond the
+// grace period. It may be called from any thread, and blocks for a short read.
+using IsSpaceShort = std::function<Result<bool>(const oci::RepositoryName&)>;
+
 class SitePulls;
 
 // The base class has the settings of the default store.
@@ -70,6 +74,7 @@ struct Options : StoreOptions {
   IsImmutable is_immutable = nullptr;                  // Retention keeps these tags. Null means that there are none.
   FindRetention stored_retention = nullptr;            // Null if only the stores have policies.
   FindMirrorUse mirror_use = nullptr;                  // Null without a mirror.
+  IsSpaceShort is_space_short = nullptr;               // Null means never.
   std::shared_ptr<SitePulls> site_pulls = nullptr;     // Null if the program cannot pair sites.
   io::Duration scrub_interval{};                       // Time between scrubs; 0 disables the periodic scrub.
   std::uint64_t scrub_bytes_per_second = 50 * MiB;     // Rate limit of the periodic scrub.

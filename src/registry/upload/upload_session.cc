@@ -37,6 +37,7 @@ class UploadSession::ChargedBody final : public io::ByteSource {
   io::Task<Result<std::size_t>> read(Bytes out) override {
     HANSA_CO_TRY(const std::size_t count, co_await session_.read_within_quota(body_, out));
     size_ += count;
+    if (count != 0) session_.deps_.pushes.note_arrival(options_.repository);
     if (count != 0 && size_ < checked_ + growth_check_step) co_return count;
     HANSA_CO_RETURN_IF_ERROR(co_await session_.check_growth(options_, std::max(size_, declared_end_)));
     checked_ = size_;

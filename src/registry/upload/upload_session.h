@@ -11,6 +11,7 @@
 
 #include "base/io/random.h"
 #include "base/log.h"
+#include "catalog/running_pushes.h"
 #include "registry/plane/blob_plane.h"
 #include "registry/registry.h"
 #include "registry/upload/upload_replica.h"
@@ -27,6 +28,7 @@ struct SessionDependencies {
   BlobPlane& plane;
   const UploadRelaying* relaying;  // Null unless the plane relays uploads.
   StagingSpace& space;
+  catalog::RunningPushes& pushes;
   const Hooks* hooks;  // May be null.
   io::Random& random;
   Logger& log;

@@ -7,6 +7,7 @@
 #include "catalog/plan/counter_plan.h"
 #include "catalog/records/pull_records.h"
 #include "catalog/records/route.h"
+#include "catalog/running_pushes.h"
 #include "registry/maintenance/gc/redundant_records.h"
 
 namespace hansa::maintenance {
@@ -213,9 +214,16 @@ io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName na
   const auto expired = co_await deps_.retention.expire_tags(name);
   if (!expired && expired.error().cause != ErrorCause::metadata_full) co_return expired.error();
   const std::uint64_t swept_earlier = swept_records_;
-  bool released = true;  // The last pass has removed a manifest, which may have been all that kept other records.
-  for (int pass = 0; pass < max_sweep_passes && released; ++pass) {
-    HANSA_CO_TRY(released, co_await sweep_once(name));
+  PushParts parts;
+  HANSA_CO_RETURN_IF_ERROR(co_await sweep_all_levels(name, parts));
+  if (parts.found) {  // The space is measured only now, because the other garbage may have freed enough.
+    HANSA_CO_TRY(const bool is_short, co_await is_space_short(name));
+    if (is_short) {
+      deps_.log.warn("stopped sparing the parts of running pushes because a quota or a disk is short",
+                     {{"repository", name.text()}});
+      parts.spare = false;
+      HANSA_CO_RETURN_IF_ERROR(co_await sweep_all_levels(name, parts));
+    }
   }
   // An unchanged repository has no obsolete pulls. Those that an interrupted cycle leaves go with the next removal.
   // An empty repository has no next removal, so its pages are always examined.
@@ -231,7 +239,21 @@ io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName na
   co_return co_await sweep_last_pulls(std::move(name));
 }
 
-io::Task<Result<bool>> GarbageCollector::sweep_once(oci::RepositoryName name) {
+io::Task<Result<bool>> GarbageCollector::is_space_short(oci::RepositoryName name) {
+  if (!options_.is_space_short) co_return false;
+  auto measure = [this, &name] { return options_.is_space_short(name); };
+  co_return co_await io::blocking(io::Pool::metadata, std::move(measure));
+}
+
+io::Task<Result<void>> GarbageCollector::sweep_all_levels(oci::RepositoryName name, PushParts& parts) {
+  bool released = true;  // The last pass has removed a manifest, which may have been all that kept other records.
+  for (int pass = 0; pass < max_sweep_passes && released; ++pass) {
+    HANSA_CO_TRY(released, co_await sweep_once(name, parts));
+  }
+  co_return {};
+}
+
+io::Task<Result<bool>> GarbageCollector::sweep_once(oci::RepositoryName name, PushParts& parts) {
   bool released = false;
   std::optional<catalog::SweepCursor> cursor = catalog::SweepCursor{};
   for (int overruns = 0; cursor;) {
@@ -239,7 +261,7 @@ io::Task<Result<bool>> GarbageCollector::sweep_once(oci::RepositoryName name) {
     const std::uint64_t before_policy = swept_records_;
     while (cursor) {
       auto next = cursor;
-      HANSA_CO_TRY(auto items, co_await next_removals(name, policy, next));
+      HANSA_CO_TRY(auto items, co_await next_removals(name, policy, parts, next));
       const bool has_manifest = std::ranges::count(items, catalog::SweepKind::manifest, &catalog::SweepItem::kind) > 0;
       const std::uint64_t before = swept_records_;
       HANSA_CO_RETURN_IF_ERROR(co_await sweep_chunks(name, policy, std::move(items)));
@@ -269,12 +291,13 @@ io::Task<Result<void>> GarbageCollector::sweep_last_pulls(oci::RepositoryName na
 }
 
 io::Task<Result<std::vector<catalog::SweepItem>>> GarbageCollector::next_removals(
-    const oci::RepositoryName& name, const SweepPolicy& policy, std::optional<catalog::SweepCursor>& cursor) {
+    const oci::RepositoryName& name, const SweepPolicy& policy, PushParts& parts,
+    std::optional<catalog::SweepCursor>& cursor) {
   io::TaskContext& context = co_await io::current_context();
   if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "garbage collection was cancelled");
   // A page reads thousands of rows, and pages follow each other without a pause if nothing is removable, so this work
   // must not run on the event loop.
-  auto query = [this, &name, &policy, from = *cursor](catalog::Snapshot& view) -> Result<catalog::SweepPage> {
+  auto query = [this, &name, &policy, &parts, from = *cursor](catalog::Snapshot& view) -> Result<catalog::SweepPage> {
     HANSA_TRY(const catalog::SweepRules rules, policy.rules_in(view));
     HANSA_TRY(auto page, view.sweep_candidates(name, rules, from, scan_rows));
     std::vector<catalog::SweepItem> removed;
@@ -282,7 +305,10 @@ io::Task<Result<std::vector<catalog::SweepItem>>> GarbageCollector::next_removal
       // The manifest was just pulled from this node and is about to be renewed.
       if (item.kind == catalog::SweepKind::manifest && deps_.recent_pulls.contains(name, item.digest)) continue;
       HANSA_TRY(const bool kept, policy.keeps(view, name, item));
-      if (!kept) removed.push_back(std::move(item));
+      if (kept) continue;
+      HANSA_TRY(const bool spared, parts.spare ? running_push_may_need(view, name, item, policy.rules) : false);
+      parts.found = parts.found || spared;
+      if (!spared) removed.push_back(std::move(item));
     }
     page.items = std::move(removed);
     return page;
@@ -342,9 +368,11 @@ io::Task<Result<void>> GarbageCollector::dry_run_repository(oci::RepositoryName 
     report("tag " + name.text() + ":" + one.tag.tag.text() + " of " + one.digest.text(), one.reason);
   }
   HANSA_CO_TRY(const auto policy, co_await deps_.retention.sweep_policy(name));
+  HANSA_CO_TRY(const bool is_short, co_await is_space_short(name));
+  PushParts parts{.spare = !is_short};
   std::optional<catalog::SweepCursor> cursor = catalog::SweepCursor{};
   while (cursor && reported < RetentionEnforcer::max_reported_removals) {
-    HANSA_CO_TRY(const auto items, co_await next_removals(name, policy, cursor));
+    HANSA_CO_TRY(const auto items, co_await next_removals(name, policy, parts, cursor));
     for (const catalog::SweepItem& item : items) report(describe_removal(item, name), "unreferenced");
   }
   co_return {};

@@ -1,9 +1,10 @@
 // GarbageCollector removes the records that no image needs, and then lets a BlobSweeper remove the bytes.
 //
 // It never removes content that is reachable from an acknowledged manifest, or that was uploaded, mounted or confirmed
-// by a HEAD request within the grace period. It never blocks a push and may be stopped at any point (P7). Ages are
-// measured in ticks of the GC clock. In a cluster, one node at a time removes records, and each node removes its own
-// blob files. On a bucket, the node that removes the records also removes the objects.
+// by a HEAD request within the grace period. Unless space is short, it also spares the parts of running pushes. It
+// never blocks a push and may be stopped at any point (P7). Ages are measured in ticks of the GC clock. In a cluster,
+// one node at a time removes records, and each node removes its own blob files. On a bucket, the node that removes the
+// records also removes the objects.
 //
 // Thread safety: all methods may be called from any executor. The CollectionLock excludes concurrent cycles.
 #pragma once
@@ -91,6 +92,12 @@ class GarbageCollector {
   std::optional<CycleReport> last_cycle() const;
 
  private:
+  // How the sweep of one repository treats what a running push may need (catalog/running_pushes.h).
+  struct PushParts {
+    bool spare = true;
+    bool found = false;  // Set once the sweep has spared a record.
+  };
+
   io::Task<Result<void>> wait_for_window(const StoreOptions& settings);
   io::Task<Result<void>> run_periodic_cycle(std::string store);
   std::vector<std::string> stores_for_manual_run() const;
@@ -99,11 +106,14 @@ class GarbageCollector {
   io::Task<Result<void>> for_each_repository_of(std::string store, RepositoryVisitor visit);
   io::Task<Result<void>> sweep_or_skip_repository(oci::RepositoryName name);
   io::Task<Result<void>> sweep_repository(oci::RepositoryName name);
-  io::Task<Result<bool>> sweep_once(oci::RepositoryName name);  // Returns true if it may have removed a manifest.
+  io::Task<Result<bool>> is_space_short(oci::RepositoryName name);
+  io::Task<Result<void>> sweep_all_levels(oci::RepositoryName name, PushParts& parts);
+  // Returns true if it may have removed a manifest.
+  io::Task<Result<bool>> sweep_once(oci::RepositoryName name, PushParts& parts);
   io::Task<Result<void>> sweep_last_pulls(oci::RepositoryName name);
   // Returns the removable records of the page at `cursor` and advances `cursor`, which is empty after the last page.
   io::Task<Result<std::vector<catalog::SweepItem>>> next_removals(const oci::RepositoryName& name,
-                                                                  const SweepPolicy& policy,
+                                                                  const SweepPolicy& policy, PushParts& parts,
                                                                   std::optional<catalog::SweepCursor>& cursor);
   io::Task<Result<void>> sweep_chunks(oci::RepositoryName name, const SweepPolicy& policy,
                                       std::vector<catalog::SweepItem> items);
