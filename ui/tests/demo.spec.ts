@@ -266,7 +266,7 @@ test('retention removes only charts, and then their namespace is deleted', async
   await expect(page.getByRole('rowheader')).toHaveText([/^library\/charts\/hansa:/]);
   await inspect(page, 'demo-retention');
   await submit(page, 'Save');
-  await expect(page.getByRole('main')).toContainText('Keep all tags of images and other artifacts.');
+  await expect(page.getByRole('main')).toContainText('Keep all tags of images, build caches and other artifacts.');
 
   await tab(page, 'Settings').click();
   await button(page, 'Delete the namespace').click();

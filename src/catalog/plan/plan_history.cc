@@ -47,6 +47,24 @@ Result<bool> needs_own_hold(Snapshot& view, const oci::RepositoryName& name, con
                         {.age = long_ago, .manifest_age = long_ago, .referrers = SweepReferrers::all});
 }
 
+// Returns true if the history loses nothing but a build cache with this manifest. A writer could otherwise list an
+// image's manifest as a layer, and have that image collected as a part of the cache.
+Result<bool> is_only_build_cache(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
+  const auto stored = view.manifest_record(name, digest).value_or(std::nullopt);
+  if (!stored || !stored->record.is_build_cache) return false;
+  HANSA_TRY(const auto references, view.references(name, digest));
+  if (!references) return false;
+  std::vector<oci::Digest> blobs = references->blobs;
+  if (blobs.empty()) {  // The manifest is a pending write, which only its record shows.
+    for (const ReferenceItem& item : stored->record.references) blobs.push_back(item.descriptor.digest);
+  }
+  for (const oci::Digest& blob : blobs) {
+    HANSA_TRY(const bool is_manifest, has_record(view, keys::manifest(name, blob)));
+    if (is_manifest) return false;
+  }
+  return !blobs.empty();
+}
+
 // Collects the changes of one commit, which all concern one repository.
 class ChangeFinder {
  public:
@@ -427,7 +445,11 @@ Result<std::optional<ActivityRecord>> add_tag_history(const Planning& planning, 
                                   "delete some of them first",
                                   max_history_tag_bytes));
   }
-  for (TagChange& change : record.changes) change.keeps = keeps && change.from;
+  for (TagChange& change : record.changes) {
+    if (!change.from) continue;
+    HANSA_TRY(change.was_build_cache, is_only_build_cache(planning.view, name, *change.from));
+    change.keeps = keeps && !change.was_build_cache;
+  }
   record.author = plan.author;
   record.action = plan.cause;
   record.scope = name.text();

@@ -138,7 +138,7 @@ enum class SweepReferrers : std::uint8_t {
 struct SweepRules {
   SweepAge age;
   SweepAge manifest_age;  // Minimum age of manifests that are not retained.
-  bool manifests = true;  // If false, untagged manifests without a subject are kept forever.
+  bool manifests = true;  // If false, untagged manifests without a subject are kept, except for build caches.
   SweepReferrers referrers = SweepReferrers::not_alone;
   // Tombstones must outlast every other age limit, because the ages of their children and referrers are derived from
   // them.

@@ -71,7 +71,8 @@ Result<bool> Snapshot::sweepable_by_id(Id repo, SweepKind kind, Id digest, const
             lookup("SELECT manifest_create FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
   if (exists == 0) return false;
   HANSA_TRY(const Id subject, lookup("SELECT subject FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
-  if (subject == 0 ? !rules.manifests : rules.referrers == SweepReferrers::none) return false;
+  HANSA_TRY(const Id cache, lookup("SELECT is_cache FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
+  if (subject == 0 ? !rules.manifests && cache == 0 : rules.referrers == SweepReferrers::none) return false;
   HANSA_TRY(const bool retained, is_retained_by_id(repo, digest));
   if (retained) return false;
   HANSA_TRY(const RetentionLoss loss, retention_loss(repo, digest));

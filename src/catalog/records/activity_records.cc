@@ -25,6 +25,7 @@ void for_fields(Is<TagChange> auto& change, auto field) {
   field.sparse("pushed", change.pushed);
   field.sparse("times", change.push_times);
   field.sparse("subject", change.subject);
+  field.sparse("buildCache", change.was_build_cache);
 }
 
 void for_fields(Is<ActivityRecord> auto& record, auto field) {

@@ -63,6 +63,7 @@ struct TagChange {
   std::vector<PushOrder> pushed = {};       // When tags[i] was set to `from`. May be shorter than `tags`.
   std::vector<PushTime> push_times = {};    // Parallel to `pushed`, or empty.
   std::optional<oci::Digest> subject = {};  // Of a manifest that has arrived or was deleted.
+  bool was_build_cache = false;             // `from` is a build cache, which no entry keeps.
 };
 
 struct ActivityRecord : RecordBase {

@@ -107,6 +107,21 @@ std::vector<ReferenceItem> references_of(const oci::Manifest& manifest) {
   return items;
 }
 
+bool is_build_cache(const oci::Manifest& manifest) {
+  constexpr std::string_view config_type = "application/vnd.buildkit.cacheconfig.v0";
+  // Some clients ignore the type of the configuration in Docker's format.
+  if (manifest.media_type == oci::media_type::docker_manifest) return false;
+  if (manifest.subject || !manifest.children.empty() || !manifest.foreign.empty()) return false;
+  if (manifest.config && manifest.config->media_type != config_type) return false;
+  if (!manifest.artifact_type.empty() && manifest.artifact_type != config_type) return false;
+  const auto is_cache_part = [&](std::string_view type) {
+    return type == config_type || type.starts_with("application/vnd.oci.image.layer.") ||
+           type.starts_with("application/vnd.docker.image.rootfs.");
+  };
+  return std::ranges::count(manifest.blobs, config_type, &oci::Descriptor::media_type) == 1 &&
+         std::ranges::all_of(manifest.blobs, is_cache_part, &oci::Descriptor::media_type);
+}
+
 namespace {
 
 // Returns the size of `text` after JSON escaping, in which a control character takes six bytes.
@@ -131,6 +146,7 @@ ManifestRecord make_manifest_record(const oci::Manifest& manifest) {
   record.media_type = manifest.media_type;
   record.size = manifest.size;
   record.artifact_type = manifest.artifact_type;
+  record.is_build_cache = is_build_cache(manifest);
   if (manifest.subject) record.subject = manifest.subject->digest;
   record.annotations = manifest.annotations;
   record.references = references_of(manifest);

@@ -115,6 +115,9 @@ struct ReferenceItem {
 };
 // Returns the references of `manifest`, with each (digest, kind) pair listed once.
 std::vector<ReferenceItem> references_of(const oci::Manifest& manifest);
+// Returns true for both forms of BuildKit's cache: an OCI image manifest with the cache's configuration, and an index
+// that lists that configuration and layers. It is false for anything that also has a part of an image (ADR 104).
+bool is_build_cache(const oci::Manifest& manifest);
 
 struct ManifestRecord : RecordBase {
   static const Codec<ManifestRecord> codec;
@@ -122,6 +125,7 @@ struct ManifestRecord : RecordBase {
   std::string media_type;
   std::uint64_t size = 0;  // Size of the manifest body in bytes.
   std::string artifact_type;
+  bool is_build_cache = false;
   std::optional<oci::Digest> subject;
   // True if the references and annotations exceed max_record_details and must be read from the body.
   bool details_in_body = false;

@@ -32,6 +32,7 @@ void for_fields(Is<ManifestRecord> auto& record, auto field) {
   field("mt", record.media_type);
   field("size", record.size);
   field.sparse("at", record.artifact_type);
+  field.sparse("buildCache", record.is_build_cache);
   field.sparse("subject", record.subject);
   field.sparse("alone", record.alone);
   field.sparse("listed", record.listed);

@@ -100,11 +100,11 @@ Result<void> Applier::manifest(const meta::Change& change, std::int64_t reposito
   const ManifestRecord record = decode<ManifestRecord>(change.now.value).value_or(unreadable_manifest());
   HANSA_TRY(const ParentRow parent, ensure_parent(repository, digest, change.now.key, record));
   const bool rebuilding = change.now.mod < revision_;  // The view is being built from existing records.
-  HANSA_TRY(auto update,
-            connection_.prepare("UPDATE catalog_holder SET manifest_create=?2, manifest_mod=?3, origin=?6, "
-                                "lost=CASE WHEN ?4 THEN ?5 WHEN manifest_create=0 THEN 0 ELSE lost END WHERE id=?1"));
+  HANSA_TRY(auto update, connection_.prepare(
+                             "UPDATE catalog_holder SET manifest_create=?2, manifest_mod=?3, origin=?6, is_cache=?7, "
+                             "lost=CASE WHEN ?4 THEN ?5 WHEN manifest_create=0 THEN 0 ELSE lost END WHERE id=?1"));
   update.bind(1, parent.id).bind(2, signed_of(change.now.create)).bind(3, signed_of(change.now.mod));
-  update.bind(4, std::int64_t{rebuilding}).bind(5, signed_of(revision_));
+  update.bind(4, std::int64_t{rebuilding}).bind(5, signed_of(revision_)).bind(7, std::int64_t{record.is_build_cache});
   const Origin origin = !record.upstream.empty()            ? Origin::mirrored
                         : record.pushed_by == adoption_user ? Origin::imported
                                                             : Origin::pushed;

@@ -15,7 +15,7 @@ struct Space {
   std::uint64_t untagged = 0;    // Another pushed manifest has it.
   std::uint64_t kept = 0;        // The history keeps a deleted manifest that has it.
   std::uint64_t mirrored = 0;    // A mirror has stored it.
-  std::uint64_t waiting = 0;     // It was deleted, and garbage collection will remove it.
+  std::uint64_t waiting = 0;     // It was deleted, or only a build cache without a tag has it.
   std::uint64_t unattached = 0;  // It was uploaded or mounted, and no manifest has it.
 
   std::uint64_t images() const { return tagged + untagged; }  // What a quota counts.
@@ -47,6 +47,10 @@ struct BlobUses {
   std::optional<BlobUse> part() const {
     if (stored > 0) return first_use();
     return by_use[std::to_underlying(BlobUse::deleted)] > 0 ? std::optional(BlobUse::waiting) : std::nullopt;
+  }
+  // Returns the number of references from manifests that a quota counts.
+  std::int64_t images() const {
+    return by_use[std::to_underlying(BlobUse::tagged)] + by_use[std::to_underlying(BlobUse::untagged)];
   }
   bool is_in_image() const { return part() == BlobUse::tagged || part() == BlobUse::untagged; }
   bool operator==(const BlobUses&) const = default;

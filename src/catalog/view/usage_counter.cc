@@ -142,11 +142,14 @@ Result<std::int64_t> UsageCounter::usage_of(std::int64_t repo) {
 
 Result<void> UsageCounter::recount(std::int64_t id, bool is_removed) {
   HANSA_TRY(auto find, connection_.prepare("SELECT repo, digest, size, counted, loaded, origin=1, manifest_create>0, "
-                                           "tagged, held FROM catalog_holder WHERE id=?1"));
+                                           "tagged, held, is_cache AND NOT EXISTS(SELECT 1 FROM catalog_tag t "
+                                           "WHERE t.digest=h.digest AND t.repo=h.repo AND t.mod>=h.manifest_create) "
+                                           "FROM catalog_holder h WHERE id=?1"));
   HANSA_TRY(const bool found, find.bind(1, id).step());
   if (!found) return {};
   const auto flag = [&find](int column) { return find.column_int(column) != 0; };
-  const BlobUse if_present = flag(7) ? BlobUse::tagged : BlobUse::untagged;
+  // A build cache needs a tag of its own. Through an index, it could return to the quota without a check of its layers.
+  const BlobUse if_present = flag(9) ? BlobUse::waiting : flag(7) ? BlobUse::tagged : BlobUse::untagged;
   const BlobUse if_deleted = flag(8) ? BlobUse::kept : BlobUse::waiting;
   const BlobUse use = flag(5) ? BlobUse::mirrored : flag(6) ? if_present : if_deleted;
   const std::int64_t before = find.column_int(3);

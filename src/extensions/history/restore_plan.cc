@@ -48,6 +48,17 @@ Result<bool> add_undoing_step(Snapshot& view, const oci::RepositoryName& name, c
   return add_tag_step(view, {name, tag, std::nullopt, first.from, wrong, {times.to_ms}}, steps);
 }
 
+// Returns true if the value before the change was a build cache that has gone since.
+Result<bool> has_lost_build_cache(Snapshot& view, const oci::RepositoryName& name, const ChangeRow& row) {
+  if (!row.from) return false;
+  HANSA_TRY(const auto present, view.manifest(name, *row.from));
+  if (present) return false;
+  HANSA_TRY(const auto entry, catalog::find_or_default<catalog::ActivityRecord>(view, row.key));
+  return std::ranges::any_of(entry.record.changes, [&row](const catalog::TagChange& change) {
+    return change.from == row.from && change.was_build_cache;
+  });
+}
+
 // Collects the steps of one request that undo the changes since a time.
 class ChangeScan {
  public:
@@ -62,8 +73,11 @@ class ChangeScan {
       HANSA_TRY(std::string changed, History(view_).next_changed_name(name, after));
       if (changed.empty() || !admit(name, after)) return {};
       after = std::move(changed);
-      HANSA_TRY(const auto change, History(view_).first_change_of(name, after, times_.to_ms));
+      HANSA_TRY(auto change, History(view_).first_change_of(name, after, times_.to_ms));
       if (!change) continue;
+      // Such a cache counts as absent at that time. Otherwise every restore of its repository would report a failure.
+      HANSA_TRY(const bool was_cache, has_lost_build_cache(view_, name, *change));
+      if (was_cache) change->from.reset();
       if (!after.starts_with(catalog::deleted_manifest_mark)) {
         HANSA_TRY(const bool differs, add_undoing_step(view_, name, *change, times_, page_.steps));
         if (!differs && change->from) add_missing_parts(name, *change->from);

@@ -149,6 +149,10 @@ Result<Preview> preview_in_view(const Request& request, const Edit& edit) {
   const catalog::Planning planning{.view = view, .operation = "preview", .wall = request.ports.catalog.wall_time()};
   Preview preview;
   HANSA_RETURN_IF_ERROR(plan_edit(planning, edit, editor_of(request, edit), preview.outcome));
+  if (edit.retention) {
+    HANSA_TRY(Restrictions compiled, configured->compile(edit.name, restrictions_document({}, *edit.retention, {})));
+    preview.warnings = std::move(compiled.warnings);
+  }
   for (const Member& member : preview.outcome.record.members) {
     const auto is_added = [&](const MemberEdit& one) { return one.resolved && one.member.name == member.name; };
     if (member.source != auth::robot_source || std::ranges::any_of(edit.members, is_added)) continue;

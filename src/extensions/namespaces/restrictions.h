@@ -6,7 +6,9 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/json.h"
 #include "base/result.h"
@@ -23,6 +25,7 @@ struct Restrictions {
   // Names the first setting that has no effect. A change is refused with this error, because its author would not see a
   // warning in the log. Stored restrictions apply nonetheless, because an earlier version may have accepted them.
   std::optional<Error> objection = std::nullopt;
+  std::vector<std::string> warnings = {};  // About settings that are accepted, but may remove more than was intended.
 };
 
 inline Json restrictions_document(const Json& quota, const Json& retention, const Json& rules) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -110,7 +111,8 @@ Result<void> limit_pushed_bytes(catalog::Snapshot& view, const registry::Manifes
   // This sum also helps while the references of a tombstone are not loaded.
   HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(name_space));
   HANSA_TRY(const std::uint64_t added, catalog::Usage(view).added_by(name_space, write.digest, *write.manifest));
-  if (usage.complete && usage.bytes + std::max(added, previewed) <= limit) return {};
+  const bool is_cache = catalog::is_build_cache(*write.manifest);
+  if (!is_cache && usage.complete && usage.bytes + std::max(added, previewed) <= limit) return {};
   catalog::Reachability reachability(view);
   const catalog::Reachability::Push push{.digest = write.digest, .manifest = *write.manifest, .tags = write.tags};
   HANSA_TRY(std::uint64_t projected, reachability.pushed_bytes(write.repository, &push));
@@ -118,6 +120,13 @@ Result<void> limit_pushed_bytes(catalog::Snapshot& view, const registry::Manifes
   HANSA_TRY(const std::uint64_t current, reachability.pushed_bytes(write.repository));
   projected = std::max(projected, current + previewed);
   if (projected <= std::max(current, limit)) return {};
+  if (is_cache) {
+    return registry::quota_refusal(
+        fmt::format("with its replaced build caches and untagged images, repository {} would exceed {} times its "
+                    "quota; wait until they are collected after storage.gcDelay, or ask to raise maxRepoBytes",
+                    write.repository.text(), pushed_bytes_per_quota),
+        {.current = current, .projected = projected, .limit = limit});
+  }
   return registry::quota_refusal(
       fmt::format("with its untagged images and attachments, repository {} would exceed {} times its quota; delete "
                   "untagged images with `hansa space prune --untagged --namespace {}`, which needs --force for recent "
@@ -142,8 +151,10 @@ Result<void> limit_repository(const catalog::Planning& planning, const registry:
   HANSA_TRY(const catalog::Space space, catalog::Usage(view).space_in(write.repository));
   const std::uint64_t tagged = space.tagged + space.mirrored + view.pending().growth;
   const QuotaDistance of_tagged = has_sums ? quota_distance(tagged, plan.growth, quota) : QuotaDistance::beyond;
+  // Replaced caches are among the waiting bytes. They stop further caches, but no image.
+  const std::uint64_t untagged = space.untagged + (catalog::is_build_cache(*write.manifest) ? space.waiting : 0);
   const QuotaDistance of_all =
-      has_sums ? quota_distance(tagged + space.untagged, plan.growth, pushed_limit(quota)) : QuotaDistance::beyond;
+      has_sums ? quota_distance(tagged + untagged, plan.growth, pushed_limit(quota)) : QuotaDistance::beyond;
   const QuotaDistance distance = std::min(of_tagged, of_all);
   if (distance == QuotaDistance::far && !has_optional_parts) return {};
   if (distance == QuotaDistance::beyond && view.pending().pushes > 0) {
@@ -163,12 +174,38 @@ Result<void> limit_repository(const catalog::Planning& planning, const registry:
   return take_guard(planning, repository_quota_guard(write.repository), *plan.commit);
 }
 
+// Returns the bytes that leave the namespace's quota because the write takes the only tag of a build cache.
+Result<std::uint64_t> replaced_cache_bytes(catalog::Snapshot& view, const registry::ManifestWrite& write) {
+  std::uint64_t bytes = 0;
+  if (write.preview || write.tags.empty() || view.pending().pushes > 0) return bytes;
+  HANSA_TRY(const auto tag, view.tag(write.repository, write.tags.front()));
+  if (!tag) return bytes;
+  const oci::Digest& digest = tag->manifest.digest;
+  HANSA_TRY(const auto old, view.manifest_record(write.repository, digest));
+  if (!old || !old->record.is_build_cache || !old->record.upstream.empty()) return bytes;
+  HANSA_TRY(const auto tags, view.tags_of(write.repository, digest, 2));
+  HANSA_TRY(const auto references, view.references(write.repository, digest));
+  if (tags.size() > 1 || !references) return bytes;
+  std::set<oci::Digest> leaving(references->blobs.begin(), references->blobs.end());
+  leaving.insert(digest);
+  for (const catalog::ReferenceItem& item : catalog::references_of(*write.manifest))
+    leaving.erase(item.descriptor.digest);
+  for (const oci::Digest& blob : leaving) {
+    HANSA_TRY(const std::uint64_t size, view.size_of(blob));
+    HANSA_TRY(const auto uses,
+              catalog::Usage(view).uses_of(catalog::namespace_of(write.repository.text()), blob, size));
+    if (uses.images() == 1) bytes += size;
+  }
+  return bytes;
+}
+
 Result<void> limit_namespace(const catalog::Planning& planning, const registry::ManifestWrite& write,
                              std::uint64_t limit, catalog::Plan& plan) {
   const std::string name(catalog::namespace_of(write.repository.text()));
   catalog::Usage usage(planning.view);
   HANSA_TRY(const auto stored, planning.view.manifest_record(write.repository, write.digest));
-  if (stored && stored->record.upstream.empty()) return {};  // The commit compares this record.
+  // The commit compares this record. A stored build cache may have left the quota, and returns to it with a tag.
+  if (stored && stored->record.upstream.empty() && !stored->record.is_build_cache) return {};
   HANSA_TRY(catalog::NamespaceUsage current, usage.of(name));
   if (!current.complete) {
     return make_error(ErrorCode::unavailable, Subject::repository,
@@ -180,14 +217,17 @@ Result<void> limit_namespace(const catalog::Planning& planning, const registry::
   if (!write.preview && quota_distance(current.bytes, plan.growth, limit) == QuotaDistance::far) return {};
   HANSA_TRY(const std::uint64_t added,
             write.preview ? write.preview->added_bytes : usage.added_by(name, write.digest, *write.manifest));
-  if (added > 0 && current.bytes + added > limit) {
+  HANSA_TRY(const std::uint64_t freed,
+            current.bytes + added > limit ? replaced_cache_bytes(planning.view, write) : std::uint64_t{0});
+  const std::uint64_t projected = current.bytes + added - freed;
+  if (added > freed && projected > limit) {
     HANSA_TRY(const auto account, registry::read_account(planning.view, name, 0));
     constexpr std::array counted{registry::SpacePart::tagged, registry::SpacePart::untagged};
     const std::string advice = added > limit ? "the image alone is too large" : space_advice(account, counted);
     return registry::quota_refusal(fmt::format("namespace {0} would exceed its quota of bytes; {1}; an administrator "
                                                "raises the quota with `hansa namespaces update {0} --quota SIZE`",
                                                name, advice),
-                                   {.current = current.bytes, .projected = current.bytes + added, .limit = limit});
+                                   {.current = current.bytes, .projected = projected, .limit = limit});
   }
   return take_guard(planning, namespace_quota_guard(name), *plan.commit);
 }

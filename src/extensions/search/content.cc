@@ -170,6 +170,7 @@ SigningTool signing_tool_of(const ManifestFields& fields) {
 
 // Cosign, BuildKit and ollama give their artifacts the configuration of an image, so only the layers reveal them.
 Kind kind_of(const ManifestFields& fields) {
+  if (fields.is_build_cache) return Kind::build_cache;
   const std::string layer_type = fields.layers.empty() ? std::string() : fields.layers.front().media_type;
   if (signing_tool_of(fields) != SigningTool::none || layer_type.contains("cosign.simplesigning")) {
     return Kind::signature;
@@ -246,9 +247,9 @@ void read_manifest_body(std::string_view body, ManifestFields& fields) {
   for_each_item(root[fields.is_index ? "manifests" : "layers"], [&fields](simdjson::dom::element item) {
     if (fields.layers.size() + fields.children.size() == oci::max_references) return;
     Layer descriptor = layer_of(JsonValue(simdjson::dom::element(item)));
-    if (!fields.is_index) {
+    if (!fields.is_index || fields.is_build_cache) {
       fields.layers.push_back(std::move(descriptor));
-    } else if (oci::manifest_kind(descriptor.media_type)) {  // BuildKit's caches also list blobs.
+    } else if (oci::manifest_kind(descriptor.media_type)) {  // An index may also list blobs.
       fields.children.push_back({.digest = std::move(descriptor.digest), .platform = platform_of(item["platform"])});
     }
   });
@@ -258,7 +259,7 @@ Content describe_manifest(ManifestFields fields) {
   Content content;
   Outline& outline = content.outline;
   Summary& summary = content.summary;
-  outline.is_index = fields.is_index;
+  outline.is_index = fields.is_index && !fields.is_build_cache;  // A cache has layers in either form.
   outline.kind = kind_of(fields);
   outline.size = fields.size;
   if (!fields.subject.empty()) outline.signs_subject = signing_tool_of(fields);
@@ -266,7 +267,7 @@ Content describe_manifest(ManifestFields fields) {
   outline.annotated = creation_of(fields.annotations);
   outline.children = std::move(fields.children);
   summary.description = description_of(fields.annotations);
-  if (!fields.is_index) {
+  if (!outline.is_index) {
     outline.vendor = cut(summary.description.vendor, max_name_bytes);
     outline.blobs.push_back({fingerprint_of(fields.config.digest), fields.config.size});
     for (const Layer& layer : fields.layers) outline.blobs.push_back({fingerprint_of(layer.digest), layer.size});

@@ -89,6 +89,7 @@ struct Content {
 // The fields of a manifest that the index uses.
 struct ManifestFields {
   bool is_index = false;
+  bool is_build_cache = false;
   std::uint64_t size = 0;
   std::string artifact_type;  // As in oci::Manifest.
   std::string subject;

@@ -27,6 +27,7 @@ Stamp stamp_of(const meta::KeyValue& record) {
 ManifestFields fields_of(catalog::ManifestRecord record) {
   ManifestFields fields;
   fields.is_index = record.kind == oci::ManifestKind::index;
+  fields.is_build_cache = record.is_build_cache;
   fields.size = record.size;
   fields.artifact_type = std::move(record.artifact_type);
   if (record.subject) fields.subject = record.subject->text();
@@ -37,7 +38,7 @@ ManifestFields fields_of(catalog::ManifestRecord record) {
       fields.config = std::move(blob);
     } else if (kind == catalog::ReferenceKind::child) {
       fields.children.push_back({.digest = std::move(blob.digest), .platform = {}});
-    } else if (!fields.is_index) {
+    } else if (!fields.is_index || fields.is_build_cache) {
       fields.layers.push_back(std::move(blob));
     }
   }

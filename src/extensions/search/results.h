@@ -47,7 +47,7 @@ using TextMap = std::map<std::string, std::string>;
 
 // What a manifest is, judged by its media types. `index` is an index of images. Another index has the kind of its
 // artifact type, or else of its first child.
-enum class Kind : std::uint8_t { image, index, helm_chart, signature, sbom, other };
+enum class Kind : std::uint8_t { image, index, helm_chart, build_cache, signature, sbom, other };
 
 struct Platform {
   std::string os;

@@ -1,12 +1,15 @@
 // Finds retention rules that earlier ones hide. A namespace refuses them, so a finding must be certain.
+// Also finds policies that remove kinds of artifact without naming them.
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "base/strings.h"
 #include "host/config/retention.h"
 
 namespace hansa::config {
@@ -42,7 +45,7 @@ bool covers_pattern(const maintenance::TagPattern& wide, const maintenance::TagP
 
 bool covers_kinds(const maintenance::KeepRules& wide, const maintenance::KeepRules& narrow) {
   using enum maintenance::ArtifactKind;
-  return std::ranges::all_of(std::array{image, chart, other},
+  return std::ranges::all_of(std::array{image, chart, cache, other},
                              [&](auto kind) { return wide.takes(kind) || !narrow.takes(kind); });
 }
 
@@ -69,11 +72,25 @@ void warn_about_hidden_patterns(const std::vector<Entry>& entries, std::size_t i
   }
 }
 
+bool takes_all_tags(const maintenance::KeepRules& rules) {
+  return rules.patterns.empty() || std::ranges::any_of(rules.patterns, matches_every_tag);
+}
+
+// Returns the kinds that no entry names, if the entries name others and remove tags of these for matching no pattern.
+std::vector<std::string> silently_removed_kinds(const std::vector<maintenance::KeepRules>& entries) {
+  std::vector<std::string> unnamed(maintenance::artifact_kind_names.begin(), maintenance::artifact_kind_names.end());
+  bool removes = false;
+  for (const maintenance::KeepRules& entry : entries) {
+    if (entry.kinds.empty() && takes_all_tags(entry)) return {};
+    removes = removes || entry.kinds.empty();
+    for (const auto kind : entry.kinds) std::erase(unnamed, maintenance::artifact_kind_names[std::to_underlying(kind)]);
+  }
+  if (!removes || unnamed.size() == maintenance::artifact_kind_names.size()) return {};
+  return unnamed;
+}
+
 void warn_about_hidden_tag_rules(const std::vector<maintenance::KeepRules>& entries, const std::string& path,
                                  Problems& problems) {
-  const auto takes_all_tags = [](const maintenance::KeepRules& rules) {
-    return rules.patterns.empty() || std::ranges::any_of(rules.patterns, matches_every_tag);
-  };
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const auto hides = [&](const auto& one) { return covers_kinds(one, entries[i]) && takes_all_tags(one); };
     const auto first = static_cast<std::size_t>(std::ranges::find_if(entries, hides) - entries.begin());
@@ -95,6 +112,17 @@ void warn_about_hidden_rules(const maintenance::Retention& retention, const std:
     warn_about_hidden_tag_rules(retention.policies[i].keep_tags, fmt::format("{}[{}].keepTags", path, i), problems);
     warn_about_hidden_patterns(retention.policies, i, &maintenance::RetentionPolicy::repositories, path, "repositories",
                                "policy", problems);
+  }
+}
+
+void warn_about_unnamed_kinds(const maintenance::Retention& retention, const std::string& path, Problems& problems) {
+  for (std::size_t i = 0; i < retention.policies.size(); ++i) {
+    const auto kinds = silently_removed_kinds(retention.policies[i].keep_tags);
+    if (kinds.empty()) continue;
+    problems.warn(fmt::format("{}[{}].keepTags", path, i),
+                  fmt::format("removes every tag of the kinds [{0}] that matches no pattern, because an entry without "
+                              "kinds applies to all kinds; to keep those tags, add the entry {{kinds: [{0}]}}",
+                              strings::join(kinds, ", ")));
   }
 }
 

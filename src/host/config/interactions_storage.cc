@@ -34,6 +34,7 @@ std::string policy_key(const Section& store, std::size_t index) {
 void warn_about_store(const StoreSettings& settings, const Section& store, Problems& problems) {
   constexpr std::uint64_t largest_part = 20 * MiB;  // As the help of chunksize says.
   warn_about_hidden_rules(settings.retention.rules, store.path() + ".retention.policies", problems);
+  warn_about_unnamed_kinds(settings.retention.rules, store.path() + ".retention.policies", problems);
   if (!settings.bucket) return;
   const Section driver = store.object("storageDriver");
   if (!settings.redirect_blob_url) {

@@ -26,7 +26,7 @@ std::vector<maintenance::ArtifactKind> to_artifact_kinds(const Setting& key) {
     if (const auto found = std::ranges::find(names, name); found != names.end()) {
       kinds.push_back(static_cast<maintenance::ArtifactKind>(found - names.begin()));
     } else {
-      key.error("\"" + name + "\" is unknown; use image, chart or other");
+      key.error("\"" + name + "\" is unknown; use image, chart, cache or other");
     }
   }
   return kinds;
@@ -59,8 +59,9 @@ void read_retention_policy(const Keys& in, maintenance::RetentionPolicy& out) {
     maintenance::KeepRules& rules = out.keep_tags.emplace_back();
     entry.bind(rules.patterns, "patterns", "", "Regular expressions of the tags to which the rule applies",
                to_retention_patterns<maintenance::TagPattern>, Type::texts);
-    entry.bind(rules.kinds, "kinds", "", "Apply the rule to each of these separately: image, chart, other (not in zot)",
-               to_artifact_kinds, Type::texts);
+    entry.bind(rules.kinds, "kinds", "",
+               "Apply the rule to each of these separately: image, chart, cache, other (not in zot)", to_artifact_kinds,
+               Type::texts);
     read_keep_rules(entry, rules);
   }
   const Keys untagged = in.feature("keepUntagged", "Rule for the untagged manifests to keep");

@@ -27,4 +27,8 @@ maintenance::Retention read_retention_rules(const Keys& in);
 // first. `path` names the list of policies. The rules of the file and of namespaces are both checked with this.
 void warn_about_hidden_rules(const maintenance::Retention& retention, const std::string& path, Problems& problems);
 
+// Warns about each policy that names some kinds of artifact and removes tags of the others, because an entry without
+// `kinds` applies to those too. That may be intended, so a namespace accepts such a policy.
+void warn_about_unnamed_kinds(const maintenance::Retention& retention, const std::string& path, Problems& problems);
+
 }  // namespace hansa::config

@@ -167,7 +167,7 @@ class Queries(unittest.TestCase):
                 'GlobalSearch(query: ":")': ('BAD_USER_INPUT', 'invalid search query'),
                 'GlobalSearch(query: "a:b:c")': ('BAD_USER_INPUT', 'one colon'),
                 f'GlobalSearch(query: "{"x" * 257}")': ('BAD_USER_INPUT', 'max=256 current=257'),
-                'GlobalSearch(query: "", filter: {Kind: "x"})': ('BAD_USER_INPUT', 'image, chart or artifact'),
+                'GlobalSearch(query: "", filter: {Kind: "x"})': ('BAD_USER_INPUT', 'image, chart, cache or artifact'),
                 'StarredRepos(requestedPage: {limit: -1})': ('BAD_USER_INPUT', 'limit has negative value'),
                 'StarredRepos(requestedPage: {offset: -1})': ('BAD_USER_INPUT', 'offset has negative value'),
                 'StarredRepos(requestedPage: {sortBy: SEVERITY})': ('BAD_USER_INPUT', "by 'SEVERITY' is not supported"),

@@ -83,7 +83,7 @@ export async function fetchVariant(
   const kind = manifest.refusal && target.summary ? target.summary.Kind : kindOf(manifest);
   // A configuration that cannot be read must not hide the layers.
   const config =
-    manifest.config && kind !== 'artifact'
+    manifest.config && (kind === 'image' || kind === 'chart')
       ? await fetchDocument(repository, manifest.config.digest, signal).catch(() => null)
       : null;
   return { manifest, kind, config };

@@ -6,7 +6,7 @@ import type { Signature, SignatureState } from '../model/signatures';
 import type { Scan, ScanDetails } from '../model/vulnerabilities';
 import { ApiError, errorIn, request } from './http';
 
-export type Kind = 'image' | 'chart' | 'artifact';
+export type Kind = 'image' | 'chart' | 'cache' | 'artifact';
 export type SortOrder =
   | 'RELEVANCE'
   | 'UPDATE_TIME'

@@ -6,6 +6,7 @@ const circle = (x: number, y: number, r: number) =>
 const outlines = {
   image: 'M12 3l8 4.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9',
   chart: `${circle(12, 12, 6.5)}${circle(12, 12, 1.5)}M12 2.5v8M12 13.5v8M3.8 7.2l6.9 4M13.3 12.8l6.9 4M3.8 16.8l6.9-4M13.3 11.2l6.9-4`,
+  cache: 'M12 4l8 4-8 4-8-4zM4 12l8 4 8-4M4 16l8 4 8-4',
   artifact: 'M6 3h8l5 5v13H6zM13.5 3v5.5H19M9.5 13h6M9.5 16.5h6',
   search: `${circle(10.5, 10.5, 6.5)}M15.5 15.5l5 5`,
   star: 'M12 3.5l2.7 5.6 6 .8-4.4 4.3 1.1 6-5.4-2.9-5.4 2.9 1.1-6L3.3 9.9l6-.8z',

@@ -27,6 +27,7 @@ export function pullCommands(content: Pulled, reference: Reference): Record<stri
   const name = `${location.host}/${formatReference(reference)}`;
   const plainHttp = location.protocol === 'http:' ? ' --plain-http' : '';
   if (content.Kind === 'artifact') return artifactCommands(content, name, plainHttp !== '');
+  if (content.Kind === 'cache') return { buildx: `docker buildx build --cache-from type=registry,ref=${name} .` };
   if (content.Kind === 'image') {
     const podman = `podman pull ${name}${plainHttp && ' --tls-verify=false'}`;
     return { docker: `docker pull ${name}`, podman, reference: name };

@@ -29,6 +29,7 @@ export interface Manifest {
 
 const imageConfigTypes = ['application/vnd.oci.image.config.v1+json', 'application/vnd.docker.container.image.v1+json'];
 const chartConfigType = 'application/vnd.cncf.helm.config.v1+json';
+const cacheConfigType = 'application/vnd.buildkit.cacheconfig.v0';
 
 const artifactNames: [RegExp, string][] = [
   [/notary\.signature/, 'Notation signature'],
@@ -40,13 +41,19 @@ const artifactNames: [RegExp, string][] = [
   [/in-toto|dsse|attestation/, 'Attestation'],
   [/sarif/, 'Scan report (SARIF)'],
   [/openvex/, 'VEX statement'],
+  [/buildkit\.cacheconfig/, 'Build cache'],
   [/helm/, 'Helm chart'],
   [/wasm/, 'WebAssembly module'],
   [/ollama|\.model\./, 'Model'],
   [/flux/, 'Flux artifact'],
 ];
 
-export const kindNames: Record<Kind, string> = { image: 'Image', chart: 'Helm chart', artifact: 'Artifact' };
+export const kindNames: Record<Kind, string> = {
+  image: 'Image',
+  chart: 'Helm chart',
+  cache: 'Build cache',
+  artifact: 'Artifact',
+};
 
 /** Returns a common name for an artifact type, such as "SBOM (SPDX)". */
 export const artifactName = (type: string) => artifactNames.find(([pattern]) => pattern.test(type))?.[1] ?? 'Artifact';
@@ -84,11 +91,19 @@ export function parseJson(text: string | null): Record<string, unknown> | undefi
   }
 }
 
+/** Gives a build cache in the form of an index its configuration and layers, which are not platforms. */
+function withCacheLayers(manifest: Manifest): Manifest {
+  const config = manifest.children.find(({ mediaType }) => mediaType === cacheConfigType);
+  const layers = manifest.children.filter((child) => child !== config);
+  const isCache = config && layers.every(({ mediaType }) => /\.image\.(layer|rootfs)\./.test(mediaType));
+  return isCache ? { ...manifest, config, layers, children: [] } : manifest;
+}
+
 /** Returns null if `text` is some other blob. */
 export function parseManifest(digest: string, text: string): Manifest | null {
   const json = parseJson(text);
   if (json?.schemaVersion !== 2) return null;
-  return {
+  return withCacheLayers({
     digest,
     text,
     mediaType: asText(json.mediaType),
@@ -98,7 +113,7 @@ export function parseManifest(digest: string, text: string): Manifest | null {
     layers: asList(json.layers).map(parseDescriptor),
     children: asList(json.manifests).map(parseDescriptor),
     annotations: asTextMap(json.annotations),
-  };
+  });
 }
 
 /** Returns the type of an artifact. Older tools put it only on the layers, under the configuration of an image. */
@@ -113,6 +128,7 @@ export const fileName = ({ annotations }: Descriptor) =>
 
 export function kindOf({ artifactType, config, layers }: Manifest): Kind {
   if (config?.mediaType === chartConfigType) return 'chart';
+  if (config?.mediaType === cacheConfigType) return 'cache';
   const hasFileSystem = layers.length === 0 || layers.some((layer) => layer.mediaType.includes('tar'));
   return !artifactType && imageConfigTypes.includes(config?.mediaType ?? '') && hasFileSystem ? 'image' : 'artifact';
 }

@@ -14,8 +14,13 @@ export const wordsOf = (value: unknown) => [value ?? []].flat().map(String);
 export const keepRulesOf = (policy: Entry) => asList(policy.keepTags).map(asObject);
 const isOn = (value: unknown) => /^(1|t|true)$/i.test(String(value));
 
-const artifactNames: Record<string, string> = { image: 'images', chart: 'Helm charts', other: 'other artifacts' };
-const allArtifacts = Object.keys(artifactNames);
+const artifactNames: Record<string, string> = {
+  image: 'images',
+  chart: 'Helm charts',
+  cache: 'build caches',
+  other: 'other artifacts',
+};
+export const allArtifacts = Object.keys(artifactNames);
 const artifactsIn = (value: unknown) => allArtifacts.filter((kind) => wordsOf(value).includes(kind));
 const covers = (rule: Entry, kind: string) => wordsOf(rule.kinds).length === 0 || wordsOf(rule.kinds).includes(kind);
 

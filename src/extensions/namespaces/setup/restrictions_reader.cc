@@ -181,6 +181,9 @@ Result<namespaces::Restrictions> read_restrictions(PolicyEvidence evidence, std:
   if (!problems.errors.empty()) return restriction_error_of(problems.errors.front());
   warn_about_hidden_rules(restrictions.retention, "retention", problems);
   if (!problems.warnings.empty()) restrictions.objection = restriction_error_of(problems.warnings.front());
+  Problems accepted;
+  warn_about_unnamed_kinds(restrictions.retention, "retention", accepted);
+  restrictions.warnings = std::move(accepted.warnings);
   if (settings.max_namespace_bytes != 0 || !settings.rules.empty()) {
     restrictions.policy = std::make_shared<const policy::Settings>(std::move(settings));
   }

@@ -65,10 +65,12 @@ Result<Filter> filter_of(const graphql::Value& input) {
   filter.starred = input["IsStarred"].boolean();
   filter.bookmarked = input["IsBookmarked"].boolean();
   const std::string& wanted = input["Kind"].text;
-  for (const Kind kind : {Kind::image, Kind::index, Kind::helm_chart, Kind::signature, Kind::sbom, Kind::other}) {
+  for (const Kind kind :
+       {Kind::image, Kind::index, Kind::helm_chart, Kind::build_cache, Kind::signature, Kind::sbom, Kind::other}) {
     if (kind_name(kind) == wanted) filter.kinds.push_back(kind);
   }
-  if (filter.kinds.empty() && !wanted.empty()) return bad_argument("the filter Kind must be image, chart or artifact");
+  if (filter.kinds.empty() && !wanted.empty())
+    return bad_argument("the filter Kind must be image, chart, cache or artifact");
   return filter;
 }
 
@@ -180,6 +182,7 @@ Result<ImageName> parse_image_name(std::string_view text) {
 
 std::string_view kind_name(Kind kind) {
   if (kind == Kind::image || kind == Kind::index) return "image";
+  if (kind == Kind::build_cache) return "cache";
   return kind == Kind::helm_chart ? "chart" : "artifact";
 }
 

@@ -200,14 +200,12 @@ bool TagPattern::matches(std::string_view tag) const {
 }
 
 ArtifactKind artifact_kind_of(const catalog::ManifestRecord& manifest) {
+  if (manifest.is_build_cache) return ArtifactKind::cache;
   const std::string& type = manifest.artifact_type;
   if (type == "application/vnd.cncf.helm.config.v1+json") return ArtifactKind::chart;
   if (type == oci::media_type::image_config || type == "application/vnd.docker.container.image.v1+json")
     return ArtifactKind::image;
-  const bool is_build_cache = std::ranges::any_of(manifest.references, [](const catalog::ReferenceItem& item) {
-    return item.descriptor.media_type.starts_with("application/vnd.buildkit.cacheconfig.");
-  });
-  return type.empty() && !is_build_cache ? ArtifactKind::image : ArtifactKind::other;
+  return type.empty() ? ArtifactKind::image : ArtifactKind::other;
 }
 
 bool KeepRules::takes(ArtifactKind kind) const {

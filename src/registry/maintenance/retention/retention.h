@@ -57,8 +57,8 @@ class TagPattern {
   std::shared_ptr<const re2::RE2> expression_;
 };
 
-enum class ArtifactKind : std::uint8_t { image, chart, other };
-inline constexpr std::array<std::string_view, 3> artifact_kind_names = {"image", "chart", "other"};  // In that order.
+enum class ArtifactKind : std::uint8_t { image, chart, cache, other };
+inline constexpr std::array<std::string_view, 4> artifact_kind_names = {"image", "chart", "cache", "other"};
 
 // Decides by the artifact type, which is otherwise the type of the configuration. An index without one is an image,
 // unless it is a build cache.

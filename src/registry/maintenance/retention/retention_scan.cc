@@ -48,12 +48,6 @@ Result<bool> has_lost_subject(catalog::Snapshot& view, const oci::RepositoryName
   return was_attached && (gone->record.swept || std::chrono::milliseconds(age) >= grace);
 }
 
-// The record of a very large index lacks the entries that tell an image from a build cache.
-std::optional<ArtifactKind> known_kind_of(const catalog::ManifestRecord& manifest) {
-  if (manifest.details_in_body && manifest.artifact_type.empty()) return std::nullopt;
-  return artifact_kind_of(manifest);
-}
-
 class TagScan {
  public:
   TagScan(const oci::RepositoryName& name, const RetentionPolicy& policy, io::Duration grace, const LastPulls& pulls,
@@ -123,9 +117,9 @@ class TagScan {
   Result<std::optional<ArtifactKind>> kind_of(catalog::Snapshot& view, const oci::Digest& digest) const {
     if (!has_kinds_) return std::optional(ArtifactKind::image);
     HANSA_TRY(const auto live, view.manifest_record(name_, digest));
-    if (live) return known_kind_of(live->record);
+    if (live) return std::optional(artifact_kind_of(live->record));
     HANSA_TRY(const auto gone, view.tombstone(name_, digest));
-    return gone ? known_kind_of(gone->record.manifest) : std::nullopt;
+    return gone ? std::optional(artifact_kind_of(gone->record.manifest)) : std::nullopt;
   }
 
   // Returns the kind of all stored tags, if they have the same. A mirror expects it of those that it has not copied.
@@ -263,7 +257,7 @@ Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci
     for (const catalog::SweepItem& item : page.items) {
       if (item.kind != catalog::SweepKind::manifest) continue;
       HANSA_TRY(const auto state, view.manifest_record(name, item.digest));
-      if (!state) continue;
+      if (!state || state->record.is_build_cache) continue;
       const catalog::Revision pushed = state->record.pushed_at(state->mod);
       HANSA_TRY(const std::int64_t age, view.measured_age(pushed));
       HANSA_TRY(const bool is_child, view.was_child(name, item.digest));

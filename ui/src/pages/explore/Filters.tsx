@@ -2,7 +2,13 @@ import type { Platform } from '../../api/search';
 import { updateQuery, useLocation } from '../../lib/router';
 import { useViewer } from '../../lib/viewer';
 
-const kinds = { '': 'Everything', image: 'Images', chart: 'Helm charts', artifact: 'Other artifacts' };
+const kinds = {
+  '': 'Everything',
+  image: 'Images',
+  chart: 'Helm charts',
+  cache: 'Build caches',
+  artifact: 'Other artifacts',
+};
 
 /** Returns the comma-separated values of a query parameter. */
 export const valuesOf = (query: URLSearchParams, name: string) => (query.get(name) ?? '').split(',').filter(Boolean);

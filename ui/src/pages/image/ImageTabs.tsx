@@ -41,6 +41,7 @@ const sections = {
 
 function sectionsOf({ reference, target, variant }: ImageProps): (keyof typeof sections)[] {
   if (variant.kind === 'chart') return ['chart', 'readme', 'values', 'files', 'referrers', 'manifest'];
+  if (variant.kind === 'cache') return ['files', 'referrers', 'manifest'];
   if (variant.kind === 'artifact') {
     const text = artifactName(typeOf(variant.manifest)) === 'Model' ? 'card' : 'readme';
     const readme = readmeLayer(variant.manifest) ? ([text] as const) : [];

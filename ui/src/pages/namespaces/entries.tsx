@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { Field, Select, verbatim } from '../../components/Form';
 import { WithCode } from '../../components/WithCode';
-import { artifactsText, kinds, scopeText, type Entry, type Kind } from '../../model/restrictions';
+import { allArtifacts, artifactsText, kinds, scopeText, type Entry, type Kind } from '../../model/restrictions';
 import { severities, severityNames } from '../../model/vulnerabilities';
 
 /** `children` are the buttons. */
@@ -43,16 +43,13 @@ const severityOptions = severities.map(
   (severity, index) => [severity, severityNames[severity] + (index > 0 ? ' or above' : '')] as const,
 );
 
-const artifactOptions = [
-  ['', 'All, counted together'] as const,
-  ...['image', 'chart', 'other', 'image chart', 'image other', 'chart other', 'image chart other'].map(
-    (words) =>
-      [
-        words,
-        `Tags of ${artifactsText(words.split(' '))}${words.includes(' ') ? ', counted separately' : ''}`,
-      ] as const,
-  ),
-];
+const artifactOptions = allArtifacts
+  .reduce<string[][]>((subsets, kind) => [...subsets, ...subsets.map((subset) => [...subset, kind])], [[]])
+  .sort((a, b) => a.length - b.length)
+  .map((subset) => {
+    const text = `Tags of ${artifactsText(subset)}${subset.length > 1 ? ', counted separately' : ''}`;
+    return [subset.join(' '), subset.length === 0 ? 'All, counted together' : text] as const;
+  });
 
 function controlFor(kind: Kind, text: string, placeholder?: string) {
   switch (kind) {
