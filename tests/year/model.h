@@ -1,4 +1,4 @@
-// A model of what three teams expect from their retention rules. It shares no code with the server, and counts in days.
+// A model of what four teams expect from their retention rules. It shares no code with the server, and counts in days.
 #pragma once
 
 #include <algorithm>
@@ -28,6 +28,8 @@ struct Image {
   std::string tag;
   std::vector<std::string> manifests = {};          // Digests of the image, and then of its platforms and signatures.
   std::map<std::string, std::uint64_t> files = {};  // Sizes of its manifests and blobs, by digest.
+  std::vector<std::string> shared = {};             // Digests of the platforms that other builds list too.
+  std::vector<std::string> attestations = {};       // Also in `manifests`.
   bool in_production = false;
   int pushed = 0;
   std::optional<int> displaced = {};  // The day on which it was deleted, or newer pushes took its tag or its place.

@@ -1,9 +1,10 @@
-// Three teams use a whole node for a year of virtual time, with quotas, retention, the history and garbage collection
+// Four teams use a whole node for a year of virtual time, with quotas, retention, the history and garbage collection
 // at their default limits. Each evening, the model of model.h checks that:
 //
 //  - nothing in use has gone, and what has just gone can still be restored,
 //  - outsiders read exactly what the visibility and their memberships allow (guests.h),
 //  - what the rules remove has gone, and what a team deletes has gone at once,
+//  - a slow push has all its parts, and BuildKit's attestations have gone with their index,
 //  - no request was refused, since the teams stay within their quotas,
 //  - covered links and the records of emptied repositories have gone, so the records of each kind level off, and
 //  - the disk has no more than the images of the last weeks, so the stored bytes level off.
@@ -61,12 +62,18 @@ struct Team {
 const std::vector<Team> teams = {{"web", 2 * MiB, 8 * KiB, 5, full ? 1100 : 450, false, true},
                                  {"pay", 2 * MiB, 8 * KiB, 5, full ? 900 : 30, true, false},
                                  {"data", 640 * KiB, 128 * KiB, 1, 0, false, false}};
+// This team uses BuildKit. Its daily release takes five grace periods, and each of its caches a quarter of the quota.
+const Team builders = {"kit", 256 * KiB, 2 * KiB, 3, 0, false, false};
+const std::size_t cache_bytes = builders.quota / 4;
+constexpr int caches_per_day = 10;
+constexpr int days_per_platform = 9;  // For this long, its builds have the same first platform.
 
 Json retention_of(const Team& team) {
   const std::string rule = team.ranks_by_pull ? fmt::format(R"("mostRecentlyPulledCount": {})", team.releases)
                                               : fmt::format(R"("pulledWithin": "{}d")", release_days);
   return parse_json(fmt::format(R"([
-      {{"repositories": ["app"], "keepTags": [{{"patterns": ["^latest$"]}}, {{"mostRecentlyPushedCount": {}}}]}},
+      {{"repositories": ["app"], "keepTags": [
+          {{"patterns": ["^latest$"]}}, {{"kinds": ["cache"]}}, {{"mostRecentlyPushedCount": {}}}]}},
       {{"repositories": ["branch-*"], "keepTags": [{{"pushedWithin": "{}d"}}]}},
       {{"repositories": ["releases"], "keepTags": [{{{}}}]}}])",
                                 team.kept_builds, branch_days, rule));
@@ -92,6 +99,7 @@ struct Features final : node::Part {
 class Year : public ::testing::Test {
  protected:
   void SetUp() override {
+    create_namespace(builders);
     for (const Team& team : teams) {
       create_namespace(team);
       for (int i = 0; i < team.releases + team.releases / 10; ++i) push_release(team, i);
@@ -106,7 +114,7 @@ class Year : public ::testing::Test {
       if (team.releases > 0) use_staging(team);
     }
     guests_.play(day);
-    collect_at(5h);
+    release_slowly_until(5h);
     const bool errs = day % days_per_month == day_of_the_mistake;
     const std::int64_t before = io::unix_ms(fixture_.clock.wall());
     fixture_.run_for(1s);
@@ -118,7 +126,8 @@ class Year : public ::testing::Test {
     check_images();
     check_records();
     stored.push_back(bytes_in("/data/blobs"));
-    const std::uint64_t allowed = model_.bytes_of([this](const Image& one) { return may_be_stored(one, day); });
+    const std::uint64_t allowed =
+        cache_bytes + KiB + model_.bytes_of([this](const Image& one) { return may_be_stored(one, day); });
     EXPECT_LE(stored.back(), allowed + allowed / bytes_per_checksum_byte) << "the stored bytes do not level off";
     wait_until(24h);
   }
@@ -186,14 +195,21 @@ class Year : public ::testing::Test {
     of.files[digest(body).text()] = body.size();
   }
 
-  // Uploads the blobs that the repository lacks, as clients do, and then their manifest, which it returns.
-  std::string push_part(Image& of, const std::string& tag, std::size_t bytes, const std::string& more = "") {
-    const std::string layer = fmt::format("{:<{}}", ++serial_, bytes);
-    for (const std::string& blob : {std::string("{}"), std::string("base"), layer}) {
+  // Uploads the blobs that the repository lacks, as clients do.
+  void push_blobs(Image& of, const std::vector<std::string>& blobs) {
+    for (const std::string& blob : blobs) {
       of.files[digest(blob).text()] = blob.size();
       if (fixture_.run(fixture_.registry().head_blob(fixture_.alice(), name(of.repository), digest(blob)))) continue;
       accepted(fixture_.try_push_blob(of.repository, blob));
     }
+  }
+
+  std::string new_layer(std::size_t bytes) { return fmt::format("{:<{}}", ++serial_, bytes); }
+
+  // Pushes a manifest with a new layer, and returns it.
+  std::string push_part(Image& of, const std::string& tag, std::size_t bytes, const std::string& more = "") {
+    const std::string layer = new_layer(bytes);
+    push_blobs(of, {"{}", "base", layer});
     std::string body = image("{}", {"base", layer}, more);
     push_manifest(of, tag, body);
     return body;
@@ -297,6 +313,68 @@ class Year : public ::testing::Test {
     } while (!request.after.empty());
   }
 
+  // ---- BuildKit ----
+
+  std::string attest(Image& of, const std::string& platform) {
+    const std::string more = R"(,"artifactType":"application/vnd.docker.attestation.manifest.v1+json","subject":)" +
+                             descriptor(oci::media_type::image_manifest, platform);
+    std::string body = push_part(of, "", 16, more);
+    of.attestations.push_back(digest(body).text());
+    return body;
+  }
+
+  // Odd numbers have the form of an index.
+  void export_cache(const std::string& repository, int number) {
+    const std::string config = new_layer(16);
+    const std::string layer = new_layer(cache_bytes);
+    for (const std::string& blob : {config, layer}) accepted(fixture_.try_push_blob(repository, blob));
+    const char* const form = number % 2 == 1 ? R"({{"schemaVersion":2,"manifests":[{1},{0}]}})"
+                                             : R"({{"schemaVersion":2,"config":{0},"layers":[{1}]}})";
+    accepted(fixture_.put(repository, "cache",
+                          fmt::format(fmt::runtime(form), descriptor("application/vnd.buildkit.cacheconfig.v0", config),
+                                      descriptor(layer_type, layer))));
+  }
+
+  // Sends a part of the layer every half hour, and finishes after a collection. On every second day, the caches come
+  // later, so that only these bytes show that the push goes on.
+  void upload_slowly_until(io::Duration end, const std::string& repository, std::string_view layer) {
+    registry::Registry& registry = fixture_.registry();
+    const auto upload = fixture_.run(registry.begin_upload(fixture_.alice(), name(repository), oci::Algorithm::sha256));
+    const std::string id = upload.value().session;
+    for (int step = 1; step <= caches_per_day; ++step) {
+      wait_until(end * step / caches_per_day);
+      io::MemorySource chunk(as_bytes(layer.substr(static_cast<std::size_t>(step - 1), 1)));
+      accepted(fixture_.run(registry.append_upload(fixture_.alice(), name(repository), id, {}, chunk)));
+      if (day % 2 == 1) export_cache(repository, step);
+    }
+    collect_at(end);
+    for (int step = 1; step <= caches_per_day && day % 2 == 0; ++step) export_cache(repository, step);
+    io::MemorySource rest(as_bytes(layer.substr(caches_per_day)));
+    accepted(fixture_.run(registry.finish_upload(fixture_.alice(), name(repository), id, {}, rest, digest(layer))));
+  }
+
+  // One attestation follows its platform, and the other precedes it.
+  void release_slowly_until(io::Duration end) {
+    Image one{Kind::build, builders.name, builders.name + "/app", fmt::format("build-{}", day)};
+    one.pushed = day;
+    const std::string unchanged = fmt::format("platform {}", day / days_per_platform);
+    const std::string quick = new_layer(16);
+    const std::string slow = new_layer(builders.layer_bytes);
+    const std::string first = image("{}", {unchanged});
+    const std::string second = image("{}", {quick, slow});
+    push_blobs(one, {"{}", unchanged, quick});
+    if (!fixture_.run(fixture_.registry().head_manifest(fixture_.alice(), name(one.repository), digest(first))))
+      accepted(fixture_.put(one.repository, digest(first).text(), first));
+    one.shared = {digest(first).text()};
+    one.files.insert({{digest(first).text(), first.size()}, {digest(slow).text(), slow.size()}});
+    const std::string body = index({first, second, attest(one, first), attest(one, second)});
+    upload_slowly_until(end, one.repository, slow);
+    push_manifest(one, "", second);
+    push_manifest(one, one.tag, body);
+    accepted(fixture_.put(one.repository, "latest", body));
+    model_.add(one, builders.kept_builds);
+  }
+
   // ---- Checks. They ask the catalog and the disk, because a pull would count as use. ----
 
   void check_images() {
@@ -314,7 +392,10 @@ class Year : public ::testing::Test {
       const std::string what = one.repository + ":" + one.tag;
       if (is_in_use(one, day)) {
         ASSERT_TRUE(has_tag(one.tag) && std::ranges::all_of(one.manifests, exists)) << "in use, but gone: " << what;
+        ASSERT_TRUE(std::ranges::all_of(one.shared, exists)) << "lacks a platform: " << what;
       }
+      if (std::ranges::any_of(one.attestations, exists))
+        ASSERT_TRUE(exists(one.manifests.front())) << "an attestation outlives its index: " << what;
       if (one.kind == Kind::build && one.pushed == day) ASSERT_TRUE(has_tag("latest")) << "not latest: " << what;
       if (must_be_restorable(one, day))
         ASSERT_TRUE(std::ranges::all_of(one.files, is_stored)) << "lost bytes: " << what;
@@ -334,6 +415,7 @@ class Year : public ::testing::Test {
       return {};
     }));
     EXPECT_EQ(records_today("link/"), 0U) << "manifests have covered these links since the morning";
+    EXPECT_EQ(records_today("pushing/"), 0U) << "all pushes have ended in the morning";
     std::set<std::string> repositories;
     for (const Image& one : model_.images()) {
       if (may_be_stored(one, day - empty_repository_days)) repositories.insert(one.repository);
