@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "catalog/running_pushes.h"
 #include "catalog/testing/fixture.h"
 #include "catalog/testing/model.h"
 
@@ -56,6 +57,21 @@ TEST(View, AnUnreadableRecordIsAppliedAndStopsTheSweepOfItsRepository) {
     EXPECT_FALSE(fixture.conflicts(Plan{.commit = commit, .supply = std::nullopt})) << key;
     EXPECT_TRUE(fixture.candidates("app").empty()) << key;
   }
+}
+
+TEST(View, AfterARebuildARunningPushStillKeepsItsPlatform) {
+  Fixture fixture;
+  fixture.put("app", "platform", index({}));
+  fixture.tick(1);
+  fixture.close();
+  fixture.open(2);
+  fixture.tick(10);
+  fixture.must([](const Planning& p) {
+    return plan_replace(p, keys::running_push(name("app")), 0, RunningPushRecord{{}, p.view.revision()});
+  });
+  Snapshot view = fixture.now();
+  const SweepRules rules{.age = {.measured_ms = 3'600'000}, .manifest_age = {}};
+  EXPECT_TRUE(running_push_may_need(view, name("app"), fixture.candidates("app").at(0), rules).value());
 }
 
 TEST(View, AfterARebuildOnlyOldTombstonesAreSweptUntilTheBodiesAreRead) {

@@ -1,0 +1,91 @@
+"""Tests that a push which outlasts the grace period keeps its parts, or else is refused."""
+import itertools
+import json
+import time
+
+import bucket_testing as bt
+import cluster_testing as ct
+import hansa_testing as ht
+import namespace_testing as nt
+
+COLLECTION = {'gcDelay': '4s', 'gcInterval': '1s'}
+SECONDS = 120
+
+
+def push_platform(node, repository, layer, has_layer=False):
+    for blob in [b'{}'] + ([] if has_layer else [layer]):
+        node.push_blob(repository, blob)
+    body = json.dumps(ct.manifest_of(b'{}', [layer])).encode()
+    node.push_manifest(repository, ht.sha256(body), body)
+    return body
+
+
+def put_index(node, repository, *platforms):
+    index = {'schemaVersion': 2, 'manifests': [ht.descriptor(ht.OCI_MANIFEST, one) for one in platforms]}
+    return node.request('PUT', f'/v2/{repository}/manifests/v1', json.dumps(index), {'Content-Type': ht.OCI_INDEX})
+
+
+def has_blob(node, repository, blob):
+    """Unlike a HEAD request, this renews nothing."""
+    return node.request('GET', f'/v2/{repository}/blobs/{ht.sha256(blob)}').status != 404
+
+
+def check_slow_push(first, second):
+    """One PATCH lasts until an abandoned push, which began later, has been collected."""
+    amd64 = push_platform(first, 'app', b'amd64')
+    first.push_blob('app', b'early')
+    abandoned = push_platform(first, 'idle', b'abandoned')
+    layer, deadline = bytearray(), time.monotonic() + SECONDS
+
+    def slow_link():
+        while has_blob(first, 'idle', b'abandoned'):
+            assert time.monotonic() < deadline, 'nothing is collected'
+            layer.extend(b'x')
+            yield b'x'
+            time.sleep(0.1)
+
+    patched = second.expect(202, 'PATCH', bt.begin_upload(first, 'app'), slow_link(), ht.OCTETS)
+    refused = put_index(first, 'idle', abandoned)
+    bt.finish_upload(second, bt.path_of(patched), ht.sha256(layer))
+    assert put_index(first, 'app', amd64, push_platform(first, 'app', bytes(layer), has_layer=True)).status == 201
+    second.expect(200, 'GET', f'/v2/app/manifests/{ht.sha256(amd64)}')
+    for blob in (b'amd64', b'early', layer):
+        second.blob('app', ht.sha256(blob))
+    assert refused.status == 400 and b'garbage collection has removed' in refused.body, refused.body
+    assert put_index(first, 'idle', push_platform(first, 'idle', b'abandoned')).status == 201
+
+
+class OneNode(ht.TestCase):
+    def test_a_slow_push_keeps_its_parts(self):
+        server = self.server(config={'storage': COLLECTION})
+        check_slow_push(bt.client(server), bt.client(server))
+
+    def test_leftovers_go_from_a_busy_repository_if_the_quota_is_short_or_by_a_prune(self):
+        server = self.server(config={'storage': COLLECTION, 'http': {'auth': {'localUsers': True}}})
+        nt.create_root(server.config_file)
+        node, layer, numbers = nt.Client(f'http://127.0.0.1:{server.port}'), bytes(600_000), itertools.count()
+        for name, quota in [('large', 10_000_000), ('small', 1_000_000)]:
+            nt.create_namespace(node.url, name, quota={'maxBytes': quota})
+            platform = push_platform(node, name, layer)
+
+        def is_collected_despite_uploads():
+            for name in ('large', 'small'):
+                node.push_blob(name, b'%d' % next(numbers))
+            return not has_blob(node, 'small', layer)
+
+        ht.wait_for(is_collected_despite_uploads, 60, 'a collection before the ceiling of 96 seconds')
+        self.assertTrue(has_blob(node, 'large', platform))
+        self.assertEqual(put_index(node, 'small', platform).status, 400)
+        push_platform(node, 'small', layer + b'new')
+        bt.hansa(server, 'space', 'prune', '--untagged', '--namespace', 'large')
+        self.assertIsNone(node.tag('large', ht.sha256(platform))[0])
+
+
+class OnDisks(ct.TestCase):
+    def test_a_slow_push_keeps_its_parts(self):
+        check_slow_push(*self.cluster(kind=ct.DisposableCluster, extra={'storage': COLLECTION}).clients(60)[1:])
+
+
+class OnBucket(bt.TestCase):
+    def test_a_slow_push_keeps_its_parts(self):
+        check_slow_push(*self.cluster(self.store.config(**COLLECTION), nodes=2).clients(60))
