@@ -6,6 +6,7 @@ import urllib.parse
 import cluster_testing as ct
 import hansa_testing as ht
 import namespace_testing as nt
+import recorded_pushes
 
 APP, WEB = 'web/app', f'{nt.NAMESPACES}/web'
 CACHE_CONFIG = 'application/vnd.buildkit.cacheconfig.v0'
@@ -110,11 +111,12 @@ class BuildCaches(ht.TestCase):
         self.put('cache', self.upload(600_000, ht.OCI_CONFIG) | {'artifactType': CACHE_CONFIG})
         self.put('cache', self.upload(600_000), 413)
 
-    def test_retention_and_search_know_both_forms(self):
+    def test_retention_and_search_know_both_forms_of_real_caches(self):
         self.start()
-        for tag, manifest in {'c1': self.upload(), 'c2': as_index(self.upload()), 'c3': self.upload(),
-                              'file': self.upload(config_type='text/plain'), 'v1': self.upload(config_type=ht.OCI_CONFIG)}.items():
-            self.put(tag, manifest)
+        recorded_pushes.load('buildkit-cache-manifest').replay(self.writer, APP, 'c1')
+        recorded_pushes.load('buildkit-cache-index').replay(self.writer, APP, 'c2')
+        for tag, config_type in [('c3', CACHE_CONFIG), ('file', 'text/plain'), ('v1', ht.OCI_CONFIG)]:
+            self.put(tag, self.upload(config_type=config_type))
         policy = {'keepTags': [{'kinds': ['image', 'cache', 'other'], 'mostRecentlyPushedCount': 1}]}
         preview = nt.ok(self.url, 'POST', f'{WEB}/retention-preview', {'retention': [policy]})
         self.assertCountEqual([one['tag'] for one in preview['tags']], ['c1', 'c2'])

@@ -138,7 +138,7 @@ class OtherDeployments(ht.TestCase):
 
     def test_a_platform_shows_the_attestation_of_its_own_build(self):
         server = self.server(config=with_ui({}))
-        for name in ('release', 'rebuild'):
+        for name in ('cache-manifest', 'cache-index', 'release', 'rebuild'):
             push = recorded_pushes.load(f'buildkit-{name}').replay(server, 'app', name)
         run_playwright('builds', f'http://127.0.0.1:{server.port}/', HANSA_ATTESTATION=push.attestations[0])
 
