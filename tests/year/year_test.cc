@@ -414,7 +414,8 @@ class Year : public ::testing::Test {
       ++records_today(kind != nullptr ? kind->key : "unknown");
       return {};
     }));
-    EXPECT_EQ(records_today("link/"), 0U) << "manifests have covered these links since the morning";
+    // The total omits the links that mark the blobs of a deleted repository as gone.
+    EXPECT_EQ(view.totals().value().links, 0U) << "manifests have covered these links since the morning";
     EXPECT_EQ(records_today("pushing/"), 0U) << "all pushes have ended in the morning";
     std::set<std::string> repositories;
     for (const Image& one : model_.images()) {
