@@ -349,6 +349,8 @@ class HostileRobot(OnOneNode):
         robot.push_image('web/a', 'prod')
         ht.wait_for(lambda: signature.encode() not in owner.request('GET', f'/v2/web/a/referrers/{child}').body, SECONDS,
                     'a collection')
+        robot.expect(400, 'PUT', '/v2/web/a/manifests/prod', body, {'Content-Type': INDEX})
+        robot.push_untagged('web/a', b'amd')
         robot.expect(201, 'PUT', '/v2/web/a/manifests/prod', body, {'Content-Type': INDEX})
         self.assertEqual(owner.restore(namespace='web', to=before), {index: 'restored'})
         for part in (child, signature):
