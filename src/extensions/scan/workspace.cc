@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/directory_tree.h"
 #include "base/io/wait.h"
 #include "catalog/internal_repository.h"
 #include "extensions/scan/database_archive.h"
@@ -16,14 +17,6 @@ namespace {
 constexpr std::size_t directory_id_bytes = 8;
 constexpr std::size_t copy_step_bytes = MiB;
 constexpr io::Duration max_prepare_wait = std::chrono::hours(1);
-
-Result<void> remove_tree(io::Disk& disk, const std::string& path) {
-  // This comes first so that a symbolic link is removed and not followed.
-  if (const auto removed = disk.remove(path); removed || removed.error().code == ErrorCode::not_found) return {};
-  HANSA_TRY(const auto entries, disk.list(path));
-  for (const io::DirectoryEntry& entry : entries) HANSA_RETURN_IF_ERROR(remove_tree(disk, path + "/" + entry.name));
-  return disk.remove(path);
-}
 
 struct FileHead {
   std::string bytes;
@@ -73,7 +66,7 @@ Workspace::Workspace(const Ports& ports, std::string root)
     : ports_(ports), databases_(root + "/databases"), runs_(std::move(root) + "/runs") {}
 
 Result<void> Workspace::clear() {
-  HANSA_RETURN_IF_ERROR(remove_tree(ports_.disk, runs_));
+  HANSA_RETURN_IF_ERROR(io::remove_tree(ports_.disk, runs_));
   // A full disk must not prevent the start. The directory is created again before each use.
   const auto made = ports_.disk.make_directories(databases_);
   return !made && made.error().code == ErrorCode::out_of_space ? Result<void>() : made;
@@ -109,7 +102,7 @@ io::Task<Result<std::string>> Workspace::unpack(DatabaseKind kind, oci::Digest a
     HANSA_TRY(std::string updated_at, inspect_database(disk, kind, files));
     const std::string target = databases_ + "/" + archive.hex();
     HANSA_RETURN_IF_ERROR(disk.make_directories(databases_));
-    HANSA_RETURN_IF_ERROR(remove_tree(disk, target));
+    HANSA_RETURN_IF_ERROR(io::remove_tree(disk, target));
     HANSA_RETURN_IF_ERROR(disk.rename(files, target));
     return updated_at;
   };
@@ -139,7 +132,7 @@ Result<void> Workspace::remove_databases_except(const Databases& databases) {
   for (const io::DirectoryEntry& entry : entries) {
     const auto is = [&entry](const auto& version) { return version && version->archive.digest.hex() == entry.name; };
     if (is(databases.vulnerabilities) || is(databases.java)) continue;
-    HANSA_RETURN_IF_ERROR(remove_tree(ports_.disk, databases_ + "/" + entry.name));
+    HANSA_RETURN_IF_ERROR(io::remove_tree(ports_.disk, databases_ + "/" + entry.name));
   }
   return {};
 }
@@ -174,7 +167,7 @@ io::Task<Result<void>> Workspace::write_file(std::string path, std::string_view 
 }
 
 io::Task<void> Workspace::remove(std::string directory) {
-  auto remove_all = [&] { return remove_tree(ports_.disk, directory); };
+  auto remove_all = [&] { return io::remove_tree(ports_.disk, directory); };
   if (const auto removed = co_await io::blocking(io::Pool::disk, std::move(remove_all)); !removed) {
     ports_.log.warn("failed to remove a directory of the scanner",
                     {{"path", directory}, {"error", removed.error().message}});
