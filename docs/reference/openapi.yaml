@@ -119,6 +119,7 @@ paths:
                   name: {type: string}
                   may_stop: {type: boolean}
                   reason: {type: string}
+                  warning: {type: string, description: A drawback of a stop that is allowed. It is usually empty.}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/admin/gc:
     post:

@@ -255,7 +255,9 @@ Result<void> show_may_stop(Call& call) {
   }
   HANSA_TRY(const Json answer, client->send(operation_request("may-stop", call)));
   const bool may = json_flag(answer, "may_stop");
-  call.print(answer, may ? "yes" : "no: " + text(answer, "reason"));
+  const std::string warning = json_string(answer, "warning");
+  const std::string yes = warning.empty() ? "yes" : "yes, but " + warning;
+  call.print(answer, may ? yes : "no: " + text(answer, "reason"));
   if (!may) call.set_exit_code(command_failed);
   return {};
 }

@@ -90,7 +90,9 @@ class OnDisks(ct.TestCase):
             def may_stop(node):
                 return cluster.hansa('cluster', 'may-stop', node.id, good.config, check=False)
             cluster.wait(lambda: may_stop(slow).returncode == 0, SECONDS, 'the slow member may stop', 0.5)
-            self.assertNotEqual(may_stop(good).returncode, 0)
+            # A distant member is slow for ever, so a refusal would block every rolling upgrade.
+            cluster.wait(lambda: may_stop(good).stdout.startswith('yes, but'), SECONDS, 'a good member may stop', 0.5)
+            self.assertIn(f'every push has to wait for member {slow.name}', may_stop(good).stdout)
 
     @pytest.mark.nightly
     def test_member_with_little_cpu_gets_no_replicas_or_pulls_until_it_recovers(self):

@@ -218,16 +218,17 @@ bool is_needed_for_majority(const StatusInput& input, const MemberFigures& leave
   return votes(&leaver) && 2 * std::ranges::count_if(others, votes) <= std::ssize(voters);
 }
 
-MayStop check_pushes_stay_fast(const StatusInput& input, const MemberFigures& leaver, Serving others) {
+// Returns an empty string unless every push would depend on a slow member.
+std::string slow_pushes_warning(const StatusInput& input, const MemberFigures& leaver, Serving others) {
   const auto is_slow = [](const MemberFigures* member) { return member->speed.is_slow(); };
   const auto slow = std::ranges::find_if(others, is_slow);
-  if (slow == others.end() || is_slow(&leaver)) return {.may = true, .reason = {}};
+  if (slow == others.end() || is_slow(&leaver)) return {};
   const std::string id = id_of(**slow);
   std::erase_if(others, is_slow);
   const bool can_store =
       input.bucket ? !others.empty() : others.size() >= input.layout.write_copies && !lacks_second_zone(input, others);
-  if (can_store && !is_needed_for_majority(input, leaver, others)) return {.may = true, .reason = {}};
-  return refuse("every push would have to wait for member " + id + ", which is slow; repair or replace that one first");
+  if (can_store && !is_needed_for_majority(input, leaver, others)) return {};
+  return "until this member returns, every push has to wait for member " + id + ", which is slow";
 }
 
 // A stateless node stores nothing, so only the service matters.
@@ -237,7 +238,7 @@ MayStop may_stop_stateless(const StatusInput& input, const MemberFigures& leaver
     if (&other != &leaver && other.state.alive && (!other.condition || other.condition->ready))
       others.push_back(&other);
   }
-  if (!others.empty()) return check_pushes_stay_fast(input, leaver, others);
+  if (!others.empty()) return {.may = true, .reason = {}, .warning = slow_pushes_warning(input, leaver, others)};
   return refuse("no other member is alive and ready, so pulls and pushes would fail; no data would be lost");
 }
 
@@ -291,9 +292,10 @@ MayStop may_stop(std::string_view id, const StatusInput& input) {
                   " required members would be available to store replicas");
   }
   if (lacks_second_zone(input, others)) return refuse("pushes would fail: only one zone could store replicas");
-  if (MayStop fast = check_pushes_stay_fast(input, *leaver, others); !fast.may) return fast;
-  if (is_partial(input)) return check_shares_stay_available(input, *leaver, others);
-  return check_blobs_stay_available(input, *leaver, others);
+  MayStop answer = is_partial(input) ? check_shares_stay_available(input, *leaver, others)
+                                     : check_blobs_stay_available(input, *leaver, others);
+  if (answer.may) answer.warning = slow_pushes_warning(input, *leaver, others);
+  return answer;
 }
 
 MayStop may_drain(std::string_view id, const StatusInput& input) {

@@ -60,12 +60,13 @@ std::vector<const MemberFigures*> serving(const StatusInput& input);
 
 struct MayStop {
   bool may = false;
-  std::string reason;  // Explains a refusal. Empty if `may` is true.
+  std::string reason;        // Explains a refusal. Empty if `may` is true.
+  std::string warning = {};  // Names a drawback of a stop that is allowed.
 };
 // Checks whether the cluster keeps working without member `id`: pushes reach their write quorum, every blob of that
 // member is available from another one, and etcd keeps its quorum. Members that are down, or not ready because of a
 // fault, do not count, so the failure of a member never turns a refusal into a permission.
-// It also refuses if every push would afterwards have to wait for a slow member.
+// A slow member causes only a warning, because a distant member or a hard disk stays slow for ever.
 MayStop may_stop(std::string_view id, const StatusInput& input);
 
 // Checks whether pushes can continue while member `id` drains, during which its replicas do not count. It does not

@@ -365,7 +365,8 @@ io::Task<Result<std::string>> ClusterRuntime::may_stop(std::string id) {
   const Json out = {{"id", id},
                     {"name", input.names.of(id)},
                     {"may_stop", answer.may},
-                    {"reason", input.names.in_text(answer.reason)}};
+                    {"reason", input.names.in_text(answer.reason)},
+                    {"warning", input.names.in_text(answer.warning)}};
   // The id is operator input and may not be valid UTF-8.
   co_return format_json(out);
 }

@@ -95,7 +95,8 @@ io::Task<Result<std::string>> BucketNode::member_operation(Operation operation) 
     co_return format_json({{"id", which},
                            {"name", input.names.of(which)},
                            {"may_stop", answer.may},
-                           {"reason", input.names.in_text(answer.reason)}});
+                           {"reason", input.names.in_text(answer.reason)},
+                           {"warning", input.names.in_text(answer.warning)}});
   }
   auto answer = co_await group_->forget(id);
   if (answer) co_return input.names.in_text(*answer);
