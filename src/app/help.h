@@ -134,7 +134,7 @@ Example:
 
 inline constexpr const char* may_stop_help =
     R"(Exits with code 0 if the member can stop. Otherwise prints the reason and exits with code 1.
-Run it before each step of a rolling restart.
+Run it before each step of a rolling restart. Another member that is slow causes only a warning.
 
 Examples:
   hansa cluster may-stop config.json && systemctl restart hansa
@@ -185,8 +185,8 @@ Example:
   hansa cluster raise-format config.json)";
 
 inline constexpr const char* recover_help =
-    R"(Creates a new cluster from this machine's etcd data. Use it only if the other voters will never
-return. Stop the server first, then follow the printed instructions. Without --discard-newer, the
+    R"(Creates a new cluster from this machine's etcd data and its view. Use it only if the voters cannot form a
+quorum again. Stop the server first, then follow the printed instructions. Without --discard-newer, the
 command only says how far this machine's data reaches.
 
 Example:

@@ -1,7 +1,6 @@
 #include "cluster/managed_etcd/backup.h"
 
 #include <fcntl.h>
-#include <fmt/core.h>
 #include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -15,9 +14,8 @@
 #include "base/io/wait.h"
 #include "base/json_fields.h"
 #include "base/result.h"
-#include "net/pki/authority.h"
-#include "net/pki/cluster_directory.h"
 #include "net/pki/files.h"
+#include "store/meta/etcd/rules.h"
 
 namespace hansa::managed_etcd {
 namespace {
@@ -67,8 +65,9 @@ Result<void> run_program(std::vector<std::string> command) {
 constexpr int backup_format = 1;
 constexpr io::Duration backup_call_deadline = std::chrono::seconds(15);
 constexpr std::size_t checksum_chunk_bytes = 1 * MiB;
-// Views and clients of the old cluster must never see a revision number reused. etcd 3.6 and later support this.
+// Views and clients of the old cluster should not see a revision number reused.
 constexpr const char* revision_bump = "1000000000";
+constexpr meta::etcd::ServerVersion first_version_with_bump{3, 5, 10};
 
 Error invalid_backup_info(const std::string& detail) {
   return make_error(ErrorCode::corrupt, Subject::file,
@@ -78,8 +77,6 @@ Error invalid_backup_info(const std::string& detail) {
 std::string directory_of(const std::string& path) {
   return path.substr(0, path.rfind('/'));
 }
-
-constexpr std::size_t secret_bytes = 32;
 
 }  // namespace
 
@@ -181,30 +178,22 @@ io::Task<Result<BackupInfo>> backup(io::Disk& disk, io::Clock& clock, BackupSour
   co_return taken;
 }
 
-Result<BackupInfo> check_restore(io::Disk& disk, io::Clock& clock, const std::string& root,
-                                 const EtcdSettings& settings, const std::string& file) {
-  HANSA_TRY(const auto directory, pki::read_cluster_directory(disk, root));
-  EtcdProcess process(disk, clock, settings);
-  HANSA_TRY(const bool data, process.has_data());
-  if (directory || data || process.running()) {
-    return make_error(ErrorCode::exists, Subject::file,
-                      (directory ? root + "/cluster" : settings.data_dir) +
-                          " already belongs to a cluster; restore onto an empty machine, or move the directory away");
+Result<std::string> find_snapshot_tool(io::Disk& disk, const EtcdSettings& settings) {
+  const std::string directory = directory_of(settings.binary);
+  for (const char* name : {"/etcdutl", "/etcdctl"}) {
+    if (disk.info(directory + name)) return directory + name;
   }
-  HANSA_TRY(const std::string text, pki::read_file(disk, file + ".json"));
-  HANSA_TRY(BackupInfo info, decode_backup(text));
-  HANSA_RETURN_IF_ERROR(check_snapshot(disk, file));
-  return info;
+  return make_error(ErrorCode::not_found, Subject::config,
+                    directory +
+                        " has etcd but not the tool that restores its snapshots; put the etcdutl of the same release "
+                        "there, or for etcd 3.4 the etcdctl of the package etcd-client");
 }
 
-Result<NewCluster> restore(io::Disk& disk, io::Clock& clock, io::Random& random, ClusterPlace place,
-                           EtcdSettings settings, std::string tool, std::string file,
-                           const std::function<Result<void>()>& begin) {
-  HANSA_TRY(const BackupInfo info, check_restore(disk, clock, place.root, settings, file));
-  const std::string nonce = random.hex(nonce_bytes);
-  // Leftovers of an interrupted restore are ignored.
-  const std::string temporary = settings.data_dir + "/restoring-" + nonce;
-  HANSA_RETURN_IF_ERROR(disk.make_directories(settings.data_dir));
+Result<void> unpack_snapshot(io::Disk& disk, EtcdProcess& process, const std::string& file, const std::string& token,
+                             const std::string& directory) {
+  const EtcdSettings& settings = process.settings();
+  HANSA_TRY(const std::string tool, find_snapshot_tool(disk, settings));
+  HANSA_TRY(const std::string version, process.version());
   std::vector<std::string> arguments{tool,
                                      "snapshot",
                                      "restore",
@@ -212,56 +201,12 @@ Result<NewCluster> restore(io::Disk& disk, io::Clock& clock, io::Random& random,
                                      "--name=" + settings.name,
                                      "--initial-cluster=" + settings.name + "=" + peer_url(settings),
                                      "--initial-advertise-peer-urls=" + peer_url(settings),
-                                     "--initial-cluster-token=" + nonce,
-                                     "--data-dir=" + temporary};
-  if (tool.ends_with("etcdutl")) {
+                                     "--initial-cluster-token=" + token,
+                                     "--data-dir=" + directory};
+  if (meta::etcd::parse_version(version) >= first_version_with_bump) {
     arguments.insert(arguments.end(), {"--bump-revision", revision_bump, "--mark-compacted"});
   }
-  HANSA_RETURN_IF_ERROR(run_program(std::move(arguments)));
-  if (begin) HANSA_RETURN_IF_ERROR(begin());
-  // This directory may be left over from an etcd that tried to join and never did.
-  const std::string member = settings.data_dir + "/member";
-  if (disk.info(member)) HANSA_RETURN_IF_ERROR(disk.rename(member, member + ".before-" + nonce));
-  HANSA_RETURN_IF_ERROR(write_marker(disk, settings.data_dir, {.member = {}, .disk = place.disk, .cluster = nonce}));
-  HANSA_RETURN_IF_ERROR(write_new_cluster(disk, clock, random, place, settings, nonce));
-  HANSA_RETURN_IF_ERROR(disk.rename(temporary, member));
-  HANSA_RETURN_IF_ERROR(disk.sync_directory(settings.data_dir));
-  return NewCluster{
-      .cluster = nonce,
-      .notes = {
-          fmt::format(
-              "Restored the metadata at revision {} of cluster {}; changes that were acknowledged later are lost.",
-              info.revision, info.cluster),
-          "A backup does not contain blobs. Copy the blobs directory of a former member to this "
-          "node, or let former members join with theirs. With a number of replicas, each has only "
-          "a share of the blobs, so keep the directories of all of them.",
-          "Members of the old cluster are now rejected. On each of them, move <root>/cluster away "
-          "and join with a new token. Run `hansa cluster forget` for those that will not return. "
-          "Members that rejoin raise the alarm `rewound`, because their view comes from the old "
-          "cluster; run `hansa cluster clear-alarm` once you have checked the metadata."}};
-}
-
-Result<void> write_new_cluster(io::Disk& disk, io::Clock& clock, io::Random& random, const ClusterPlace& place,
-                               const EtcdSettings& settings, const std::string& nonce) {
-  const io::WallTime now = clock.wall();
-  HANSA_TRY(const auto ca, pki::create_ca(now));
-  HANSA_TRY(const auto key, pki::make_key());
-  HANSA_TRY(const auto public_key, pki::public_key_of(key));
-  pki::CertificateSubject subject{.node = place.node, .hosts = place.hosts};
-  subject.hosts.push_back(settings.host);
-  HANSA_TRY(const auto certificate, pki::issue_certificate(ca, subject, public_key, now));
-  const auto paths = pki::cluster_paths(place.root);
-  HANSA_RETURN_IF_ERROR(disk.make_directories(paths.directory));
-  HANSA_RETURN_IF_ERROR(pki::replace_file(disk, paths.ca, ca.certificate, io::OpenMode::create));
-  HANSA_RETURN_IF_ERROR(pki::replace_file(disk, paths.ca_key, ca.key, io::OpenMode::create_private));
-  HANSA_RETURN_IF_ERROR(pki::replace_file(disk, paths.key, key, io::OpenMode::create_private));
-  HANSA_RETURN_IF_ERROR(pki::replace_file(disk, paths.certificate, certificate, io::OpenMode::create));
-  return pki::write_cluster_directory(disk, place.root,
-                                      {.cluster = nonce,
-                                       .secret = random.hex(secret_bytes),
-                                       .managed = true,
-                                       .endpoints = {client_url(settings)},
-                                       .peers = {}});
+  return run_program(std::move(arguments));
 }
 
 }  // namespace hansa::managed_etcd

@@ -7,6 +7,7 @@
 
 #include "base/mutant.h"
 #include "catalog/plan/member_plan.h"
+#include "store/meta/etcd/rules.h"
 
 namespace hansa::managed_etcd {
 namespace {
@@ -38,6 +39,11 @@ std::string owner_of(const ClusterState& cluster, const Voter& voter) {
   auto found = std::ranges::find_if(cluster.registrations, granted);
   if (found == cluster.registrations.end()) found = std::ranges::find_if(cluster.registrations, at_address);
   return found == cluster.registrations.end() ? std::string() : found->node;
+}
+
+RegistrationState state_of(const ClusterState& cluster, const Voter& voter) {
+  const RegistrationEntry* registration = registration_of(cluster, owner_of(cluster, voter));
+  return registration == nullptr ? RegistrationState::unknown : registration->record.state;
 }
 
 std::size_t count_voters(const ClusterState& cluster) {
@@ -176,11 +182,10 @@ VoterStep next_step(const ClusterState& cluster) {
   for (const auto& voter : cluster.voters) {
     if (!voter.learner) continue;
     has_learner = true;
-    const RegistrationEntry* registration = registration_of(cluster, owner_of(cluster, voter));
-    const bool started = registration != nullptr && registration->record.state == RegistrationState::started;
+    const bool verified = state_of(cluster, voter) == RegistrationState::verified;
     if (voter.unresponsive_too_long || is_replaceable(cluster, voter)) return removal_of(voter);
     const bool caught_up = voter.responding && voter.applied + promote_lag >= cluster.leader_applied;
-    if (started && caught_up) return {.kind = Kind::promote, .member = voter.id, .node = {}};
+    if (verified && caught_up) return {.kind = Kind::promote, .member = voter.id, .node = {}};
   }
   if (has_learner) return {};
   const std::size_t voters = count_voters(cluster);
@@ -216,6 +221,10 @@ std::vector<std::string> degraded(const ClusterState& cluster) {
         owner.empty() ? "the etcd voter " + member_text(voter.id) : "the etcd voter on " + owner;
     if (!voter.responding) {
       out.push_back(subject + (voter.name.empty() ? " has not started yet" : " is not responding"));
+    } else if (state_of(cluster, voter) == RegistrationState::diverged) {
+      out.push_back(subject +
+                    " does not vote, because its data differs from the leader's; see \"A new voter has other data\" in "
+                    "docs/how-to/recover-a-cluster.md");
     } else if (voter.learner) {
       out.push_back(subject + " is catching up and does not vote yet");
     }
@@ -235,6 +244,8 @@ VoterDuty duty_of(const ClusterState& cluster, const std::string& node) {
     const bool needed = count_voters(cluster) < cluster.wanted || std::ranges::any_of(cluster.voters, is_predecessor);
     return {.wait = needed ? "is waiting to become an etcd voter" : ""};
   }
+  if (state_of(cluster, *own) == RegistrationState::diverged)
+    return {.wait = "has an etcd whose data differs from the leader's; see `hansa cluster status`"};
   if (own->learner) return {.wait = "is waiting until its etcd has caught up and votes"};
   if (votes(*own)) {
     const bool behind = own->applied + promote_lag < cluster.leader_applied;
@@ -257,6 +268,15 @@ const Voter* stuck_voter(const ClusterState& cluster, const std::string& node) {
 bool may_await_entry(const ClusterState& cluster, const std::string& peer_url) {
   const auto own = std::ranges::find(cluster.voters, peer_url, &Voter::peer_url);
   return own != cluster.voters.end() && !own->responding && has_quorum(cluster);
+}
+
+std::string oldest_voter_version(const ClusterState& cluster) {
+  std::vector<std::string> versions;
+  for (const Voter& voter : cluster.voters) {
+    if (!voter.learner) versions.push_back(voter.version);
+  }
+  // A missing version is parsed as the lowest one.
+  return versions.empty() ? std::string() : std::ranges::min(versions, {}, meta::etcd::parse_version);
 }
 
 bool may_stop(const ClusterState& cluster, const std::string& node) {

@@ -8,8 +8,8 @@
 //    must not count (H3).
 //  - A voter is removed only if the other responding voters form a quorum of the current membership and number at least
 //    two (or are all that remain). One of two voters is removed only while both respond.
-//  - A learner is promoted only if it responds, has caught up with the leader, and its node has recorded that it
-//    started it.
+//  - A learner is promoted only if it responds, has caught up with the leader, and its node has recorded that its
+//    data equals the leader's (learner_check.h).
 //  - The member of a permanently removed node is removed.
 //  - The voter of a dead node is replaced if another node is waiting: at once if a live node has its address, and
 //    otherwise after a long time. It is removed first, because etcd adds no member while a voter is unreachable.
@@ -45,6 +45,7 @@ struct Voter {  // A member of etcd: a voter or a learner.
   bool has_leader = false;  // Whether it knows a leader, which shows that it is in contact with the other voters.
   bool unresponsive_for_a_while = false;  // Whether it has not responded for longer than `stuck_delay`.
   std::uint64_t term = 0;                 // Its Raft term.
+  std::string version = {};               // Such as "3.4.23".
 };
 
 struct VoterNode {  // A node of the Hansa cluster.
@@ -80,6 +81,8 @@ struct VoterStep {
 VoterStep next_step(const ClusterState& cluster);
 // Returns a description of each problem for the operator. The result is empty if the voters are healthy.
 std::vector<std::string> degraded(const ClusterState& cluster);
+// Returns the version of the oldest etcd among the voters, or an empty string unless all voters have reported theirs.
+std::string oldest_voter_version(const ClusterState& cluster);
 // Returns true if etcd keeps its quorum without the voter of `node`.
 bool may_stop(const ClusterState& cluster, const std::string& node);
 

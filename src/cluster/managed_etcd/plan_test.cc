@@ -33,7 +33,7 @@ class World {
     cluster_.voters.push_back(first);
     machines_["n0"].member = first.id;
     cluster_.registrations.push_back(
-        {.node = "n0", .record = registration(RegistrationState::started, "n0", first.id)});
+        {.node = "n0", .record = registration(RegistrationState::verified, "n0", first.id)});
   }
 
   void inject_fault() {
@@ -67,13 +67,13 @@ class World {
       }
       const bool known =
           std::ranges::any_of(cluster_.voters, [&](const Voter& v) { return v.id != 0 && v.id == machine.member; });
-      if (machine.wiped || (found->record.state == RegistrationState::started && !known)) {
+      if (machine.wiped || (found->record.state == RegistrationState::verified && !known)) {
         found->record = registration(RegistrationState::requested, name, 0);
         machine.wiped = false;
         machine.member = 0;
       } else if (found->record.state == RegistrationState::granted) {
         machine.member = number(found->record.member);
-        found->record.state = RegistrationState::started;
+        found->record.state = RegistrationState::verified;
       }
     }
     for (auto& voter : cluster_.voters) {
@@ -272,7 +272,7 @@ TEST(VoterPlan, NewVoterIsNotAttributedToRemovedNodeWithSameAddress) {
   }
   cluster.nodes.push_back({.id = "a", .gone = true});
   cluster.nodes.push_back({.id = "b", .active = true, .alive = true});
-  cluster.registrations.push_back({.node = "a", .record = registration(RegistrationState::started, 7)});
+  cluster.registrations.push_back({.node = "a", .record = registration(RegistrationState::verified, 7)});
   cluster.registrations.push_back({.node = "b", .record = registration(RegistrationState::requested, 0)});
   EXPECT_EQ(next_step(cluster).kind, Kind::add);
   EXPECT_EQ(next_step(cluster).node, "b");
@@ -283,7 +283,11 @@ TEST(VoterPlan, NewVoterIsNotAttributedToRemovedNodeWithSameAddress) {
   cluster.registrations.back().record = registration(RegistrationState::granted, 8);
   EXPECT_EQ(next_step(cluster).kind, Kind::none);
   cluster.voters.back().responding = true;
-  cluster.registrations.back().record = registration(RegistrationState::started, 8);
+  for (const auto state : {RegistrationState::started, RegistrationState::diverged}) {
+    cluster.registrations.back().record = registration(state, 8);
+    EXPECT_EQ(next_step(cluster).kind, Kind::none) << "the learner's data is not known to be equal";
+  }
+  cluster.registrations.back().record = registration(RegistrationState::verified, 8);
   EXPECT_EQ(next_step(cluster).kind, Kind::promote);
 }
 
@@ -300,7 +304,7 @@ class VoterStepTest : public ::testing::Test {
   Voter& add_voter(const std::string& name, bool learner = false) {
     const std::uint64_t id = cluster.voters.size() + 1;
     cluster.voters.push_back({.id = id, .name = name, .learner = learner, .responding = true});
-    registration(name, learner ? RegistrationState::granted : RegistrationState::started, id);
+    registration(name, learner ? RegistrationState::granted : RegistrationState::verified, id);
     return cluster.voters.back();
   }
   void registration(const std::string& node, RegistrationState state, std::uint64_t member = 0) {
@@ -338,7 +342,7 @@ TEST_F(VoterStepTest, ReplacementAtTheAddressOfADeadVoterTakesOverAtOnce) {
   EXPECT_EQ(step().kind, Kind::none) << "the others have no quorum";
   cluster.voters[1].responding = true;
   cluster.registrations.back().record.peer_url = "https://spare:5380";
-  registration("a", RegistrationState::started);
+  registration("a", RegistrationState::verified);
   cluster.registrations.back().record.peer_url = dead.peer_url;
   EXPECT_EQ(step().kind, Kind::none) << "a voter that once had the address is not a replacement";
   cluster.registrations.pop_back();

@@ -19,7 +19,9 @@
 #include <set>
 
 #include "base/json_fields.h"
+#include "cluster/managed_etcd/versions.h"
 #include "net/pki/files.h"
+#include "store/meta/etcd/rules.h"
 
 #include "base/strings.h"
 
@@ -234,10 +236,7 @@ std::vector<std::string> etcd_arguments(const EtcdSettings& settings, EtcdStart 
     add(out, "initial-cluster", members);
   }
   // Pass this on a restart too. If the data turns out to be empty, etcd must not bootstrap a cluster of its own (H3).
-  if (start != EtcdStart::force_new_cluster) {
-    add(out, "initial-cluster-state", start == EtcdStart::bootstrap ? "new" : "existing");
-  }
-  if (start == EtcdStart::force_new_cluster) out.emplace_back("--force-new-cluster");
+  add(out, "initial-cluster-state", start == EtcdStart::bootstrap ? "new" : "existing");
   for (const std::string prefix : {"", "peer-"}) {
     add(out, prefix + "cert-file", settings.certificate);
     add(out, prefix + "key-file", settings.key);
@@ -256,7 +255,10 @@ std::vector<std::string> etcd_arguments(const EtcdSettings& settings, EtcdStart 
   // balancers or NAT. The cluster's own CA authenticates the peers.
   constexpr unsigned first_minor_with_feature_flags = 6;
   out.push_back((minor >= first_minor_with_feature_flags ? "--" : "--experimental-") + skip_san_argument);
-  if (minor >= first_minor_with_feature_flags) {
+  if (start == EtcdStart::private_copy) {
+    // The checks below would wait for the former members.
+    out.insert(out.end(), {"--force-new-cluster", "--unsafe-no-fsync"});
+  } else if (minor >= first_minor_with_feature_flags) {
     add(out, "feature-gates", "InitialCorruptCheck=true");  // Stored name.
     add(out, "corrupt-check-time", "1h");
   } else {
@@ -293,6 +295,18 @@ Result<std::string> EtcdProcess::version() {
   }
   const auto from = at + start.size();
   return text.substr(from, text.find('\n', from) - from);
+}
+
+Result<std::string> EtcdProcess::check_version() {
+  HANSA_TRY(std::string own, version());
+  HANSA_RETURN_IF_ERROR(check_member_version(read_small(disk_, path("version")).value_or(""), own));
+  return own;
+}
+
+Result<void> EtcdProcess::record_cluster_version(const std::string& oldest) {
+  if (read_small(disk_, path("version")).value_or("") == oldest) return {};
+  HANSA_RETURN_IF_ERROR(disk_.make_directories(settings_.data_dir));
+  return pki::replace_file(disk_, path("version"), oldest, io::OpenMode::create);
 }
 
 std::optional<int> EtcdProcess::running() {
@@ -341,10 +355,10 @@ Result<bool> EtcdProcess::has_data() {
 Result<void> EtcdProcess::start(EtcdStart start, const std::string& members, std::optional<io::Duration> election) {
   if (running()) return make_error(ErrorCode::exists, "etcd is already running in " + settings_.data_dir);
   HANSA_RETURN_IF_ERROR(disk_.make_directories(settings_.data_dir));
-  HANSA_TRY(const std::string known, version());
-  constexpr std::string_view three = "3.";
-  unsigned minor = 0;
-  if (known.starts_with(three)) std::from_chars(known.data() + three.size(), known.data() + known.size(), minor);
+  const bool creates_cluster = start == EtcdStart::bootstrap;
+  HANSA_TRY(const std::string known, creates_cluster ? version() : check_version());
+  if (creates_cluster) HANSA_RETURN_IF_ERROR(record_cluster_version(known));
+  const unsigned minor = meta::etcd::parse_version(known).minor;
   if (!election) election = has_slow_disk() ? slow_election_timeout : election_timeout;
   auto arguments = etcd_arguments(settings_, start, members, minor, *election);
   const auto log = disk_.info(path("etcd.log"));
@@ -385,71 +399,6 @@ Result<void> EtcdProcess::stop(io::Duration timeout) {
     sleep_briefly();
   }
   return {};
-}
-
-namespace {
-
-constexpr std::uint64_t copy_headroom = 256 * MiB;  // etcd preallocates 64 MiB for its write-ahead log.
-
-Result<std::uint64_t> size_of_directory(io::Disk& disk, const std::string& directory) {
-  std::uint64_t size = 0;
-  HANSA_TRY(const auto entries, disk.list(directory));
-  for (const auto& entry : entries) {
-    const std::string path = directory + "/" + entry.name;
-    if (entry.directory) {
-      HANSA_TRY(const std::uint64_t inside, size_of_directory(disk, path));
-      size += inside;
-    } else {
-      HANSA_TRY(const auto info, disk.info(path));
-      size += info.size;
-    }
-  }
-  return size;
-}
-
-Result<void> copy_file(io::Disk& disk, const std::string& from, const std::string& to) {
-  HANSA_TRY(const auto source, disk.open(from, io::OpenMode::read));
-  HANSA_TRY(const auto copy, disk.open(to, io::OpenMode::create));
-  HANSA_RETURN_IF_ERROR(copy->truncate(0));
-  std::vector<std::byte> piece(MiB);
-  for (std::uint64_t at = 0;;) {
-    HANSA_TRY(const std::size_t bytes, source->read(at, piece));
-    if (bytes == 0) return copy->sync();
-    HANSA_RETURN_IF_ERROR(copy->write(at, ConstBytes(piece).first(bytes)));
-    at += bytes;
-  }
-}
-
-Result<void> copy_directory(io::Disk& disk, const std::string& from, const std::string& to) {
-  HANSA_RETURN_IF_ERROR(disk.make_directories(to));
-  HANSA_TRY(const auto entries, disk.list(from));
-  for (const auto& entry : entries) {
-    const auto copy = entry.directory ? copy_directory : copy_file;
-    HANSA_RETURN_IF_ERROR(copy(disk, from + "/" + entry.name, to + "/" + entry.name));
-  }
-  return disk.sync_directory(to);
-}
-
-}  // namespace
-
-Result<std::string> EtcdProcess::copy_data() {
-  HANSA_TRY(const std::uint64_t size, size_of_directory(disk_, path("member")));
-  HANSA_TRY(const auto space, disk_.space(settings_.data_dir));
-  if (space.available < size + copy_headroom) {
-    return make_error(
-        ErrorCode::out_of_space,
-        fmt::format("not enough free space for a copy of etcd's data ({} MiB) in {}; free some space and try again",
-                    (size + copy_headroom) / MiB, settings_.data_dir));
-  }
-  for (unsigned i = 1;; ++i) {
-    const std::string copy = path("member.copy-") + std::to_string(i);
-    if (disk_.info(copy) || disk_.info(copy + ".part")) continue;
-    auto copied = copy_directory(disk_, path("member"), copy + ".part");
-    if (!copied) return std::move(copied).error().with_context("failed to copy etcd's data; remove " + copy + ".part");
-    HANSA_RETURN_IF_ERROR(disk_.rename(copy + ".part", copy));
-    HANSA_RETURN_IF_ERROR(disk_.sync_directory(settings_.data_dir));
-    return copy;
-  }
 }
 
 Result<void> EtcdProcess::archive_data() {

@@ -2,6 +2,7 @@
 //
 //   <data_dir>/member/      etcd's own data directory
 //   <data_dir>/marker.json  the owner of that data: etcd member id, disk nonce and cluster nonce (H3)
+//   <data_dir>/version      the version of the oldest etcd in the cluster, as this node last saw it
 //   <data_dir>/etcd.pid     the process id and start time of the most recently started etcd
 //   <data_dir>/etcd.log     etcd's output, rotated to etcd.log.1; each is limited to `max_log` bytes
 //
@@ -61,10 +62,10 @@ Result<std::optional<EtcdMarker>> read_marker(io::Disk& disk, const std::string&
 Result<void> write_marker(io::Disk& disk, const std::string& data_dir, const EtcdMarker& marker);
 
 enum class EtcdStart : std::uint8_t {
-  bootstrap,          // Start as the first voter of a new cluster.
-  join,               // Start without data, as a member that has just been added.
-  restart,            // Start with the existing data.
-  force_new_cluster,  // Start with the existing data, as the only member of a new cluster (used by recover()).
+  bootstrap,     // Start as the first voter of a new cluster.
+  join,          // Start without data, as a member that has just been added.
+  restart,       // Start with the existing data.
+  private_copy,  // Start alone and without fsyncs on a copy of the data, which is discarded afterwards (recover.h).
 };
 
 // Returns etcd's command line. `members` has the form "name=url,..." and is used for bootstrap and join. `minor` is the
@@ -84,6 +85,11 @@ class EtcdProcess {
   const EtcdSettings& settings() const { return settings_; }
   // Returns the version, such as "3.4.23". Fails with ErrorCode::not_found if the binary is not a working etcd.
   Result<std::string> version();
+  // Like version(), but also fails with ErrorCode::unsupported if that version may not run in this cluster
+  // (versions.h). start() makes this check. Call it first if a start needs etcd stopped or its data moved.
+  Result<std::string> check_version();
+  // Records the version of the cluster's oldest etcd for check_version(). Writes nothing if it is unchanged.
+  Result<void> record_cluster_version(const std::string& oldest);
   // Returns the process id of this directory's etcd if it is running. A reused process id is not mistaken for it.
   std::optional<int> running();
   // Returns how the last etcd that this object saw end did so, such as "etcd exited with status 1".
@@ -111,9 +117,6 @@ class EtcdProcess {
   // Moves the data and the log to <data_dir>/member.old-<n>, so that the node can join as a new member. Fails with
   // ErrorCode::conflict if etcd is running.
   Result<void> archive_data();
-  // Copies the data to a new sibling directory and returns its path. etcd must not be running. Fails with
-  // ErrorCode::out_of_space, before writing anything, if the copy would not fit.
-  Result<std::string> copy_data();
   // Truncates the log if it is larger than `max_log`. Call it only while etcd is running, because the log of an exited
   // etcd shows why it exited.
   void bound_log();

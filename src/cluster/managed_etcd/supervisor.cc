@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "base/io/every.h"
-
 #include "base/strings.h"
+#include "cluster/managed_etcd/learner_check.h"
 
 namespace hansa::managed_etcd {
 namespace {
@@ -17,6 +17,7 @@ io::Task<Result<void>> archive_stuck_voter(EtcdProcess& process, Logger& log) {
       "the local etcd has stalled or diverged, probably because the other voters have lost entries of its log; "
       "archiving its data and registering as a new voter");
   auto archive = [&process]() -> Result<void> {
+    HANSA_RETURN_IF_ERROR(process.check_version());
     HANSA_RETURN_IF_ERROR(process.stop(std::chrono::seconds(5)));
     return process.archive_data();
   };
@@ -47,10 +48,27 @@ io::Task<Result<void>> lengthen_elections(EtcdProcess& process, Logger& log, std
   if (!may_restart()) co_return {};
   co_return co_await io::blocking(io::Pool::programs, [&]() -> Result<void> {
     if (process.has_slow_elections() || !process.has_slow_disk() || !may_restart()) return {};
+    HANSA_RETURN_IF_ERROR(process.check_version());
     log.warn("restarting etcd with a longer election timeout because its disk has become slow");
     HANSA_RETURN_IF_ERROR(process.stop(io::Duration::zero()));
     return process.start(EtcdStart::restart, {}, slow_election_timeout);
   });
+}
+
+// Returns the value of --initial-cluster for the current membership, because etcd refuses to start with any other.
+// Returns an empty string if the granted member has been removed.
+std::string initial_cluster(const meta::etcd::MembersReply& reply, const RegistrationEntry& registration) {
+  std::string initial;
+  bool is_member = false;
+  for (const auto& member : reply.members) {
+    const bool own = member_text(member.id) == registration.record.member;
+    is_member = is_member || own;
+    const std::string& name = own ? registration.node : member.name;
+    if (name.empty() || member.peer_urls.empty()) continue;
+    strings::append_item(initial, ",", name + "=" + member.peer_urls.front());
+  }
+  if (!is_member) initial.clear();
+  return initial;
 }
 
 }  // namespace
@@ -97,7 +115,7 @@ Result<bool> ManagedEtcd::needs_stale_data_check() {
   return ours && !process_.running();
 }
 
-io::Task<Result<void>> ManagedEtcd::check_stale_data(LocalIdentity own, std::string prefix) {
+io::Task<Result<void>> ManagedEtcd::check_stale_data(LocalIdentity own) {
   std::vector<std::shared_ptr<meta::etcd::Channel>> others;
   for (const auto& settings : endpoints()) {
     if (settings.endpoint == client_url(options_.etcd)) continue;
@@ -105,7 +123,7 @@ io::Task<Result<void>> ManagedEtcd::check_stale_data(LocalIdentity own, std::str
   }
   const bool slow = co_await io::blocking(io::Pool::programs, [this] { return process_.has_slow_disk(); });
   HANSA_CO_TRY(const DataVerdict verdict,
-               co_await check_with_voters(std::move(others), std::move(prefix), std::move(own), slow));
+               co_await check_with_voters(std::move(others), options_.prefix, std::move(own), slow));
   if (verdict == DataVerdict::in_use) {
     co_return make_error(ErrorCode::conflict,
                          "another process is alive as node " + options_.node +
@@ -128,6 +146,9 @@ Result<void> ManagedEtcd::open() {
   }
   const std::string own = client_url(options_.etcd);
   if (ours) {
+    // A missing or broken program is left to the start, which is retried while the node serves.
+    const auto version = process_.check_version();
+    if (!version && version.error().code == ErrorCode::unsupported) return version.error();
     const MutexLock guard(mutex_);
     if (std::ranges::find(known_urls_, own) == known_urls_.end()) known_urls_.push_back(own);
   }
@@ -246,6 +267,12 @@ Result<ManagedEtcd::LocalVoter> ManagedEtcd::inspect() {
   LocalVoter own;
   own.running = process_.running().has_value();
   if (own.running) process_.bound_log();
+  const std::string oldest = [this] {
+    const MutexLock guard(mutex_);
+    return oldest_voter_version(cluster_);
+  }();
+  // A full disk must not stop the supervision. The next inspection tries again.
+  if (!oldest.empty()) static_cast<void>(process_.record_cluster_version(oldest).has_value());
   HANSA_TRY(own.ours, owns_data());
   HANSA_TRY(own.marker, read_marker(ports_.disk, options_.etcd.data_dir));
   HANSA_TRY(const bool data, process_.has_data());
@@ -282,14 +309,16 @@ io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
   const bool same = granted && state.marker && registration->record.member == state.marker->member;
   if (state.joining && same) co_return {};
   if (state.ours) {
-    // Record that the granted member has started. The leader promotes it only after that.
+    // Record that the granted member has started. If it loses its data from now on, it must register again.
     if (same) {
       VoterRegistration started = registration->record;
       started.state = RegistrationState::started;
       HANSA_CO_RETURN_IF_ERROR(co_await put_registration(options_.node, std::move(started), registration->mod));
       co_return {};
     }
-    co_return co_await update_peer_url(*state.marker, std::move(registration));
+    HANSA_CO_RETURN_IF_ERROR(co_await update_peer_url(*state.marker, registration));
+    if (!registration || registration->record.state != RegistrationState::started) co_return {};
+    co_return co_await verify_learner(*std::move(registration));
   }
   if (state.running) {
     HANSA_CO_TRY(const bool stays, co_await stays_only_voter());
@@ -385,32 +414,16 @@ io::Task<Result<void>> ManagedEtcd::request_registration(const std::optional<Reg
   co_return co_await put_registration(options_.node, std::move(record), before ? before->mod : 0);
 }
 
-// Returns the value of --initial-cluster for the current membership, because etcd refuses to start with any other.
-// Returns an empty string if the granted member has been removed.
-io::Task<Result<std::string>> ManagedEtcd::initial_cluster(RegistrationEntry registration) {
-  const auto reply = co_await members();
-  if (!reply) co_return reply.error();
-  std::string initial;
-  bool is_member = false;
-  for (const auto& member : reply->members) {
-    const bool own = member_text(member.id) == registration.record.member;
-    is_member = is_member || own;
-    const std::string& name = own ? options_.node : member.name;
-    if (name.empty() || member.peer_urls.empty()) continue;
-    strings::append_item(initial, ",", name + "=" + member.peer_urls.front());
-  }
-  if (!is_member) initial.clear();
-  co_return initial;
-}
-
 io::Task<Result<void>> ManagedEtcd::join_as_learner(RegistrationEntry registration) {
-  HANSA_CO_TRY(registration.record.initial, co_await initial_cluster(registration));
+  HANSA_CO_TRY(const auto listed, co_await members());
+  registration.record.initial = initial_cluster(listed, registration);
   if (registration.record.initial.empty()) {
     ports_.log.info("the cluster removed this node's etcd learner before it started; registering again",
                     {{"voter", registration.record.member}});
     co_return co_await request_registration(registration);
   }
   auto start = [this, &registration]() -> Result<void> {
+    HANSA_RETURN_IF_ERROR(process_.check_version());
     HANSA_RETURN_IF_ERROR(ports_.disk.make_directories(options_.etcd.data_dir));
     HANSA_RETURN_IF_ERROR(process_.archive_data());
     HANSA_RETURN_IF_ERROR(
@@ -421,6 +434,31 @@ io::Task<Result<void>> ManagedEtcd::join_as_learner(RegistrationEntry registrati
   ports_.log.info("starting etcd as a learner; it becomes a voter once it has caught up",
                   {{"voter", registration.record.member}});
   co_return co_await io::blocking(io::Pool::programs, std::move(start));
+}
+
+// A learner with other data is not replaced automatically. If the leader is at fault, each replacement would differ
+// again, and the archives of their data would fill the disk.
+io::Task<Result<void>> ManagedEtcd::verify_learner(RegistrationEntry registration) {
+  std::string leader_url;
+  {
+    const MutexLock guard(mutex_);
+    const auto responds = [&registration](const Voter& voter) {
+      return voter.responding && member_text(voter.id) == registration.record.member;
+    };
+    const auto leading = std::ranges::find(cluster_.voters, true, &Voter::leader);
+    if (leading == cluster_.voters.end() || std::ranges::none_of(cluster_.voters, responds)) co_return {};
+    leader_url = leading->client_url;
+  }
+  HANSA_CO_TRY(const auto leader, ports_.channels(settings_of(leader_url)));
+  HANSA_CO_TRY(const auto learner, ports_.channels(settings_of(client_url(options_.etcd))));
+  auto difference = co_await compare_with_leader(*learner, *leader, options_.prefix);
+  if (!difference) co_return std::move(difference).error().with_context("failed to compare the learner's data");
+  if (!difference->empty()) {
+    ports_.log.error("the data of the local etcd differs from the leader's, so it does not become a voter",
+                     {{"error", *difference}, {"endpoint", leader_url}});
+  }
+  registration.record.state = difference->empty() ? RegistrationState::verified : RegistrationState::diverged;
+  co_return co_await put_registration(options_.node, std::move(registration.record), registration.mod);
 }
 
 io::Task<Result<void>> ManagedEtcd::put_registration(std::string node, VoterRegistration record,

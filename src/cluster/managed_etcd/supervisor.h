@@ -50,6 +50,7 @@ struct SupervisorOptions {
   std::string node;     // This node's id.
   std::string disk;     // The nonce of its disk, as disk.json had it before this start.
   std::string cluster;  // The nonce of the cluster.
+  std::string prefix;   // The prefix of all Hansa keys.
   std::size_t voters = 3;
   std::vector<std::string> endpoints;  // The last known client URLs of the voters.
   io::Duration snapshot_interval{};    // 0 disables periodic snapshots.
@@ -86,9 +87,10 @@ class ManagedEtcd {
   Result<bool> needs_stale_data_check();
   // Runs the check of stale_data_check.h. If the data is an old copy, open() will not start etcd. Fails with
   // ErrorCode::conflict if another process is alive as this node.
-  io::Task<Result<void>> check_stale_data(LocalIdentity own, std::string prefix);
+  io::Task<Result<void>> check_stale_data(LocalIdentity own);
   // Adopts the running etcd, or starts etcd if this node owns the data. If other voters are known, a failed start is
-  // not an error and is retried later. Blocks.
+  // not an error and is retried later. Fails with ErrorCode::unsupported, and leaves a running etcd alone, if the
+  // configured etcd has a version that may not run on this node's data. Blocks.
   Result<void> open();
   // Restarts etcd as needed during node startup, which may be waiting for this etcd. Close `scope` before calling
   // run().
@@ -153,7 +155,7 @@ class ManagedEtcd {
   io::Task<Result<void>> update_peer_url(EtcdMarker marker, std::optional<RegistrationEntry> registration);
   io::Task<Result<void>> request_registration(const std::optional<RegistrationEntry>& registration);
   io::Task<Result<void>> join_as_learner(RegistrationEntry registration);
-  io::Task<Result<std::string>> initial_cluster(RegistrationEntry registration);
+  io::Task<Result<void>> verify_learner(RegistrationEntry registration);
   io::Task<Result<void>> put_registration(std::string node, VoterRegistration record, catalog::Revision mod);
   io::Task<void> lead_loop();
   io::Task<Result<bool>> lead_once();

@@ -191,6 +191,7 @@ io::Task<Result<void>> ManagedEtcd::poll_voters() {
         voter.has_leader = status->leader != 0;
         voter.db_size = status->db_size;
         voter.term = status->header.raft_term;
+        voter.version = status->version;
       }
     }
     // An etcd that failed to start for a long time must have time to catch up once it does.
@@ -261,7 +262,7 @@ io::Task<Result<void>> ManagedEtcd::execute(VoterStep step) {
     co_return co_await channel->member_remove(step.member, stretched(change_deadline));
   }
   if (step.kind == VoterStep::Kind::promote) {
-    ports_.log.info("promoting an etcd learner to voter because it has caught up",
+    ports_.log.info("promoting an etcd learner to voter because it has caught up and has the leader's data",
                     {{"voter", member_text(step.member)}, {"node", node_name(cluster, step.member)}});
     co_return co_await channel->member_promote(step.member, stretched(change_deadline));
   }

@@ -94,6 +94,17 @@ TEST_F(SupervisorTest, FailedEtcdStartIsFatalOnlyForTheOnlyVoter) {
   EXPECT_EQ(alone.error().code, ErrorCode::unavailable);
 }
 
+TEST_F(SupervisorTest, UnsupportedVersionIsRefusedBeforeEtcdIsStopped) {
+  ASSERT_TRUE(process().start(EtcdStart::restart, {}));
+  const auto pid = process().running();
+  ASSERT_TRUE(process().record_cluster_version("3.5.16"));
+  settings_.quota *= 2;  // This change needs a restart of etcd.
+  const auto opened = supervisor("before", {own(), other_}).open();
+  ASSERT_FALSE(opened);
+  EXPECT_EQ(opened.error().code, ErrorCode::unsupported);
+  EXPECT_EQ(process().running(), pid);
+}
+
 // A catalog that provides no snapshots because its view is being reloaded.
 struct LoadingCatalog {
   LoadingCatalog() {

@@ -11,7 +11,9 @@ constexpr std::string_view registration_prefix = "seat/";
 // The stored name of each state.
 constexpr std::pair<RegistrationState, std::string_view> state_names[] = {{RegistrationState::requested, "asked"},
                                                                           {RegistrationState::granted, "granted"},
-                                                                          {RegistrationState::started, "taken"}};
+                                                                          {RegistrationState::started, "taken"},
+                                                                          {RegistrationState::verified, "verified"},
+                                                                          {RegistrationState::diverged, "diverged"}};
 
 std::string_view stored_name(RegistrationState state) {
   for (const auto& [value, name] : state_names) {

@@ -17,7 +17,9 @@ enum class RegistrationState : std::uint8_t {
   unknown,    // A state that this version does not recognize. It is never written.
   requested,  // The node wants a voter on this disk. Any earlier member of the node must be removed first.
   granted,    // etcd has a new learner for the node, which may now start etcd without data as that member.
-  started,    // The node has started the learner. Only now may the learner be promoted.
+  started,    // The node has started the learner, and compares the learner's data with the leader's.
+  verified,   // The data was equal. Only now may the learner be promoted.
+  diverged,   // The data differed. The learner stays as it is until the operator removes its data.
 };
 
 struct VoterRegistration : catalog::RecordBase {

@@ -4,11 +4,14 @@
 
 #include "base/crypto/mac.h"
 #include "base/io/every.h"
+#include "base/strings.h"
 #include "cluster/join/discovery.h"
 #include "cluster/join/join.h"
 #include "cluster/join/join_token.h"
+#include "cluster/managed_etcd/recover.h"
 #include "host/bootstrap/cluster_discovery.h"
 #include "host/bootstrap/last_contact.h"
+#include "host/bootstrap/metadata_restore.h"
 #include "host/server/container.h"
 #include "host/server/data_directory.h"
 #include "host/server/main_thread.h"
@@ -20,15 +23,6 @@ namespace {
 
 constexpr io::Duration etcd_reserve_interval = std::chrono::seconds(5);
 constexpr io::Duration etcd_stop_timeout = std::chrono::seconds(10);
-
-io::Task<void> run_stale_data_check(managed_etcd::ManagedEtcd* supervisor, managed_etcd::LocalIdentity own,
-                                    Result<void>* out) {
-  *out = co_await supervisor->check_stale_data(std::move(own), node::ClusterOptions().prefix);
-}
-
-io::Task<void> try_address_check(AddressCheck check, Result<bool>* out) {
-  *out = co_await check.run();
-}
 
 io::Task<Result<void>> complete_address_check(AddressCheck check) {
   co_return co_await check.run_to_end();
@@ -93,9 +87,11 @@ Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironm
   // writes.
   HANSA_TRY(auto lock, environment.disk.lock(root));
   HANSA_TRY(parts->identity_, node::prepare_identity(environment.disk, environment.random, root));
+  HANSA_RETURN_IF_ERROR(managed_etcd::discard_unfinished_recovery(environment.disk, environment.clock,
+                                                                  etcd_settings(config, parts->identity_.node)));
   HANSA_TRY(parts->directory_, pki::read_cluster_directory(environment.disk, root));
+  const bool joins = !parts->directory_;
   HANSA_RETURN_IF_ERROR(parts->enter_cluster(join, stop));
-  lock.reset();  // The node takes the lock again and keeps it.
   if (parts->directory_) {
     parts->secret_ = parts->directory_->secret;
   } else if (!config.cluster.hash_key.empty()) {
@@ -106,6 +102,11 @@ Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironm
                       "cluster.hashKey is missing; with an external etcd, members use it to authenticate each other");
   }
   parts->prepare_metadata();
+  if (joins && parts->etcd_) {
+    HANSA_RETURN_IF_ERROR(
+        drop_recovered_view(environment, root, parts->runtime_->channels(), parts->etcd_->endpoints(), stop));
+  }
+  lock.reset();  // The node takes the lock again and keeps it.
   parts->loaded_ = parts->fingerprints();
   HANSA_RETURN_IF_ERROR(parts->open_peers());
   // A refused start must not have changed the certificate or the addresses of a running etcd.
@@ -156,6 +157,7 @@ void ClusterBootstrap::prepare_metadata() {
   options.node = identity_.node;
   options.disk = identity_.disk;
   options.cluster = directory_->cluster;
+  options.prefix = node::ClusterOptions().prefix;
   options.voters = config_.cluster.managed.voters;
   options.endpoints = directory_->endpoints;
   options.snapshot_interval = config_.cluster.managed.snapshot_interval;
@@ -189,10 +191,18 @@ AddressCheck ClusterBootstrap::make_address_check() const {
 
 // If etcd does not respond, it may need this node's voter. The check then runs later, through ClusterOptions::admit.
 Result<void> ClusterBootstrap::check_addresses(const std::function<bool()>& stop) {
-  Result<bool> checked = false;
-  io::asio::run_until_stopped(env_.loops.executor(0), try_address_check(make_address_check(), &checked), stop);
-  HANSA_TRY(addresses_checked_, std::move(checked));
+  AddressCheck check = make_address_check();
+  HANSA_TRY(addresses_checked_, server::wait_for_result(env_.loops.executor(0), check.run(), stop));
+  if (may_have_moved()) {
+    env_.log.warn("failed to reach etcd's voters at their last known addresses",
+                  {{"endpoint", strings::join(directory_->endpoints, ",")}, {"advice", moved_voters_advice}});
+  }
   return {};
+}
+
+bool ClusterBootstrap::may_have_moved() const {
+  const std::string own = managed_etcd::client_url(etcd_settings(config_, identity_.node));
+  return etcd_ && !addresses_checked_ && std::ranges::count(directory_->endpoints, own) == 0;
 }
 
 Result<void> ClusterBootstrap::start_etcd(const std::function<bool()>& stop) {
@@ -206,16 +216,13 @@ Result<void> ClusterBootstrap::start_etcd(const std::function<bool()>& stop) {
   }
   HANSA_TRY(const bool ask, etcd_->needs_stale_data_check());
   if (ask) {
-    Result<void> asked = make_error(ErrorCode::internal, "the stale-data check did not run");
     managed_etcd::LocalIdentity own{.node = identity_.node,
                                     .disk = identity_.disk,
                                     .boot = identity_.boot,
                                     .next = identity_.next,
                                     .at = identity_.at,
                                     .marks = identity_.marks};
-    io::asio::run_until_stopped(env_.loops.executor(0), run_stale_data_check(etcd_.get(), std::move(own), &asked),
-                                stop);
-    HANSA_RETURN_IF_ERROR(std::move(asked));
+    HANSA_RETURN_IF_ERROR(server::wait_for_result(env_.loops.executor(0), etcd_->check_stale_data(own), stop));
   }
   return etcd_->open();
 }

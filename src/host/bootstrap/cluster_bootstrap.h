@@ -36,6 +36,11 @@ namespace hansa::bootstrap {
 // cannot discover one. Fails with wrong_state if the directory is a member's and the configuration is not.
 Result<bool> is_member(io::Disk& disk, const config::Config& config, const std::string& join);
 
+inline constexpr const char* moved_voters_advice =
+    "If most voters have new addresses, they cannot find each other. Give them the old addresses that this node's log "
+    "names, and move one at a time. Or stop all members and run `hansa cluster recover CONFIG` on each voter, which "
+    "changes nothing and says how to go on without a loss";
+
 class ClusterBootstrap final : public MemberBootstrap {
  public:
   // Joins the cluster first if `join` is a join URL or cluster.discovery is set. Waits for the cluster to respond until
@@ -43,6 +48,11 @@ class ClusterBootstrap final : public MemberBootstrap {
   static Result<std::unique_ptr<ClusterBootstrap>> open(ClusterEnvironment environment, const config::Config& config,
                                                         const std::string& join, const std::function<bool()>& stop);
   ~ClusterBootstrap() override;  // In a container, stops the managed etcd.
+
+  // Returns whether etcd had a quorum before this member started its own voter.
+  bool has_reached_etcd() const { return addresses_checked_; }
+  // Returns true if a managed etcd had no quorum, and this member's address is not that of a known voter.
+  bool may_have_moved() const;
 
   const std::string& node_id() const override { return identity_.node; }
   void configure(node::Ports& ports, node::Options& node_options) override;

@@ -7,10 +7,10 @@
 #include "base/io/asio/event_loops.h"
 #include "base/io/asio/posix_disk.h"
 #include "cluster/join/join_token.h"
-#include "cluster/managed_etcd/backup.h"
-#include "cluster/managed_etcd/process.h"
+#include "cluster/managed_etcd/recover.h"
 #include "host/bootstrap/cluster_bootstrap.h"
 #include "host/bootstrap/cluster_creation.h"
+#include "host/bootstrap/last_contact.h"
 #include "host/bootstrap/metadata_restore.h"
 #include "host/cli/command_parts.h"
 #include "host/server/data_directory.h"
@@ -111,10 +111,10 @@ node::Identity new_member(io::Random& random) {
 }
 
 // The command goes on without the summary, because a damaged view must not prevent a recovery.
-std::optional<bootstrap::ViewSummary> view_of(Tools& tools, const config::Config& config,
-                                              std::uint64_t since_revision) {
-  return bootstrap::summarize_view(*tools.disk, *tools.clock, *tools.log, config.storage.root, since_revision)
-      .value_or(std::nullopt);
+std::optional<bootstrap::ViewSummary> summary_of(meta::sqlite::Replica* view, std::uint64_t since_revision) {
+  if (view == nullptr) return std::nullopt;
+  const auto summary = bootstrap::summarize_view(*view, since_revision);
+  return summary ? std::optional(*summary) : std::nullopt;
 }
 
 Error snapshot_needs_consent(const managed_etcd::BackupInfo& snapshot,
@@ -133,102 +133,135 @@ Error snapshot_needs_consent(const managed_etcd::BackupInfo& snapshot,
                         credentials_question);
 }
 
-Error recovery_needs_consent(const std::optional<bootstrap::ViewSummary>& view) {
-  std::string text = "nothing was changed. Whatever the other voters acknowledged without this one would be lost";
-  if (view) text += fmt::format(". This member has seen the metadata up to revision {}", view->revision);
+// Says how far the member's data reaches. `contact` is the last revision that it has recorded outside its view, or 0.
+std::string describe_survivor(const std::optional<managed_etcd::RaftPosition>& log,
+                              const std::optional<bootstrap::ViewSummary>& view, std::uint64_t contact) {
+  std::string text = log ? fmt::format("This voter's log ends at term {}, entry {}.", log->term, log->index)
+                         : "An interrupted recovery has saved this member's data, and must be finished.";
+  if (view) text += fmt::format(" Its view has the metadata up to revision {}", view->revision);
   if (view && view->last_push_ms != 0)
     text += ", and its newest tag is from " +
             cloud::format_rfc3339(io::WallTime(std::chrono::milliseconds(view->last_push_ms)));
+  if (view) text += ". A recovery keeps everything in the log and in the view.";
+  if (log && !view) text += " Its view is missing or damaged.";
+  if (log && contact > (view ? view->revision : 0)) {
+    text += fmt::format(
+        " This member had seen revision {}, which its view no longer has. The changes up to that revision would be "
+        "lost unless the log has them.",
+        contact);
+  }
+  return text;
+}
+
+Error recovery_needs_consent(const std::string& survivor) {
   return make_error(
       ErrorCode::precondition,
-      text +
-          ".\nIf enough voters can be started to form a quorum, do that instead, which loses nothing. "
-          "Otherwise use the surviving voter with the highest revision.\nTo go on, add --discard-newer. " +
-          credentials_question);
+      fmt::format("nothing was changed.\n{}\nWhatever the other voters acknowledged without this one would be lost. If "
+                  "enough voters can be started to form a quorum, do that instead. Otherwise run this command on each "
+                  "surviving voter, and choose the one with the highest term, and among those the highest entry. If a "
+                  "majority has survived, that voter has every acknowledged change.\nTo go on, add --discard-newer. {}",
+                  survivor, credentials_question));
+}
+
+void print_recovery_step(const std::string& line) {
+  std::fprintf(stderr, "%s\n", line.c_str());
+}
+
+// Returns the instructions that are the same for both sources.
+Result<std::vector<std::string>> run_recovery(Tools& tools, const Place& place, managed_etcd::RecoverySource source,
+                                              std::function<Result<void>()> on_install) {
+  io::asio::EventLoops loops(1);
+  meta::etcd::GrpcRuntime runtime;
+  managed_etcd::RecoverPorts ports{.disk = *tools.disk,
+                                   .clock = *tools.clock,
+                                   .random = *tools.random,
+                                   .channels = runtime.channels(),
+                                   .maintenance = runtime.maintenance(),
+                                   .progress = print_recovery_step,
+                                   .on_install = std::move(on_install)};
+  HANSA_RETURN_IF_ERROR(server::wait_for_result(
+      loops.executor(0), managed_etcd::recover(std::move(ports), place.place, place.etcd, std::move(source))));
+  return std::vector<std::string>{
+      "This machine is now the only voter of a new cluster. Start it with `hansa serve CONFIG`.",
+      "Make sure that no other voter of the old cluster starts again unchanged. This includes its etcd, which keeps "
+      "running without hansa. Two old voters would continue as the old cluster, and the writes that they acknowledge "
+      "would be missing from this one.",
+      "On each other member, stop hansa and its etcd (the process id is the first number in etcd.pid in the etcd "
+      "directory), move <root>/cluster and the etcd directory away, and start it with a new join URL, or with "
+      "cluster.discovery. Run `hansa cluster forget` for those that will not return.",
+      "A member that has seen changes which the new cluster lacks raises the alarm `rewound`. Push those images again, "
+      "and run `hansa cluster clear-alarm`."};
 }
 
 }  // namespace
 
 Result<std::vector<std::string>> restore_cluster(const config::Config& config, const std::string& file,
                                                  Consent consent) {
+  const std::string& root = config.storage.root;
   Tools tools;
   HANSA_TRY(auto place, place_of(tools, config));
-  HANSA_RETURN_IF_ERROR(server::check_no_local_images(*tools.disk, *tools.clock, *tools.log, config.storage.root));
+  HANSA_RETURN_IF_ERROR(server::check_no_local_images(*tools.disk, *tools.clock, *tools.log, root));
   HANSA_TRY(const auto snapshot,
-            managed_etcd::check_restore(*tools.disk, *tools.clock, config.storage.root, place.etcd, file));
+            managed_etcd::check_snapshot_source(*tools.disk, *tools.clock, root, place.etcd, file));
   if (!consent.discard_newer || !consent.suspend_credentials) {
-    return snapshot_needs_consent(snapshot, view_of(tools, config, snapshot.revision));
+    const auto view = bootstrap::open_stopped_view(*tools.disk, *tools.clock, *tools.log, root);
+    return snapshot_needs_consent(snapshot, summary_of(view.get(), snapshot.revision));
   }
   const node::Identity before = place.identity;
-  const node::Identity fresh = new_member(*tools.random);
-  take_identity(place, config, fresh);
-  const auto begin = [&]() -> Result<void> {
-    HANSA_RETURN_IF_ERROR(
-        bootstrap::note_restored_logins(*tools.disk, config.storage.root, *consent.suspend_credentials));
-    return node::write_identity(*tools.disk, config.storage.root, fresh);
+  take_identity(place, config, new_member(*tools.random));
+  const auto on_install = [&]() -> Result<void> {
+    HANSA_RETURN_IF_ERROR(bootstrap::note_restored_logins(*tools.disk, root, *consent.suspend_credentials));
+    return node::write_identity(*tools.disk, root, place.identity);
   };
-  // The restore tool is next to the etcd binary. It is etcdutl since etcd 3.5 and etcdctl before.
-  const auto slash = place.etcd.binary.rfind('/');
-  const std::string directory = slash == std::string::npos ? "" : place.etcd.binary.substr(0, slash + 1);
-  const bool newer = tools.disk->info(directory + "etcdutl").has_value();
-  auto restored =
-      managed_etcd::restore(*tools.disk, *tools.clock, *tools.random, std::move(place.place), std::move(place.etcd),
-                            directory + (newer ? "etcdutl" : "etcdctl"), file, begin);
-  if (!restored) {
-    // Restore the previous identity, so that the operator can retry or return to the old cluster.
-    HANSA_RETURN_IF_ERROR(node::write_identity(*tools.disk, config.storage.root, before));
-    return std::move(restored).error();
-  }
-  auto made = *std::move(restored);
+  HANSA_TRY(auto notes, run_recovery(tools, place, {.snapshot = file}, on_install));
+  notes.insert(
+      notes.begin(),
+      {fmt::format("Restored the metadata at revision {} of cluster {}; changes that were acknowledged later are lost.",
+                   snapshot.revision, snapshot.cluster),
+       "A snapshot does not contain blobs. Copy the blobs directory of a former member to this node, or let "
+       "former members join with theirs. With a number of replicas, each has only a share of the blobs, so "
+       "keep the directories of all of them."});
   if (!before.boot.empty()) {
-    made.notes.push_back("This machine has the new member id " + place.identity.node + "; it was " + before.node +
-                         ". Pushes wait for the old id as long as `hansa cluster status` lists it. Remove it with "
-                         "`hansa cluster forget " +
-                         before.node + "`.");
+    notes.push_back("This machine has the new member id " + place.identity.node + "; it was " + before.node +
+                    ". Pushes wait for the old id as long as `hansa cluster status` lists it. Remove it with "
+                    "`hansa cluster forget " +
+                    before.node + "`.");
   }
-  return std::move(made.notes);
+  return notes;
 }
 
 Result<std::vector<std::string>> recover_cluster(const config::Config& config, Consent consent) {
+  const std::string& root = config.storage.root;
   Tools tools;
   HANSA_TRY(auto place, place_of(tools, config));
-  const auto view = view_of(tools, config, 0);
-  const bool needs_choice = !consent.suspend_credentials && (!view || view->grants_access);
-  if (!consent.discard_newer || needs_choice) return recovery_needs_consent(view);
-  // The etcd data may have a grant that the view lacks.
-  const bool suspend = consent.suspend_credentials.value_or(true);
-  const auto cluster_id = [&] {
-    const auto directory = pki::read_cluster_directory(*tools.disk, config.storage.root);
-    return directory && *directory ? (*directory)->cluster : std::string();
+  HANSA_TRY(const auto log, managed_etcd::check_voter_source(*tools.disk, *tools.clock, place.place, place.etcd));
+  auto view = bootstrap::open_stopped_view(*tools.disk, *tools.clock, *tools.log, root);
+  const auto summary = summary_of(view.get(), 0);
+  const bool needs_choice = !consent.suspend_credentials && (!summary || summary->grants_access);
+  const auto contact = bootstrap::read_last_contact(*tools.disk, root);
+  const std::string survivor = describe_survivor(log, summary, contact ? contact->revision : 0);
+  if (!consent.discard_newer || needs_choice) return recovery_needs_consent(survivor);
+  print_recovery_step(survivor);
+  managed_etcd::RecoverySource source;
+  if (summary) {
+    source.view_origin = view->position().origin;
+    source.view = [&view]() -> Result<std::unique_ptr<meta::Snapshot>> {
+      HANSA_TRY(auto snapshot, view->read());
+      return std::unique_ptr<meta::Snapshot>(std::move(snapshot));
+    };
+  }
+  const bool suspend = consent.suspend_credentials.value_or(true);  // etcd may have a grant that the view lacks.
+  const auto on_install = [&]() -> Result<void> {
+    HANSA_RETURN_IF_ERROR(bootstrap::note_restored_logins(*tools.disk, root, suspend));
+    // The new cluster has all commits of the view, which would raise a false alarm because of its old cluster id.
+    view.reset();
+    return bootstrap::remove_view(*tools.disk, root);
   };
-  const std::string old_cluster = cluster_id();
-  // A failure leaves the note of an earlier restore or recovery in place, and shows that there is one.
-  const auto leave_note = [](bool) -> Result<void> { return make_error(ErrorCode::exists, "the note is pending"); };
-  const bool was_noted = !bootstrap::end_logins_of_restore(*tools.disk, config.storage.root, leave_note);
-  HANSA_RETURN_IF_ERROR(bootstrap::note_restored_logins(*tools.disk, config.storage.root, suspend));
-  io::asio::EventLoops loops(1);
-  Result<managed_etcd::NewCluster> made = make_error(ErrorCode::internal, "the recovery did not run");
-  {
-    meta::etcd::GrpcRuntime runtime;
-    managed_etcd::RecoverPorts ports{
-        .disk = *tools.disk,
-        .clock = *tools.clock,
-        .random = *tools.random,
-        .channels = runtime.maintenance(),
-        .progress = [](const std::string& line) { std::fprintf(stderr, "%s\n", line.c_str()); }};
-    made = server::wait_for_result(
-        loops.executor(0), managed_etcd::recover(std::move(ports), std::move(place.place), std::move(place.etcd)));
-  }
-  loops.stop();
-  if (!made) {
-    if (was_noted || cluster_id() != old_cluster) return std::move(made).error();
-    // This member may return to the old cluster, whose access must stay as it is.
-    HANSA_RETURN_IF_ERROR(
-        bootstrap::end_logins_of_restore(*tools.disk, config.storage.root, [](bool) { return Result<void>{}; }));
-    return std::move(made).error();
-  }
-  if (consent.suspend_credentials) made->notes.push_back(restored_access_note(suspend));
-  return made->notes;
+  HANSA_TRY(auto notes, run_recovery(tools, place, std::move(source), on_install));
+  notes.push_back("The former data of etcd is in " + place.etcd.data_dir +
+                  "/member.old-N; remove it once the cluster works.");
+  if (consent.suspend_credentials) notes.push_back(restored_access_note(suspend));
+  return notes;
 }
 
 std::string restored_access_note(bool suspended) {

@@ -34,7 +34,7 @@ inline constexpr const char* credentials_question =
     "keep to make all of them valid";
 std::string restored_access_note(bool suspended);
 
-// Restore a snapshot or recover from the local voter (see cluster/managed_etcd/backup.h). Both return instructions for
+// Restore a snapshot or recover from the local voter (see cluster/managed_etcd/recover.h). Both return instructions for
 // the operator, one per line, and fail like init_cluster(). Without the operator's consent they change nothing, and
 // fail with ErrorCode::precondition and a message that says what would be lost.
 Result<std::vector<std::string>> restore_cluster(const config::Config& config, const std::string& file,

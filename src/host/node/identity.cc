@@ -91,8 +91,8 @@ Result<Identity> prepare_identity(io::Disk& disk, io::Random& random, const std:
 Error lost_metadata(const std::string& prefix) {
   return make_error(ErrorCode::corrupt, Subject::file,
                     "the metadata store has no keys under " + prefix +
-                        ", but disk.json shows that this directory was in use. Restore the metadata (hansa cluster "
-                        "restore), correct the endpoints and prefix, or move the directory away");
+                        ", but disk.json shows that this directory was in use. Restore the metadata (see "
+                        "docs/how-to/undo-a-loss.md), correct the endpoints and prefix, or move the directory away");
 }
 
 Error lost_database(const std::string& root) {
