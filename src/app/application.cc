@@ -17,6 +17,7 @@
 #include "base/io/asio/posix_disk.h"
 #include "base/io/asio/scheduling.h"
 #include "base/version.h"
+#include "cluster/status/readiness.h"
 #include "host/admin/node_routes.h"
 #include "host/admin/paths.h"
 #include "host/api/admin/route.h"
@@ -30,7 +31,6 @@
 #include "host/server/heap_trimmer.h"
 #include "host/server/main_thread.h"
 #include "host/server/node_options.h"
-#include "host/server/service_manager.h"
 
 namespace hansa::server {
 namespace {
@@ -152,9 +152,12 @@ Result<void> Application::open_cluster() {
   startup_.set_activity(quorum);
   if (joining && config_.cluster.discovery) startup_.set_activity("waiting for the other nodes of cluster.discovery");
   if (joining && !join_.empty()) startup_.set_activity("waiting for the member in the join URL to admit it");
-  HANSA_TRY(cluster_, bootstrap::ClusterBootstrap::open(cluster_environment(), config_, join_,
-                                                        [this] { return should_abort_start(); }));
-  startup_.set_activity(quorum);
+  waits_for_members_ = joining;
+  HANSA_TRY(auto opened, bootstrap::ClusterBootstrap::open(cluster_environment(), config_, join_,
+                                                           [this] { return should_abort_start(); }));
+  waits_for_members_ = !opened->has_reached_etcd();
+  startup_.set_activity(opened->may_have_moved() ? quorum + ". " + bootstrap::moved_voters_advice : quorum);
+  cluster_ = std::move(opened);
   return {};
 }
 
@@ -216,6 +219,7 @@ Result<void> Application::start_node() {
   }
   if (!started) return explain_start(std::move(started).error(), directory_);
   node_ = std::move(*started);
+  waits_for_members_ = false;
   if (cluster_) cluster_->run(*node_);
   return {};
 }
@@ -223,13 +227,17 @@ Result<void> Application::start_node() {
 // Startup may take hours if it imports images or waits for a quorum. The service manager kills a process that does not
 // extend its startup timeout.
 bool Application::should_abort_start() {
-  const io::MonotonicTime now = clock_.monotonic();
-  const bool stop_requested = stop_signal_pending();
-  if (!stop_requested && now >= extend_from_) {  // After a stop signal, an extension would also delay the stop timeout.
-    notify_service_manager(log_, "EXTEND_TIMEOUT_USEC=60000000");
-    extend_from_ = now + 10s;
-  }
-  return stop_requested;
+  if (stop_signal_pending()) return true;  // An extension would now also delay the stop timeout.
+  notifier_.update(clock_.monotonic(), startup_.explanation(), waits_for_members_);
+  return false;
+}
+
+// A single node has no other host that a tool could stop too early, and a draining member never becomes ready.
+void Application::notify_readiness() {
+  const std::string reason = cluster_ ? unready_reason() : std::string();
+  if (reason.empty() || reason == cluster::not_serving) return notifier_.update(clock_.monotonic(), {}, false);
+  const auto metadata = node_->status().metadata;
+  notifier_.update(clock_.monotonic(), "this node " + reason, metadata && !metadata->reachable);
 }
 
 std::string Application::unready_reason() const {
@@ -344,7 +352,6 @@ void Application::run() {
   const int signals = ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
   // Cluster members do not prioritize pulls, because peers wait for receipts and repairs with deadlines (ADR 14).
   if (!cluster_) loops_->prioritize_pulls();
-  notify_service_manager(log_, "READY=1");
   std::array<pollfd, 2> waits{
       {{.fd = signals, .events = POLLIN, .revents = 0}, {.fd = watch_->descriptor(), .events = POLLIN, .revents = 0}}};
   std::optional<io::MonotonicTime> changed;  // Time of the first change that has not been reloaded yet.
@@ -352,6 +359,7 @@ void Application::run() {
   HeapTrimmer heap(last_poll);
   bool delay = false;  // Only SIGTERM delays the shutdown. Ctrl-C stops at once.
   while (true) {
+    if (!notifier_.finished()) notify_readiness();
     const io::MonotonicTime next = changed ? *changed + settle_time : last_poll + poll_interval;
     const int ready = ::poll(waits.data(), waits.size(), milliseconds_of(next - clock_.monotonic()));
     if (ready < 0 && errno != EINTR) break;

@@ -35,6 +35,7 @@
 #include "host/server/extension.h"
 #include "host/server/log.h"
 #include "host/server/open_files.h"
+#include "host/server/service_manager.h"
 #include "host/server/watch.h"
 #include "net/http/server/server.h"
 #include "registry/auth/chain.h"
@@ -91,6 +92,7 @@ class Application {
   bootstrap::ClusterEnvironment cluster_environment();
   io::Task<http::Response> handle(http::Request& request);
   bool should_abort_start();
+  void notify_readiness();
   Result<void> listen();
   Result<void> start_extensions();
   Result<void> configure_logins();
@@ -133,7 +135,8 @@ class Application {
   std::optional<Endpoints> endpoints_;
   std::unique_ptr<metrics::ServerMetrics> metrics_;
   std::atomic<bool> ready_ = false;
-  io::MonotonicTime extend_from_;        // When to ask the service manager for more startup time next.
+  StartNotifier notifier_{log_};
+  bool waits_for_members_ = false;       // The start cannot end before other members have started.
   std::optional<int> inherited_socket_;  // Set by socket activation.
   Hydration hydration_{config_.storage};
   std::unique_ptr<http::Server> server_;

@@ -68,6 +68,22 @@ void notify_service_manager(Logger& log, std::string_view state) {
   }
 }
 
+void StartNotifier::update(io::MonotonicTime now, const std::string& reason, bool waits_for_members) {
+  constexpr io::Duration extension_interval = std::chrono::seconds(10);
+  waiting_since_ = waits_for_members ? std::optional(waiting_since_.value_or(now)) : std::nullopt;
+  const bool has_started = reason.empty() || (waiting_since_ && now - *waiting_since_ >= max_wait_for_members);
+  if (!sent_ready_ && has_started) {
+    notify_service_manager(log_, "READY=1");
+    sent_ready_ = true;
+  } else if (!sent_ready_ && now >= extend_from_) {
+    notify_service_manager(log_, "EXTEND_TIMEOUT_USEC=60000000");
+    extend_from_ = now + extension_interval;
+  }
+  // A second line would be another assignment.
+  if (status_.value_or("") != reason) notify_service_manager(log_, "STATUS=" + reason.substr(0, reason.find('\n')));
+  status_ = reason;
+}
+
 bool is_journal(int descriptor) {
   const char* stream = std::getenv("JOURNAL_STREAM");
   struct stat info{};

@@ -5,8 +5,10 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
+#include "base/io/clock.h"
 #include "base/log.h"
 #include "base/result.h"
 
@@ -19,6 +21,34 @@ Result<void> notify_service_manager(std::string_view state);
 
 // Like the above, but logs a failure.
 void notify_service_manager(Logger& log, std::string_view state);
+
+// After a member has waited this long for other members, its start counts as finished.
+inline constexpr io::Duration max_wait_for_members = std::chrono::seconds(15);
+
+// Tells the service manager how far the start is. `systemctl restart` returns at READY=1, and a tool then restarts the
+// next host, so READY=1 is sent only when the node is ready. Until then, the reason is the unit's status, and the
+// timeout of the start is extended.
+//
+// The exception is a member that needs others to start first, as after a stop of the whole cluster. A tool that starts
+// the hosts in turn would wait for the first one for ever, so that member sends READY=1 after max_wait_for_members.
+//
+// Thread safety: not thread-safe. `log` must outlive the object.
+class StartNotifier {
+ public:
+  explicit StartNotifier(Logger& log) : log_(log) {}
+
+  // Reports why the node is not ready, or with an empty `reason` that it is. Call it at least every few seconds.
+  void update(io::MonotonicTime now, const std::string& reason, bool waits_for_members);
+  // Returns true once the node has been ready. No further update is needed then.
+  bool finished() const { return status_ == ""; }
+
+ private:
+  Logger& log_;
+  std::optional<std::string> status_;  // The last reason that was sent.
+  std::optional<io::MonotonicTime> waiting_since_;
+  io::MonotonicTime extend_from_;
+  bool sent_ready_ = false;
+};
 
 // Returns whether systemd has connected `descriptor` to its journal (JOURNAL_STREAM in systemd.exec(5)).
 bool is_journal(int descriptor);
