@@ -7,6 +7,7 @@ five minutes plus the configured grace periods.
 import contextlib
 import os
 import re
+import signal
 import time
 
 import pytest
@@ -344,3 +345,46 @@ class ExternalEtcd(full_etcd.Row, ct.TestCase):
     def while_waiting(self, advice):
         self.compact(advice)
         self.with_compactions(lambda: advice.run('hansa gc'))
+
+
+# --- after a crash ---
+
+class AfterCrash:
+    """All processes are killed while the resource is full. The advice must work after the next start too."""
+    pytestmark = [pytest.mark.nightly]
+
+    def while_full(self):
+        with self.restarting():
+            if isinstance(self.deployment, ht.Server):
+                self.deployment.config['http']['port'] = str(self.deployment.port)
+                self.deployment.stop(signal.SIGKILL)
+                self.deployment.start()
+            else:
+                self.deployment.crash()
+                self.deployment.restart_etcds()
+                for node in self.deployment.nodes:
+                    self.deployment.start(node.number, wait=False)
+
+
+class ClusterDisksAfterCrash(AfterCrash, ClusterFullOfImages):
+    pass
+
+
+class DiskAfterCrash(AfterCrash, DiskFullOfKeptContent):
+    pass
+
+
+class QuotaAfterCrash(AfterCrash, QuotaOfBlobsWithoutAManifest):
+    pass
+
+
+class HistoryAfterCrash(AfterCrash, HistoryBytes):
+    pass
+
+
+class ManagedEtcdAfterCrash(AfterCrash, ManagedEtcd):
+    pass
+
+
+class ExternalEtcdAfterCrash(AfterCrash, ExternalEtcd):
+    pass

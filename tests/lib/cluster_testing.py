@@ -180,6 +180,13 @@ class TestCluster:
     def kill(self, number, etcd=False):
         return self.tool.kill(str(number), etcd)
 
+    def crash(self, nodes=None):
+        """Kills the given nodes, or all, and their etcds at the same moment."""
+        # A node may just have restarted its etcd.
+        while pids := [pid for node in nodes or self.nodes for pid in (node.etcd_pid, node.pid) if pid]:
+            for pid in pids:
+                tool.send(pid, signal.SIGKILL)
+
     def start(self, number, wait=True):
         return self.tool.start(str(number), wait)
 

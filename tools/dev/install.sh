@@ -87,6 +87,16 @@ etcd_clients() {
   done
 }
 
+# Builds each release into a directory such as etcd-3.5.
+etcd_releases() {
+  need_go "the tests of all versions of etcd"
+  local release minor
+  for release in "${ETCD_RELEASES[@]}"; do
+    minor=${release%.*}
+    CLIENTS=$CLIENTS/etcd-${minor#v} ETCD_VERSION=$release etcd_clients
+  done
+}
+
 zot() {
   need_go "zot and the comparison with it"
   GOTOOLCHAIN=$ZOT_TOOLCHAIN module_program zot "$ZOT_MODULE/cmd/zot" "$ZOT_MODULE" "$ZOT_VERSION"

@@ -38,3 +38,5 @@ OHA_VERSION=1.16.0  # An open-loop HTTP load generator.
 # Debian's etcd is 3.4, so the tests also run on a current version. Each entry is program=package.
 ETCD_VERSION=v3.6.9
 ETCD_PROGRAMS=(etcd=go.etcd.io/etcd/server/v3 etcdutl=go.etcd.io/etcd/etcdutl/v3)
+# The nightly tests of recoveries and upgrades also run these. etcd requires a late patch release before each upgrade.
+ETCD_RELEASES=(v3.5.36 v3.6.17 v3.7.4)

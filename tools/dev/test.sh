@@ -82,7 +82,7 @@ run_suites() { # preset, pattern
   [ $failed -eq 0 ] && [ $status -eq 0 ]
 }
 
-NIGHTLY_STAGES=dev,fuzz,asan,tsan,full,mutants,seeds,kubernetes,keycloak,builders,openapi,hosts,arm64
+NIGHTLY_STAGES=dev,fuzz,asan,tsan,full,mutants,seeds,recovery,kubernetes,keycloak,builders,openapi,hosts,arm64
 NIGHTLY_STAGES_WITH_PATTERN=asan,tsan,full  # A pattern without stages runs these.
 
 run_tests() {
@@ -131,13 +131,21 @@ run_nightly_stage() { # stage, pattern
       ;;
     full)
       need "the real image" "${IMAGE_PACKAGES[@]}"
-      if go_is_new_enough; then zot; fi
+      if go_is_new_enough; then zot && etcd_releases; fi
+      need "the power cuts" xfsprogs e2fsprogs
       install_rare_clients
       if go_is_new_enough; then install_builders; fi
       install_keycloak
       install_schemathesis
       build release
       HANSA_FULL=1 PYTEST_WORKERS=$JOBS run_suites release "$2"
+      ;;
+    recovery)
+      need "the power cuts" xfsprogs e2fsprogs
+      etcd_releases
+      build release hansa
+      HANSA_RECOVERIES=${HANSA_RECOVERIES:-20} run_pytest release --nightly -n "$PYTEST_WORKERS" --dist load tests/recovery \
+        -k "${2//[^[:alnum:]_.-]/_}"
       ;;
     kubernetes)
       need_go "the tests on Kubernetes"
