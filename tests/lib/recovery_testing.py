@@ -19,6 +19,7 @@ import hansa_testing as ht
 
 SECONDS = 180
 REPOSITORY = 'team/app'
+DATABASE = 'etcd/member/member/snap/db'
 RECOVER = 'hansa cluster recover --discard-newer --credentials suspend CONFIG'
 
 

@@ -49,6 +49,21 @@ class Crash(rt.TestCase):
     def test_voters_are_equal_and_no_push_is_lost(self):
         crash_and_recover(self.cluster())
 
+    def test_voters_are_equal_if_the_database_is_ahead_of_the_saved_commit_index(self):
+        """etcd has written its last change to the database, and no later entry has saved that change's commit index."""
+        cluster = self.cluster()
+        first, last = cluster.nodes[0], b'the last change'
+        with cluster.ledger.load(cluster.urls):
+            for node in cluster.nodes:
+                cluster.kill(node.number)
+        cluster.wait(lambda: not first.etcd_call('/v3/lease/leases', {}).get('leases'), rt.SECONDS, 'etcd is idle', 0.25)
+        first.etcd_call('/v3/kv/put', {'key': base64.b64encode(last).decode()})
+        cluster.wait(lambda: last in (first.data / rt.DATABASE).read_bytes(), rt.SECONDS, 'the database has the change')
+        cluster.crash()
+        cluster.rejoin(cluster.recover([first]))
+        cluster.assert_equal_voters()
+        cluster.go_on()
+
 
 @pytest.mark.nightly
 @pytest.mark.timeout(600 * RECOVERIES)

@@ -10,12 +10,11 @@ import backup_testing as bk
 import cluster_testing as ct
 import hansa_testing as ht
 import recovery_testing as rt
-from recovery_testing import RECOVERY, SECONDS
+from recovery_testing import DATABASE, RECOVERY, SECONDS
 
 SECRET = 'a-secret-for-the-discovery-0123456789'
 RESTORE = 'hansa metadata restore-snapshot FILE CONFIG'
 CONSENT = ('--discard-newer', '--credentials', 'keep')
-DATABASE = 'etcd/member/member/snap/db'
 
 
 def fingerprint(node):
