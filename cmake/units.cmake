@@ -27,6 +27,7 @@ hansa_unit(search hot extensions/search.*)
 hansa_unit(ui cold extensions/ui)  # It stays alone, so that only the programs that serve the UI need Node.js.
 hansa_unit(transfers cold extensions/mirror.* extensions/push_mirror.* extensions/migrate.* extensions/backup.*
            extensions/cache.*)
+hansa_unit(sites cold extensions/sites)  # It uses both the transfers and the features.
 hansa_unit(features cold extensions/.*)
 hansa_unit(setup cold extensions)
 hansa_unit(sim_ports hot sim/ports)

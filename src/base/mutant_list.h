@@ -169,14 +169,16 @@ HANSA_MUTANT(watermark_passes_unlinked_blob, "cluster_test --gtest_filter=Cluste
 HANSA_MUTANT(repository_removed_despite_push, "registry_maintenance_test --gtest_filter=RedundantRecords.*", 1000,
              "H5: The removal of an empty repository does not compare the push guard, so it takes the guards and the "
              "description of a repository that has just received an image.")
-HANSA_MUTANT(site_ignores_later_grant, "sites_test", 100,
-             "A secondary keeps the first version of a record of access, so the sites do not converge.")
-HANSA_MUTANT(site_grants_as_secondary, "sites_test", 100,
-             "A secondary accepts a change of access, so it grants what no primary has granted.")
-HANSA_MUTANT(site_forgets_revocation, "sites_test", 100,
-             "A record of the primary replaces a revocation that the primary did not know.")
-HANSA_MUTANT(site_retention_as_delete, "sites_test", 100,
-             "A removal by one site's retention travels as a person's delete, and reaches the image's origin.")
+HANSA_MUTANT(standby_keeps_deleted, "sites_test", 100,
+             "A standby keeps a manifest that its primary has deleted, and reports that it has caught up.")
+HANSA_MUTANT(standby_ignores_order, "sites_test", 100,
+             "A standby grants access before it has removed the images that the primary deleted first.")
+HANSA_MUTANT(switch_without_catching_up, "sites_test", 100,
+             "A planned switch exchanges the roles while the standby still lacks acknowledged pushes.")
+HANSA_MUTANT(rejoin_without_export, "sites_test", 100,
+             "A fenced site takes every image for sent, and discards the only copy when it rejoins.")
+HANSA_MUTANT(restored_primary_followed, "sites_test", 100,
+             "A standby follows a primary whose store was set back, and loses what it had copied.")
 HANSA_MUTANT(site_pulls_assumed_known, "sites_test", 100,
              "Retention by pulls removes images while the pulls of a paired site are unknown.")
 HANSA_MUTANT(outdated_pulls_used, "registry_maintenance_test --gtest_filter=Expire.*", 1000,

@@ -97,7 +97,7 @@ io::Task<Result<Submission::Attempt>> Submission::plan() {
 Result<Plan> Submission::plan_one(const Planner& planner, const Planning& planning, CommitShare& share) const {
   share.planned_at = planning.view.revision();
   HANSA_TRY(Plan planned, planner(planning));
-  if (const Amendment amend = catalog_.amendment_; amend != nullptr && planned.commit)
+  if (const Amendment amend = catalog_.amendment_; amend != nullptr && planned.commit && !planned.skips_amendment)
     HANSA_RETURN_IF_ERROR(amend(planning, planned));
   if (history_ == nullptr) return planned;
   HANSA_TRY(share.entry, add_tag_history(planning, *history_, planned));

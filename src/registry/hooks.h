@@ -123,10 +123,6 @@ class Hooks {
   void set(SignatureSource& source) { signatures_ = &source; }
   SignatureSource* signature_source() const { return signatures_; }  // May be null.
 
-  // Pushes and deletes store their actor only while paired sites may need it, because it takes space.
-  void set_records_actors(bool records) { records_actors_ = records; }
-  bool records_actors() const { return records_actors_; }
-
   // These ask all write hooks and combine their amendments.
   io::Task<Result<Amendment>> before_push(ManifestWrite write) const;
   io::Task<Result<Amendment>> before_deletion(ManifestDeletion deletion) const;
@@ -140,7 +136,6 @@ class Hooks {
 
   mutable Mutex mutex_;
   std::vector<WriteHook*> writes_ HANSA_GUARDED_BY(mutex_);
-  std::atomic<bool> records_actors_ = false;
   std::atomic<PullHook*> pull_ = nullptr;
   std::atomic<UploadHook*> upload_ = nullptr;
   std::atomic<MirrorHook*> mirror_ = nullptr;

@@ -52,10 +52,6 @@ Result<void> require_unmodified(const catalog::Planning& planning, const oci::Re
       oci::to_string(reference) + " of " + repository.text() + " has just been pushed, tagged or used; check it again");
 }
 
-catalog::Author author_of_request(const auth::Access& who, const Hooks* hooks) {
-  return author_of_write(who, hooks != nullptr && hooks->records_actors());
-}
-
 Result<catalog::Plan> made_by(const catalog::Author& author, Result<catalog::Plan> plan) {
   if (plan) plan->author = author;
   return plan;
@@ -178,8 +174,6 @@ io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::Re
                                                        oci::Reference reference) {
   std::string client = quota_key(who.identity().user, who.client());
   const bool is_use = !is_preview(who);
-  // A site reads only to decide about a delete.
-  const bool is_pull = is_use && who.identity().method != auth::Method::site;
   PullHook* const hook = pull_hook(repository);
   HANSA_CO_TRY(const auto found, co_await find(who, repository, reference, Freshness::lease));
   if (hook != nullptr) {
@@ -191,7 +185,7 @@ io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::Re
   }
   HANSA_CO_TRY(auto body,
                co_await deps_.loader.load(repository, found.state->digest, found.state->size, std::move(client)));
-  if (deps_.pulls != nullptr && is_pull) {
+  if (deps_.pulls != nullptr && is_use) {
     deps_.pulls->count_pull(repository, found.state->digest, std::get_if<oci::Tag>(&reference));
   }
   co_return ManifestContent{.head = make_manifest_head(*found.state, found.stale), .body = std::move(body)};
@@ -239,12 +233,9 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
   change.credential = credential_of(who.identity());
   change.from_history = push.from_history;
   change.origin_ms = push.origin_ms;
-  catalog::Author author = author_of_request(who, deps_.hooks);
-  if (!author.via.empty()) change.user = author.user;
-  change.actor = std::exchange(author.actor, {});
   set_permission_checks(change, who);
   PlannerFactory make_planner = [change = std::move(change), amendment, allowed = allowed_by(who, repository),
-                                 author = std::move(author)](const Durability& durability) {
+                                 author = author_of_write(who)](const Durability& durability) {
     auto put = change;
     put.receipts = durability.receipts;
     put.object = durability.object;
@@ -268,9 +259,8 @@ io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::Repository
                                                oci::Reference reference) {
   HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::remove, repository));
   const bool detect = who.detects_collisions(repository);
-  catalog::Planner plan =
-      [repository, reference, detect, since = who.unmodified_since(),
-       author = author_of_request(who, deps_.hooks)](const catalog::Planning& planning) -> Result<catalog::Plan> {
+  catalog::Planner plan = [repository, reference, detect, since = who.unmodified_since(),
+                           author = author_of_write(who)](const catalog::Planning& planning) -> Result<catalog::Plan> {
     if (since != 0) HANSA_RETURN_IF_ERROR(require_unmodified(planning, repository, reference, since));
     if (const auto* tag = std::get_if<oci::Tag>(&reference)) {
       return made_by(author, plan_delete_tag(planning, repository, *tag));

@@ -7,7 +7,6 @@
 #include "base/oci/digest.h"
 #include "catalog/internal_repository.h"
 #include "catalog/plan/plan_namespace.h"
-#include "registry/auth/actor.h"
 #include "registry/auth/audit.h"
 
 namespace hansa::registry {
@@ -65,19 +64,9 @@ catalog::Author author_of(const auth::Identity& caller, std::string_view address
   return {.user = caller.user, .method = std::string(auth::to_string(caller.method)), .credential = caller.credential};
 }
 
-catalog::Author author_of_write(const auth::Access& who, bool with_actor) {
+catalog::Author author_of_write(const auth::Access& who) {
   catalog::Author author = author_of(who.identity(), who.client());
-  if (who.origin() == nullptr) {
-    if (with_actor) author.actor = auth::encode_actor({.method = std::string(auth::by_operator)});
-    return author;
-  }
-  const auth::Actor* const actor = who.origin()->actor.get();
-  if (actor != nullptr && !actor->site.empty()) {
-    author = {.user = actor->user, .method = actor->method, .via = who.identity().user};
-    if (actor->method != auth::to_string(auth::Method::local)) author.credential = actor->credential;
-  }
-  if (actor != nullptr && (with_actor || !actor->site.empty())) author.actor = auth::encode_actor(*actor);
-  author.relayed = who.origin()->relayed;
+  if (who.origin() != nullptr) author.relayed = who.origin()->relayed;
   return author;
 }
 

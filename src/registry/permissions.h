@@ -38,8 +38,7 @@ std::string credential_of(const auth::Identity& caller);
 
 // Returns the caller as the activity log names it. `address` tells the admin socket from a client.
 catalog::Author author_of(const auth::Identity& caller, std::string_view address);
-// Returns the author of a push or a delete, which is the original one if a paired site has sent it. Author::actor is
-// set in that case, and `with_actor`.
-catalog::Author author_of_write(const auth::Access& who, bool with_actor);
+// Returns the author of a push or a delete.
+catalog::Author author_of_write(const auth::Access& who);
 
 }  // namespace hansa::registry

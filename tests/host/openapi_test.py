@@ -22,7 +22,7 @@ DOCUMENT = yaml.safe_load((ht.ROOT / 'docs/reference/openapi.yaml').read_text())
 OPENAPI_SCHEMA = pathlib.Path('/usr/share/openapi-specification/schemas/v3.0/schema.yaml')
 # These serve the files of the web UI and the other nodes.
 NOT_FOR_CLIENTS = {'/v2/_hansa/assets/', '/v2/_hansa/join', '/v2/_hansa/peer/', '/v2/_hansa/cache/blob',
-                   '/v2/_hansa/sites/exchange', '/v2/_hansa/cache/heartbeat'}
+                   '/v2/_hansa/sites/exchange', '/v2/_hansa/sites/blob', '/v2/_hansa/cache/heartbeat'}
 METHOD_ORDER = ['post', 'put', 'patch', 'get', 'delete']  # So that the lists have entries.
 
 

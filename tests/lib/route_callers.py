@@ -40,7 +40,6 @@ ROWS = [
     Row('GET PATCH PUT DELETE', '/v2/{name}/blobs/uploads/{session}', WRITERS),
     Row('GET', '/v2/{name}/_hansa/scan/{reference}', READERS),
     Row('GET', '/v2/{name}/_hansa/push-mirrors/{reference}', READERS),
-    *(Row('POST', f'{H}/sites/{path}', {'paired site'}) for path in ('admission', 'pulls')),
     Row('GET POST', '/v2/_zot/ext/search', LOGGED_IN),
     Row('GET', '/v2/_zot/ext/mgmt', EVERYONE),
     Row('GET', H + '/activity', LOGGED_IN),
@@ -97,10 +96,12 @@ ROWS = [
     Row('GET DELETE', H + '/admin/cache-credentials', ADMINISTRATOR),
 
     # Paired sites
-    *(Row('GET', f'{H}/sites{path}', ADMIN_OR_KEY) for path in ('', '/compare')),
-    *(Row('POST', f'{H}/sites/{path}', ADMINISTRATOR) for path in ('promote', 'disabled')),
-    *(Row('POST', f'{H}/sites/{path}', LOCAL) for path in ('invite', 'join', 'unpair')),
-    Row('POST', H + '/sites/exchange', {'paired site'}, body={'verb': 'state', 'site': 'west', 'password': ''}),
+    Row('GET', H + '/sites', ADMIN_OR_KEY),
+    *(Row('POST', f'{H}/sites/{path}', ADMIN_OR_KEY) for path in ('compare', 'wait')),
+    Row('POST', H + '/sites/promote', ADMINISTRATOR),
+    *(Row('POST', f'{H}/sites/{path}', LOCAL) for path in ('invite', 'join', 'rejoin', 'unpair')),
+    Row('POST', H + '/sites/exchange', {'paired site'}, body={'verb': 'ping'}),
+    Row('GET', H + '/sites/blob', {'paired site'}),
 
     *(Row('GET', f'{H}/local/{path}', LOCAL) for path in (
         'fixed-keys', 'record', 'backup/hold', 'backup/snapshot', 'backup/blob', 'backup/blob-size')),

@@ -1,11 +1,18 @@
 """Fixtures for paired sites (docs/design/sites.md)."""
+import contextlib
 import dataclasses
 import json
+import os
 
 import hansa_testing as ht
+import namespace_testing as nt
+import push_mirror_testing as pm
+import store_proxy
 
 SITES = '/v2/_hansa/sites'
-SECONDS = 120
+SECONDS, REVOCATION_SECONDS = 60, 5
+USERS, WEB, APP = '/v2/_hansa/admin/users', nt.NAMESPACES + '/web', 'web/app'
+ANN, EVE = nt.password_of('ann'), nt.password_of('eve')
 
 
 @dataclasses.dataclass
@@ -15,6 +22,39 @@ class Site:
     url: str
     config_file: object
     server: object = None
+    link: object = None  # A proxy at `url`, through which the other sites reach this one.
+
+    @property
+    def direct(self):
+        """The address for clients, which works while the sites are cut off from each other."""
+        return pm.url_of(self.server) if self.link else self.url
+
+    @property
+    def client(self):
+        return nt.Client(self.direct)
+
+    def call(self, *request):
+        return nt.call(self.direct, *request)
+
+    def ok(self, *request):
+        return nt.ok(self.direct, *request)
+
+    def hansa(self, *words, code=0):
+        done = ht.run(ht.BINARY, *words, self.config_file, check=False)
+        assert code in (None, done.returncode), f'{self.name} {words}: exit {done.returncode}\n{done.stdout}{done.stderr}'
+        return done.stdout + done.stderr
+
+    def push(self, tag, repository=APP, credential=nt.ROOT):
+        return nt.push(self.direct, repository, tag, credential, json.dumps({'id': os.urandom(8).hex()}).encode())
+
+    def value(self, reference, repository=APP):
+        return pm.value(self.client, repository, reference)
+
+    def tags(self):
+        return set(self.call('GET', f'/v2/{APP}/tags/list').json.get('tags') or [])
+
+    def admits(self, *credentials):
+        return [{200: True, 401: False}[self.call('GET', '/v2/', None, one).status] for one in credentials]
 
 
 def settings(more=None):
@@ -33,32 +73,56 @@ def start_site(case, name, config=None, **options):
     return site_of(name, case.enterContext(server))
 
 
-def run(site, *words, code=0):
-    done = ht.run(ht.BINARY, 'sites', *words, site.config_file, check=False)
-    assert code in (None, done.returncode), f'{site.name} {words}: exit {done.returncode}\n{done.stdout}{done.stderr}'
-    return done
-
-
 def command(site, *words, code=0):
     """Runs `hansa sites` and returns all that it printed. `code` is the expected exit code, or None for any."""
-    done = run(site, *words, code=code)
-    return done.stdout + done.stderr
+    return site.hansa('sites', *words, code=code)
 
 
 def status(site):
-    return json.loads(run(site, 'status', '--json', code=None).stdout)
+    return json.loads(command(site, 'status', '--json', code=None))
 
 
 def invite(primary, name):
-    return run(primary, 'invite', name, '--name', primary.name, '--url', primary.url).stdout.strip()
+    return command(primary, 'invite', name, '--name', primary.name, '--url', primary.url).split()[0]
 
 
 def settle(*sites):
-    """Waits until each site has the access of the primary. For the primary, it waits until all sites have."""
+    """Waits until each site has all changes of the primary. For the primary, it waits until all sites have."""
     for site in sites:
         command(site, 'wait', '--timeout', f'{SECONDS}s')
 
 
-def pair(primary, secondary, *options):
-    command(secondary, 'join', invite(primary, secondary.name), '--url', secondary.url, *options)
-    settle(secondary)
+def pair(primary, standby):
+    command(standby, 'join', invite(primary, standby.name), '--url', standby.url)
+    settle(standby)
+
+
+def await_problem(site, text):
+    ht.wait_for(lambda: text in ' '.join(status(site)['problems']), SECONDS, f'the problem "{text}" at {site.name}')
+
+
+class Sites:
+    """A mixin for tests of single nodes whose links can fail."""
+
+    def paired(self, names=('east', 'west'), config=None, **namespace):
+        """The first site is the primary. Its namespace web has the owner ann, the maintainer eve and self.robot."""
+        east, *standbys = self.sites = [start_site(self, name, config) for name in names]
+        for site in self.sites:
+            site.link = store_proxy.Proxy(site.url)
+            site.url = site.link.url
+            self.addCleanup(site.link.stop)
+        nt.create_root(east.config_file)
+        cheap = [ht.run('htpasswd', '-nbB', '-C', '4', name, f'{name}-secret').stdout.strip() for name in ('ann', 'eve')]
+        east.ok('POST', '/v2/_hansa/admin/user-imports', {'htpasswd': '\n'.join(cheap)})
+        nt.create_namespace(east.direct, 'web', {'ann': 'owner', 'eve': 'maintainer'}, **namespace)
+        self.robot = nt.create_robot(east.direct, 'web', 'ci', 'writer')
+        for standby in standbys:
+            pair(east, standby)
+        return self.sites
+
+    @contextlib.contextmanager
+    def cut(self):
+        with contextlib.ExitStack() as stack:
+            for site in self.sites:
+                stack.enter_context(site.link.failing(store_proxy.disconnect))
+            yield

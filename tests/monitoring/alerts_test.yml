@@ -618,25 +618,25 @@ tests:
       - {series: 'hansa_push_mirror_lag_seconds{job="hansa",instance="a",mirror="west"}', values: 30+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaPushMirrorBehind}
-  - name: HansaSiteAccessStale fires
+  - name: HansaStandbyUnhealthy fires
     interval: 1m
     input_series:
       - {series: 'hansa_sites_healthy{job="hansa",instance="a"}', values: 0+0x90}
       - {series: 'hansa_sites_healthy{job="hansa",instance="b"}', values: 1+0x90}
     alert_rule_test:
       - eval_time: 1h
-        alertname: HansaSiteAccessStale
+        alertname: HansaStandbyUnhealthy
         exp_alerts:
           - exp_labels: {severity: warning, job: hansa}
             exp_annotations:
               summary: 'hansa fails to exchange access with a paired site, or their files differ.'
               runbook_url: docs/how-to/runbook.md#hansasiteaccessstale
-  - name: HansaSiteAccessStale is silent
+  - name: HansaStandbyUnhealthy is silent
     interval: 1m
     input_series:
       - {series: 'hansa_sites_healthy{job="hansa",instance="a"}', values: 1+0x90}
     alert_rule_test:
-      - {eval_time: 1h, alertname: HansaSiteAccessStale}
+      - {eval_time: 1h, alertname: HansaStandbyUnhealthy}
   - name: HansaCacheNodeNotReady fires
     interval: 1m
     input_series:

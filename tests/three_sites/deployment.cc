@@ -8,31 +8,15 @@
 namespace hansa::three_sites {
 namespace {
 
-constexpr io::Duration revocation_time = std::chrono::seconds(5);
-constexpr io::Duration time_to_connect = std::chrono::seconds(2);  // A part of revocation_time.
+constexpr io::Duration time_for_blob = std::chrono::milliseconds(250);
 constexpr io::Duration time_to_tick = std::chrono::milliseconds(300);
 constexpr std::uint64_t max_latency_ns = 40'000'000;
 constexpr std::uint64_t max_clock_error_s = 120;
 
 // The import of OCI layouts looks for the root directory on the real disk.
-std::string config_of(SiteId site, bool has_own_retention) {
-  Json config = parse_json(R"({"storage": {"rootDirectory": "/nonexistent", "gcDelay": "8h", "gcInterval": "3h"},
-      "http": {"address": "127.0.0.1", "port": "5000", "auth": {"localUsers": true, "apikey": true}}})");
-  if (has_own_retention) {
-    config["storage"]["retention"] = parse_json(
-        R"({"policies": [{"repositories": ["prod/builds"], "keepTags": [{"mostRecentlyPushedCount": 1}]}]})");
-  }
-  for (const SiteId other : all_sites) {
-    if (other == site) continue;
-    config["extensions"]["pushMirrors"]["registries"].push_back({{"name", name_of(other)},
-                                                                 {"site", name_of(other)},
-                                                                 {"url", url_of(other)},
-                                                                 {"deletes", true},
-                                                                 {"concurrency", 4},
-                                                                 {"checkInterval", "6h"}});
-  }
-  return format_json(config);
-}
+constexpr const char* site_config = R"({
+    "storage": {"rootDirectory": "/nonexistent", "gcDelay": "8h", "gcInterval": "1000h", "retention": {"delay": "8h"}},
+    "http": {"address": "127.0.0.1", "port": "5000", "auth": {"localUsers": true, "apikey": true}}})";
 
 std::string describe_call(SiteId site, const Request& request, const Reply& reply) {
   return fmt::format("{}: {} {} {} -> {} {}", name_of(site), request.method, request.target, request.body, reply.status,
@@ -65,8 +49,8 @@ Deployment::Deployment(std::uint64_t seed, Trace trace)
     : world({.seed = seed, .order = sim::Order::between_executors, .max_blocking_delay = {}}), trace_(trace) {
   for (const SiteId site : all_sites) {
     sites_[site] = std::make_unique<Site>(
-        world, name_of(site), config_of(site, site == site_with_own_retention),
-        [this, site] { return std::make_unique<Client>(*this, site); }, trace == Trace::messages);
+        world, name_of(site), site_config, [this, site] { return std::make_unique<Client>(*this, site); },
+        trace == Trace::messages);
     sites_[site]->shift_clock(std::chrono::seconds(random.below(max_clock_error_s)));
   }
 }
@@ -83,17 +67,13 @@ io::Task<Result<io::HttpAnswer>> Deployment::carry(SiteId from, io::HttpExchange
   if (exchange.body) {
     HANSA_CO_TRY(request.body, co_await io::read_to_end(exchange.body, MiB));
   }
-  const auto asked = model.known[from].possible;
   HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(io::Duration(latencies_.between(1, max_latency_ns))));
+  if (request.method == "GET") HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(time_for_blob));
   if (links[from][to] == Link::down || !sites_[to]) co_return make_error(ErrorCode::unavailable, "the link is cut");
-  model.known[to].possible |= asked;
   HANSA_CO_TRY(Reply reply, co_await sites_[to]->receive(request));
   if (trace_ == Trace::messages) note("  " + name_of(from) + " to " + describe_call(to, request, reply));
-  const auto answered = model.known[to].possible;
   HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(io::Duration(latencies_.between(1, max_latency_ns))));
   if (links[from][to] != Link::up) co_return make_error(ErrorCode::disconnected, "the answer was lost");
-  model.known[from].possible |= answered;
-  if (reply.ok() && request.target.ends_with("/exchange")) ++exchanges_[from][to];
   if (request.method == "HEAD") reply.body.clear();
   co_return io::HttpAnswer{reply.status, std::move(reply.headers),
                            std::make_shared<io::BufferedSource>(std::move(reply.body))};
@@ -125,21 +105,6 @@ void Deployment::delete_repositories(SiteId site, const std::string& name_space)
     const Reply reply = admin(site, "POST", "deletions", what);
     what["last"] = json_string(reply.json(), "next");
   } while (what["last"] != "");
-}
-
-// A link that is up does not connect two sites if one does not know the other's present credential.
-void Deployment::wait_for_revocations() {
-  note("waiting");
-  const auto before = model.known;
-  exchanges_ = {};
-  world.run_for(time_to_connect);
-  const auto early = std::exchange(exchanges_, {});
-  world.run_for(revocation_time - time_to_connect);
-  for (const SiteId site : all_sites) {
-    for (const SiteId asked : all_sites) {
-      if (early[site][asked] > 0 && exchanges_[site][asked] > 0) model.known[site].certain |= before[asked].certain;
-    }
-  }
 }
 
 void Deployment::skip_tick() {

@@ -1,5 +1,4 @@
-// Deployment is three sites that replicate to each other, and the links between them. It tells the model what each
-// site can have learned.
+// Deployment is three sites and the links between them.
 //
 // Only links and timers take virtual time. A client's requests therefore see one state of all sites.
 #pragma once
@@ -8,11 +7,12 @@
 #include <memory>
 #include <string>
 
-#include "tests/three_sites/model.h"
 #include "tests/three_sites/site.h"
 
 namespace hansa::three_sites {
 
+inline constexpr std::size_t site_count = 3;
+using SiteId = std::size_t;
 inline constexpr std::array<SiteId, site_count> all_sites = {0, 1, 2};
 inline constexpr io::Duration gc_tick = std::chrono::hours(1);
 
@@ -36,19 +36,15 @@ class Deployment {
   // Sends a client's request. `login` is NAME:SECRET, or empty for an anonymous client.
   Reply client(SiteId site, const std::string& login, Request request);
   void delete_repositories(SiteId site, const std::string& name_space);  // The site may refuse.
-  bool acts_as_primary(SiteId site) { return json_string(admin(site, "GET", "sites").json(), "role") == "primary"; }
+  bool is_primary(SiteId site) { return sites_[site]->pairing().self.role == sites::Role::primary; }
 
-  // Lets the time pass within which a revocation must reach a connected site.
-  void wait_for_revocations();
   // Lets one tick of the GC clock pass while the sites are paused, because their polls would take too long.
   void skip_tick();
   void note(const std::string& step);
 
   sim::World world;
   sim::SimRandom random{world.random("scenario")};
-  Model model;
   std::array<std::array<Link, site_count>, site_count> links{};  // By the sender and the receiver of a request.
-  const SiteId site_with_own_retention = any_site();             // It keeps only the last tag of prod/builds.
 
  private:
   class Client;
@@ -57,7 +53,6 @@ class Deployment {
 
   const Trace trace_;
   sim::SimRandom latencies_{world.random("latencies")};
-  std::array<std::array<int, site_count>, site_count> exchanges_{};  // Those that succeeded, indexed like `links`.
   std::array<std::unique_ptr<Site>, site_count> sites_;
 };
 

@@ -18,6 +18,8 @@
 namespace hansa::three_sites {
 namespace {
 
+constexpr std::size_t max_facts = 10'000;
+
 template <class T>
 T required(Result<T> result) {
   if (!result) throw Violation("scenario: " + result.error().message);
@@ -59,6 +61,14 @@ struct RunningCall {
 };
 
 }  // namespace
+
+Json Reply::lines(const char* kind) const {
+  Json values = Json::array();
+  for (const std::string_view text : strings::split(body, '\n')) {
+    if (const Json line = parse_json(text); line.contains(kind)) values.push_back(line[kind]);
+  }
+  return values;
+}
 
 // One run of the process.
 class Site::Server {
@@ -183,6 +193,62 @@ void Site::replace_disk() {
 
 void Site::roll_back_disk() {
   disk_.roll_back(std::move(backups_->copy_of_disk));
+}
+
+sites::Pairing Site::pairing() {
+  return required(server_->node().catalog().read(sites::read_pairing)).value_or(sites::Pairing());
+}
+
+Facts Site::images(const std::string& prefix) {
+  auto view = required(server_->node().catalog().snapshot());
+  Facts facts;
+  for (const meta::KeyValue& manifest : required(view.range("manifest/" + prefix, "", max_facts))) {
+    facts.insert(manifest.key);
+    const catalog::KeyParts parts = catalog::split_key(manifest.key);
+    const auto name = required(oci::RepositoryName::parse(parts.repository));
+    const auto digest = required(oci::Digest::parse(parts.rest));
+    for (const oci::Tag& tag : required(view.tags_of(name, digest, max_facts)))
+      facts.insert(catalog::keys::tag(name, tag) + " " + digest.text());
+  }
+  return facts;
+}
+
+Facts Site::access() {
+  auto view = required(server_->node().catalog().snapshot());
+  Facts facts;
+  for (const char* prefix :
+       {"namespace/", "namespace-open/", "account/local-user/", "account/user/", "account/robot/"}) {
+    for (const meta::KeyValue& stored : required(view.range(prefix, "", max_facts))) {
+      Json value = parse_json(stored.value);
+      value.erase("op");
+      facts.insert(stored.key + " " + format_json(value));
+    }
+  }
+  return facts;
+}
+
+std::string Site::export_unsent(std::vector<sites::Difference> differences, Facts& exported) {
+  const std::string directory = "/unsent-" + random_.hex(sites::random_id_bytes);
+  const auto source = backup::make_node_source(server_->node(), disk_, random_, config_.storage.root);
+  std::string fingerprint =
+      run(sites::export_unsent({*source, backups_->disk, random_, *backups_}, directory, std::move(differences)));
+  const auto layouts = backup::make_directory_storage(backups_->disk, random_, directory + "/images");
+  for (const std::string name : {"lab/app", "prod/app"}) {
+    const Json index =
+        parse_json(sim::run(world_, executor_, backup::read_text(*layouts, name + "/index.json", MiB)).value_or(""));
+    for (const Json& entry : json_member(index, "manifests")) {
+      const std::string tag = json_string(json_member(entry, "annotations"), "org.opencontainers.image.ref.name");
+      exported.insert("manifest/" + name + "@" + json_string(entry, "digest"));
+      exported.insert("tag/" + name + ":" + tag + " " + json_string(entry, "digest"));
+    }
+  }
+  return fingerprint;
+}
+
+void Site::begin(Request request) {
+  const auto running = std::make_shared<RunningCall>();
+  running->request = std::move(request);
+  server_->accept(running);
 }
 
 bool Site::take_change() {

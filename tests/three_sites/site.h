@@ -1,5 +1,5 @@
 // Site is a server with all extensions on a simulated machine. It is assembled as in app/application.cc, and is used
-// only through its routes, apart from backups and collections.
+// only through its routes, apart from backups, collections and the checks.
 #pragma once
 
 #include <memory>
@@ -9,6 +9,8 @@
 
 #include "base/io/http_client.h"
 #include "base/json.h"
+#include "base/strings.h"
+#include "extensions/sites/unsent_export.h"
 #include "host/config/config.h"
 #include "host/node/node.h"
 #include "host/server/extension.h"
@@ -22,6 +24,9 @@ namespace hansa::three_sites {
 struct Violation : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
+
+// Texts such as "manifest/app@DIGEST" and "tag/app:v1 DIGEST".
+using Facts = std::set<std::string>;
 
 struct Request {
   std::string method;
@@ -38,6 +43,7 @@ struct Reply {
 
   bool ok() const { return status / 100 == 2; }
   Json json() const { return parse_json(body); }
+  Json lines(const char* kind) const;  // Returns the values of a long operation's lines of one kind.
 };
 
 class Site {
@@ -51,11 +57,15 @@ class Site {
   // Answers on this site's executor. Fails with ErrorCode::unavailable while the site is stopped.
   io::Task<Result<Reply>> receive(Request request);
 
+  void begin(Request request);  // Does not wait for the answer.
+
   // These run the world until they have finished, and throw a Violation if they fail.
   Reply call(Request request);
   bool is_collecting();
   void collect();
   void back_up();  // Also copies the disk.
+  // Returns the fingerprint, and adds what the layouts list to `exported`.
+  std::string export_unsent(std::vector<sites::Difference> differences, Facts& exported);
   void power_off();
   // REQUIRES for these: the site is stopped.
   void replace_disk();
@@ -63,6 +73,10 @@ class Site {
   void restore_backup();
   void start();
 
+  // These read the view. `prefix` is that of the repositories.
+  sites::Pairing pairing();
+  Facts images(const std::string& prefix = "");
+  Facts access();
   bool take_change();  // Returns true if the site has started or committed anything since the last call.
   void pause(io::Duration duration) { executor_.pause(duration); }
   void shift_clock(io::Duration by) { clock_.jump_wall(by); }

@@ -1,174 +1,219 @@
-// Three paired sites run in virtual time while links are cut, sites are promoted, crash, are emptied or restored, and
-// teams change their access and their images. A failure begins with the name of its check:
+// A primary and two standbys run in virtual time, while links are cut, sites crash, switch roles, are promoted by
+// force, emptied or restored, retention runs, and a namespace is deleted and created again. A failure names its check:
 //
-//   grants        No site allows what no primary has granted.
-//   revocations   No site allows what it must know to be revoked, unless a primary has knowingly granted it again.
-//   origin        An image stays where it was pushed, whatever another site's own retention removes, until a client
-//                 deletes its tag or a repository that has it.
-//   pulls         An image that the namespace keeps for its pulls at one site stays at all sites.
-//   convergence   Once the links are up and the administrator has followed the status, all sites have the same access
-//                 and tags, including the access that they all had earlier and that no site has revoked.
+//   equality   A standby that `hansa sites wait` reports as caught up has the images and the access of its primary.
+//   privacy    No site lets anyone pull an image whom no primary has let pull it.
+//   pushes     An acknowledged push that was neither deleted nor lost in a restore is always at some site or in the
+//              export of a fenced one. After a repair it is at the primary or in an export.
+//   repair     Following the status makes all sites healthy.
 //
 // HANSA_SEEDS=7 or HANSA_SEEDS=1-500 selects the seeds. HANSA_TRACE=1 prints the steps, and HANSA_TRACE=2 also the
 // logs and all messages between the sites.
 #include <fmt/core.h>
-#include <gtest/gtest.h>
+#include <gmock/gmock.h>
 
 #include <cstdlib>
 
+#include "host/node/testing/fixture.h"
 #include "tests/three_sites/administrator.h"
-#include "tests/three_sites/images.h"
-#include "tests/three_sites/teams.h"
 
 namespace hansa::three_sites::sites_test {
 namespace {
 
-constexpr int steps = 60;
-constexpr int max_repairs = 12;
-constexpr std::uint64_t max_pause_ms = 1200;
-constexpr io::Duration time_for_images = std::chrono::seconds(3);
-constexpr int ticks_until_expiry = 4;  // Covers release_time and the delay with which pulls may be recorded.
+using namespace std::chrono_literals;
+
+constexpr int episodes = 6;
+constexpr io::Duration check_interval = 200ms;
+constexpr int ticks_until_collection = 11;
+
+// `number` selects the content.
+Reply push(Deployment& sites, SiteId site, const std::string& repository, const std::string& tag, int number) {
+  const std::string config = fmt::format(R"({{"author": "{}"}})", number);
+  const std::string manifest = node::testing::image(config, {});
+  const std::string path = "/v2/" + repository;
+  sites.client(site, "",
+               {"POST",
+                path + "/blobs/uploads/?digest=" + node::testing::digest(config).text(),
+                config,
+                {{"Content-Type", "application/octet-stream"}},
+                true});
+  return sites.client(site, "",
+                      {"PUT",
+                       path + "/manifests/" + (tag.empty() ? node::testing::digest(manifest).text() : tag),
+                       manifest,
+                       {{"Content-Type", std::string(oci::media_type::image_manifest)}},
+                       true});
+}
+
+void create_prod(Deployment& sites, const char* rule) {
+  const Json retention = parse_json(fmt::format(R"([{{"keepTags": [{}]}}])", rule));
+  ASSERT_TRUE(sites.admin(0, "POST", "namespaces", {{"name", "prod"}, {"retention", retention}}).ok());
+}
 
 class Scenario {
  public:
-  Scenario(std::uint64_t seed, Trace shown) : sites_(seed, shown) {}
+  Scenario(std::uint64_t seed, Trace trace) : sites_(seed, trace) {}
 
-  // Returns a hash of all events. Throws a Violation.
+  // Returns the hash of all events.
   std::uint64_t run() {
-    for (const char* name : {"prod/releases", "prod/releases", "prod/builds"}) images_.push(0, teams_.pipeline(), name);
-    wait();
-    for (const SiteId site : all_sites) administrator_.back_up(site);
-    for (int i = 0; i < steps; ++i) {
-      check();
-      step();
-      if (sites_.random.one_in(3)) sites_.world.run_for(std::chrono::milliseconds(sites_.random.below(max_pause_ms)));
+    create_prod(sites_, R"({"mostRecentlyPushedCount": 2})");
+    sites_.admin(0, "POST", "admin/users", {{"name", "eve"}, {"password", "eve-secret"}});
+    sites_.admin(0, "POST", "namespaces", {{"name", "lab"}});
+    std::vector kinds = {&Scenario::cut_links,        &Scenario::crash,       &Scenario::switch_roles,
+                         &Scenario::promote_by_force, &Scenario::lose_data,   &Scenario::lose_data,
+                         &Scenario::collect,          &Scenario::publish_lab, &Scenario::publish_lab};
+    for (int episode = 0; episode < episodes; ++episode) {
+      change_something();
+      pass(random_.below(5) * check_interval);
+      std::swap(kinds[random_.below(kinds.size())], kinds.back());
+      (this->*kinds.back())();
+      kinds.pop_back();
+      administrator_.wait(sites_.any_site(), 0);
+      checker_.check_pushes(all_sites);
+      if (random_.one_in(sites_.is_primary(writer()) ? 6 : 1)) administrator_.repair();
     }
-    converge();
+    const Reply compared = sites_.admin(administrator_.repair(), "POST", "sites/compare");
+    if (!json_flag(compared.lines("result")[0], "equal")) throw Violation("equality: " + compared.body);
     return sites_.world.trace();
   }
 
  private:
-  void step() {
+  void pass(io::Duration time) {
+    for (; time > 0s; time -= check_interval) {
+      sites_.world.run_for(check_interval);
+      checker_.check_privacy();
+    }
+  }
+
+  // Returns one of the sites that act as a primary, or else any.
+  SiteId writer() {
+    const SiteId first = sites_.any_site();
+    for (const SiteId offset : all_sites) {
+      if (sites_.is_primary((first + offset) % site_count)) return (first + offset) % site_count;
+    }
+    return first;
+  }
+
+  void request(SiteId site, const char* method, const std::string& path, const Json& body = {}) {
+    if (sites_[site].pairing().group.id.empty()) return;
+    checker_.record(site, [&] { sites_.admin(site, method, path, body); });
+  }
+
+  // Any user may read what no namespace protects, so nothing is pushed there.
+  void push_to(SiteId site, const std::string& name_space) {
+    const Reply found = sites_.admin(site, "GET", "namespaces/" + name_space);
+    if (!found.ok()) return;
+    const std::string tag = random_.one_in(3) ? sites_.one_of({"", "latest"}) : fmt::format("v{}", pushes_);
+    checker_.record(site, [&] {
+      if (push(sites_, site, name_space + "/app", tag, ++pushes_).ok() && !sites_.is_primary(site))
+        throw Violation("pushes: " + name_of(site) + " took one without being the primary");
+    });
+  }
+
+  void delete_image(SiteId site) {
+    const Facts facts = sites_[site].images();
+    if (facts.empty()) return;
+    const std::string fact = sim::drawn_from(std::vector(facts.begin(), facts.end()), random_);
+    const std::string key = fact.substr(0, fact.find(' '));
+    const catalog::KeyParts parts = catalog::split_key(key);
+    request(site, "DELETE", fmt::format("/v2/{}/manifests/{}", parts.repository, parts.rest));
+  }
+
+  void change_something() {
+    const SiteId site = random_.one_in(8) ? sites_.any_site() : writer();
+    push_to(site, sites_.one_of({"lab", "prod", "prod"}));
+    switch (random_.below(7)) {
+      case 0: return request(site, "PUT", "namespaces/lab/members", {{"user", "eve"}, {"role", "reader"}});
+      case 1: return request(site, "DELETE", "namespaces/lab/members?user=eve");
+      case 2: return request(site, "PATCH", "admin/users/eve", {{"disabled", random_.one_in(2)}});
+      case 3: return request(site, "POST", "namespaces/lab/robots", {{"name", "ci"}, {"role", "reader"}});
+      default: return delete_image(site);
+    }
+  }
+
+  // ---- The episodes ----
+
+  void cut_links() {
+    for (auto& from : sites_.links) {
+      for (Link& link : from)
+        link = random_.one_in(2) ? Link::up : random_.one_in(3) ? Link::loses_answers : Link::down;
+    }
+    sites_.note("links are cut");
+  }
+
+  void crash() {
     const SiteId site = sites_.any_site();
-    const std::pair<std::uint64_t, std::function<void()>> weighted[] = {
-        {37, [&] { teams_.change(); }},
-        {9,
-         [&] {
-           images_.push(site, teams_.pipeline(), sites_.one_of({"prod/releases", "prod/builds", "prod/builds"}));
-         }},
-        {10, [&] { images_.push(site, teams_.any_login(site), sites_.one_of({"web/app", "web/app", "lab/app"})); }},
-        {3, [&] { images_.delete_tag(site, teams_.any_login(site)); }},
-        {2, [&] { images_.delete_untagged(site, teams_.any_login(site)); }},
-        {1, [&] { images_.delete_repository(site, teams_.any_login(site)); }},
-        {3, [&] { images_.pull_release(site, teams_.pipeline()); }},
-        {3, [&] { collect(sites_.random.one_in(2) ? site : sites_.site_with_own_retention); }},
-        {2, [&] { let_releases_age(site); }},
-        {6, [&] { cut_links(site); }},
-        {4, [&] { mend_links(); }},
-        {4, [&] { administrator_.promote(site, sites_.random.one_in(3)); }},
-        {1, [&] { promote_all_but(site); }},
-        {3, [&] { administrator_.back_up(site); }},
-        {3, [&] { lose(site); }},
-        {1, [&] { crash(site); }},
-        {5, [&] { administrator_.repair_access(); }},
-        {3, [&] { wait(); }}};
-    std::uint64_t percent = sites_.random.below(100);
-    for (const auto& [weight, action] : weighted) {
-      if (percent < weight) return action();
-      percent -= weight;
-    }
-  }
-
-  void check() {
-    sites_.world.run_for({});
-    for (const SiteId site : all_sites) {
-      if (sites_[site].take_change()) {
-        teams_.observe(site);
-        images_.check(site);
-      }
-      teams_.check(site);
-    }
-  }
-
-  void wait() {
-    sites_.wait_for_revocations();
-    check();
-    teams_.note_agreement();
-  }
-
-  void cut_links(SiteId site) {
-    const bool isolates = sites_.random.one_in(2);
-    for (const SiteId other : all_sites) {
-      for (const auto& [from, to] : {std::pair(site, other), std::pair(other, site)}) {
-        if (from == to || (!isolates && sites_.random.one_in(2))) continue;
-        sites_.links[from][to] = sites_.random.one_in(4) ? Link::loses_answers : Link::down;
-        sites_.note(fmt::format("cut from {} to {}", name_of(from), name_of(to)));
-      }
-    }
-  }
-
-  void mend_links() {
-    sites_.note("all links are up");
-    sites_.links = {};
-  }
-
-  void promote_all_but(SiteId site) {
-    for (const SiteId other : all_sites) {
-      if (other != site) administrator_.promote(other, true);
-    }
-  }
-
-  void lose(SiteId site) {
-    if (administrator_.lose(site)) images_.note_loss(site);
-  }
-
-  void crash(SiteId site) {
     sites_.note(name_of(site) + ": crash");
-    sites_.world.run_for(std::chrono::milliseconds(200));  // A power failure may lose the pulls of the last 0.1 s.
     sites_[site].power_off();
     sites_[site].start();
   }
 
-  void collect(SiteId site) {
-    sites_.note(name_of(site) + ": collection");
-    sites_[site].collect();
-  }
-
-  // Afterwards only a pull at `site` keeps a release.
-  void let_releases_age(SiteId site) {
-    const auto tick_of_pull = sites_.random.between(ticks_until_expiry - 1, ticks_until_expiry);
-    for (std::uint64_t tick = 1; tick <= ticks_until_expiry; ++tick) {
-      sites_.skip_tick();
-      check();
-      if (tick == tick_of_pull) images_.pull_release(site, teams_.pipeline());
+  void switch_roles() {
+    const SiteId next = (writer() + 1 + random_.below(2)) % site_count;
+    sites_.note(name_of(next) + ": switch");
+    sites_[next].begin({"POST", "/v2/_hansa/sites/promote", "{}", {}, true});
+    for (int step = 0; step < 10 && !sites_.is_primary(next); ++step) {
+      push_to(writer(), "prod");
+      pass(2 * check_interval);
+      if (random_.one_in(16)) random_.one_in(2) ? crash() : cut_links();
     }
-    collect(sites_.any_site());
   }
 
-  void converge() {
-    mend_links();
-    teams_.lift_local_disables();
-    int repairs = 0;
+  void promote_by_force() {
+    if (random_.one_in(2)) cut_links();
     do {
-      if (++repairs > max_repairs) throw Violation("convergence: the sites do not report equal access");
-      wait();
-    } while (!administrator_.repair_access());
-    auto& known = sites_.model.known;
-    for (Knowledge& one : known) one.certain = known[0].certain | known[1].certain | known[2].certain;
-    check();
-    teams_.check_convergence();
-    for (SiteId turn = 0; const auto tag = images_.find_difference(); ++turn) {
-      if (turn == max_repairs) throw Violation("convergence: the sites differ in " + *tag);
-      administrator_.repair_images(turn % site_count);
-      sites_.world.run_for(time_for_images);
-      check();
+      change_something();
+      sites_.admin(sites_.any_site(), "POST", "sites/promote", {{"force", true}});
+    } while (random_.one_in(3));
+  }
+
+  void lose_data() {
+    const SiteId site = random_.one_in(3) ? sites_.any_site() : writer();
+    const std::string from = sites_.one_of({"nothing", "its backup", "a copy of its disk", "a copy of its disk"});
+    sites_[site].back_up();
+    change_something();
+    pass(random_.one_in(3) ? 400ms : 2200ms);
+    if (random_.one_in(5)) cut_links();
+    sites_.note(name_of(site) + ": lost, and starts with " + from);
+    checker_.excuse([&] {
+      sites_[site].power_off();
+      sites_.world.run_for(1200ms);
+      from == "a copy of its disk" ? sites_[site].roll_back_disk() : sites_[site].replace_disk();
+      if (from == "its backup") sites_[site].restore_backup();
+      sites_[site].start();
+    });
+  }
+
+  void collect() {
+    const int ticks = random_.one_in(3) ? ticks_until_collection : 0;
+    for (int tick = 0; tick < ticks; ++tick) sites_.skip_tick();
+    for (const SiteId site : all_sites) {
+      sites_.note(name_of(site) + ": collection");
+      checker_.record(site, [&] { sites_[site].collect(); });
     }
+  }
+
+  // A private image is pushed and deleted. Then the namespace, or a new one of its name, becomes public.
+  void publish_lab() {
+    const SiteId site = writer();
+    request(site, "PATCH", "namespaces/lab", {{"visibility", "private"}});
+    push_to(site, "lab");
+    pass(random_.one_in(3) ? 1s : 2s);
+    checker_.record(site, [&] { sites_.delete_repositories(site, "lab"); });
+    if (random_.one_in(2)) {
+      request(site, "DELETE", "namespaces/lab?purge=true");
+      pass(random_.one_in(3) ? 1200ms : 0ms);
+      request(site, "POST", "namespaces", {{"name", "lab"}, {"confirm", true}});
+    }
+    request(site, "PATCH", "namespaces/lab", {{"visibility", "public"}, {"confirm", true}});
+    pass(1200ms);
   }
 
   Deployment sites_;
-  Teams teams_{sites_};
-  Administrator administrator_{sites_};
-  Images images_{sites_};
+  sim::SimRandom& random_ = sites_.random;
+  Checker checker_{sites_};
+  Administrator administrator_{sites_, checker_};
+  int pushes_ = 0;
 };
 
 std::string setting(const char* name, const char* otherwise) {
@@ -179,8 +224,7 @@ std::string setting(const char* name, const char* otherwise) {
 const auto trace = static_cast<Trace>(std::stoi(setting("HANSA_TRACE", "0")));
 
 TEST(ThreeSites, KeepAccessAndImagesThroughCutsPromotionsAndRestores) {
-  const std::string seeds = setting("HANSA_SEEDS", "1-6");
-
+  const std::string seeds = setting("HANSA_SEEDS", "1-12");
   const std::uint64_t last = std::stoull(seeds.substr(seeds.contains('-') ? seeds.find('-') + 1 : 0));
   for (std::uint64_t seed = std::stoull(seeds); seed <= last; ++seed) {
     try {
@@ -192,36 +236,59 @@ TEST(ThreeSites, KeepAccessAndImagesThroughCutsPromotionsAndRestores) {
   }
 }
 
-// Seeds rarely have all of these steps.
-TEST(ThreeSites, ANamespaceThatTwoPrimariesCreatedClosesAtTheFormerOne) {
-  Deployment sites(1, trace);
-  Administrator administrator(sites);
-  sites.wait_for_revocations();
-  for (auto& links : sites.links) links.fill(Link::down);
-  administrator.promote(1, false);
-  const auto create_lab = [&](SiteId site) {
-    sites.admin(site, "POST", "namespaces", {{"name", "lab"}});
-    const Reply robot = sites.admin(site, "POST", "namespaces/lab/robots", {{"name", "ci"}, {"role", "writer"}});
-    return "robot/lab/ci:" + json_string(robot.json(), "secret");
-  };
-  Images(sites).push(0, create_lab(0), "lab/app");
-  const std::string robot = create_lab(1);
-  sites.links = {};
-  sites.wait_for_revocations();
-  EXPECT_EQ(sites.client(0, robot, {"GET", "/v2/lab/app/tags/list"}).status, 403);
-  EXPECT_EQ(sites.client(1, robot, {"GET", "/v2/lab/app/tags/list"}).status, 404);
-  EXPECT_FALSE(administrator.repair_access());
-  sites.wait_for_revocations();
-  EXPECT_TRUE(administrator.repair_access());
-}
-
-// In this seed, east and west are both primary when north joins east again. Only north then serves a release.
-TEST(ThreeSites, RetentionWaitsForASiteThatOnlyARivalPrimaryKnows) {
-  EXPECT_NO_THROW(Scenario(76, trace).run());
-}
-
 TEST(ThreeSites, ASeedRepeatsExactly) {
   EXPECT_EQ(Scenario(1, Trace::none).run(), Scenario(1, Trace::none).run());
+}
+
+struct PairedSites : ::testing::Test {
+  std::vector<std::string> tags(SiteId site) {
+    return json_strings(sites.admin(site, "GET", "/v2/prod/app/tags/list").json(), "tags");
+  }
+
+  Deployment sites{1, trace};
+  Checker checker{sites};
+  Administrator administrator{sites, checker};
+};
+
+TEST_F(PairedSites, OnlyThePrimaryRemovesImagesAndOnlyWithThePullsOfAllSites) {
+  create_prod(sites, R"({"pulledWithin": "3h"})");
+  int number = 0;
+  for (const char* tag : {"used", "unused", ""}) push(sites, 0, "prod/app", tag, ++number);
+  ASSERT_TRUE(administrator.wait(0, 10));
+  const Facts all = sites[0].images();
+  for (auto& links : sites.links) links.fill(Link::down);
+  for (int tick = 0; tick <= ticks_until_collection; ++tick) sites.skip_tick();
+  ASSERT_TRUE(sites.admin(2, "GET", "/v2/prod/app/manifests/used").ok());
+  for (const SiteId site : all_sites) {
+    sites[site].collect();
+    EXPECT_EQ(sites[site].images(), all) << name_of(site);
+  }
+  sites.links = {};
+  sites[0].collect();
+  ASSERT_TRUE(administrator.wait(0, 10));
+  EXPECT_THAT(tags(1), ::testing::ElementsAre("used"));
+  EXPECT_EQ(sites[1].images().size(), 3U) << "the untagged image is gone too";
+}
+
+TEST_F(PairedSites, ChangesAndScansContinueBeyondOnePage) {
+  const auto add_tags = [this](const char* stem) {
+    for (std::size_t i = 0; i <= sites::items_per_page; ++i) push(sites, 0, "prod/app", stem + std::to_string(i), 1);
+  };
+  ASSERT_TRUE(administrator.wait(0, 10));
+  add_tags("b");
+  ASSERT_TRUE(administrator.wait(0, 20));
+  sites[1].power_off();
+  sites.admin(0, "DELETE", "/v2/prod/app/manifests/b99");
+  for (const char* tag : {"a1", "a2", "c"}) push(sites, 0, "prod/app", tag, 2);
+  sites[1].start();
+  ASSERT_TRUE(administrator.wait(0, 20));
+
+  // The delete only hides most of these tags, and the standbys never see the manifest absent.
+  const std::string digest(io::find_header(push(sites, 0, "prod/app", "", 1).headers, "Docker-Content-Digest").value());
+  ASSERT_TRUE(sites.admin(0, "DELETE", "/v2/prod/app/manifests/" + digest).ok());
+  push(sites, 0, "prod/app", "d", 1);
+  ASSERT_TRUE(administrator.wait(0, 20));
+  EXPECT_THAT(tags(2), ::testing::ElementsAre("a1", "a2", "c", "d"));
 }
 
 }  // namespace

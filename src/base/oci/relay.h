@@ -13,10 +13,8 @@ inline constexpr std::string_view client = "client";        // A client made thi
 inline constexpr std::string_view retention = "retention";  // Retention made this delete at some site.
 inline constexpr std::string_view unknown = "unknown";      // The sender gave no cause that this version knows.
 
-// A paired site states the original author in this header (registry/auth/actor.h). Another push mirror sends the value
-// `sends_private` if its rule names the namespace in `privateNamespaces`.
-inline constexpr std::string_view actor_header = "Hansa-Actor";
-inline constexpr std::string_view sends_private = "private";
+// A push mirror sends this header if its rule names the namespace in `privateNamespaces`.
+inline constexpr std::string_view private_header = "Hansa-Private";
 
 // Returns one of the causes above, or empty text for a client's own request. `value` is that of the header. A version
 // of Hansa that sends none is recognised by its user agent.

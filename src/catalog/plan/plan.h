@@ -64,6 +64,9 @@ struct Plan {
   // Its planner and all amendments may then run on any thread, and must be right for a view with pending writes.
   bool queues = false;
   std::uint64_t growth = 0;  // The most bytes that it adds to what any of its quotas counts.
+  // For Catalog::set_amendment(), through which paired sites see every plan.
+  bool skips_amendment = false;  // It is a standby's copy or a part of a restore, which no role of the site refuses.
+  std::string purges = {};       // The repository whose history it purges, or empty.
 };
 
 // ---- pushes -----------------------------------------------------------------------------------------------------
@@ -142,8 +145,8 @@ struct ManifestPut {
   // fails with ErrorCode::not_found. Its blobs need not be present in the repository, because the tombstone has
   // protected them.
   bool from_history = false;
-  std::int64_t origin_ms = 0;  // When the tags were pushed at another site (base/oci/push_time.h), or 0.
-  std::string actor = {};      // See TagRecord::actor.
+  std::int64_t origin_ms = 0;    // When the tags were pushed at another site (base/oci/push_time.h), or 0.
+  bool is_standby_copy = false;  // The primary has accepted it, so this site's own tombstones do not refuse it.
 };
 Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put);
 

@@ -432,7 +432,8 @@ Result<std::optional<ActivityRecord>> add_tag_history(const Planning& planning, 
   const oci::RepositoryName& name = finder.repository();
   const bool replaces = std::ranges::any_of(record.changes, [](const TagChange& one) { return one.from && one.to; });
   const bool pushes = plan.cause == cause::push && (finder.adds_manifest() || !record.changes.empty());
-  if (rules.admit && (pushes || (replaces && plan.cause != cause::restore)) && !is_internal(name)) {
+  const bool is_judged = rules.admit && plan.author.via.empty();  // A standby takes all that its primary took.
+  if (is_judged && (pushes || (replaces && plan.cause != cause::restore)) && !is_internal(name)) {
     HANSA_RETURN_IF_ERROR(rules.admit(planning.view, name, pushes && finder.adds_manifest()));
   }
   if (record.changes.empty() || is_internal(name)) return none;

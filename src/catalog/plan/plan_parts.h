@@ -85,6 +85,9 @@ Result<void> add_push_guards(const Planning& planning, const oci::RepositoryName
 // Compares both guards and writes the delete guard.
 Result<void> add_delete_guards(const Planning& planning, const oci::RepositoryName& name, Draft& draft);
 
+// Replaces a manifest record with a tombstone. See ManifestTombstone::swept.
+Result<void> draft_tombstone(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
+                             Stored<ManifestRecord> manifest, bool swept, Draft& draft);
 // Fails with ErrorCode::unavailable while the repository has unloaded parents, whose references are unknown (H15).
 Result<void> require_loaded(const Planning& planning, const oci::RepositoryName& name);
 

@@ -351,7 +351,6 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
   record.media_type = media_type;
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
-  record.actor = put.actor;
   // The tag of an attachment is not ranked. It needs a new grace period, in which its subject can follow.
   if (put.from_history && !oci::subject_of(tag.text(), put.digest) && !mutant(Mutant::restored_tag_is_newest)) {
     HANSA_TRY(const PushOrder order, former_order(planning.view, put.repository, put.digest, tag));
@@ -388,7 +387,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
     return not_as_expected("the manifest is not " + put.if_match->text());
   }
   HANSA_RETURN_IF_ERROR(put.from_history && mod == 0 ? require_kept(planning, put) : check_references(planning, put));
-  if (mod == 0) HANSA_RETURN_IF_ERROR(check_kept_media_type(planning, put));
+  if (mod == 0 && !put.is_standby_copy) HANSA_RETURN_IF_ERROR(check_kept_media_type(planning, put));
   // A manifest that was imported with wrong sizes can still get more tags.
   if (put.check_sizes && mod == 0) HANSA_RETURN_IF_ERROR(check_sizes(planning, put));
 
@@ -421,7 +420,6 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   }
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
-  if (record.subject) record.actor = put.actor;
   record.upstream = put.upstream;
   if (put.from_history && !record.owning_subject()) HANSA_RETURN_IF_ERROR(keep_former_push(planning.view, put, record));
   draft.replace(key, mod, record);

@@ -9,12 +9,13 @@ namespace hansa::catalog {
 
 namespace {
 
-// These limits leave space in the commit for the delete guard, `head`, an event and the history.
+// These limits leave space in the commit for the delete guard, `head`, an event, the history and the site's role.
 constexpr std::size_t sweep_bytes = meta::max_commit_bytes - 64 * 1024;
-constexpr std::size_t most_removals = meta::max_writes - 4;
+constexpr std::size_t most_removals = meta::max_writes - 6;
 constexpr std::size_t writes_per_tag = 2;  // The tag record and its expired/ record.
 
-// Replaces a manifest record with a tombstone.
+}  // namespace
+
 Result<void> draft_tombstone(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
                              Stored<ManifestRecord> manifest, bool swept, Draft& draft) {
   const std::string manifest_key = keys::manifest(name, digest);
@@ -28,6 +29,8 @@ Result<void> draft_tombstone(const Planning& planning, const oci::RepositoryName
   draft.erase(manifest_key, manifest.mod).replace(tombstone_key, tombstone_mod, tombstone);
   return {};
 }
+
+namespace {
 
 // Deletes a tag permanently. Its expired/ record is deleted too, so that an earlier value cannot be restored (P8).
 Result<void> draft_tag_removal(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag,

@@ -36,7 +36,6 @@ void for_fields(Is<ActivityRecord> auto& record, auto field) {
   field.sparse("credential", record.author.credential);
   field.sparse("relayed", record.author.relayed);
   field.sparse("via", record.author.via);
-  field.sparse("actor", record.author.actor);
   field.sparse("in", record.scope);
   field.sparse("object", record.object);
   field.sparse("detail", record.detail);

@@ -33,8 +33,7 @@ struct Author {
   std::string method = {};      // auth::to_string(Method), or "command_line" for the admin socket.
   std::string credential = {};  // The public id of the API key or session.
   std::string relayed = {};     // If another registry made the change, its cause (base/oci/relay.h).
-  std::string via = {};    // If that was a paired site, its user name. The fields above then name the original author.
-  std::string actor = {};  // As in TagRecord. Only a delete has it.
+  std::string via = {};         // At a standby, the primary from which the change was copied. The author acted there.
 };
 
 // A place in the order of pushes (push_order.h). A later push is greater.

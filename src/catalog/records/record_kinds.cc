@@ -8,8 +8,8 @@ namespace {
 constexpr RecordKind record_kinds[] = {
     // Repositories and their content.
     {"link/", InBackup::data, LeaseScope::repository, KeyKind::link},
-    {"manifest/", InBackup::data, LeaseScope::repository, KeyKind::manifest},
-    {"tag/", InBackup::data, LeaseScope::repository, KeyKind::tag},
+    {"manifest/", InBackup::data, LeaseScope::repository, KeyKind::manifest, Shared::manifest},
+    {"tag/", InBackup::data, LeaseScope::repository, KeyKind::tag, Shared::tag},
     {"repo/", InBackup::data, LeaseScope::repository, KeyKind::delete_guard},
     {"format", InBackup::data, LeaseScope::none},
     // The activity log, whose readers pass a barrier, and the history of tags.
@@ -79,7 +79,7 @@ constexpr RecordKind record_kinds[] = {
     {"account/namespaces", InBackup::data, LeaseScope::key},
     {"account/robot/", InBackup::credential, LeaseScope::key, KeyKind::other, Shared::robot},
     {"robot-uses/", InBackup::data, LeaseScope::none},
-    {"description/", InBackup::data, LeaseScope::key},
+    {"description/", InBackup::data, LeaseScope::key, KeyKind::other, Shared::description},
     // Keys for signatures.
     {"trust/key/", InBackup::credential, LeaseScope::key, KeyKind::other, Shared::trusted_key},
     {"trust/removed/", InBackup::data, LeaseScope::key},
@@ -87,11 +87,13 @@ constexpr RecordKind record_kinds[] = {
     {"trust/version", InBackup::data, LeaseScope::key},
     {"trust/keyless/", InBackup::omitted, LeaseScope::key},
     // Paired sites. A restored registry knows that it was paired, but lacks the credential of the site.
-    {"site/group", InBackup::data, LeaseScope::key},
-    {"site/self", InBackup::omitted, LeaseScope::key},
-    {"site/access/", InBackup::data, LeaseScope::none},
-    {"site/disabled/", InBackup::data, LeaseScope::none},
-    {"site/discarded/", InBackup::data, LeaseScope::none},
+    {"site/members", InBackup::data, LeaseScope::key},
+    {"site/role", InBackup::omitted, LeaseScope::key},
+    {"site/progress", InBackup::omitted, LeaseScope::none},
+    {"site/identity/", InBackup::omitted, LeaseScope::none},
+    {"site/revoked/", InBackup::data, LeaseScope::none, KeyKind::other, Shared::revocation},
+    {"site/purged/", InBackup::data, LeaseScope::none, KeyKind::other, Shared::purge},
+    {"site/blob-deleted/", InBackup::data, LeaseScope::none, KeyKind::other, Shared::blob_deletion},
     // Vulnerability scans.
     {"scan/result/", InBackup::data, LeaseScope::key},
     {"scan/database/", InBackup::data, LeaseScope::key},
@@ -125,12 +127,9 @@ std::vector<std::string_view> credential_prefixes() {
   return prefixes;
 }
 
-std::vector<std::string_view> shared_prefixes() {
-  std::vector<std::string_view> prefixes;
-  for (const RecordKind& kind : record_kinds) {
-    if (kind.shared != Shared::no) prefixes.push_back(kind.key);
-  }
-  return prefixes;
+std::string_view prefix_of(Shared shared) {
+  const auto found = std::ranges::find(record_kinds, shared, &RecordKind::shared);
+  return shared == Shared::no || found == std::end(record_kinds) ? std::string_view() : found->key;
 }
 
 }  // namespace hansa::catalog

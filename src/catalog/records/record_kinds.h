@@ -29,9 +29,23 @@ enum class LeaseScope : std::uint8_t {
   key,         // The record alone.
 };
 
-// Names the kinds of access that paired sites share (docs/design/sites.md). Each site derives the indexes and counters
-// of those records itself.
-enum class Shared : std::uint8_t { no, user, identity, name_space, robot, api_key, trusted_key };
+// Names the kinds that a standby copies from its primary (docs/design/sites.md), beginning with those of access. Each
+// site derives the indexes and counters of those records itself.
+enum class Shared : std::uint8_t {
+  no,
+  revocation,
+  user,
+  identity,
+  name_space,
+  robot,
+  api_key,
+  trusted_key,
+  manifest,
+  tag,
+  description,
+  purge,
+  blob_deletion
+};
 
 struct RecordKind {
   std::string_view key;  // A text that ends with '/' is a prefix.
@@ -47,7 +61,7 @@ const RecordKind* kind_of_key(std::string_view key);
 std::optional<InBackup> backup_rule_of(std::string_view key);
 // Returns the key prefixes of the kinds with InBackup::credential, in key order.
 std::vector<std::string_view> credential_prefixes();
-// Returns the key prefixes of the kinds that paired sites share.
-std::vector<std::string_view> shared_prefixes();
+// Returns the key prefix of a kind, or empty text for Shared::no and for an unknown value.
+std::string_view prefix_of(Shared shared);
 
 }  // namespace hansa::catalog

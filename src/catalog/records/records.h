@@ -146,7 +146,6 @@ struct ManifestRecord : RecordBase {
   // The first push. Both are empty until a later one replaces `pushed_ms` and `pushed_by`.
   std::int64_t created_ms = 0;
   std::string created_by;
-  std::string actor = {};  // As in TagRecord. Only a referrer has it.
   // Returns the subject if the manifest is a part of it. Only the referrers API goes by `subject` alone.
   std::optional<oci::Digest> owning_subject() const;
   std::int64_t first_push_ms() const { return created_ms != 0 ? created_ms : pushed_ms; }
@@ -182,8 +181,7 @@ struct TagRecord : RecordBase {
   std::string pushed_by;
   // If retention removed the tag or it was restored, the revision of the last push; otherwise 0.
   Revision pushed_mod = 0;
-  std::string upstream;    // As in ManifestRecord.
-  std::string actor = {};  // Who pushed it, for paired sites (registry/auth/actor.h), or empty.
+  std::string upstream;  // As in ManifestRecord.
   Revision pushed_at(Revision mod) const { return pushed_mod != 0 ? pushed_mod : mod; }
 };
 

@@ -40,7 +40,6 @@ void for_fields(Is<ManifestRecord> auto& record, auto field) {
   field.sparse("ann", record.annotations);
   field.sparse("when", record.pushed_ms);
   field.sparse("by", record.pushed_by);
-  field.sparse("actor", record.actor);
   field.sparse("pushed", record.pushed_mod);
   field.sparse("from", record.upstream);
   field.sparse("refs", record.references);
@@ -101,7 +100,6 @@ void for_fields(Is<TagRecord> auto& record, auto field) {
   field("mt", record.media_type);
   field.sparse("when", record.pushed_ms);
   field.sparse("by", record.pushed_by);
-  field.sparse("actor", record.actor);
   field.sparse("pushed", record.pushed_mod);
   field.sparse("from", record.upstream);
 }

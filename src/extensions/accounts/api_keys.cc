@@ -13,7 +13,6 @@
 #include "extensions/accounts/bindings.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/accounts/times.h"
-#include "registry/auth/audit.h"
 
 namespace hansa::accounts {
 namespace {
@@ -222,9 +221,7 @@ io::Task<Result<CreatedKey>> ApiKeys::create(KeyRequest request) {
                         fmt::format("a user may have at most {} API keys; revoke one first", max_api_keys_per_user));
     }
     HANSA_RETURN_IF_ERROR(edit.add(created.record));
-    catalog::Plan plan = std::move(edit).finish();
-    plan.author = {draft.user, std::string(auth::to_string(request.creator.method)), request.creator.credential};
-    return plan;
+    return std::move(edit).finish();
   };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
   co_return created;
@@ -289,10 +286,10 @@ io::Task<Result<Page<ApiKeyRecord>>> ApiKeys::list(ListQuery query) {
   co_return page;
 }
 
-io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke(std::string id, std::string user, bool requested) {
+io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke(std::string id, std::string user) {
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
   HANSA_CO_TRY(const auto key, catalog_.read(catalog::find_record<ApiKeyRecord>, keys::api_key(id)));
-  if (key && (user.empty() || key->user == user)) co_return co_await revoke_tree(key->user, std::move(id), requested);
+  if (key && (user.empty() || key->user == user)) co_return co_await revoke_tree(key->user, std::move(id));
   // The caller may conclude that the key no longer works, so its revocation must have reached every node.
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable());
   co_return refuse_key(ErrorCode::not_found, "there is no API key with this id");
@@ -300,11 +297,11 @@ io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke(std::string id, std:
 
 io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke_all(std::string user) {
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-  co_return co_await revoke_tree(std::move(user), "", true);
+  co_return co_await revoke_tree(std::move(user), "");
 }
 
 // The newest keys go first, so that an interrupted revocation leaves no key without its parent and can be repeated.
-io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke_tree(std::string user, std::string root, bool requested) {
+io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke_tree(std::string user, std::string root) {
   std::vector<ApiKeyRecord> revoked;
   std::vector<ApiKeyRecord> batch;
   bool more = true;
@@ -315,9 +312,7 @@ io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke_tree(std::string use
     more = batch.size() > max_keys_per_edit;
     if (more) batch.erase(batch.begin(), batch.end() - static_cast<std::ptrdiff_t>(max_keys_per_edit));
     for (const ApiKeyRecord& key : batch) edit.remove(key);
-    catalog::Plan plan = std::move(edit).finish();
-    if (requested) plan.author.method = "request";
-    return plan;
+    return std::move(edit).finish();
   };
   // The bound ends the loop if a key creates new keys as fast as they are revoked.
   for (std::size_t round = 0; more && round < max_imported_keys_per_user; ++round) {

@@ -107,15 +107,14 @@ class ApiKeys {
 
   // Revokes a key and all keys that descend from it, and returns them. Fails with not_found if it does not exist, or if
   // `user` is neither empty nor its owner.
-  // `requested` is false if the files of this node are the reason. A secondary site then ends the key only for itself.
-  io::Task<Result<std::vector<ApiKeyRecord>>> revoke(std::string id, std::string user, bool requested = true);
+  io::Task<Result<std::vector<ApiKeyRecord>>> revoke(std::string id, std::string user);
   // Revokes all keys of a user and returns them.
   io::Task<Result<std::vector<ApiKeyRecord>>> revoke_all(std::string user);
 
  private:
   io::Task<Result<Credential<ApiKeyRecord>>> read_key(const ReadPoint& point, std::string id);
   // Revokes the key `root` with its descendants, or all of the user's keys if `root` is empty.
-  io::Task<Result<std::vector<ApiKeyRecord>>> revoke_tree(std::string user, std::string root, bool requested);
+  io::Task<Result<std::vector<ApiKeyRecord>>> revoke_tree(std::string user, std::string root);
 
   catalog::Catalog& catalog_;
   RecordReader& reader_;

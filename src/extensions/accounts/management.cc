@@ -47,6 +47,14 @@ Json page_json(const char* name, const Page<Record>& page, const Context& contex
   return json;
 }
 
+io::Task<Result<catalog::Submitted>> record_revocation(catalog::Catalog& catalog, const std::string& user) {
+  return catalog.submit([user](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_RETURN_IF_ERROR(check_user_name(user));
+    HANSA_TRY(const meta::Revision mod, planning.view.mod_of(keys::revocation(user)));
+    return catalog::plan_replace(planning, keys::revocation(user), mod, RevocationRecord{{}, user, planning.operation});
+  });
+}
+
 }  // namespace
 
 void Management::record(std::string_view action, const Actor& actor, std::string object, std::string detail) const {
@@ -73,6 +81,7 @@ io::Task<Result<Json>> Management::revoke(CredentialKind kind, Selection selecti
     co_return make_error(ErrorCode::invalid, Subject::request, "name the id or the user to revoke");
   }
   if (kind == CredentialKind::session) {
+    if (id.empty()) HANSA_CO_RETURN_IF_ERROR(co_await record_revocation(accounts_.catalog(), user));
     auto task = id.empty() ? accounts_.sessions().revoke_all(user) : accounts_.sessions().revoke(id, user);
     HANSA_CO_TRY(const auto sessions, co_await std::move(task));
     for (const SessionRecord& session : sessions) record("session_revoked", actor, session.id, session.user);

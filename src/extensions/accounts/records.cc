@@ -77,6 +77,11 @@ void for_fields(Is<ApiKeyRecord> auto& record, auto field) {
   field("used", record.last_used_ms);
 }
 
+void for_fields(Is<RevocationRecord> auto& record, auto field) {
+  field("user", record.user);
+  field("id", record.id);
+}
+
 void for_fields(Is<KeyHashRecord> auto& record, auto field) {
   field("id", record.id);
 }
@@ -140,6 +145,10 @@ std::string keys::import_marker(std::string_view source) {
 std::string keys::user(std::string_view name) {
   return "account/user/" + crypto::sha256_hex(name);
 }
+std::string keys::revocation(std::string_view name) {
+  return "site/revoked/" + crypto::sha256_hex(name);
+}
+
 std::string keys::marks(std::string_view name) {
   return "account/marks/" + crypto::sha256_hex(name);
 }
@@ -164,6 +173,8 @@ static Result<void> check_stored_signing_keys(const SigningKeysRecord& record) {
 constinit const catalog::Codec<UserRecord> UserRecord::codec = catalog::json::codec<UserRecord>("account");
 constinit const catalog::Codec<TotalsRecord> TotalsRecord::codec = catalog::json::codec<TotalsRecord>("account");
 constinit const catalog::Codec<SessionRecord> SessionRecord::codec = catalog::json::codec<SessionRecord>("account");
+constinit const catalog::Codec<RevocationRecord> RevocationRecord::codec =
+    catalog::json::codec<RevocationRecord>("account");
 constinit const catalog::Codec<ApiKeyRecord> ApiKeyRecord::codec =
     catalog::json::codec<ApiKeyRecord, compile_stored_scopes>("account");
 constinit const catalog::Codec<KeyHashRecord> KeyHashRecord::codec = catalog::json::codec<KeyHashRecord>("account");

@@ -28,6 +28,7 @@ std::string key_hash(std::string_view hash);
 std::string import_marker(std::string_view source);
 // These take a user's name, which the key contains only as a hash.
 std::string user(std::string_view name);
+std::string revocation(std::string_view name);
 std::string marks(std::string_view name);
 std::string totals(std::string_view name);
 std::string totals_of_user_key(std::string_view key);  // Takes a result of user().
@@ -71,13 +72,6 @@ struct Binding {
   std::string login_stamp = {};  // Of sessions, tokens and cached passwords.
   std::string key_stamp = {};    // Of API keys.
 };
-
-// A paired site appends this separator and a text of its own to Binding::login_stamp, so that it can end logins alone.
-inline constexpr char site_stamp_separator = '.';
-// Returns the part of a login stamp that is equal at all sites.
-inline std::string shared_stamp(const std::string& stamp) {
-  return stamp.substr(0, stamp.find(site_stamp_separator));
-}
 
 // Exists while the name has a binding, a session or a key. Every commit that adds or removes one compares and writes
 // this record.
@@ -128,6 +122,13 @@ struct SessionRecord : catalog::RecordBase {
   std::string address;
   std::int64_t created_ms = 0;
   std::int64_t expires_ms = 0;
+};
+
+// The last revocation of all sessions and tokens of a user. A standby copies it, and then ends its own.
+struct RevocationRecord : catalog::RecordBase {
+  static const catalog::Codec<RevocationRecord> codec;
+  std::string user;
+  std::string id;  // Random.
 };
 
 struct ApiKeyRecord : catalog::RecordBase {

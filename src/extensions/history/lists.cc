@@ -26,6 +26,8 @@ Json describe_entry(std::string_view key, const catalog::ActivityRecord& entry, 
                        {"kept", change.keeps},
                        {"subject", json_of(change.subject)}});
   }
+  std::string detail = entry.author.relayed.empty() ? entry.detail : "from another site: " + entry.author.relayed;
+  if (!entry.author.via.empty()) detail = "at the site " + entry.author.via;
   return {{"id", key.substr(catalog::activity_prefix.size())},
           {"time", format_instant(entry.time_ms)},
           {"action", entry.action},
@@ -34,10 +36,7 @@ Json describe_entry(std::string_view key, const catalog::ActivityRecord& entry, 
           {"credential", with_credential ? entry.author.credential : ""},
           {"scope", entry.scope},
           {"object", entry.object},
-          {"detail", entry.author.relayed.empty()
-                         ? entry.detail
-                         : "from " + (entry.author.via.empty() ? "another site" : entry.author.via) + ": " +
-                               entry.author.relayed},
+          {"detail", std::move(detail)},
           {"changes", std::move(changes)}};
 }
 

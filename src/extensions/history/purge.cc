@@ -286,7 +286,7 @@ class Purge {
       catalog::Planner release = [some](const catalog::Planning& planning) {
         return plan_release_entries(planning, some);
       };
-      HANSA_CO_RETURN_IF_ERROR(co_await commit_until_empty(std::move(release)));
+      HANSA_CO_RETURN_IF_ERROR(co_await commit_until_empty(name, std::move(release)));
     }
     // The parts go first, because a repetition finds them only through their images.
     for (auto* digests : {&selection.set.parts, &selection.set.images}) {
@@ -297,14 +297,14 @@ class Purge {
           return plan_purge(planning, name, &some,
                             caller_.admin && request_.digest ? catalog::after_all_revisions : selection.selected_at);
         };
-        HANSA_CO_RETURN_IF_ERROR(co_await commit_until_empty(std::move(mark)));
+        HANSA_CO_RETURN_IF_ERROR(co_await commit_until_empty(name, std::move(mark)));
       }
     }
     co_return {};
   }
 
   // The first commit of the purge also has its entry in the activity log.
-  io::Task<Result<void>> commit_until_empty(catalog::Planner step) {
+  io::Task<Result<void>> commit_until_empty(const oci::RepositoryName& name, catalog::Planner step) {
     const catalog::Activity activity{.author = registry::author_of(caller_.access.identity(), caller_.access.client()),
                                      .action = "purge",
                                      .scope = request_.repository.text(),
@@ -312,6 +312,7 @@ class Purge {
                                      .detail = request_.is_namespace ? "the whole namespace" : ""};
     const catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
       HANSA_TRY(catalog::Plan plan, step(planning));
+      plan.purges = name.text();
       if (!logged_) add_activity(planning, activity, plan);
       return plan;
     };

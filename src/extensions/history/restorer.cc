@@ -326,7 +326,7 @@ io::Task<Result<void>> Restorer::remove_one(const RestoreStep& step) {
   HANSA_CO_TRY(const registry::Amendment rules, co_await ports_.hooks.before_deletion(std::move(deletion)));
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(catalog::Plan plan, plan_newer_removal(planning, step, request_.dry_run));
-    plan.author = registry::author_of_write(who, ports_.hooks.records_actors());
+    plan.author = registry::author_of_write(who);
     plan.cause = catalog::cause::restore;
     if (rules) HANSA_RETURN_IF_ERROR(rules(planning, plan));
     return request_.dry_run ? catalog::Plan{} : std::move(plan);

@@ -243,8 +243,7 @@ class DeletionStep {
       HANSA_TRY(const auto open, planning.view.mod_of(catalog::open_marker_key(auth::namespace_of(request_.name))));
       if (open == 0) return catalog::Plan{};  // The descriptions of a deleted namespace go with it.
       namespaces::Description none;
-      return namespaces::plan_describe(planning, {request_.name, "", ""}, registry::author_of_write(*who_, false),
-                                       none);
+      return namespaces::plan_describe(planning, {request_.name, "", ""}, registry::author_of_write(*who_), none);
     };
     HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.submit(std::move(forget)));
     co_return {};

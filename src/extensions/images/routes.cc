@@ -10,7 +10,6 @@
 #include "extensions/images/copy.h"
 #include "extensions/images/deletion.h"
 #include "extensions/namespaces/plans.h"
-#include "extensions/sites/state/terms.h"
 #include "host/api/admin/route.h"
 #include "host/api/admin/step_access.h"
 #include "host/api/api.h"
@@ -35,8 +34,6 @@ api::JsonAnswer post_copy(Ports ports, api::AdminCall& call) {
                       .dry_run = call.body.flag("dryRun")};
   if (request.target == source) call.body.require("tag");
   HANSA_CO_RETURN_IF_ERROR(call.finish());
-  if (call.access.identity().method == auth::Method::site)
-    co_return make_error(ErrorCode::denied, Subject::request, "a paired site may only pass on single pushes");
   const Agent agent = agent_of(ports, call);
   HANSA_CO_TRY(request.reference, co_await whole_reference(agent, source, reference));
   HANSA_CO_TRY(Json answer, co_await copy_image(agent, request));
@@ -52,9 +49,7 @@ io::Task<Result<void>> check_namespace(const Ports& ports, const api::Call& call
                          "only an administrator may delete a namespace, with a login or a key without scopes");
   }
   co_return co_await ports.catalog.read_current(io::Pool::query, [&](catalog::Snapshot& view) -> Result<void> {
-    HANSA_TRY(const auto record, namespaces::require_namespace(view, name));
-    HANSA_TRY(const auto pairing, sites::read_pairing(view));
-    if (pairing && !pairing->is_primary() && !record.is_deleted()) return sites::not_the_primary(*pairing);
+    HANSA_RETURN_IF_ERROR(namespaces::require_namespace(view, name));
     return {};
   });
 }
@@ -100,8 +95,6 @@ api::JsonAnswer post_deletion(Ports ports, api::AdminCall& call) {
   }
   const bool untagged = is_image && body.flag("untagged");
   HANSA_CO_RETURN_IF_ERROR(call.finish());
-  if (call.access.identity().method == auth::Method::site)
-    co_return make_error(ErrorCode::denied, Subject::request, "a paired site may only pass on single deletes");
   const Agent agent = agent_of(ports, call);
   if (is_image) {
     HANSA_CO_TRY(const oci::Reference whole, co_await whole_reference(agent, request.name, reference));

@@ -58,7 +58,6 @@ io::Task<Result<auth::Login>> People::find(const std::string& name, std::string 
   std::erase_if(account.bindings,
                 [&](const auto& one) { return !sources_.has(one.first) || (!source.empty() && one.first != source); });
   const std::string ldap(accounts::ldap_origin);
-  std::string password;
   // LDAP is asked even if the name is bound, because the entry may have been replaced since its last login.
   if (sources_.directory &&
       (account.bindings.contains(ldap) || source == ldap || (source.empty() && account.bindings.empty()))) {
@@ -66,7 +65,6 @@ io::Task<Result<auth::Login>> People::find(const std::string& name, std::string 
     account.bindings.erase(ldap);
     if (entry) account.bindings[ldap].subject = std::move(entry->subject);
     if (entry) account.groups[ldap] = std::move(entry->groups);
-    if (entry) password = std::move(entry->password_fingerprint);
   }
   if (account.bindings.empty()) {
     co_return field_error(ErrorCode::invalid, field,
@@ -78,9 +76,7 @@ io::Task<Result<auth::Login>> People::find(const std::string& name, std::string 
     co_return field_error(ErrorCode::invalid, source_field, "is needed, because several sources have this name");
   }
   const auto& [origin, binding] = *account.bindings.begin();
-  if (origin == accounts::htpasswd_origin) password = file_.password_fingerprint(name).value_or("");
   co_return auth::Login{.identity = {.user = name, .groups = account.groups[origin], .method = auth::Method::session},
-                        .password_fingerprint = std::move(password),
                         .subject = binding.subject,
                         .origin = origin};
 }

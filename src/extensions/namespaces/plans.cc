@@ -68,8 +68,6 @@ Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out)
   const auto keep_ms = edit.keep_content_for.transform([](io::Duration time) { return io::milliseconds_in(time); });
   set("history.keepContentFor", record.keep_content_ms, keep_ms,
       [](std::int64_t ms) { return config::format_duration(std::chrono::milliseconds(ms)); });
-  if (edit.takes_over && editor.is_admin && !std::exchange(record.takes_over, true))
-    out.changes.push_back({'~', "namespace_changed", "repositories at paired sites", "taken over"});
   set("quota", record.quota, edit.quota, shown);
   set("retention", record.retention, edit.retention, shown);
   set("rules", record.rules, edit.rules, shown);
@@ -246,10 +244,9 @@ Result<void> edit_robot(const catalog::Planning& planning, const RobotEdit& edit
     result.password = edit.secret.password;
     out.changes.push_back(stored ? Change{'~', "robot_rotated", label, "new secret"}
                                  : Change{'+', "robot_created", label, changed});
-  } else if (!changed.empty()) {
+  } else {
+    if (changed.empty()) return {};
     out.changes.push_back({'~', "robot_changed", label, changed});
-  } else if (edit.disabled != true) {  // A disable is always written, because the stored one may hold at one site only.
-    return {};
   }
   robot.operation = planning.operation;
   catalog::put_record(commit, key, robot);
@@ -326,7 +323,6 @@ Result<void> begin_edit(const catalog::Planning& planning, const Edit& edit, con
   if (edit.kind == Edit::Kind::update || !editor.is_admin) return no_such_namespace(edit.name);
   out.created = true;
   out.record.name = edit.name;
-  out.record.takes_over = edit.confirmed;
   out.record.created_ms = io::unix_ms(planning.wall);
   out.changes.push_back({'+', "namespace_created", "namespace " + edit.name});
   return {};

@@ -106,7 +106,6 @@ void for_fields(Is<Namespace> auto& record, auto field) {
   field.required("name", record.name);
   field("public", record.is_public);
   field.sparse("publicSuspended", record.public_suspended);
-  field.sparse("takesOver", record.takes_over);
   field("description", record.description);
   field("members", record.members);
   field("keepContent", record.keep_content_ms);

@@ -62,7 +62,6 @@ struct Namespace : catalog::RecordBase {
   std::string name;
   bool is_public = false;
   bool public_suspended = false;  // A restore has made it private until the operator resumes it.
-  bool takes_over = false;        // An administrator has confirmed that it covers existing repositories, at any site.
   std::string description;
   std::vector<Member> members;
   std::int64_t keep_content_ms = io::milliseconds_in(default_keep_content_for);

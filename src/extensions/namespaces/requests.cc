@@ -196,7 +196,6 @@ Result<Edit> parse_change(std::string name, RequestFields& body) {
   Edit edit{.name = std::move(name),
             .restores = body.has("deleted"),
             .confirmed = body.flag("confirm"),
-            .takes_over = body.flag("confirm") && !body.json().contains("members"),
             .version = body.word("version")};
   if (body.flag("deleted")) body.refuse("deleted", "can only be false; use the method DELETE");
   if (edit.version.empty() && (body.has("members") || body.has("retention") || body.has("rules"))) {

@@ -71,7 +71,6 @@ struct Edit {
   bool removes_other_robots = false;
   bool restores = false;     // It undoes the deletion of the namespace.
   bool confirmed = false;    // It may remove the last owner, or cover existing names with a new namespace.
-  bool takes_over = false;   // Sets Namespace::takes_over of an existing one, if the editor is an administrator.
   std::string version = {};  // If set, the namespace must still have this version.
 };
 

@@ -204,35 +204,6 @@ TEST(PushMirrorDecisions, ResolvingAConflictOverwritesOnlyTheValueThatWasShown) 
   EXPECT_EQ(decide(model.item, digest_of("later"), false), Action::report_conflict);
 }
 
-TEST(PushMirrorDecisions, OnlyWhatWasAcceptedBeforeRefillsASite) {
-  TagModel model;
-  model.set_source(digest_of("a"));
-  Item& item = model.item;
-  const auto refills = [&](bool to_primary) {
-    return actor_to_state(item, {}, {"east", !to_primary, to_primary}).refills;
-  };
-  EXPECT_FALSE(refills(false));
-  item.local->is_new = false;
-  EXPECT_TRUE(refills(false));
-  EXPECT_FALSE(refills(true));
-  item.actor = {.site = "north", .refills = true};
-  EXPECT_FALSE(refills(true));
-  item.standing = Standing::refused;
-  EXPECT_FALSE(refills(false));
-  item.standing = Standing::accepted;
-  EXPECT_TRUE(refills(true));
-}
-
-TEST(PushMirrorDecisions, DecidingAConflictOfValuesApprovesNoAuthor) {
-  TagModel model;
-  model.set_source(digest_of("a"));
-  model.save(after_conflict(model.item, digest_of("b"), 1));
-  ASSERT_EQ(model.state(), State::conflict);
-  EXPECT_EQ(keep_source(model.item)->standing, Standing::open);
-  model.save(after_refusal(model.item, digest_of("b"), "no right", 1));
-  EXPECT_EQ(keep_source(model.item)->standing, Standing::approved);
-}
-
 TEST(PushMirrorDecisions, OverwriteSparesTheTargetIfThePushPrecedesTheRule) {
   TagModel model;
   model.set_source(digest_of("a"));

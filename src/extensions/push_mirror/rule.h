@@ -14,7 +14,6 @@
 #include "extensions/mirror/content_rules.h"
 #include "extensions/mirror/copier.h"
 #include "net/upstream/remote/target.h"
-#include "registry/auth/actor.h"
 #include "registry/auth/namespaces.h"
 #include "registry/plane/blob_plane.h"
 
@@ -32,10 +31,7 @@ struct RuleSettings {
   std::size_t concurrency = 1;                       // Images in transfer.
   io::Duration check_interval = {};                  // Between two checks of all that was replicated.
   std::vector<std::string> site_users = {};          // The reverse users of all rules.
-  std::vector<std::string> private_namespaces = {};  // Those that an unpaired target shares. "*" stands for all.
-  std::string site = {};                             // The name of the target as a paired site, or empty.
-  // Changes whenever either site joins again, as after it lost its data. Empty while `site` is not paired at this URL.
-  std::string pairing = {};
+  std::vector<std::string> private_namespaces = {};  // Those that the target shares. "*" stands for all.
   bool operator==(const RuleSettings&) const = default;
 };
 
@@ -48,8 +44,7 @@ struct Ports {
   Logger& log;
   std::string node;
   std::function<std::vector<std::string>()> peers;  // The other members that respond. Null on a single node.
-  auth::Namespaces* namespaces = nullptr;           // Only a Backlog works without these two.
-  auth::ActorJudge* actors = nullptr;
+  auth::Namespaces* namespaces = nullptr;           // Only a Backlog works without it.
 };
 
 // Thread safety: immutable, and the target may be used from any executor.

@@ -1,243 +1,165 @@
 #include "extensions/sites/site.h"
 
+#include <fmt/core.h>
+
+#include <algorithm>
 #include <utility>
 
 #include "base/io/every.h"
-#include "extensions/sites/membership.h"
-#include "extensions/sites/state/terms.h"
+#include "base/strings.h"
+#include "catalog/jobs/feed_consumer.h"
+#include "catalog/jobs/parallel.h"
+#include "extensions/sites/copy/follower.h"
 
 namespace hansa::sites {
 namespace {
 
-constexpr io::Duration supervision_interval = std::chrono::milliseconds(500);
 constexpr io::Duration pause_after_failure = std::chrono::seconds(2);
-constexpr io::Duration max_promotion_wait = std::chrono::seconds(5);
 
-Result<Pairing> authenticated(catalog::Snapshot& view, const Json& request) {
-  HANSA_TRY(auto pairing, read_pairing(view));
-  if (pairing && pairing->accepts(json_string(request, "site"), json_string(request, "password")))
-    return *std::move(pairing);
-  return make_error(ErrorCode::denied, Subject::request,
-                    "the credential of the site is not accepted, because one of the two was emptied, restored or "
-                    "unpaired; promote another if that was the primary, and pair it again with `hansa sites invite`");
+Json describe_state(const SiteState& state) {
+  return {{"name", state.group.site},
+          {"role", to_string(state.role)},
+          {"epoch", state.term.epoch},
+          {"copyAgeSeconds", json_of(state.copy_age_seconds)},
+          {"pending", state.progress.pending}};
 }
 
-// The role is from the same snapshot as the entries, so no value counts as a primary's that is not.
-Result<Json> read_page(catalog::Snapshot& view, const std::vector<std::string>& keys) {
-  HANSA_TRY(const auto pairing, read_pairing(view));
-  if (!pairing) return not_paired();
-  EntryPage page{pairing->group.term.id, pairing->is_primary() && pairing->group.rivals.empty(), {}};
-  std::size_t bytes = 0;
-  for (const std::string& key : keys) {
-    page.more = page.entries.size() == max_page_entries || bytes >= max_page_bytes;
-    if (page.more) break;
-    HANSA_TRY(const auto entry, catalog::find_record<Entry>(view, std::string(entry_prefix) + key));
-    if (entry) bytes += format_json(page.entries.emplace_back(entry_json(*entry))).size();
+std::string problem_with(const SiteState& own, const std::string& site, const Result<SiteState>& other) {
+  if (!other) return fmt::format("failed to reach {}: {}", site, other.error().message);
+  if (other->term.epoch == own.term.epoch && other->term.id != own.term.id) {
+    return fmt::format(
+        "both {} and {} were promoted, and neither copies the other; run `hansa sites promote --force` "
+        "at the one that is to stay the primary, which fences the other",
+        own.term.primary, other->term.primary);
   }
-  return json_of(page);
+  if (other->term.id != own.term.id) return fmt::format("{} has the epoch {}", site, other->term.epoch);
+  const std::vector<std::string> files = differing_files(own.files, other->files);
+  if (!other->problem.empty() || files.empty()) return other->problem;
+  return fmt::format("the files of {} differ in {}; deploy the same ones at all sites", site,
+                     strings::join(files, ", "));
 }
 
-// Returns the keys that the asking site lacks, and the query with which it finds those that this site lacks. That query
-// covers all buckets unless this site has so many more entries that the list is already too long.
-Json hashes_for(const EntryIndex& index, const Query& query) {
-  const std::vector<std::string> keys = index.answer(query, max_listed_records + 1);
-  Query reverse;
-  if (keys.size() <= max_listed_records) reverse.buckets = query.buckets;
-  for (const std::size_t bucket : reverse.buckets) {
-    for (const std::uint64_t hash : index.hashes_in(reverse.aspect, bucket)) reverse.known.push_back(hash);
+Json describe_sites(const SiteState& own, const std::vector<Link>& links,
+                    const std::vector<Result<SiteState>>& states) {
+  std::vector<std::string> problems = {own.problem};
+  Json others = Json::array();
+  for (std::size_t i = 0; i < links.size(); ++i) {
+    const Member& member = links[i].site;
+    Json other = describe_state(states[i].value_or(SiteState()));
+    other.update({{"name", member.name}, {"url", member.url}});
+    if (!states[i]) other["role"] = "unknown";
+    others.push_back(std::move(other));
+    std::string problem = problem_with(own, member.name, states[i]);
+    if (std::ranges::count(problems, problem) == 0) problems.push_back(std::move(problem));
   }
-  return {{"keys", keys}, {"query", json_of(reverse)}};
-}
-
-Error refused_promotion(const std::string& reason) {
-  return make_error(
-      ErrorCode::wrong_state, Subject::request,
-      reason + "; with --force, the access of this site replaces that of all others, and only their revocations stay");
+  std::erase(problems, "");
+  Json status = describe_state(own);
+  if (own.group.id.empty()) status["role"] = "unpaired";
+  status.update(
+      {{"primary", own.term.primary}, {"sites", others}, {"problems", problems}, {"healthy", problems.empty()}});
+  return status;
 }
 
 }  // namespace
 
-void Site::start(io::TaskScope& tasks) {
-  tasks.spawn("await a pairing", run(tasks));
+std::vector<std::string> differing_files(Files own, const Files& other) {
+  for (const auto& [name, value] : other) own.try_emplace(name);
+  std::vector<std::string> names;
+  for (const auto& [name, value] : own) {
+    if (value != (other.contains(name) ? other.at(name) : "")) names.push_back(name);
+  }
+  return names;
 }
 
-io::Task<Result<void>> Site::await_pairing() {
-  jobs::FeedConsumer feed(ports_.store, [](std::string_view key) { return key == group_key; });
+io::Task<Result<void>> Site::start(io::TaskScope& tasks) {
+  if (state().value_or(SiteState()).role == Role::primary) {
+    HANSA_CO_TRY(const Json now, co_await status());
+    for (const Json& other : json_member(now, "sites")) {
+      if (json_string(other, "role") != "unknown" || json_string(now, "role") != "primary") continue;
+      ports_.log.warn("failed to ask a standby for the epoch; taking writes although it may have been promoted",
+                      {{"peer", json_string(other, "name")}});
+    }
+  }
+  tasks.spawn("watch the role of the site",
+              io::every(io::now_and_after(pause_after_failure), [this, &tasks] { return watch_role(tasks); },
+                        {ports_.log, LogLevel::warn, "failed to read the role of this site"}));
+  co_return {};
+}
+
+// A registry that was never paired has no periodic work.
+io::Task<Result<void>> Site::watch_role(io::TaskScope& tasks) {
+  jobs::FeedConsumer feed(ports_.store, [](std::string_view key) { return key == self_key || key == group_key; });
   HANSA_CO_RETURN_IF_ERROR(feed.start(std::nullopt));
   while (true) {
     feed.acknowledge(feed.peek(1));
-    HANSA_CO_TRY(const bool is_paired, ports_.catalog.read(catalog::has_record, group_key));
-    may_be_paired_ = is_paired;
-    if (is_paired) co_return {};
-    HANSA_CO_RETURN_IF_ERROR(co_await feed.wait(std::chrono::hours(1)));
+    HANSA_CO_TRY(const auto pairing, ports_.catalog.read(read_pairing));
+    role_ = pairing ? pairing->self.role : Role::primary;
+    if (pairing) {
+      ports_.log.info("read the role of this site",
+                      {{"role", to_string(pairing->self.role)}, {"epoch", pairing->self.term.epoch}});
+    }
+    if (pairing && !std::exchange(has_periodic_work_, true)) {
+      tasks.spawn("ask the other sites", io::every(io::now_and_after(state_interval), [this] { return status(); },
+                                                   {ports_.log, LogLevel::warn, "failed to ask the other sites"}));
+      tasks.spawn("follow the primary",
+                  io::every(io::now_and_after(busy_round_interval), [this] { return follow(); },
+                            {ports_.log, LogLevel::warn, "failed to follow the primary site", pause_after_failure}));
+    }
+    HANSA_CO_RETURN_IF_ERROR(co_await feed.wait(std::chrono::days(1)));
   }
 }
 
-io::Task<void> Site::run(io::TaskScope& tasks) {
-  const auto failure = [this](std::string_view message) {
-    return io::OnFailure{ports_.log, LogLevel::warn, message, pause_after_failure};
-  };
-  const io::Period period = io::now_and_after(supervision_interval);
-  tasks.spawn("index access",
-              io::every(period, [this] { return index_.follow(); }, failure("failed to read the records of access")));
-  while (!co_await await_pairing()) {  // A registry that was never paired has no periodic work.
-    if (!co_await io::sleep_for(pause_after_failure)) co_return;
-  }
-  tasks.spawn("supervise sites", io::every(period, [this, &tasks] { supervise(tasks); }));
-  tasks.spawn("revoke unfounded grants", io::every(
-                                             period, [this] { return draw_consequences(); },
-                                             failure("failed to revoke the grants of a revoked credential")));
-  tasks.spawn("record the copy",
-              io::every(period, [this] { return record_copy(); }, failure("failed to complete the copy of access")));
+io::Task<Result<void>> Site::follow() {
+  if (role_ != Role::standby && role_ != Role::joining) co_return {};
+  co_return co_await follow_primary(ports_, links_);
 }
 
-void Site::supervise(io::TaskScope& tasks) {
-  const auto pairing = ports_.catalog.read(read_pairing);
-  for (const Member& peer : pairing && *pairing ? (*pairing)->peers() : std::vector<Member>()) {
-    if (links_.try_emplace(peer.name, ports_, index_, peer.name).second)
-      tasks.spawn("follow a site", run_link(peer.name));
-  }
-  const MutexLock lock(mutex_);
-  if (pairing) health_ = health_of(*pairing);
-  if (!pairing && health_.epoch != 0) health_.problems = {pairing.error().message};
+Result<SiteState> Site::state() const {
+  HANSA_TRY(auto view, ports_.catalog.snapshot());
+  HANSA_TRY(const auto pairing, read_pairing(view));
+  if (!pairing) return SiteState();
+  SiteState own = state_of(*pairing, ports_.now_ms());
+  own.files = ports_.files();
+  HANSA_TRY(own.revision, view.mod_of(meta::head_key));
+  return own;
 }
 
-io::Task<void> Site::run_link(std::string site) {
-  co_await links_.at(site).run();
-  links_.erase(site);
-}
-
-io::Task<Result<void>> Site::draw_consequences() {
-  std::set<std::string> failed;
-  Result<void> outcome;
-  is_drawing_ = true;
-  while (!index_.unchecked().empty()) {
-    // After a failure each key has its own commit, so that one cannot hold back the others.
-    const std::size_t count = drawing_error_.empty() ? entries_per_commit : 1;
-    std::vector<std::string> keys;
-    for (auto& rest = index_.unchecked(); !rest.empty() && keys.size() < count;)
-      keys.push_back(rest.extract(rest.begin()).value());
-    const auto changed = co_await run_step(ports_.catalog, revoke_unfounded, keys);
-    if (changed && *changed) static_cast<void>(co_await index_.catch_up());   // Otherwise the next call continues.
-    if (changed || changed.error().code == ErrorCode::wrong_state) continue;  // The site is no longer paired.
-    failed.insert(keys.begin(), keys.end());
-    outcome = changed.error();
-  }
-  index_.unchecked().merge(failed);
-  is_drawing_ = false;
-  drawing_error_ = outcome ? "" : "failed to revoke the grants of a revoked credential: " + outcome.error().message;
-  co_return outcome;
-}
-
-io::Task<Result<void>> Site::record_copy() {
-  if (links_.empty()) co_return {};
-  HANSA_CO_TRY(const auto pairing, ports_.catalog.read(read_pairing));
-  const auto copied = pairing ? copied_at(*pairing) : std::nullopt;
-  if (!copied) co_return {};
-  const std::int64_t copied_ms = io::unix_ms(ports_.clock.wall() - (ports_.clock.boot() - *copied));
-  if (!pairing->has_copy()) {
-    HANSA_CO_RETURN_IF_ERROR(co_await run_step_on_all(ports_.catalog, rewrite_record));
-  } else if (copied_ms - pairing->self.copied_ms < io::milliseconds_in(copy_time_precision)) {
-    co_return {};
-  }
-  co_return co_await change_pairing(ports_.catalog, [&](Pairing& now) -> Result<void> {
-    if (now.self.secret != pairing->self.secret) return {};
-    now.self.copied_ms = copied_ms;
-    now.self.replaces = false;
-    return {};
+io::Task<Result<void>> Site::receive(SiteState other) {
+  return change_pairing(ports_.catalog, [other = std::move(other)](Pairing& own) {
+    learn(own, other);
+    return Result<void>();
   });
 }
 
-const Link* Site::link_to(const std::string& site) const {
-  const auto found = links_.find(site);
-  return found == links_.end() ? nullptr : &found->second;
+io::Task<Result<SiteState>> Site::ask(std::string site) {
+  HANSA_CO_TRY(const Link link, links_.to(site));
+  HANSA_CO_TRY(const SiteState own, state());
+  HANSA_CO_TRY(SiteState other, co_await link.ask<SiteState>("state", json_of(own)));
+  HANSA_CO_RETURN_IF_ERROR(co_await receive(other));
+  co_return other;
 }
 
-std::optional<io::BootTime> Site::copied_at(const Pairing& pairing) const {
-  const Link* const link = link_to(pairing.group.term.primary);
-  return link != nullptr ? link->copied_at(pairing) : std::nullopt;
-}
-
-bool Site::is_settled(const Pairing& pairing) {
-  return pairing.has_copy() && !pairing.is_restored() && pairing.group.rivals.empty() && !is_drawing_ &&
-         index_.unchecked().empty();
-}
-
-SiteState Site::state_for(const Pairing& pairing, const Json& request) {
-  SiteState state;
-  if (json_string(request, "group") != fingerprint_of(pairing.group)) state.group = pairing.group;
-  if (json_number(request, "total") != index_.total()) {
-    state.sums = {index_.sums(Aspect::revocations), index_.sums(Aspect::everything)};
-    state.revoked = index_.recently_revoked();
-  }
-  state.files = ports_.files();
-  state.restored = pairing.is_restored();
-  state.settled = is_settled(pairing);
-  if (const Link* const link = link_to(json_string(request, "site"))) state.problem = link->problem();
-  return state;
-}
-
-io::Task<Result<Json>> Site::answer(const Json& request) {
-  const std::string verb = json_string(request, "verb");
-  if (verb == "probe") co_return answer_probe(ports_, request);
-  if (verb == "join") co_return co_await admit_site(ports_, request, next_unknown_join_);
-  HANSA_CO_RETURN_IF_ERROR(ports_.catalog.read(authenticated, request));  // A stranger causes no barrier.
-  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());
-  HANSA_CO_RETURN_IF_ERROR(co_await index_.catch_up());
-  HANSA_CO_TRY(const Pairing pairing, ports_.catalog.read(authenticated, request));
-  if (verb == "state") co_return json_of(state_for(pairing, request));
-  std::vector<std::string> keys = json_strings(request, "keys");
-  if (keys.empty()) {
-    HANSA_CO_TRY(const Query query, parse_query(json_member(request, "query")));
-    if (verb == "hashes") co_return hashes_for(index_, query);
-    keys = index_.answer(query, max_page_entries + 1);
-  }
-  if (verb != "entries") co_return make_error(ErrorCode::invalid, Subject::request, "this version knows no such verb");
-  auto read = [&keys](catalog::Snapshot& view) { return read_page(view, keys); };
-  co_return co_await ports_.catalog.read_view(io::Pool::metadata, std::move(read));
-}
-
-// While the primary answers, a promotion waits for its last changes.
-io::Task<Result<void>> Site::check_promotion(Pairing pairing) {
-  if (!pairing.group.rivals.empty()) co_return refused_promotion("two sites were promoted");
-  if (pairing.self.rolled_back) co_return refused_promotion(not_the_primary(pairing).message);
-  if (!pairing.has_copy()) co_return refused_promotion("this site has no complete copy yet; run `hansa sites wait`");
-  if (pairing.find(pairing.group.term.primary) == nullptr) co_return {};
-  Link primary(ports_, index_, pairing.group.term.primary);
-  const io::BootTime began = ports_.clock.boot();
-  while (copied_at(pairing) < began) {
-    HANSA_CO_RETURN_IF_ERROR(co_await index_.catch_up());  // It must not use up the time of the primary.
-    const auto state = co_await io::with_deadline(max_promotion_wait, primary.ask_state());
-    if (state ? state->restored || !state->sums : primary.seems_lost()) break;
-    if (!state) {
-      co_return refused_promotion("the primary does not seem lost, but asking for its last changes failed: " +
-                                  state.error().message + "; try again");
-    }
-    if (ports_.clock.boot() - began > max_promotion_wait)
-      co_return refused_promotion("the primary has changes that this site lacks; run `hansa sites wait`");
-    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(supervision_interval));
-  }
-  co_return {};
-}
-
-io::Task<Result<void>> Site::promote(bool force) {
-  HANSA_CO_TRY(const auto before, co_await ports_.catalog.read_current(io::Pool::metadata, read_pairing));
-  if (!before) co_return not_paired();
-  if (!before->has_credential()) co_return not_the_primary(*before);
-  if (!force) HANSA_CO_RETURN_IF_ERROR(co_await check_promotion(*before));
-  const std::string nonce = ports_.random.hex(term_nonce_bytes);
-  const auto raise = [&](Pairing& now) -> Result<void> {
-    if (!force && (now.group.term != before->group.term || !now.group.rivals.empty()))
-      return refused_promotion("another site was promoted meanwhile; see `hansa sites status`");
-    if (!force && now.is_primary()) return {};
-    now = promoted(std::move(now), nonce);
-    now.self.copied_ms = io::unix_ms(ports_.clock.wall());
-    return {};
+io::Task<Result<Json>> Site::status() {
+  HANSA_CO_TRY(const auto links, links_.all());
+  std::vector<Result<SiteState>> states(links.size(), SiteState());
+  const auto ask_one = [&](std::size_t i) -> io::Task<Result<void>> {
+    states[i] = co_await io::with_deadline(max_state_wait, ask(links[i].site.name));
+    co_return {};
   };
-  HANSA_CO_RETURN_IF_ERROR(co_await change_pairing(ports_.catalog, raise));
-  // The identities of those who have logged in only here are now the primary's.
-  HANSA_CO_RETURN_IF_ERROR(co_await run_step_on_all(ports_.catalog, adopt_record));
-  co_return {};
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(links.size(), max_sites, ask_one));
+  HANSA_CO_TRY(const SiteState own, state());
+  const MutexLock lock(mutex_);
+  status_ = describe_sites(own, links, states);
+  co_return status_;
+}
+
+Json Site::last_status() const {
+  const Result<SiteState> own = state();
+  const MutexLock lock(mutex_);
+  Json status = status_;
+  // A node that cannot read its view, or has not asked the other sites yet, is not known to be healthy.
+  status["healthy"] = own && (own->group.id.empty() || (own->problem.empty() && json_flag(status, "healthy")));
+  return status;
 }
 
 }  // namespace hansa::sites

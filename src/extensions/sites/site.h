@@ -1,84 +1,59 @@
-// Site runs one node's part in the exchange of access: its links to the other sites, and its answers to theirs.
-// docs/reference/openapi.yaml describes the JSON results.
+// Site is what one node knows of its own role and of the other sites. It exchanges states with them, and runs the
+// follower at a standby. docs/reference/openapi.yaml describes the status.
 //
-// The coroutines fail like catalog::Catalog.
-//
-// Thread safety: use it on one executor, except for health() and may_be_paired().
+// Thread safety: use it on one executor, except where a method says otherwise. The tasks fail like Link and Catalog.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "base/io/scope.h"
-#include "base/mutex.h"
-#include "extensions/sites/link.h"
+#include "extensions/sites/links.h"
 
 namespace hansa::sites {
 
-// How often a secondary stores the time of its copy. After a restart, the age can be too high by this much.
-inline constexpr io::Duration copy_time_precision = std::chrono::minutes(5);
-
-struct Health {
-  bool is_primary = false;
-  std::uint64_t epoch = 0;  // 0 if the site is not paired.
-  std::optional<std::int64_t> copy_age_seconds = {};
-  std::vector<std::string> problems = {};
-};
+inline constexpr io::Duration state_interval = std::chrono::seconds(3);
+// How long a start, a status and a forced promotion wait for the other sites.
+inline constexpr io::Duration max_state_wait = std::chrono::seconds(3);
 
 class Site {
  public:
-  explicit Site(Ports ports) : ports_(std::move(ports)), index_(ports_.store, ports_.catalog) {}
+  explicit Site(Ports ports) : ports_(std::move(ports)) {}
 
-  // Starts the background tasks. Close `tasks` before this object is destroyed.
-  void start(io::TaskScope& tasks);
+  // Asks the other sites for the epoch if this one is the primary, and starts the background tasks. Close `tasks`
+  // before this object is destroyed.
+  io::Task<Result<void>> start(io::TaskScope& tasks);
+
+  // These four may be called on any thread. The role lags the view briefly, and is Role::primary without a pairing.
   const Ports& ports() const { return ports_; }
+  Links& links() { return links_; }
+  Role role() const { return role_; }
+  Json last_status() const;  // It is about state_interval old. Before the first one, it has only "healthy".
 
-  // Answers another site (protocol.h). Fails with ErrorCode::denied unless the request has a valid credential.
-  // `request` must outlive the task.
-  io::Task<Result<Json>> answer(const Json& request);
-
-  // Returns what this node knew at most a second ago. It may be called on any thread.
-  Health health() const;
-  bool may_be_paired() const { return may_be_paired_; }
-  // Reports what the links have last seen, and also answers while the metadata store is unavailable.
+  Result<SiteState> state() const;  // It is empty without a pairing.
+  // Takes what another site has said about itself. See learn().
+  io::Task<Result<void>> receive(SiteState other);
+  // Exchanges states with one site, and returns that site's.
+  io::Task<Result<SiteState>> ask(std::string site);
+  // Asks all sites now. One that does not answer is a problem in the result.
   io::Task<Result<Json>> status();
-  // Asks all sites now. A site that does not answer is not equal.
-  io::Task<Result<Json>> compare();
-  // Makes this site the primary. Without `force`, it fails with ErrorCode::wrong_state if that is known to lose access.
-  io::Task<Result<void>> promote(bool force);
 
  private:
-  io::Task<Result<void>> await_pairing();
-  io::Task<void> run(io::TaskScope& tasks);
-  void supervise(io::TaskScope& tasks);
-  io::Task<void> run_link(std::string site);
-  io::Task<Result<void>> draw_consequences();
-  io::Task<Result<void>> record_copy();
-  io::Task<Result<void>> check_promotion(Pairing pairing);
-  io::Task<Json> compare_with(std::string site);
-
-  const Link* link_to(const std::string& site) const;  // Null until its task has started.
-  std::optional<io::BootTime> copied_at(const Pairing& pairing) const;
-  bool is_settled(const Pairing& pairing);
-  SiteState state_for(const Pairing& pairing, const Json& request);
-  Health health_of(const std::optional<Pairing>& pairing) const;
-  std::string problem_with(const std::string& site) const;
-  Json describe(const Pairing& pairing, const Member& member) const;
+  io::Task<Result<void>> watch_role(io::TaskScope& tasks);
+  io::Task<Result<void>> follow();
 
   const Ports ports_;
-  EntryIndex index_;
-  std::map<std::string, Link> links_;
-  std::atomic<bool> may_be_paired_ = true;
-  io::BootTime next_unknown_join_ = {};
-  bool is_drawing_ = false;
-  std::string drawing_error_;
+  Links links_{ports_};
+  std::atomic<Role> role_ = Role::fenced;
+  bool has_periodic_work_ = false;
   mutable Mutex mutex_;
-  Health health_ HANSA_GUARDED_BY(mutex_);
+  Json status_ HANSA_GUARDED_BY(mutex_);
 };
+
+// Returns the keys of the settings that differ.
+std::vector<std::string> differing_files(Files own, const Files& other);
 
 }  // namespace hansa::sites

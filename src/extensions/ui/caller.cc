@@ -18,7 +18,7 @@ JsonAnswer describe_caller(catalog::Catalog& catalog, bool local_users, Call& ca
   if (local_users) body["localUser"] = call.caller.login.origin == "local";
   if (identity.user.empty()) co_return body;
   HANSA_CO_TRY(const auto pairing, catalog.read(sites::read_pairing));
-  if (const sites::Member* primary = pairing ? pairing->find(pairing->group.term.primary) : nullptr) {
+  if (const sites::Member* primary = pairing ? pairing->primary() : nullptr) {
     body["primary"] = {{"name", primary->name}, {"url", primary->url}};
   }
   co_return body;

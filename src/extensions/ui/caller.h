@@ -6,7 +6,7 @@
 
 namespace hansa::api::ui {
 
-// With `local_users`, the response also says whether the caller is one. At a secondary site, it names the primary
+// With `local_users`, the response also says whether the caller is one. At a standby site, it names the primary
 // to a caller who is logged in. `catalog` must outlive the route.
 Route caller_route(catalog::Catalog& catalog, bool local_users);
 

@@ -212,13 +212,14 @@ class Api {
       const auto path = canonical_path(table_, prefix_, request.method, request.segments);
       if (path) co_return redirect_to_path(request, *path);
     }
-    if ((match.route == nullptr || match.route->rate_limited) &&
+    const bool is_exempt = match.route != nullptr && match.route->is_exempt && match.route->is_exempt(request);
+    if (!is_exempt && (match.route == nullptr || match.route->rate_limited) &&
         !rate_limiter_.admit(request, services_.clock.monotonic())) {
       co_return error_response(make_error(ErrorCode::too_many, Subject::request,
                                           "this client exceeds http.ratelimit; try again in a second"));
     }
     if (match.route == nullptr) co_return unmatched(request, match);
-    info.logged = match.route->logged;
+    info.logged = match.route->logged && !is_exempt;
     info.audited = match.route->audited;
     const Result<oci::RepositoryName> name = match.name.empty() ? oci::RepositoryName() : repository_of(match.name);
     Call call = call_for(request, match, name.value_or(oci::RepositoryName()));

@@ -48,9 +48,6 @@ struct Settings {
   std::string credentials_file = {};  // extensions.sync.credentialsFile. A helper takes precedence.
   CredentialHelper credential_helper = CredentialHelper::none;
   OAuth2Settings oauth2 = {};
-  // For a paired site: the Authorization field of every request, and PEM text that is trusted like `cert_dir`.
-  std::string authorization = {};
-  std::string authorities = {};
 
   int max_retries = 2;                                 // Attempts after the first one.
   io::Duration retry_delay = std::chrono::seconds(1);  // Fixed, unless max_retry_delay is set. Then it doubles.

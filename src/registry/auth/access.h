@@ -30,8 +30,7 @@ enum class Method : std::uint8_t {
   workload,
   certificate,
   robot,
-  local,
-  site  // A paired site (registry/auth/actor.h).
+  local
 };
 
 // A role in a namespace. Each includes those before it. See registry/auth/namespaces.h.
@@ -94,17 +93,13 @@ struct MirrorHints {
   std::string via;       // The Hansa-Via header (net/upstream/client.h).
 };
 
-struct Actor;
-
 // Describes the request of a write for events. The client chooses the values, so they grant no rights.
 struct RequestOrigin {
   std::string address;  // The client's IP address.
   std::string method;
   std::string user_agent;
   std::string relayed = {};    // See base/oci/relay.h.
-  bool sends_private = false;  // See oci::relay::sends_private.
-  // The caller, or the original author that a paired site has stated. Null if such a site has stated none.
-  std::shared_ptr<const Actor> actor = nullptr;
+  bool sends_private = false;  // See oci::relay::private_header.
 };
 
 // A barrier of the metadata store (meta::BarrierResult) that was passed to check the credential of a request.

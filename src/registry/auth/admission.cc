@@ -81,10 +81,6 @@ NamespaceCaller namespace_caller(const AuthSettings& settings, const Resource& t
 PolicyPtr policy_for(const AuthSettings& settings, const Credentials& credentials, const Login& login,
                      const Identity& caller, const TablePtr& namespaces) {
   const bool uses_namespaces = settings.push_only_to_namespaces || (namespaces && !namespaces->empty());
-  if (caller.method == Method::site) {  // It needs no role, and the configuration gives it nothing.
-    const NamespaceCaller everywhere{.principal = {}, .administrator = true};
-    return std::make_shared<NarrowedPolicy>(with_namespaces(login.policy, namespaces, everywhere), login.policy);
-  }
   if (login.rights == Rights::replaced) {
     if (!uses_namespaces) return login.policy;
     // The token server knows no roles, so inside namespaces its tokens reach only what is public.
@@ -109,7 +105,7 @@ PolicyPtr policy_for(const AuthSettings& settings, const Credentials& credential
 Identity with_configured_groups(const AuthSettings& settings, const Login& login) {
   Identity caller = login.identity;
   if (!settings.policy || caller.anonymous() || login.rights == Rights::replaced) return caller;
-  if (caller.method == Method::robot || caller.method == Method::site) return caller;
+  if (caller.method == Method::robot) return caller;
   for (auto& group : settings.policy->groups_of(caller.user)) {
     if (std::ranges::find(caller.groups, group) == caller.groups.end()) caller.groups.push_back(std::move(group));
   }
@@ -125,7 +121,6 @@ Privileges privileges_of(const AuthSettings& settings, const Admission& admissio
   const Identity& caller = admission.access.identity();
   const Rights rights = admission.login.rights;
   Privileges out;
-  if (caller.method == Method::site) return out;
   const bool is_user =
       !caller.anonymous() && caller.method != Method::robot && rights != Rights::replaced && !admission.own_token;
   out.account = is_user && rights == Rights::configured;  // No scope of a key covers the account itself.

@@ -16,7 +16,6 @@ std::string_view to_string(Method method) {
     case Method::workload: return "workload";
     case Method::certificate: return "certificate";
     case Method::robot: return "robot";
-    case Method::site: return "site";
   }
   return "unknown";
 }

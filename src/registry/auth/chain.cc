@@ -104,11 +104,6 @@ bool names_robot(const Credentials& credentials) {
   return after_scheme(*credentials.authorization, "basic").value_or("").starts_with("cm9ib3Qv");
 }
 
-bool may_name_site(const Credentials& credentials) {
-  return credentials.authorization &&
-         after_scheme(*credentials.authorization, "basic").value_or("").starts_with("c2l0ZS");  // site_prefix.
-}
-
 // Returns the user name for the log. A name that the configuration does not know may be a misplaced password or key.
 std::string loggable_user(const Credentials& credentials, const UserDirectory& users) {
   const auto sent = parse_basic(credentials.authorization.value_or(""));
@@ -139,13 +134,7 @@ class Chain::Methods {
   io::Task<Result<Admission>> authenticate(const Credentials& credentials) {
     if (credentials.several) co_return unauthenticated_error("there is more than one Authorization field");
     Proof proof;
-    std::optional<Login> site;
-    if (settings.sites && may_name_site(credentials)) {
-      HANSA_CO_TRY(site, co_await settings.sites->authenticate(credentials));
-    }
-    if (site) {
-      proof.login = *std::move(site);
-    } else if (settings.has_methods()) {
+    if (settings.has_methods()) {
       HANSA_CO_TRY(proof, co_await (has_own_token(credentials) ? by_own_token(credentials) : by_login(credentials)));
       if (settings.stored_users) HANSA_CO_RETURN_IF_ERROR(co_await settings.stored_users->check_not_ended(proof.login));
     } else {

@@ -35,7 +35,6 @@ struct AuthSettings {
   std::shared_ptr<GroupLookup> directory;                    // Set if and only if LDAP is configured.
   std::shared_ptr<SessionMethod> sessions;                   // May be null.
   std::shared_ptr<AuthMethod> certificates;                  // May be null.
-  std::shared_ptr<AuthMethod> sites;                         // For the names with site_prefix. May be null.
   std::shared_ptr<NameRegistry> names;                       // May be null.
   std::shared_ptr<StoredUsers> stored_users;                 // May be null.
   Namespaces* namespaces = nullptr;                          // May be null. It must outlive all requests.

@@ -2,6 +2,7 @@
 
 All nodes serve TLS. Each site has a load balancer, and a third one stands for the name that clients use.
 """
+import concurrent.futures
 import contextlib
 import itertools
 import json
@@ -9,6 +10,7 @@ import os
 import re
 import shutil
 import subprocess
+import threading
 import time
 
 import pytest
@@ -23,9 +25,9 @@ import scan_testing
 import signers
 
 GUIDE = 'recover-from-the-loss-of-a-site.md'
-PAIR, CHECK, FAIL_OVER, PAIR_AGAIN, RESOLVE, FAIL_BACK = containers.code_blocks(GUIDE, 'sh')
+PAIR, CHECK, SWITCH, FORCE, PAIR_AGAIN, REJOIN, IMPORT = containers.code_blocks(GUIDE, 'sh')
 OTHER = {'east': 'west', 'west': 'east'}
-REVOCATION_SECONDS = 5
+REVOCATION_SECONDS, PAUSE_SECONDS = 5, 10
 QUOTA_BYTES = 1 << 20
 SAFE, VULNERABLE = {'openssl': '3.0.3-1'}, {'openssl': '3.0.1-1'}
 TEAMS = {'namespaces': [
@@ -98,10 +100,7 @@ class Guide(ct.TestCase):
     # --- the sites ---
 
     def start_empty(self, name):
-        other, directory = OTHER[name], self.directory / f'{name}-{next(self.numbers)}'
-        rule = containers.code_blocks(GUIDE, 'json')[0].replace('west', other)
-        config = json.loads(rule.replace(f'https://{other}.example.org', self.addresses[other].url))
-        ht.merge(config, scan_testing.config())
+        directory, config = self.directory / f'{name}-{next(self.numbers)}', scan_testing.config()
         config['extensions']['trust'] = {'cosign': True}
         config['http'] = {'auth': {'localUsers': True, 'apikey': True}, 'externalUrl': self.name.url,
                           'tls': {'cert': str(self.certificates.cert), 'key': str(self.certificates.key)}}
@@ -178,13 +177,10 @@ class Guide(ct.TestCase):
             self.signer.sign(f'{self.app}@{digest}')
         return digest
 
-    def release(self, tag, wait=True):
+    def release(self, tag):
         """Does what a pipeline does, with the login that set_up_team() has stored."""
         self.released[tag] = self.released['latest'] = self.push(tag)
         self.crane('tag', f'{self.app}:{tag}', 'latest')
-        if wait:
-            command = re.search('`hansa (push-mirrors wait .*?)`', (ht.ROOT / 'docs/how-to' / GUIDE).read_text())[1]
-            self.client(ht.BINARY, *command.replace('IMAGE', 'web/app:latest').split(), '--registry', self.name.host)
 
     def expect_service(self):
         """The site behind the clients' name serves all releases to the team alone, and applies the team's rules."""
@@ -221,9 +217,20 @@ class Guide(ct.TestCase):
         path, statuses = self.new_robot(primary)
         refused = self.hansa(OTHER[primary], 'robots', 'create', 'web/other', '--role', 'reader', check=False)
         self.assertIn(self.addresses[primary].url, refused.stderr)
+        standby = self.any_node(OTHER[primary]).client
+        ui, ann = {'X-ZOT-API-CLIENT': 'zot-ui'}, pm.LoggedIn(standby, 'ann', 'ann-secret')
+        cookies = ann.request('GET', '/v2/', None, ui).headers.get_all('Set-Cookie')
+        token = json.loads(ann.request('GET', '/v2/_hansa/token?scope=repository:web/app:pull').body)['token']
+        logins = [ui | {'Cookie': '; '.join(one.split(';')[0] for one in cookies)}, {'Authorization': f'Bearer {token}'}]
+
+        def all_statuses():
+            return statuses(OTHER[primary]) | {node.client.request('GET', '/v2/web/app/tags/list', None, login).status
+                                               for node in self.sites[OTHER[primary]].nodes for login in logins}
+        self.assertEqual(all_statuses(), {200})
         self.call('ann', 'DELETE', path, node=self.any_node(primary))
+        self.hansa(primary, 'auth', 'revoke', '--user', 'ann')
         revoked = time.monotonic()
-        ht.wait_for(lambda: statuses(OTHER[primary]) == {401}, REVOCATION_SECONDS, 'the secondary refuses the robot')
+        ht.wait_for(lambda: all_statuses() == {401}, REVOCATION_SECONDS, 'the standby refuses the robot, session and token')
         print(f'the revocation at {primary} took {time.monotonic() - revoked:.1f} s')
 
     def expect_retention(self):
@@ -231,7 +238,7 @@ class Guide(ct.TestCase):
         for tag in (old, new):
             self.crane('tag', f'{self.app}:latest', tag)
         self.follow(CHECK)
-        for name in OTHER:  # East's retention spares at west what west has sent to refill it.
+        for name in OTHER:
             # The command is refused while a periodic cycle is running.
             ht.wait_for(lambda: self.hansa(name, 'gc', check=False).returncode == 0, pm.SECONDS, 'a collection')
         self.follow(CHECK)
@@ -241,57 +248,96 @@ class Guide(ct.TestCase):
 
     # --- the guide ---
 
+    @contextlib.contextmanager
+    def pushes(self, *sites):
+        """Two clients push to whichever node takes it. Yields the times of their acknowledged pushes."""
+        stop, times = threading.Event(), []
+
+        def keep_pushing():
+            for node in itertools.cycle([node for site in sites for node in self.sites[site].nodes]):
+                if stop.wait(0.1):
+                    return
+                with contextlib.suppress(AssertionError, AttributeError, *ct.NO_ANSWER):
+                    tag = f'load-{next(self.numbers)}'
+                    self.ledger[tag] = pm.digest(pm.push(self.as_user('root', node), 'library/load', tag))
+                    times.append(time.monotonic())
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            clients = [pool.submit(keep_pushing) for _ in range(2)]
+            try:
+                self.await_push(times)
+                yield times
+            finally:
+                stop.set()
+            for client in clients:
+                client.result()
+
+    def await_push(self, times):
+        count = len(times)
+        ht.wait_for(lambda: len(times) > count + 2, pm.SECONDS, 'further pushes')
+
+    def expect_ledger(self, site):
+        for node in self.sites[site].nodes:
+            self.assertEqual({tag: pm.value(node.client, 'library/load', tag) for tag in self.ledger}, self.ledger)
+
+    def switch_to(self, site, tag):
+        with self.pushes(*OTHER) as times:
+            self.follow(SWITCH.replace('west', site))
+            self.await_push(times)
+        pause = max(later - earlier for earlier, later in itertools.pairwise(times))
+        print(f'the switch to {site} refused pushes for {pause:.1f} s, and {len(times)} succeeded')
+        self.assertLess(pause, PAUSE_SECONDS)
+        self.expect_ledger(site)
+        self.assertIn(f'use the primary {site}', self.crane('push', self.build(SAFE)[0], f'{self.app}:late', check=False).stderr)
+        self.name.point_at(self.sites[site].nodes)
+        self.release(tag)
+        self.expect_service()
+        self.expect_primary(site)
+
     def fail_over(self, tag):
         self.name.point_at(self.sites['west'].nodes)
-        self.release(tag)  # The pipeline does not need the promotion.
-        self.follow(FAIL_OVER)
-        self.expect_service()
-
-    def fail_back(self, tag):
-        self.follow(RESOLVE)
-        self.follow(CHECK)
-        self.expect_primary('west')
-        self.name.point_at(self.sites['east'].nodes)
-        self.follow(FAIL_BACK)
-        self.expect_service()
+        self.assertEqual(self.crane('digest', f'{self.app}:v1').stdout.strip(), self.released['v1'])
+        self.follow(FORCE)
         self.release(tag)
-        self.expect_primary('east')
-        self.expect_retention()
+        self.expect_service()
 
-    def test_one_login_works_through_an_outage_and_through_the_loss_of_all_data(self):
+    def test_one_login_works_through_switches_an_outage_and_the_loss_of_all_data(self):
+        self.ledger = {}
         self.start_empty('east')
         self.name.point_at(self.sites['east'].nodes)
         self.set_up_team()
         self.push('draft', signed=False)
         self.push('flawed', VULNERABLE)
+        self.release('v1')
         self.start_empty('west')
         self.follow(PAIR)
         self.follow(CHECK)
-        self.release('v1')
-        self.expect_service()
-        self.expect_primary('east')
+        self.switch_to('west', 'v2')
+        self.switch_to('east', 'v3')
 
-        # East fails before it has sent a release and a revocation.
+        # East is killed under pushes, before it has sent a signed release and a revocation.
         path, statuses = self.new_robot('east')
-        self.follow(CHECK)
-        for name in OTHER:
-            self.addresses[name].cut()
-        self.release('v2', wait=False)
-        self.call('ann', 'DELETE', path)
-        unsent = {'v2': self.released.pop('v2')}
-        self.lose_east()
-        self.addresses['west'].point_at(self.sites['west'].nodes)
-        self.fail_over('v3')
-        self.assertEqual(statuses('west'), {200})
+        with self.pushes('east'):
+            self.addresses['east'].cut()
+            unsent = self.push('v4')
+            self.call('ann', 'DELETE', path)
+            self.lose_east()
+        self.fail_over('v5')
         self.sites['east'].tool.up()
         self.addresses['east'].point_at(self.sites['east'].nodes)
-        self.released |= unsent
-        self.fail_back('v4')
-        self.assertEqual(statuses('east') | statuses('west'), {401})
+        self.assertEqual({self.as_user('ann', node).request('GET', '/v2/web/app/tags/list').status for node in self.sites['east'].nodes}, {403})
+        self.follow(REJOIN)
+        self.assertRegex((self.directory / 'unsent/changes.txt').read_text(), f'^revocation: robot web/{path.split("/")[-1]}:')
+        self.call('ann', 'DELETE', path)
+        self.follow(IMPORT)
+        self.released['v4'] = unsent
+        self.follow(CHECK)
+        self.switch_to('east', 'v6')
+        self.expect_retention()
 
         self.lose_east()
-        self.fail_over('v5')
+        self.fail_over('v7')
         self.start_empty('east')
         self.follow(PAIR_AGAIN)
-        self.fail_back('v6')
+        self.follow(CHECK)
+        self.switch_to('east', 'v8')
         self.assertEqual(statuses('east') | statuses('west'), {401})

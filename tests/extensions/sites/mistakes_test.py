@@ -1,4 +1,6 @@
 """Tests mistakes that are easy to make while following the guide to a second site."""
+import pytest
+
 import hansa_testing as ht
 import login_testing as lt
 import namespace_testing as nt
@@ -18,12 +20,12 @@ class Mistakes(ht.TestCase):
         unprotected = st.site_of('west', self.server('unprotected'))
         self.assertIn('has no logins', st.command(unprotected, 'join', invitation, '--url', unprotected.url, code=1))
         # The name that clients use leads to the primary.
-        self.assertIn('leads to another registry', st.command(west, 'join', invitation, '--url', other_name(east), code=1))
+        self.assertIn('cannot reach the joining site', st.command(west, 'join', invitation, '--url', other_name(east), code=1))
         st.command(west, 'join', invitation, '--url', west.url)
         st.settle(west)
         self.assertIn('policies', st.command(east, 'compare', code=1))
         st.settle(east)
-        self.assertIn('west: its files differ in policies', st.command(east, 'status', code=1))
+        self.assertIn('the files of west differ in policies', st.command(east, 'status', code=1))
         ht.wait_for(lambda: b'hansa_sites_healthy 0' in lt.request('GET', east.url + '/metrics', nt.ROOT).body, st.SECONDS, 'the gauge')
 
         invitation = st.invite(east, 'west')
@@ -36,3 +38,35 @@ class Mistakes(ht.TestCase):
         west.server.stop()
         st.command(north, 'join', st.invite(east, 'west'), '--url', north.url)
         st.settle(north)
+
+    def test_a_site_with_content_joins_only_on_request_and_exports_it_first(self):
+        east, west = st.start_site(self, 'east'), st.start_site(self, 'west')
+        self.assertIn('use https', st.command(east, 'invite', 'west', '--name', 'east', '--url', 'http://east.invalid', code=1))
+        nt.create_root(west.config_file)
+        west.push('own')
+        invitation = st.invite(east, 'west')
+        self.assertIn('no complete invitation', st.command(west, 'join', invitation[:-9], '--url', west.url, code=1))
+        self.assertIn('content of its own', st.command(west, 'join', invitation, '--url', west.url, code=1))
+        self.assertIn('west: fenced', st.command(west, 'join', invitation, '--url', west.url, '--replace'))
+        self.assertIn('the only copy of 2', st.command(west, 'rejoin', self.directory / 'own'))
+        self.assertIn('invitation is used', st.command(west, 'join', invitation, '--url', west.url, code=1))
+        st.settle(west)
+        self.assertEqual(west.admits(nt.ROOT), [False])
+        for number in range(14):
+            st.invite(east, f'site{number}')
+        self.assertIn('at most 16', st.command(east, 'invite', 'another', code=1))
+        st.command(east, 'unpair', 'west')
+        st.await_problem(west, 'is not accepted')
+        st.command(west, 'unpair', 'west')
+        nt.create_root(west.config_file)
+
+    @pytest.mark.nightly
+    def test_both_certificates_are_verified(self):
+        east, west = sites = [st.start_site(self, name, tls=ht.Certificates(self.directory / f'{name}-tls')) for name in ('east', 'west')]
+        for site in sites:
+            site.url = f'https://{site.server.name}'
+        self.assertIn('certificate', st.command(west, 'join', st.invite(east, 'west'), '--url', west.url, code=1))
+        invitation = st.command(east, 'invite', 'west', '--ca', east.server.tls.ca).split()[0]
+        self.assertIn('certificate', st.command(west, 'join', invitation, '--url', west.url, code=1))
+        st.command(west, 'join', invitation, '--url', west.url, '--ca', west.server.tls.ca)
+        st.settle(east)

@@ -3,7 +3,6 @@ import pytest
 
 import hansa_testing as ht
 import namespace_testing as nt
-import push_mirror_testing as pm
 import site_testing as st
 from ui_testing import run_playwright, with_ui
 
@@ -13,8 +12,7 @@ from ui_testing import run_playwright, with_ui
 class Sites(ht.TestCase):
     def test_roles_differences_an_outage_and_two_promotions_are_shown(self):
         west = st.start_site(self, 'west', with_ui({}), users={'guest': 'guest-secret'})
-        rule = pm.rule(west.url, site='west', content=[{'prefix': '**', 'tags': {'excludeRegex': '-dev$'}}])
-        east = st.start_site(self, 'east', with_ui(pm.config(rule)))
+        east = st.start_site(self, 'east', with_ui({}))
 
         def browse(site, step):
             run_playwright('sites', site.url + '/', only=step, HANSA_EAST=east.url)
@@ -27,15 +25,12 @@ class Sites(ht.TestCase):
         nt.create_namespace(east.url, 'web', {'ann': 'owner'})
         nt.create_robot(east.url, 'web', 'ci', 'writer')
         st.pair(east, west)
-        nt.push(west.url, 'web/app', 'latest', blob=b'{"at": "west"}')
-        for tag in ('v1', 'v2-dev', 'latest'):
-            nt.push(east.url, 'web/app', tag)
         browse(east, 'the primary shows')
 
         east.server.stop()
-        browse(west, 'a secondary')
+        browse(west, 'a standby')
 
-        st.command(west, 'promote')
+        st.command(west, 'promote', '--force')
         create_user(west, 'bob')
         west.server.stop()
         east.server.start()

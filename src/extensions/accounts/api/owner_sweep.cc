@@ -179,7 +179,7 @@ io::Task<Result<void>> apply_settings_to_keys(accounts::Accounts& accounts, cons
         {{"user", user}});
   }
   for (const auto& [id, user] : inherited) {
-    const auto revoked = co_await accounts.api_keys().revoke(id, user, false);
+    const auto revoked = co_await accounts.api_keys().revoke(id, user);
     if (!revoked && revoked.error().code != ErrorCode::not_found) co_return revoked.error();
     if (revoked) ports.audit.record({.action = "api_key_revoked", .object = id, .detail = user + " was removed"});
   }

@@ -128,9 +128,10 @@ io::Task<Result<Presence>> SourceChecks::use_token(const std::string& user, cons
       change = change_for_answer(user, binding, *answer, ports_.bindings.seal(answer->refresh.token), now_ms());
   }
   if (answer && answer->outcome == Outcome::gone) {
-    HANSA_CO_RETURN_IF_ERROR(
-        co_await revoke({.user = user, .origin = origin, .subject = binding.subject}, answer->reason));
-    co_return Presence::gone;
+    const auto released = co_await revoke({.user = user, .origin = origin, .subject = binding.subject}, answer->reason);
+    if (released) co_return Presence::gone;
+    // A standby cannot release a name that its primary has bound. A withdrawn binding stops the sessions and keys too.
+    change.binding.withdrawn = change.ends_sessions = true;
   }
   accounts::Bindings::Decide store = [&](const UserRecord& record) -> Decision {
     const Binding* const stored = record.binding_of(origin);

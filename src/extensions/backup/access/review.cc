@@ -14,9 +14,14 @@
 namespace hansa::backup {
 namespace {
 
-io::Task<Result<GrantPage>> toggle_page(catalog::Catalog& catalog, std::string after, GrantFilter toggles) {
+io::Task<Result<GrantPage>> toggle_page(catalog::Catalog& catalog, std::string after, GrantFilter toggles,
+                                        bool is_restore = false) {
   GrantPage page;
-  catalog::Planner planner = [&](const catalog::Planning& now) { return plan_toggle(now, after, toggles, page); };
+  catalog::Planner planner = [&](const catalog::Planning& now) {
+    auto plan = plan_toggle(now, after, toggles, page);
+    if (plan) plan->skips_amendment = is_restore;
+    return plan;
+  };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(planner), catalog::Weight::heavy));
   co_return page;
 }
@@ -88,7 +93,7 @@ io::Task<Result<void>> suspend_grants(catalog::Catalog& catalog) {
   const GrantFilter is_valid = [](const Grant& grant) { return !grant.suspended; };
   GrantPage page;
   do {
-    HANSA_CO_TRY(page, co_await toggle_page(catalog, page.next, is_valid));
+    HANSA_CO_TRY(page, co_await toggle_page(catalog, page.next, is_valid, /*is_restore=*/true));
   } while (!page.next.empty());
   co_return {};
 }

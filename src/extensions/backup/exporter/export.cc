@@ -204,6 +204,15 @@ class LayoutWriter {
   BlobWriter::Lost lost_;
 };
 
+void keep_selected(const ExportOptions& options, Inventory& inventory) {
+  for (auto& [name, repository] : inventory) {
+    std::erase_if(repository.manifests, [&](const auto& one) { return !options.selects(name, one.first.text()); });
+    for (auto& [digest, manifest] : repository.manifests)
+      std::erase_if(manifest.tags, [&](const std::string& tag) { return !options.selects(name, tag); });
+  }
+  std::erase_if(inventory, [](const auto& listed) { return listed.second.manifests.empty(); });
+}
+
 std::uint64_t total_bytes(const Inventory& inventory) {
   std::uint64_t bytes = 0;
   for (const auto& [name, repository] : inventory) {
@@ -220,7 +229,8 @@ io::Task<Result<ExportReport>> export_layouts(ExportPorts ports, ExportOptions o
   ports.progress.begin("reading the metadata", 0);
   // The stream lives until the end, because garbage collection keeps the blobs for that long.
   HANSA_CO_TRY(const backup::Stream snapshot, co_await ports.source.open_snapshot());
-  HANSA_CO_TRY(const Inventory inventory, co_await read_inventory(*snapshot, std::move(options.patterns)));
+  HANSA_CO_TRY(Inventory inventory, co_await read_inventory(*snapshot, std::move(options.patterns)));
+  if (options.selects) keep_selected(options, inventory);
   ports.progress.begin("exporting", total_bytes(inventory));
   const auto storage = backup::make_directory_storage(ports.disk, ports.random, options.directory);
   ExportReport report;

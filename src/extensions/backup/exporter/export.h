@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,8 @@ struct ExportPorts {
 struct ExportOptions {
   std::string directory;            // An absolute path.
   std::vector<oci::Glob> patterns;  // Of the repositories. Empty selects all.
+  // If it is set, it selects the manifests and the tags. `reference` is a digest or a tag.
+  std::function<bool(const oci::RepositoryName&, const std::string& reference)> selects = nullptr;
 };
 
 struct ExportReport {

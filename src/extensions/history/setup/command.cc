@@ -55,14 +55,16 @@ Json activity_rows(const Json& entries) {
   for (Json entry : entries) {
     if (json_string(entry, "credential").empty()) entry["credential"] = json_string(entry, "method");
     const Json changes = json_member(entry, "changes");
+    const std::string detail = json_string(entry, "detail");
     if (changes.empty()) rows.push_back(entry);
     for (const Json& change : changes) {
       entry["object"] = json_member(change, "tags");
       if (!json_string(change, "subject").empty())
         entry["object"].push_back("attachment of " + short_digest(change, "subject"));
       const std::string from = json_string(change, "from");  // It is printed in full, so that a client can pull it.
-      entry["detail"] = fmt::format("{}{} -> {}", from.empty() ? "none" : from,
-                                    json_flag(change, "kept") ? " (kept)" : "", short_digest(change, "to"));
+      entry["detail"] =
+          fmt::format("{}{} -> {}{}", from.empty() ? "none" : from, json_flag(change, "kept") ? " (kept)" : "",
+                      short_digest(change, "to"), detail.empty() ? "" : ", " + detail);
       rows.push_back(entry);
     }
   }

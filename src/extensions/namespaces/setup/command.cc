@@ -192,10 +192,8 @@ void add_namespace_verbs(Command& command, const Option& name) {
       .with(settings)
       .with({flag("--confirm", "Take over existing repositories, patterns and mirror destinations").field("confirm")})
       .anywhere(create_namespace);
-  Options changes = settings;
-  changes.push_back(flag("--confirm", "Take over the repositories of this name at paired sites").field("confirm"));
   command.verb("update", "Change the settings of a namespace", {name})
-      .at_least_one_of(changes)
+      .at_least_one_of(settings)
       .anywhere(update_namespace);
   command.verb("delete", "Delete a namespace, which stays restorable for the minimum time of the history")
       .with({name, flag("--purge", "Remove it at once, with its robots and its history").field("purge")})

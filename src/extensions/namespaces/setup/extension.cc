@@ -13,7 +13,6 @@
 #include "extensions/accounts/setup/account_service.h"
 #include "extensions/bearer/settings.h"
 #include "extensions/mirror/setup/config.h"
-#include "extensions/namespaces/actors.h"
 #include "extensions/namespaces/api/routes.h"
 #include "extensions/namespaces/owners.h"
 #include "extensions/namespaces/pending.h"
@@ -105,14 +104,12 @@ class NamespaceService final : public Extension {
     node::part_of<RestrictionsPart>(host.node).restrictions->follow(directory_);
     if (ports_.history != nullptr) ports_.history->set_owners(owners_);
     host.services.set<auth::Namespaces*>(&directory_);
-    host.services.set<auth::ActorJudge*>(&actors_);
   }
 
   // All extensions that add logins precede this one, so `settings` is complete.
   Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& settings) override {
     settings.namespaces = &directory_;
     next_logins_ = settings;
-    if (const auto* later = host_.services.get<namespaces::LaterLoginChecks*>()) later->add_to(next_logins_);
     next_claims_ = claims_of(config);
     next_workloads_ = workload_sources_of(config);
     next_compile_ = std::bind_front(config::read_restrictions, config::policy_evidence_of(config));
@@ -167,7 +164,6 @@ class NamespaceService final : public Extension {
   SpaceService space_;
   const namespaces::Ports ports_;
   namespaces::NamespaceOwners owners_;
-  namespaces::Actors actors_{ports_};
   auth::AuthSettings next_logins_;  // From prepare_logins() to commit_logins(), like the next.
   namespaces::Claims next_claims_;
   std::set<std::string> next_workloads_;

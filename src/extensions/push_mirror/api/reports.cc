@@ -38,7 +38,6 @@ Result<Json> describe_problems(catalog::Snapshot& view, const PushMirror& mirror
            {"source", json_of(item.value())},
            {"target", json_of(state == State::conflict ? item.record.conflicting_value : item.record.last_synced)},
            {"error", item.record.error}});
-      if (is_refused(item)) problems.back()["refused"] = true;
     }
   }
   return problems;
@@ -59,7 +58,6 @@ Result<Json> describe_mirror(const PushMirror& mirror, std::string_view name_spa
   const std::uint64_t held = record.holds_deletes ? summary.of(State::held) : 0;
   return Json{{"name", settings.name},
               {"url", settings.connection.urls.front()},
-              {"site", settings.site},
               {"node", task != 0 ? record.node : ""},
               {"error", record.error},
               {"replicated", summary.of(State::replicated)},
@@ -204,9 +202,7 @@ io::Task<Result<Json>> report_repositories(const Rule& rule) {
   for (const oci::RepositoryName& at_target : listed.value_or(std::vector<oci::RepositoryName>())) {
     if (const auto name = rule.content.upstream_name(at_target)) names.insert(*name);
   }
-  co_return Json{{"repositories", json_of(names)},
-                 {"site", rule.settings.site},
-                 {"catalogError", listed ? "" : listed.error().message}};
+  co_return Json{{"repositories", json_of(names)}, {"catalogError", listed ? "" : listed.error().message}};
 }
 
 io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName repository, std::string after) {

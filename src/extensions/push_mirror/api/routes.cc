@@ -7,13 +7,18 @@
 #include <string>
 #include <utility>
 
+#include "base/io/wait.h"
 #include "catalog/query/history.h"
 #include "extensions/push_mirror/api/reports.h"
 #include "extensions/push_mirror/state/commits.h"
+#include "extensions/push_mirror/state/item_reader.h"
 #include "host/api/admin/route.h"
 
 namespace hansa::push_mirror {
 namespace {
+
+constexpr io::Duration max_replacement_wait = std::chrono::seconds(10);
+constexpr io::Duration replacement_poll_interval = std::chrono::milliseconds(100);
 
 struct RoutePorts {
   const Mirrors& mirrors;
@@ -53,29 +58,6 @@ api::JsonAnswer get_namespace_status(RoutePorts ports, api::AdminCall& call) {
   if (role == auth::Role::none)
     co_return make_error(ErrorCode::not_found, Subject::request, "you are in no namespace " + name);
   co_return make_error(ErrorCode::denied, Subject::request, "only an owner of " + name + " may see its replication");
-}
-
-template <class Question>
-Result<Question> question_of_site(const api::AdminCall& call) {
-  const auth::Identity& caller = call.access.identity();
-  if (caller.method != auth::Method::site) {
-    return make_error(caller.anonymous() ? ErrorCode::unauthenticated : ErrorCode::denied, Subject::request,
-                      "only a paired site may ask this");
-  }
-  return decode_fields<Question>(call.text, Strictness::complete);
-}
-
-api::JsonAnswer post_admission(WriteGuard& guard, api::AdminCall& call) {
-  HANSA_CO_TRY(auto change, question_of_site<Proposal>(call));
-  const std::string site = call.access.identity().user.substr(auth::site_prefix.size());
-  HANSA_CO_TRY(const Admission admission, co_await guard.answer(site, std::move(change)));
-  co_return json_of(admission);
-}
-
-api::JsonAnswer post_pulls(PullExchange& pulls, api::AdminCall& call) {
-  HANSA_CO_TRY(auto question, question_of_site<PullsQuestion>(call));
-  HANSA_CO_TRY(const PullsAnswer answer, co_await pulls.answer(std::move(question)));
-  co_return json_of(answer);
 }
 
 // This route is limited by PushMirror::confirmations and takes no turn of the admin API. It waits for the target, so
@@ -139,14 +121,37 @@ Result<ItemId> item_named(const Backlog& backlog, std::string_view text) {
   return ItemId{image.repository, *digest};
 }
 
+// Waits for the target to take the values of the source, and returns how many are still on their way. The decision
+// holds only at the source, so this fails if the target's own rules refuse one.
+io::Task<Result<std::size_t>> await_replacements(PushMirror& mirror, std::set<ItemId> ids) {
+  for (io::Duration waited{};; waited += replacement_poll_interval) {
+    HANSA_CO_RETURN_IF_ERROR(co_await mirror.backlog.catch_up());
+    const auto in_state = [&](State state) {
+      return mirror.backlog.find(
+          [&](const ItemId& id, const Backlog::Entry& entry) { return entry.state == state && ids.contains(id); });
+    };
+    const std::size_t pending = in_state(State::pending).size() + in_state(State::deleting).size();
+    if (pending > 0 && waited < max_replacement_wait) {
+      HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(replacement_poll_interval));
+      continue;
+    }
+    const std::vector<ItemId> failed = in_state(State::failed);
+    if (failed.empty()) co_return pending;
+    HANSA_CO_TRY(const Item item, read_item(mirror.rule, failed.front()));
+    co_return make_error(
+        ErrorCode::wrong_state, Subject::request,
+        fmt::format("the target still has its own value of {0} ({1} of {2} failed). If the tag is immutable there, "
+                    "lift that rule at the target and run `hansa push-mirrors check {3}`, or accept the target's value "
+                    "with `hansa push-mirrors resolve {3} --image {0} --keep target`. The last attempt: {4}",
+                    item.id.text(), failed.size(), ids.size(), mirror.rule.settings.name, item.record.error));
+  }
+}
+
 api::JsonAnswer post_resolve(RoutePorts ports, api::AdminCall& call) {
   const std::string keep = call.body.word("keep");
   if (keep != "source" && keep != "target") call.body.refuse("keep", "must be source or target");
   const std::string image = call.body.text("image").value_or("");
-  const bool refused = call.body.flag("refused");
-  if (int{!image.empty()} + int{call.body.flag("all")} + int{refused} != 1) {
-    call.body.refuse("image", "name one image, or all conflicts, or the refused changes");
-  }
+  if (image.empty() != call.body.flag("all")) call.body.refuse("image", "name one image, or all conflicts");
   HANSA_CO_TRY(const auto mirror, requested_mirror(ports, call));
   HANSA_CO_RETURN_IF_ERROR(co_await mirror->backlog.catch_up());
   std::vector<ItemId> ids;
@@ -157,20 +162,14 @@ api::JsonAnswer post_resolve(RoutePorts ports, api::AdminCall& call) {
     ids.push_back(std::move(id));
   }
   audit_decision(ports, call, "push_mirror_conflicts_decided");
-  const auto was_refused = [](const ItemId&, const Backlog::Entry& entry) { return entry.refused; };
-  const std::size_t left = image.empty() && !refused ? mirror->backlog.find(was_refused).size() : 0;
-  const auto edit = [&](const Item& item) -> std::optional<ItemRecord> {
-    if (image.empty() && is_refused(item) != refused) return std::nullopt;
-    return keep == "source" ? keep_source(item) : keep_target(item);
-  };
-  HANSA_CO_TRY(const auto count, co_await edit_items(mirror->rule, ids, edit));
+  HANSA_CO_TRY(const auto count, co_await edit_items(mirror->rule, ids, keep == "source" ? keep_source : keep_target));
   if (count == 0 && !image.empty()) {
     co_return make_error(ErrorCode::wrong_state, Subject::request, image + " has no conflict; see the status");
   }
   if (count > 0) HANSA_CO_RETURN_IF_ERROR(co_await request_check(mirror->rule));
-  Json answer{{"count", count}};
-  if (left > 0) answer["refused"] = left;
-  co_return answer;
+  if (keep == "target") co_return Json{{"count", count}, {"pending", 0}};
+  HANSA_CO_TRY(const std::size_t pending, co_await await_replacements(*mirror, {ids.begin(), ids.end()}));
+  co_return Json{{"count", count}, {"pending", pending}};
 }
 
 api::JsonAnswer post_confirm_deletes(RoutePorts ports, api::AdminCall& call) {
@@ -245,19 +244,6 @@ std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog
           api::json_route(
               {.pattern = "/v2/{name}/_hansa/push-mirrors/{reference}", .need = api::Need::read, .takes_turn = false},
               std::bind_front(get_arrival, ports))};
-}
-
-// These take no turns, because the sender limits them and its backlog must not keep administrators waiting.
-std::vector<api::Route> site_routes(WriteGuard& guard, PullExchange& pulls) {
-  const auto route = [](const std::string& path) {
-    return api::AdminRoute{.method = http::Method::post,
-                           .pattern = "/v2/" + path,
-                           .need = api::Need::identity,
-                           .read_only = true,
-                           .takes_turn = false};
-  };
-  return {api::json_route(route(admission_path), std::bind_front(post_admission, std::ref(guard))),
-          api::json_route(route(pulls_path), std::bind_front(post_pulls, std::ref(pulls)))};
 }
 
 }  // namespace hansa::push_mirror

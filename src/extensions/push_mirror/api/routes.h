@@ -7,8 +7,6 @@
 
 #include "base/oci/short_digest.h"
 #include "extensions/push_mirror/mirrors.h"
-#include "extensions/push_mirror/paired/pull_exchange.h"
-#include "extensions/push_mirror/paired/write_guard.h"
 #include "host/api/route.h"
 
 namespace hansa::push_mirror {
@@ -26,6 +24,5 @@ Result<ImageName> parse_image_name(std::string_view text);
 
 // The arguments must outlive the routes.
 std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog, Logger& log);
-std::vector<api::Route> site_routes(WriteGuard& guard, PullExchange& pulls);
 
 }  // namespace hansa::push_mirror

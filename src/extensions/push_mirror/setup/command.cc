@@ -154,7 +154,7 @@ Result<std::string> awaited_mirrors(const Json& arrival, const std::string& imag
     is_selected = true;
     if (state == "conflict" || state == "skipped") {
       return make_error(ErrorCode::conflict,
-                        fmt::format("{} will not reach {}, where it or a signature has another value or was refused "
+                        fmt::format("{} will not reach {}, where it or a signature has another value "
                                     "({}); ask an administrator",
                                     image, name, state));
     }
@@ -203,21 +203,6 @@ void print_site_differences(const Json& answer) {
   print_omitted(answer, "");
 }
 
-// Equal images do not make a paired site equal if it protects them differently.
-Result<void> add_access_difference(Call& call, const std::string& site, Json& differences) {
-  if (site.empty()) return {};
-  HANSA_TRY(const Json answer, call.send({.path = "/v2/_hansa/sites/compare"}));
-  for (const Json& other : json_member(answer, "sites")) {
-    if (json_string(other, "name") == site && json_flag(other, "equal") && json_member(other, "differingFiles").empty())
-      return {};
-  }
-  differences.push_back({{"image", "(access)"},
-                         {"source", nullptr},
-                         {"target", nullptr},
-                         {"error", "it differs or is unknown; see `hansa sites compare`"}});
-  return {};
-}
-
 Result<void> compare_with_push_mirror(Call& call) {
   Request request = push_mirror_request(call, "compare");
   HANSA_TRY(const Json listing, call.send(request));
@@ -238,7 +223,6 @@ Result<void> compare_with_push_mirror(Call& call) {
     }));
   }
   bar.clear();
-  HANSA_RETURN_IF_ERROR(add_access_difference(call, json_string(listing, "site"), differences));
   if (const std::string error = json_string(listing, "catalogError"); !error.empty()) {
     print_note("Repositories that only the target has were not compared: " + error);
   }
@@ -255,10 +239,8 @@ Result<void> check_push_mirror(Call& call) {
 Result<void> resolve_push_mirror_conflicts(Call& call) {
   return call.show(push_mirror_request(call, "resolve"), [](const Json& answer) {
     print_line("resolved " + format_count(json_number(answer, "count"), "conflict", "conflicts"));
-    if (const std::uint64_t left = json_number(answer, "refused"); left > 0) {
-      print_line("left " + format_count(left, "change whose author lacks", "changes whose authors lack") +
-                 " the right; see the status, then decide with --image or --refused");
-    }
+    if (const std::uint64_t pending = json_number(answer, "pending"); pending > 0)
+      print_line(fmt::format("{} still on the way to the target; see `hansa push-mirrors status --watch`", pending));
   });
 }
 
@@ -302,8 +284,7 @@ void add_push_mirrors_command(Commands& commands) {
                           .field("keep");
   command.verb("resolve", "Decide a conflict", {rule, keep})
       .exactly_one_of({text_option("--image", "IMAGE", "The image, as the status names it").field("image"),
-                       flag("--all", "Every conflict of the rule, except the refused changes").field("all"),
-                       flag("--refused", "Every change whose author lacks the right").field("refused")})
+                       flag("--all", "Every conflict of the rule").field("all")})
       .details("--image with --keep target also gives up a copy or a delete that keeps failing.")
       .anywhere(resolve_push_mirror_conflicts);
   command.verb("confirm-deletes", "Decide about the deletes that were held back", {rule})

@@ -51,20 +51,6 @@ void read_pushed_content(const Keys& in, mirror::ContentSettings& out) {
   warn_about_unmatchable_content(in, out);
 }
 
-void read_sharing(const Keys& in, push_mirror::RuleSettings& out) {
-  const Setting site = in.bind(out.site, "site", "", "Name of the target as a paired site, whose pairing is the login");
-  in.bind(out.private_namespaces, "privateNamespaces", "",
-          "Private namespaces that an unpaired target may receive and write; * means all")
-      .unused_if(!out.site.empty(), "with site, because a paired site protects them; remove it");
-  if (out.site.empty()) return;
-  const auto renames = [](const auto& entry) { return !entry.destination.empty() || entry.strip_prefix; };
-  if (std::ranges::any_of(out.content, renames))
-    site.error("needs the same names at both sites; remove destination and stripPrefix");
-  if (!out.connection.tls_verify) site.error("needs verified TLS; remove tlsVerify");
-  if (!out.reverse_user.empty()) site.error("replaces reverseUser; remove that");
-  out.connection.credentials_file.clear();
-}
-
 push_mirror::RuleSettings read_push_rule(const Keys& in, const std::string& credentials_file,
                                          const PushMirrors& earlier) {
   push_mirror::RuleSettings out;
@@ -90,7 +76,8 @@ push_mirror::RuleSettings read_push_rule(const Keys& in, const std::string& cred
           {.min = 0})
       .unused_if(!out.deletes, "while deletes is false; set that, or remove this");
   in.bind(out.reverse_user, "reverseUser", "", "User as whom the target replicates to this registry, if it does");
-  read_sharing(in, out);
+  in.bind(out.private_namespaces, "privateNamespaces", "",
+          "Private namespaces that the target may receive and write; * means all");
   in.bind(out.overwrite, "overwrite", "false",
           "Let a push here replace any value at the target, and a requested check copy lost tags again")
       .warn_if(out.overwrite && !out.reverse_user.empty(),
@@ -132,7 +119,6 @@ std::string shared_push_mirror_settings(const PushMirrors& mirrors) {
   for (const push_mirror::RuleSettings& rule : mirrors.rules) {
     out += fmt::format("\n{} {} {} {} {} {}:{} ", rule.name, rule.connection.urls.front(), rule.overwrite, rule.deletes,
                        rule.max_deletes, rule.reverse_user.size(), rule.reverse_user);
-    if (!rule.site.empty()) out += "site " + rule.site;
     for (const std::string& name : rule.private_namespaces) out += " private " + name;
     for (const mirror::ContentSettings& content : rule.content) out += shared_content_settings(content);
   }

@@ -237,7 +237,6 @@ void Backlog::track_deleted_referrer(const Item& item) {
 Backlog::Entry Backlog::entry_of(const Item& item) const {
   Entry entry{
       .state = item.state, .pushed = item.pushed(), .last_synced = item.record.last_synced, .since_ms = rule_.now_ms()};
-  entry.refused = is_refused(item);
   if (item.local) entry.order = item.local->order;
   if (item.local) entry.manifests = item.local->manifests;
   if (item.local && (item.record.last_synced != item.value() || item.record.source_push != item.pushed())) {

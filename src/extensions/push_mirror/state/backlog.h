@@ -41,7 +41,6 @@ class Backlog {
     ItemValue last_synced = {};
     std::int64_t since_ms = 0;  // The Unix time since which the item has been waiting.
     catalog::PushOrder order = {};
-    bool refused = false;  // See is_refused().
   };
   // `is_fresh` is true if the item has just changed, and false if a scan has found it. Fresh items need not wait for a
   // long backlog.

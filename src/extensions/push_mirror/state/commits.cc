@@ -37,7 +37,7 @@ io::Task<Result<void>> ItemWriter::save(Item& item, std::optional<ItemRecord> re
 }
 
 io::Task<Result<std::uint64_t>> edit_items(const Rule& rule, const std::vector<ItemId>& ids,
-                                           std::function<std::optional<ItemRecord>(const Item&)> edit) {
+                                           std::optional<ItemRecord> (*edit)(const Item&)) {
   std::uint64_t total = 0;
   for (std::size_t first = 0; first < ids.size(); first += items_per_commit) {
     std::uint64_t changed = 0;

@@ -28,7 +28,7 @@ class ItemWriter {
 
 // Applies `edit` to the present state of each item, in several commits, and returns how many it has changed.
 io::Task<Result<std::uint64_t>> edit_items(const Rule& rule, const std::vector<ItemId>& ids,
-                                           std::function<std::optional<ItemRecord>(const Item&)> edit);
+                                           std::optional<ItemRecord> (*edit)(const Item&));
 
 // Applies `edit`, maybe several times, to the rule's record or to a new one. Returns the result.
 io::Task<Result<RuleRecord>> edit_rule(const Rule& rule, std::function<void(RuleRecord&)> edit);

@@ -4,7 +4,6 @@
 #include <array>
 #include <utility>
 
-#include "base/mutant.h"
 #include "base/oci/relay.h"
 
 namespace hansa::push_mirror {
@@ -67,9 +66,7 @@ std::string_view to_string(State state) {
 }
 
 Removal removal_of(const catalog::ActivityRecord& entry, bool by_site_user) {
-  if (entry.action == catalog::cause::retention) {
-    return mutant(Mutant::site_retention_as_delete) ? Removal::client : Removal::retention;
-  }
+  if (entry.action == catalog::cause::retention) return Removal::retention;
   if (entry.action != catalog::cause::deletion && entry.action != catalog::cause::restore) return Removal::unknown;
   const std::string& relayed = entry.author.relayed;
   if (relayed == oci::relay::client || (relayed.empty() && !by_site_user)) return Removal::client;
@@ -98,7 +95,6 @@ ItemRecord current_record(const Item& item) {
   if (item.record.source_push == item.pushed()) return item.record;
   ItemRecord record = without_problem(item.record);
   record.source_push = item.pushed();
-  record.standing = item.standing;
   if (item.id.tag() == nullptr) record.subject = item.subject;
   if (item.local)
     record.from_other_site = item.local->from_site || (record.from_other_site && record.last_synced == item.value());
@@ -135,26 +131,10 @@ bool is_repeated_push(const Item& item) {
          item.local->order.revision > record.source_push;
 }
 
-auth::Actor actor_to_state(const Item& item, const ItemValue& at_target, const Direction& direction) {
-  auth::Actor actor = item.actor;
-  actor.approved = actor.approved || item.standing == Standing::approved;
-  if (!item.local) return actor;
-  const bool target_had_it = item.standing == Standing::accepted || actor.site == direction.target ||
-                             (at_target == item.value() && !is_repeated_push(item));
-  const bool is_old = actor.refills || (!item.local->is_new && (direction.from_primary || !actor.site.empty()));
-  actor.refills = target_had_it || (is_old && !direction.to_primary && item.standing != Standing::refused);
-  return actor;
-}
-
-bool is_refused(const Item& item) {
-  return item.state == State::conflict && !item.record.error.empty() && item.record.standing == Standing::refused;
-}
-
 ItemRecord before_write(const Item& item, const ItemValue& at_target) {
   ItemRecord record = current_record(item);
   record.last_synced = at_target;
   record.written_by_source = true;
-  if (record.conflict) record.error.clear();
   record.conflict = record.delete_approved = false;
   record.conflicting_value.reset();
   std::erase(record.unconfirmed_writes, item.local->digest);
@@ -171,7 +151,6 @@ ItemRecord after_arrival(const Item& item) {
   record.last_synced = item.local->digest;
   record.unconfirmed_writes.clear();
   record.synced_manifests = item.local->manifests;
-  if (!record.pairing.empty()) record.standing = Standing::accepted;
   record.delete_approved = false;
   return record;
 }
@@ -183,13 +162,6 @@ ItemRecord after_conflict(const Item& item, const ItemValue& at_target, std::int
   record.conflicting_value = at_target;
   record.delete_approved = false;
   record.error.clear();
-  return record;
-}
-
-ItemRecord after_refusal(const Item& item, const ItemValue& at_target, std::string reason, std::int64_t now_ms) {
-  ItemRecord record = after_conflict(item, at_target, now_ms);
-  record.standing = Standing::refused;
-  record.error = std::move(reason);
   return record;
 }
 
@@ -231,7 +203,6 @@ std::optional<ItemRecord> keep_source(const Item& item) {
   if (item.state != State::conflict) return std::nullopt;
   ItemRecord record = accept_target_value(item);
   record.delete_approved = !item.local;
-  if (is_refused(item)) record.standing = Standing::approved;
   return record;
 }
 

@@ -9,7 +9,6 @@
 
 #include "catalog/records/activity_records.h"
 #include "extensions/push_mirror/state/records.h"
-#include "registry/auth/actor.h"
 
 namespace hansa::push_mirror {
 
@@ -82,9 +81,6 @@ struct Item {
   catalog::Revision record_mod = 0;  // 0 if there is no record, not even one of an earlier epoch.
   State state = State::ignored;
   std::optional<Omission> omitted = {};
-  auth::Actor actor = {};              // Who made its last push, restore or delete.
-  Standing standing = Standing::open;  // Of that change.
-  std::string statement = {};          // The value of oci::relay::actor_header, once Clearance has set it.
 
   ItemValue value() const { return local ? ItemValue(local->digest) : std::nullopt; }
   catalog::Revision pushed() const { return local ? local->pushed : 0; }
@@ -110,23 +106,11 @@ Action decide(const Item& item, const ItemValue& at_target, bool overwrite);
 // send it back and forth. Neither is a restore, which keeps the tag's place in the order.
 bool is_repeated_push(const Item& item);
 
-struct Direction {
-  std::string target;  // The name of the paired site.
-  bool from_primary = false;
-  bool to_primary = false;
-};
-// Returns the actor that a paired target is told. A push counts as accepted before if the target has had it, or if it
-// is older than the pairing and goes to a secondary from the primary or by way of another site.
-auth::Actor actor_to_state(const Item& item, const ItemValue& at_target, const Direction& direction);
-// Returns true for a conflict that is due to the actor's right.
-bool is_refused(const Item& item);
-
 // The next functions return the record to store at one step of a transfer. before_write() must be stored before the
 // request is sent, and after_arrival() once the target has the value. Both require that this site has the item.
 ItemRecord before_write(const Item& item, const ItemValue& at_target);
 ItemRecord after_arrival(const Item& item);
 ItemRecord after_conflict(const Item& item, const ItemValue& at_target, std::int64_t now_ms);
-ItemRecord after_refusal(const Item& item, const ItemValue& at_target, std::string reason, std::int64_t now_ms);
 ItemRecord after_error(const Item& item, std::string error, std::int64_t now_ms);
 // For a deleted item whose conflict has gone away. Its delete needs a new approval.
 ItemRecord after_conflict_ended(const Item& item);

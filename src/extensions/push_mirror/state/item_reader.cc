@@ -6,7 +6,6 @@
 
 #include "base/io/wait.h"
 #include "base/oci/attachment.h"
-#include "catalog/plan/plan_adoption.h"
 #include "catalog/query/history.h"
 #include "catalog/query/image_parts.h"
 #include "catalog/records/activity_records.h"
@@ -15,7 +14,9 @@
 #include "extensions/mirror/periodic/rounds.h"
 
 namespace hansa::push_mirror {
+namespace {
 
+// Returns a blank entry with the revisions 0 if the history has no readable change of the item.
 Result<catalog::Stored<catalog::ActivityRecord>> last_change_of(catalog::Snapshot& view, const ItemId& id) {
   using Entry = catalog::Stored<catalog::ActivityRecord>;
   const std::string name =
@@ -27,22 +28,6 @@ Result<catalog::Stored<catalog::ActivityRecord>> last_change_of(catalog::Snapsho
   if (stored == nullptr) return Entry();
   auto record = catalog::decode<catalog::ActivityRecord>(stored->value);
   return record ? Entry{*std::move(record), stored->create, stored->mod} : Entry();
-}
-
-namespace {
-
-// A record has no actor if it is older than the pairing, or if the registry wrote it by itself.
-auth::Actor actor_of_push(const auto& record, bool is_new) {
-  if (auto stored = auth::decode_actor(record.actor)) return *std::move(stored);
-  const bool is_own_work =
-      !record.upstream.empty() || (is_new && (record.pushed_by.empty() || record.pushed_by == catalog::adoption_user));
-  return is_own_work ? auth::Actor{.method = std::string(auth::by_operator)} : auth::Actor{.user = record.pushed_by};
-}
-
-auth::Actor actor_of_removal(const catalog::Author& author, Removal removal) {
-  if (auto stored = auth::decode_actor(author.actor)) return *std::move(stored);
-  if (removal == Removal::retention) return {.method = std::string(auth::by_retention)};
-  return {author.user, author.method.empty() ? std::string(auth::by_operator) : author.method, author.credential};
 }
 
 bool is_site_user(const RuleSettings& settings, const std::string& user) {
@@ -58,16 +43,13 @@ Result<void> read_last_change(catalog::Snapshot& view, const RuleSettings& setti
     item.local->from_site = item.local->from_site || !author.relayed.empty();
     return {};
   }
-  item.actor.method = item.expired ? auth::by_retention : auth::by_unknown;
   // If the last entry is a push, the cause of the removal stays unknown. Garbage collection can remove a referrer
   // without an entry.
   if (!entry.record.changes.empty() && entry.record.changes.front().to) return {};
   item.deleted_by_target = !settings.reverse_user.empty() && author.user == settings.reverse_user;
-  if (!settings.site.empty()) item.deleted_by_target = author.via == std::string(auth::site_prefix) + settings.site;
   // An entry that precedes the last known push is ignored, because it describes an earlier value.
-  if (entry.create <= item.record.source_push) return {};
-  item.removal = removal_of(entry.record, is_site_user(settings, author.user));
-  item.actor = actor_of_removal(author, item.removal);
+  if (entry.create > item.record.source_push)
+    item.removal = removal_of(entry.record, is_site_user(settings, author.user));
   return {};
 }
 
@@ -144,8 +126,6 @@ Result<bool> ItemReader::is_referrers_index(const oci::RepositoryName& repositor
 Result<void> ItemReader::read_record(Item& item) {
   HANSA_TRY(const auto rule, read_rule_record(view_, rule_.settings.name));
   item.record.epoch = rule.create;
-  item.record.pairing = rule_.settings.pairing;
-  standing_ = {};
   new_after_ = std::max(rule.create, rule.record.remapped_at);
   if (const auto destination = rule_.destination(item.id.repository)) {
     item.destination = *destination;
@@ -155,10 +135,7 @@ Result<void> ItemReader::read_record(Item& item) {
   if (!stored) return {};
   item.record_mod = stored->mod;
   const ItemRecord& record = stored->record;
-  standing_ = {record.source_push, record.standing};
-  if (record.epoch == item.record.epoch && record.location == item.record.location &&
-      record.pairing == item.record.pairing)
-    item.record = record;
+  if (record.epoch == item.record.epoch && record.location == item.record.location) item.record = record;
   return {};
 }
 
@@ -169,20 +146,16 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
     const catalog::Revision pushed = std::max(order.revision, catalog::history_restore_revision(stored.record));
     const bool is_new = item.record.epoch != 0 && pushed > new_after_;
     const std::string& reverse_user = rule_.settings.reverse_user;
-    const std::string site = auth::decode_actor(stored.record.actor).value_or(auth::Actor()).site;
-    const bool by_target =
-        site.empty() ? !reverse_user.empty() && stored.record.pushed_by == reverse_user : site == rule_.settings.site;
     return Local{.digest = digest,
                  .pushed = pushed,
                  .pushed_ms = stored.record.pushed_ms,
                  .is_new = is_new,
-                 .from_target = is_new && by_target,
-                 .from_site = !site.empty() || is_site_user(rule_.settings, stored.record.pushed_by),
+                 .from_target = is_new && !reverse_user.empty() && stored.record.pushed_by == reverse_user,
+                 .from_site = is_site_user(rule_.settings, stored.record.pushed_by),
                  .order = order};
   };
   const auto take = [&](const oci::Digest& digest, const auto& stored) {
     item.local = describe(digest, stored);
-    if (!rule_.settings.site.empty()) item.actor = actor_of_push(stored.record, item.local->is_new);
     const std::string& from = stored.record.upstream;
     is_mirrored = item.subject ? !from.empty() : is_only_cached(rule_, item, *item.id.tag(), from);
   };
@@ -208,7 +181,6 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
     item.subject = stored ? subject : item.record.subject;
     if (stored && item.subject) take(digest, *stored);
   }
-  if (standing_.first == item.pushed()) item.standing = standing_.second;
   HANSA_RETURN_IF_ERROR(read_last_change(view_, rule_.settings, item));
   if (!item.local) return {};
   // An image beyond the limit gets a count that no record has, so that it never appears to be replicated.

@@ -23,9 +23,6 @@ bool is_cosign_tag(const oci::Tag& tag);
 Result<catalog::Stored<RuleRecord>> read_rule_record(catalog::Snapshot& view, std::string_view rule);
 Result<catalog::Stored<RuleRecord>> read_rule_record(const Rule& rule);
 
-// Returns a blank entry with the revisions 0 if the history has no readable change of the item.
-Result<catalog::Stored<catalog::ActivityRecord>> last_change_of(catalog::Snapshot& view, const ItemId& id);
-
 class ItemReader {
  public:
   // Both arguments must outlive the reader.
@@ -51,8 +48,7 @@ class ItemReader {
 
   catalog::Snapshot& view_;
   const Rule& rule_;
-  catalog::Revision new_after_ = 0;                  // See Local::is_new. It is set by read_record().
-  std::pair<catalog::Revision, Standing> standing_;  // Of the stored record, with its push. Also set there.
+  catalog::Revision new_after_ = 0;  // See Local::is_new. It is set by read_record().
 };
 
 // These read a new snapshot on the caller's thread.

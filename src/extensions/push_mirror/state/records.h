@@ -51,21 +51,12 @@ struct RuleRecord : catalog::RecordBase {
   bool holds_deletes = false;        // There were too many, so all further deletes wait for an administrator.
 };
 
-// What has been decided about the right to make one change at a paired target.
-enum class Standing : std::uint8_t {
-  open,
-  accepted,  // The target has had it, so it may refill the target.
-  refused,   // Its actor lacks the right.
-  approved,  // An administrator has overruled that.
-};
-
 // What this site, the source, knows about one item at the target (docs/design/push-mirrors.md).
 struct ItemRecord : catalog::RecordBase {
   static const catalog::Codec<ItemRecord> codec;
-  // The record is ignored unless all of these match the rule as it is now.
+  // The record is ignored unless both of these match the rule as it is now.
   catalog::Revision epoch = 0;
   std::string location;  // The URL of the repository at the target.
-  std::string pairing;   // See RuleSettings::pairing.
 
   // The source may replace these values at the target, and any other value there is a conflict. The first is the last
   // value that both sites had. The others are recorded before they are written, because the answer can be lost.
@@ -81,7 +72,6 @@ struct ItemRecord : catalog::RecordBase {
   // The revision of the push that the record describes, or 0 if it describes the item's deletion. The next push or
   // deletion clears the conflict, the error and `keeps_target`.
   catalog::Revision source_push = 0;
-  Standing standing = Standing::open;  // It outlasts the epoch and the pairing.
   bool conflict = false;
   ItemValue conflicting_value;   // What the target had when the conflict was found.
   bool keeps_target = false;     // The target keeps what it has, by an administrator's choice or after retention.

@@ -8,7 +8,7 @@
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
 #include "catalog/jobs/parallel.h"
-#include "extensions/push_mirror/paired/rights.h"
+#include "extensions/push_mirror/privacy.h"
 #include "extensions/push_mirror/state/item_reader.h"
 #include "extensions/push_mirror/transfer/upstream_parts.h"
 
@@ -35,9 +35,8 @@ io::Task<Result<ItemValue>> look_at_target(const Rule& rule, Sender& sender, con
       HANSA_CO_TRY(at_target, co_await value_at_target(rule, item));
       co_return {};
     }
-    HANSA_CO_TRY(const Protection protection, co_await protection_of(rule.ports, item.id.repository));
-    if (protection == Protection::none || !rule.settings.site.empty())
-      static_cast<void>(co_await sender.look_ahead(item));
+    HANSA_CO_TRY(const auto visibility, co_await visibility_of(rule.ports, item.id.repository));
+    if (!visibility) static_cast<void>(co_await sender.look_ahead(item));
     co_return {};
   };
   HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(is_new ? 2 : 1, 2, look));
@@ -72,16 +71,9 @@ io::Task<Result<void>> Copier::make_equal(Item& item) {
   HANSA_CO_RETURN_IF_ERROR(co_await remover_.await_deletion(item.id.repository));
   const io::MonotonicTime looked = rule_.ports.clock.monotonic();
   HANSA_CO_TRY(const ItemValue at_target, co_await look_at_target(rule_, sender_, item));
-  Action action = decide(item, at_target, rule_.settings.overwrite);
-  if (action == Action::report_conflict && !at_target) {
-    HANSA_CO_TRY(const bool has_expired, co_await clearance_.has_expired_at_target(item));
-    const bool was_sent = item.local->from_target || item.standing == Standing::accepted;
-    if (has_expired && was_sent) co_return co_await writer_.save(item, after_keeping(item));
-    if (has_expired) action = Action::write;
-  }
+  const Action action = decide(item, at_target, rule_.settings.overwrite);
   if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, at_target);
-  HANSA_CO_TRY(const bool is_cleared, co_await clearance_.clear(item, at_target));
-  if (!is_cleared) co_return {};
+  HANSA_CO_RETURN_IF_ERROR(co_await check_may_send(rule_, item.id.repository));
   if (action == Action::write) {
     HANSA_CO_RETURN_IF_ERROR(co_await write(item, at_target, looked));
   } else if (is_repeated_push(item)) {

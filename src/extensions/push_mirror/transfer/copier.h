@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/io/single_flight.h"
-#include "extensions/push_mirror/transfer/clearance.h"
 #include "extensions/push_mirror/transfer/outcomes.h"
 #include "extensions/push_mirror/transfer/remover.h"
 #include "extensions/push_mirror/transfer/sender.h"
@@ -43,7 +42,6 @@ class Copier {
   const Rule& rule_;
   const ItemWriter& writer_;
   Outcomes& outcomes_;
-  Clearance clearance_{rule_, writer_};
   Remover& remover_;
   Sender sender_;
   const AwaitTurn await_turn_;

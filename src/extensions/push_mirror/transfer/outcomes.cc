@@ -23,11 +23,6 @@ io::Task<Result<ItemValue>> look_up_item(const Rule& rule, const Item& item) {
 }  // namespace
 
 io::Task<bool> Outcomes::probe() {
-  if (!rule_.settings.site.empty() && rule_.settings.pairing.empty()) {
-    outage_ =
-        "the site " + rule_.settings.site + " is not paired with this one at the rule's URL; see `hansa sites status`";
-    co_return false;
-  }
   const auto answered = co_await probes_.run(true, [this] { return rule_.target->ping(); });
   if (answered) outage_.clear();
   if (!answered && answered.error().code != ErrorCode::cancelled) {

@@ -8,6 +8,7 @@
 #include "base/oci/image_walk.h"
 #include "catalog/jobs/parallel.h"
 #include "catalog/query/image_parts.h"
+#include "extensions/push_mirror/privacy.h"
 #include "extensions/push_mirror/state/item_reader.h"
 
 namespace hansa::push_mirror {
@@ -94,8 +95,6 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
   const Action action = decide(item, at_target, false);
   if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, at_target);
   if (action == Action::none) co_return co_await writer_.save(item, std::nullopt);
-  HANSA_CO_TRY(const bool is_cleared, co_await clearance_.clear(item, at_target));
-  if (!is_cleared) co_return {};
   if (!item.record.delete_approved) co_return co_await writer_.save(item, after_conflict_ended(item));
   if (item.subject && !item.subject_exists) {
     // An attachment that was removed with its image here stays while the target has the image, so that the image does
@@ -107,8 +106,8 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
     if (is_tagged) co_return co_await writer_.save(item, after_keeping(item));
   }
   if (item.id.tag() != nullptr) {
-    const auto deleted =
-        co_await target.delete_manifest(item.destination, item.id.reference, relay_cause(item.removal), item.statement);
+    const auto deleted = co_await target.delete_manifest(item.destination, item.id.reference, relay_cause(item.removal),
+                                                         sends_private(rule_.settings, item));
     const ErrorCode code = deleted ? ErrorCode::not_found : deleted.error().code;
     if (code != ErrorCode::not_found && code != ErrorCode::unsupported && code != ErrorCode::invalid) co_return deleted;
     // The tag is read again even after a 404, because a registry that deletes only by digest may also answer 404.
@@ -158,8 +157,8 @@ io::Task<Result<void>> Remover::remove_by_digest(const Item& item, const oci::Di
   if (uses->denial && item.id.tag() != nullptr) co_return *uses->denial;
   HANSA_CO_TRY(const auto turn, co_await deletions_.take(item.id.repository.text(), max_deletion_wait));
   HANSA_CO_RETURN_IF_ERROR(check_unused(item, digest, *uses));
-  auto deleted =
-      co_await rule_.target->delete_manifest(item.destination, digest, relay_cause(item.removal), item.statement);
+  auto deleted = co_await rule_.target->delete_manifest(item.destination, digest, relay_cause(item.removal),
+                                                        sends_private(rule_.settings, item));
   if (!deleted) co_return std::move(deleted).error().with_context("failed to delete " + digest.text());
   if (item.id.tag() != nullptr) co_return {};
   co_return co_await rule_.target->unlist_referrer(item.destination, *item.subject, digest);

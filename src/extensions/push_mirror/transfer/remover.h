@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "base/io/semaphore.h"
-#include "extensions/push_mirror/transfer/clearance.h"
 #include "extensions/push_mirror/transfer/outcomes.h"
 
 namespace hansa::push_mirror {
@@ -48,7 +47,6 @@ class Remover {
   const Rule& rule_;
   const ItemWriter& writer_;
   Outcomes& outcomes_;
-  Clearance clearance_{rule_, writer_};
   io::PerClientSemaphore deletions_{"deletions by digest", 1};
 };
 

@@ -7,6 +7,7 @@
 
 #include "base/oci/attachment.h"
 #include "catalog/jobs/parallel.h"
+#include "extensions/push_mirror/privacy.h"
 #include "extensions/push_mirror/state/item_reader.h"
 
 namespace hansa::push_mirror {
@@ -34,7 +35,7 @@ io::Task<Result<Sender::Manifest>> load_own_manifest(const Rule& rule, const Ite
   registry::ManifestLoader loader(rule.ports.plane, 0);
   HANSA_CO_TRY(const auto body, co_await loader.load(repository, digest, state->size));
   HANSA_CO_TRY(oci::Manifest parsed, co_await registry::parse_manifest_body(state->media_type, body));
-  co_return Sender::Manifest{digest, *body, std::move(parsed), item.statement};
+  co_return Sender::Manifest{digest, *body, std::move(parsed), sends_private(rule.settings, item)};
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ bool needs_another_attempt(State state) {
 
 // Returns text that changes whenever the rule sends other tags, or sends them to another place.
 std::string mapping_of(const RuleSettings& settings) {
-  std::string text = settings.connection.urls.front() + settings.pairing;
+  std::string text = settings.connection.urls.front();
   for (const mirror::ContentSettings& entry : settings.content) {
     text += fmt::format("\n{} {} {} {} {} {}", entry.prefix, entry.destination, entry.strip_prefix,
                         entry.tag_regex.value_or(""), entry.tag_exclude_regex.value_or(""),

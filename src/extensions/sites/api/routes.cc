@@ -4,23 +4,39 @@
 #include <utility>
 
 #include "extensions/sites/membership.h"
-#include "extensions/users/records.h"
+#include "extensions/sites/operations.h"
 #include "host/api/admin/route.h"
-#include "host/api/body.h"
-#include "host/api/spec_error.h"
-#include "registry/auth/namespaces.h"
 
 namespace hansa::sites {
 namespace {
 
+using HttpAnswer = io::Task<Result<http::Response>>;
+
+// The ping, a token and the caller's description show nothing of the registry, and a login needs them.
+bool admits(Role role, const api::Route& route, const api::Call& call) {
+  if (role == Role::primary) return true;
+  if (route.need == api::Need::push || route.need == api::Need::remove) return false;
+  if (role == Role::standby || call.caller.privileges.admin || call.access.is_admin()) return true;
+  return route.pattern == "/v2/" || route.pattern.ends_with("/token") || route.pattern == "/v2/_hansa/me";
+}
+
+// A refusal is final, so it must not come from a view that lacks a promotion.
+HttpAnswer serve_if_admitted(Site& site, const api::Route& route, api::Call& call) {
+  catalog::Catalog& catalog = site.ports().catalog;
+  HANSA_CO_TRY(auto pairing, catalog.read(read_pairing));
+  if (pairing && !admits(pairing->self.role, route, call) && co_await catalog.barrier()) {
+    HANSA_CO_TRY(pairing, catalog.read(read_pairing));
+  }
+  if (!pairing || admits(pairing->self.role, route, call)) co_return co_await route.handler(call);
+  if (pairing->self.role != Role::joining || !admits(Role::standby, route, call))
+    co_return refusal_of_changes(*pairing);
+  co_return make_error(ErrorCode::unavailable, Subject::request,
+                       "this standby is still comparing itself with its primary");
+}
+
 api::JsonAnswer get_status(Site& site, api::AdminCall& call) {
   HANSA_CO_RETURN_IF_ERROR(call.finish());
   co_return co_await site.status();
-}
-
-api::JsonAnswer get_comparison(Site& site, api::AdminCall& call) {
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  co_return co_await site.compare();
 }
 
 Member own_address(api::AdminCall& call) {
@@ -55,73 +71,63 @@ api::JsonAnswer post_unpairing(Site& site, api::AdminCall& call) {
   co_return co_await site.status();
 }
 
-api::JsonAnswer post_promotion(Site& site, api::AdminCall& call) {
+Result<api::LongOperation> post_comparison(Site& site, api::AdminCall& call) {
+  HANSA_RETURN_IF_ERROR(call.finish());
+  return api::LongOperation(std::bind_front(compare_sites, std::ref(site)));
+}
+
+Result<api::LongOperation> post_wait(Site& site, api::AdminCall& call) {
+  constexpr std::uint64_t max_seconds = 7 * 24 * 3600;
+  const auto seconds = call.body.required<std::uint64_t>("timeoutSeconds");
+  if (seconds > max_seconds) call.body.refuse("timeoutSeconds", "must be at most a week");
+  HANSA_RETURN_IF_ERROR(call.finish());
+  return api::LongOperation(std::bind_front(await_copies, std::ref(site), std::chrono::seconds(seconds)));
+}
+
+Result<api::LongOperation> post_promotion(Site& site, api::AdminCall& call) {
   const bool force = call.body.flag("force");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  HANSA_CO_RETURN_IF_ERROR(co_await site.promote(force));
-  call.audit("site_promoted", "this site", force ? "force" : "");
-  co_return co_await site.status();
+  HANSA_RETURN_IF_ERROR(call.finish());
+  call.audit("site_promotion_requested", "this site", force ? "force" : "");
+  return api::LongOperation(std::bind_front(force ? promote_by_force : switch_roles, std::ref(site)));
 }
 
-api::JsonAnswer post_disabled(Site& site, api::AdminCall& call) {
-  const auto kind = call.body.required<std::string>("kind");
-  call.body.require("name");
-  std::string name = call.body.word("name", max_field_bytes / 2);
-  const bool disabled = call.body.required<bool>("disabled");
-  if (!auth::namespace_of_robot(name).empty()) name.erase(0, auth::robot_prefix.size());
-  const std::map<std::string, std::string_view> prefixes = {
-      {"user", users::user_prefix}, {"robot", accounts::keys::robot_prefix}, {"key", accounts::keys::api_key_prefix}};
-  if (!prefixes.contains(kind)) call.body.refuse("kind", "must be user, robot or key");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  const std::string key = std::string(prefixes.at(kind)) + name;
-  const bool is_external = kind == "user" && site.ports().may_be_external_user(name);
-  catalog::Planner planner = [&](const catalog::Planning& planning) {
-    return plan_local_disable(planning, key, disabled, is_external);
-  };
-  HANSA_CO_RETURN_IF_ERROR(co_await site.ports().catalog.barrier());  // No commit checks a plan that is empty.
-  HANSA_CO_RETURN_IF_ERROR(co_await site.ports().catalog.submit(std::move(planner), catalog::Weight::heavy));
-  call.audit(disabled ? "disabled_at_site" : "enabled_at_site", label_of(key));
-  co_return co_await site.status();
-}
-
-// Unknown fields are ignored, because the other site may have a later version.
-io::Task<Result<http::Response>> post_exchange(Site& site, api::AdminCall& call) {
-  const Result<Json> answer = co_await site.answer(call.body.json());
-  if (answer) co_return api::json_response(format_json(*answer));
-  // As an error, this would become a request to log in, which hides the reason.
-  if (answer.error().code == ErrorCode::denied) co_return api::error_response(answer.error());
-  co_return answer.error();
+Result<api::LongOperation> post_rejoin(Site& site, api::AdminCall& call) {
+  const auto exported = call.body.required<std::string>("exported");
+  HANSA_RETURN_IF_ERROR(call.finish());
+  call.audit("site_rejoin_requested", "this site");
+  return api::LongOperation(std::bind_front(rejoin_sites, std::ref(site), exported));
 }
 
 }  // namespace
 
-std::vector<api::Route> routes(Site& site) {
+void guard_routes(Site& site, std::vector<api::Route>& routes) {
+  for (api::Route& route : routes) {
+    if (route.need == api::Need::nothing) continue;  // These serve logins and the files of the web UI.
+    route.handler = [&site, inner = route](api::Call& call) {
+      return admits(site.role(), inner, call) ? inner.handler(call) : serve_if_admitted(site, inner, call);
+    };
+  }
+}
+
+void add_admin_routes(Site& site, std::vector<api::Route>& routes) {
   using api::Need;
-  using http::Method;
-  std::vector<api::Route> all;
-  const auto add = [&](api::AdminRoute route, api::JsonAnswer (*handler)(Site&, api::AdminCall&)) {
-    route.first_loop = true;
-    all.push_back(api::json_route(std::move(route), std::bind_front(handler, std::ref(site))));
+  const auto post = [](const char* path, Need need) {
+    return api::AdminRoute{.method = http::Method::post,
+                           .pattern = path,
+                           .need = need,
+                           .read_only = need == Need::admin,
+                           .first_loop = true};
   };
-  add({Method::get, sites_path, Need::admin}, get_status);
-  add({Method::get, "/v2/_hansa/sites/compare", Need::admin}, get_comparison);
-  add({Method::post, "/v2/_hansa/sites/invite", Need::local}, post_invitation);
-  add({Method::post, "/v2/_hansa/sites/join", Need::local}, post_join);
-  add({Method::post, "/v2/_hansa/sites/unpair", Need::local}, post_unpairing);
-  add({Method::post, "/v2/_hansa/sites/promote", Need::full_admin}, post_promotion);
-  add({Method::post, "/v2/_hansa/sites/disabled", Need::full_admin}, post_disabled);
-  // Neither the queue of anonymous callers nor the rate limit of clients may delay a revocation.
-  all.push_back(api::response_route({.method = Method::post,
-                                     .pattern = exchange_path,
-                                     .need = Need::nothing,
-                                     .body_limit = max_message_bytes,
-                                     .read_only = true,
-                                     .first_loop = true,
-                                     .logged = false,
-                                     .takes_turn = false},
-                                    std::bind_front(post_exchange, std::ref(site))));
-  all.back().rate_limited = false;
-  return all;
+  const auto bound = [&site](auto handler) { return std::bind_front(handler, std::ref(site)); };
+  routes.insert(routes.end(),
+                {api::json_route({.pattern = sites_path, .need = Need::admin, .first_loop = true}, bound(get_status)),
+                 api::stream_route(post("/v2/_hansa/sites/compare", Need::admin), bound(post_comparison)),
+                 api::stream_route(post("/v2/_hansa/sites/wait", Need::admin), bound(post_wait)),
+                 api::stream_route(post("/v2/_hansa/sites/promote", Need::full_admin), bound(post_promotion)),
+                 api::stream_route(post("/v2/_hansa/sites/rejoin", Need::local), bound(post_rejoin)),
+                 api::json_route(post("/v2/_hansa/sites/invite", Need::local), bound(post_invitation)),
+                 api::json_route(post("/v2/_hansa/sites/join", Need::local), bound(post_join)),
+                 api::json_route(post("/v2/_hansa/sites/unpair", Need::local), bound(post_unpairing))});
 }
 
 }  // namespace hansa::sites

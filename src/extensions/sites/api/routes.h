@@ -1,14 +1,18 @@
-// The routes under /v2/_hansa/sites (docs/reference/openapi.yaml).
+// The routes of paired sites. docs/reference/openapi.yaml describes them. The arguments must outlive the routes.
 #pragma once
 
 #include <vector>
 
+#include "extensions/sites/pull_exchange.h"
 #include "extensions/sites/site.h"
 #include "host/api/route.h"
 
 namespace hansa::sites {
 
-// `site` must outlive the routes, whose handlers run on the first event loop.
-std::vector<api::Route> routes(Site& site);
+// Makes a standby refuse uploads before their first byte, and a fenced site refuse all but its administrators.
+void guard_routes(Site& site, std::vector<api::Route>& routes);
+// Add the routes of `hansa sites`, and those that the other sites call.
+void add_admin_routes(Site& site, std::vector<api::Route>& routes);
+void add_site_routes(Site& site, PullExchange& pulls, std::vector<api::Route>& routes);
 
 }  // namespace hansa::sites

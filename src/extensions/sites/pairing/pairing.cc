@@ -8,7 +8,6 @@
 
 #include "base/crypto/base64.h"
 #include "base/crypto/mac.h"
-#include "base/strings.h"
 #include "catalog/records/record_json.h"
 
 namespace hansa::sites {
@@ -26,8 +25,35 @@ AgreementKey private_key_of(std::string_view secret) {
   return {EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, nullptr, octets_of(bytes), bytes.size()), EVP_PKEY_free};
 }
 
-// Both sites compute the same password for one direction. It is empty if a key is missing or unusable.
-std::string password_between(const Self& self, const Member& peer, const std::string& from, const std::string& to) {
+// Makes `commit` depend on the record, and writes it if it has changed.
+template <class Record>
+Result<void> update_record(catalog::Snapshot& view, std::string_view key, const Record& before, const Record& after,
+                           meta::Commit& commit) {
+  if (catalog::encode(before) != catalog::encode(after)) catalog::put_record(commit, std::string(key), after);
+  return catalog::compare_unchanged(view, key, commit);
+}
+
+Result<catalog::Plan> plan_pairing(const PairingChange& change, const catalog::Planning& planning) {
+  HANSA_TRY(const auto stored, read_pairing(planning.view));
+  const Pairing before = stored.value_or(Pairing());
+  Pairing after = before;
+  HANSA_RETURN_IF_ERROR(change(after));
+  if (after.self.role == Role::primary && before.self.role != Role::primary)
+    after.self.promoted_at = planning.view.revision();
+  meta::Commit commit = catalog::empty_commit(planning);
+  HANSA_RETURN_IF_ERROR(update_record(planning.view, group_key, before.group, after.group, commit));
+  HANSA_RETURN_IF_ERROR(update_record(planning.view, self_key, before.self, after.self, commit));
+  HANSA_RETURN_IF_ERROR(update_record(planning.view, progress_key, before.progress, after.progress, commit));
+  if (after.group.id.empty()) {
+    commit.puts.clear();
+    if (stored) commit.deletes = {std::string(group_key), std::string(self_key), std::string(progress_key)};
+  }
+  return catalog::plan_of(std::move(commit));
+}
+
+}  // namespace
+
+std::string shared_secret(const Self& self, const Member& peer) {
   std::string bytes = crypto::base64url_decode(peer.public_key).value_or("");
   if (self.secret.empty() || bytes.size() != x25519_bytes) return {};
   const AgreementKey own = private_key_of(self.secret);
@@ -42,10 +68,8 @@ std::string password_between(const Self& self, const Member& peer, const std::st
       EVP_PKEY_derive(context.get(), octets_of(bytes), &size) != 1) {
     return {};
   }
-  return std::string(site_password_prefix) + crypto::hmac_sha256_hex(bytes, from + " to " + to);
+  return bytes;
 }
-
-}  // namespace
 
 auto for_items(Is<Invitation> auto& invitation) {
   return std::tie(invitation.site, invitation.hash, invitation.expires_ms);
@@ -53,46 +77,43 @@ auto for_items(Is<Invitation> auto& invitation) {
 
 void for_fields(Is<Self> auto& self, auto field) {
   field("secret", self.secret);
-  field("copied", self.copied_ms);
-  field.sparse("rolledBack", self.rolled_back);
-  field.sparse("replaces", self.replaces);
+  field("role", self.role);
+  field("term", self.term);
+  field("timeline", self.timeline);
+  field.sparse("switchTo", self.switch_to);
+  field.sparse("switchId", self.switch_id);
+  field.sparse("ledTerm", self.led_term);
+  field.sparse("promotedAt", self.promoted_at);
   field.sparse("invitations", self.invitations);
 }
 
 constinit const catalog::Codec<Group> Group::codec = catalog::json::codec<Group>("paired sites");
 constinit const catalog::Codec<Self> Self::codec = catalog::json::codec<Self>("site");
+constinit const catalog::Codec<Progress> Progress::codec = catalog::json::codec<Progress>("progress of the site");
 
 const Member* Group::find(std::string_view name) const {
   const auto found = std::ranges::find(members, name, &Member::name);
   return found == members.end() ? nullptr : &*found;
 }
 
-std::vector<Member> Pairing::peers() const {
-  std::vector<Member> others = group.members;
-  std::erase_if(others, [this](const Member& member) { return member.name == name(); });
-  return others;
-}
-
-const Member* Pairing::find_by_url(std::string_view url) const {
-  const auto found = std::ranges::find(group.members, strings::trim_end(url, "/"), &Member::url);
-  return found == group.members.end() ? nullptr : find(found->name);
-}
-
-std::string Pairing::password_for(const Member& peer) const {
-  return password_between(self, peer, name(), peer.name);
-}
-
-bool Pairing::accepts(std::string_view site, std::string_view password) const {
-  const Member* const peer = find(site);
-  return peer != nullptr && !password.empty() &&
-         crypto::equal_in_constant_time(password, password_between(self, *peer, peer->name, name()));
-}
-
 Result<std::optional<Pairing>> read_pairing(meta::Snapshot& view) {
   HANSA_TRY(auto group, catalog::find_record<Group>(view, group_key));
   if (!group) return std::nullopt;
   HANSA_TRY(auto self, catalog::find_or_default<Self>(view, self_key));
-  return std::optional(Pairing{*std::move(group), std::move(self.record)});
+  HANSA_TRY(auto progress, catalog::find_or_default<Progress>(view, progress_key));
+  return std::optional(Pairing{*std::move(group), std::move(self.record), std::move(progress.record)});
+}
+
+Result<Pairing> require_pairing(meta::Snapshot& view) {
+  HANSA_TRY(auto pairing, read_pairing(view));
+  if (pairing) return *std::move(pairing);
+  return make_error(ErrorCode::wrong_state, Subject::request, "this site is not paired; see `hansa sites invite`");
+}
+
+io::Task<Result<void>> change_pairing(catalog::Catalog& catalog, PairingChange change) {
+  HANSA_CO_TRY(const auto done, co_await catalog.submit(std::bind_front(plan_pairing, std::move(change))));
+  if (done.changed) HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
+  co_return {};
 }
 
 std::string public_key_of(std::string_view secret) {

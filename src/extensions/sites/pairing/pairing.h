@@ -1,30 +1,28 @@
-// The records that say which sites are paired, which of them is the primary, and how they prove their names to each
-// other (docs/design/sites.md).
+// The records that say which sites are paired, what role this site has, and how far the copy has come
+// (docs/design/sites.md). Times are Unix milliseconds.
 //
 // Thread safety: the functions keep no state. The errors and the thread rule of catalog/query/record_reads.h apply.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/json_fields.h"
-#include "catalog/query/record_reads.h"
-#include "catalog/records/records.h"
+#include "catalog/catalog.h"
 
 namespace hansa::sites {
 
-inline constexpr std::uint32_t sites_format = 4;  // A node of an earlier format would change access at a secondary.
 inline constexpr std::size_t max_sites = 16;
-inline constexpr std::size_t max_past_terms = 1000;
-inline constexpr std::size_t max_ended_credentials = 1000;
-inline constexpr std::string_view group_key = "site/group";
-inline constexpr std::string_view self_key = "site/self";
-inline constexpr std::string_view site_user_prefix = "site/";  // The user name of a site continues with its name.
-inline constexpr std::string_view site_password_prefix = "hss_";
+inline constexpr std::size_t random_id_bytes = 8;
+inline constexpr std::size_t site_secret_bytes = 32;
+inline constexpr std::string_view group_key = "site/members";
+inline constexpr std::string_view self_key = "site/role";
+inline constexpr std::string_view progress_key = "site/progress";
 
 struct Member {
   std::string name = {};
@@ -34,72 +32,105 @@ struct Member {
   bool operator==(const Member&) const = default;
 };
 
+struct Group : catalog::RecordBase {
+  static const catalog::Codec<Group> codec;
+  std::string id;
+  std::string site;             // The name of the site that stores or sends this record.
+  std::uint64_t version = 0;    // Counts the changes of `members`, which only a primary makes.
+  std::vector<Member> members;  // Including this site.
+
+  const Member* find(std::string_view name) const;  // Returns null if there is no such member.
+};
+
+// A primary counts the answers in which it has sent changes to each standby, and stores the count before it answers.
+// A standby that has received a higher count therefore proves that the primary's store was set back.
+using Serials = std::map<std::string, std::uint64_t>;
+
+// The state of a primary that a standby has copied completely.
+struct CopyPoint {
+  std::string term = {};        // The id of the primary's term. It is empty before the first complete copy.
+  meta::Revision revision = 0;  // In the primary's store.
+  std::int64_t time_ms = 0;     // By the standby's clock.
+  std::string switch_id = {};   // The Self::switch_id that the primary had then.
+};
+
 // The time for which one site is the primary. Two promotions that do not know of each other may have the same epoch.
 struct Term {
   std::uint64_t epoch = 0;
   std::string primary = {};
   std::string id = {};  // Random.
-  bool operator==(const Term&) const = default;
+  // A *timeline* is a series of terms that lost nothing. A forced promotion begins a new one, from the copy `base`.
+  std::string timeline = {};
+  CopyPoint base = {};
+  Serials serials = {};  // After a planned switch, those of the former primary.
 };
 
-// What the paired sites tell each other about their pairing.
-struct Group : catalog::RecordBase {
-  static const catalog::Codec<Group> codec;
-  std::string id;
-  std::string site;  // The name of the site that stores or sends this record.
-  Term term;
-  std::vector<std::string> past;   // The ids of the terms that a promotion has replaced, oldest first.
-  std::vector<Term> rivals;        // The other terms that no promotion has replaced.
-  std::uint64_t joins = 0;         // Counts the sites that have joined, and so orders the lists of members of a term.
-  std::vector<Member> members;     // Including this site.
-  std::vector<std::string> ended;  // The public keys of the sites that were unpaired.
-
-  const Member* find(std::string_view name) const;  // Returns null if there is no such member.
+enum class Role : std::uint8_t {
+  fenced,   // It may have what the primary lacks. It changes nothing, and serves only its administrators.
+  joining,  // It follows, but serves only its administrators until it has the revocations of the primary.
+  standby,
+  primary,
 };
 
 struct Invitation {
   std::string site = {};
-  std::string hash = {};  // The SHA-256 of its secret, in hexadecimal.
+  std::string hash = {};  // The SHA-256 of its Authorization field, in hexadecimal.
   std::int64_t expires_ms = 0;
 };
 
-// What a site keeps to itself. No backup has this record, so a restored copy cannot act as the site.
+// What a site keeps to itself. No backup has this record, so a restored copy is fenced and cannot act as the site.
 struct Self : catalog::RecordBase {
   static const catalog::Codec<Self> codec;
-  std::string secret;          // The private key is derived from it.
-  std::int64_t copied_ms = 0;  // A time at which the site had all access of the primary, or 0 before the first.
-  bool rolled_back = false;    // Another site has changes of this primary that its own store has lost.
-  bool replaces = false;       // The namespaces of the first copy may take over repositories (`join --replace`).
+  std::string secret;  // The private key is derived from it.
+  Role role = Role::fenced;
+  Term term;             // The one with the highest epoch that this site has seen.
+  std::string timeline;  // That of this site's content. A standby follows only a term of the same one.
+  // While a primary has stopped taking writes for a planned switch: its successor, and the id of the next term.
+  std::string switch_to;
+  std::string switch_id;
+  std::string led_term;            // The id of the last term in which this site was the primary.
+  meta::Revision promoted_at = 0;  // The revision of this site's store at which that term began.
   std::vector<Invitation> invitations;
+
+  bool takes_writes() const { return role == Role::primary && switch_id.empty(); }
+  bool follows() const { return role == Role::standby || role == Role::joining; }
+};
+
+// What changes with each round of copying. It is apart from Self, which every write at a primary compares.
+struct Progress : catalog::RecordBase {
+  static const catalog::Codec<Progress> codec;
+  Serials sent;                // At a primary. The others are those of a standby.
+  std::uint64_t received = 0;  // See Serials.
+  CopyPoint copied;
+  std::uint64_t pending = 0;  // Changes that are known and not yet stored.
+  std::string error;
 };
 
 struct Pairing {
-  Group group;
+  Group group;  // Its id is empty if the site is not paired.
   Self self;
+  Progress progress;
 
   const std::string& name() const { return group.site; }
-  bool has_credential() const { return !self.secret.empty(); }
-  bool is_restored() const { return !has_credential() || self.rolled_back; }
-  bool is_primary() const { return group.term.primary == name() && !is_restored(); }
-  // Returns false until all namespaces, users and robots of the primary have arrived once.
-  bool has_copy() const { return self.copied_ms != 0; }
-
-  std::vector<Member> peers() const;  // Returns the other sites.
   // These return another site, or null.
   const Member* find(std::string_view site) const { return site == name() ? nullptr : group.find(site); }
-  const Member* find_by_url(std::string_view url) const;
-
-  // Returns the password with which this site logs in at `peer`, or an empty string without a credential. It is valid
-  // only there, so no site can use a password that it has received. Each of these takes about 0.1 ms.
-  std::string password_for(const Member& peer) const;
-  bool accepts(std::string_view site, std::string_view password) const;
+  const Member* primary() const { return find(self.term.primary); }
 };
 
 // Returns nullopt if this site is not paired.
 Result<std::optional<Pairing>> read_pairing(meta::Snapshot& view);
+// Fails with ErrorCode::wrong_state instead.
+Result<Pairing> require_pairing(meta::Snapshot& view);
+
+// Stores what `change` makes of the pairing, or unpairs the site if the id of its group is then empty. The rules for
+// planners apply to `change`. Fails like catalog::Catalog::submit(). The view has the result afterwards.
+using PairingChange = std::function<Result<void>(Pairing&)>;
+io::Task<Result<void>> change_pairing(catalog::Catalog& catalog, PairingChange change);
 
 // Returns the Member::public_key for a Self::secret.
 std::string public_key_of(std::string_view secret);
+// Returns the secret that only this site and `peer` can compute, or empty text if a key is missing. It takes 0.1 ms.
+std::string shared_secret(const Self& self, const Member& peer);
 
 void for_fields(Is<Member> auto& member, auto field) {
   field.required("name", member.name);
@@ -108,19 +139,27 @@ void for_fields(Is<Member> auto& member, auto field) {
   field.required("key", member.public_key);
 }
 
-auto for_items(Is<Term> auto& term) {
-  return std::tie(term.epoch, term.primary, term.id);
-}
-
 void for_fields(Is<Group> auto& group, auto field) {
   field.required("id", group.id);
   field.required("site", group.site);
-  field.required("term", group.term);
-  field.sparse("past", group.past);
-  field.sparse("rivals", group.rivals);
-  field("joins", group.joins);
+  field("version", group.version);
   field("members", group.members);
-  field.sparse("ended", group.ended);
+}
+
+auto for_items(Is<CopyPoint> auto& point) {
+  return std::tie(point.term, point.revision, point.time_ms, point.switch_id);
+}
+
+auto for_items(Is<Term> auto& term) {
+  return std::tie(term.epoch, term.primary, term.id, term.timeline, term.base, term.serials);
+}
+
+void for_fields(Is<Progress> auto& progress, auto field) {
+  field.sparse("sent", progress.sent);
+  field("received", progress.received);
+  field("copied", progress.copied);
+  field.sparse("pending", progress.pending);
+  field.sparse("error", progress.error);
 }
 
 }  // namespace hansa::sites

@@ -1,28 +1,28 @@
 #include <fmt/core.h>
+#include <sys/stat.h>
 
 #include <chrono>
 #include <functional>
 #include <utility>
 
-#include "base/io/asio/event_loops.h"
 #include "base/io/asio/posix_disk.h"
-#include "base/io/http_retry.h"
 #include "base/strings.h"
-#include "extensions/sites/protocol.h"
+#include "extensions/backup/setup/backup_parts.h"
 #include "extensions/sites/setup/commands.h"
+#include "extensions/sites/unsent_export.h"
 #include "host/cli/commands.h"
-#include "host/server/main_thread.h"
+#include "host/cli/offline_report.h"
+#include "host/cli/progress_bar.h"
 #include "net/pki/files.h"
 
 namespace hansa::cli {
 namespace {
 
-constexpr io::Duration default_sites_timeout = std::chrono::minutes(1);
-constexpr io::Duration sites_poll_interval = std::chrono::milliseconds(250);
+constexpr io::Duration default_sites_timeout = std::chrono::minutes(10);
 
 constexpr const char* sites_help =
-    R"(Paired sites share users, identities, namespaces, roles, robots, API keys and trusted keys. Access is changed
-at the primary, and the secondaries follow it. Push mirrors copy the images.
+    R"(A standby is a copy of its primary, with all images and all access. It serves pulls and logins, and refuses
+changes. See docs/how-to/recover-from-the-loss-of-a-site.md.
 
   hansa sites invite west --name east --url https://east.example.com east.json
   hansa sites join INVITATION --url https://west.example.com west.json
@@ -34,54 +34,62 @@ Request sites_request(const char* operation, Json body = nullptr) {
           .body = std::move(body)};
 }
 
-void print_site_items(const std::string& heading, const Json& object, const char* list) {
-  for (const std::string& item : json_strings(object, list)) print_line(heading + ": " + item);
-}
-
 void print_site_role(const Json& status) {
   const std::string role = json_string(status, "role");
   if (role == "unpaired") return print_line("this site is not paired");
   print_line(fmt::format("{}: {}{}, epoch {}", json_string(status, "name"), role,
-                         role == "secondary" ? " of " + json_string(status, "primary") : "",
+                         role == "standby" ? " of " + json_string(status, "primary") : "",
                          json_number(status, "epoch")));
+  if (status.contains("warning")) print_line("warning: " + json_string(status, "warning"));
+  if (role == "fenced")
+    print_line("`hansa sites compare` lists what this site never sent, and `hansa sites rejoin` saves it");
 }
 
 void print_sites_status(const Json& status) {
   print_site_role(status);
-  if (json_string(status, "role") == "secondary")
-    print_labelled(status, {{"age of the copy", "copyAgeSeconds", seconds_cell}});
-  const Json& others = json_member(status, "sites");
-  if (!others.empty()) {
-    print_table(others, {{"SITE", "name"},
-                         {"ROLE", "role"},
-                         {"URL", "url"},
-                         {"LAST CONTACT", "lastContactSeconds", seconds_cell},
-                         {"EQUAL", "equal"}});
-  }
-  print_site_items("disabled at this site", status, "disabled");
-  print_site_items("discarded change", status, "discarded");
-  if (json_flag(status, "truncated")) print_line("further records are not listed");
-  print_site_items("problem", status, "problems");
+  if (json_string(status, "role") == "unpaired") return;
+  Json all = json_member(status, "sites");
+  all.insert(all.begin(), status);
+  print_table(all, {{"SITE", "name"},
+                    {"ROLE", "role"},
+                    {"AGE OF COPY", "copyAgeSeconds", seconds_cell},
+                    {"PENDING", "pending"},
+                    {"URL", "url"}});
+  for (const std::string& problem : json_strings(status, "problems")) print_line("problem: " + problem);
+}
+
+Result<void> show_sites_status(Call& call) {
+  HANSA_TRY(const Json status, call.send(sites_request("")));
+  call.print(status, print_sites_status);
+  if (!json_flag(status, "healthy")) call.set_exit_code(command_failed);
+  return {};
+}
+
+// Shows the progress, and adds the items to the result as "differences".
+Result<Json> run_site_operation(Call& call, const char* operation, Json body) {
+  ProgressBar bar;
+  Json items = Json::array();
+  const auto on_line = [&](const Json& line) {
+    if (line.contains("item")) items.push_back(line["item"]);
+    if (line.contains("progress")) bar.show(0, json_string(line["progress"], "text"));
+  };
+  HANSA_TRY(Json result, call.stream(sites_request(operation, std::move(body)), on_line));
+  if (result.contains("equal")) result["differences"] = std::move(items);
+  return result;
 }
 
 void print_sites_comparison(const Json& comparison) {
-  if (json_member(comparison, "sites").empty()) print_line("no other site is paired");
-  for (const Json& site : json_member(comparison, "sites")) {
-    const std::string name = json_string(site, "name");
-    const std::string error = json_string(site, "error");
-    print_line(name + ": " +
-               (json_flag(site, "equal") ? "the stored access is equal"
-                                         : (error.empty() ? "the stored access differs" : error)));
-    print_site_items("differs at " + name, site, "differences");
-    if (json_flag(site, "truncated")) print_line("further records are not listed");
-    print_site_items("differs in the files of " + name, site, "differingFiles");
-  }
+  const Json& differences = json_member(comparison, "differences");
+  if (!differences.empty())
+    print_table(differences, {{"SITE", "site"}, {"NEVER SENT", "unsent"}, {"ITEM", "item"}, {"DIFFERENCE", "detail"}});
+  for (const std::string& error : json_strings(comparison, "errors")) print_line(error);
+  if (json_flag(comparison, "equal")) print_line("the sites are equal");
 }
 
-Result<void> report_on_sites(const char* operation, const char* verdict, const Printer& printer, Call& call) {
-  HANSA_TRY(const Json answer, call.send(sites_request(operation)));
-  call.print(answer, printer);
-  if (!json_flag(answer, verdict)) call.set_exit_code(command_failed);
+Result<void> compare_the_sites(Call& call) {
+  HANSA_TRY(const Json comparison, run_site_operation(call, "/compare", Json::object()));
+  call.print(comparison, print_sites_comparison);
+  if (!json_flag(comparison, "equal")) call.set_exit_code(command_failed);
   return {};
 }
 
@@ -108,97 +116,108 @@ Result<void> join_the_sites(Call& call) {
   return call.show(sites_request("/join", std::move(fields)), print_site_role);
 }
 
-// Returns what the command still waits for, or an empty string.
-Result<std::string> awaited_sites(Call& call, Json& status) {
-  HANSA_TRY(const Json comparison, call.send(sites_request("/compare")));
-  HANSA_TRY(status, call.send(sites_request("")));
-  const std::string role = json_string(status, "role");
-  if (role == "unpaired") return make_error(ErrorCode::wrong_state, "this site is not paired");
-  std::string awaited;
-  bool has_primary = role == "primary";
-  for (const Json* report : {&std::as_const(status), &comparison}) {
-    for (const Json& site : json_member(*report, "sites")) {
-      const std::string name = json_string(site, "name");
-      if (role != "primary" && name != json_string(status, "primary")) continue;
-      has_primary = true;
-      std::string reason = json_string(site, "error");
-      if (reason.empty() && report == &comparison && !json_flag(site, "equal")) reason = "the stored access differs";
-      if (!reason.empty()) strings::append_item(awaited, "; ", name + ": " + reason);
-    }
-  }
-  return has_primary ? awaited : "there is no primary: " + strings::join(json_strings(status, "problems"), "; ");
-}
-
 Result<void> wait_for_sites(Call& call) {
-  const io::Duration timeout = call.duration("--timeout").value_or(default_sites_timeout);
-  const auto clock = io::asio::real_clock();
-  io::asio::EventLoops loops{1};
-  for (const auto began = clock->monotonic();;) {
-    Json status;
-    const auto awaited = awaited_sites(call, status);
-    if (!awaited && !io::is_transient(awaited.error().code)) return awaited.error();
-    if (awaited && awaited->empty()) {
-      call.print(status, "the stored access is equal");
-      return {};
-    }
-    if (clock->monotonic() - began >= timeout)
-      return make_error(ErrorCode::timeout,
-                        "the access has not become equal: " + (awaited ? *awaited : awaited.error().message));
-    HANSA_RETURN_IF_ERROR(server::wait_for_result(loops.executor(0), io::sleep_for(sites_poll_interval)));
-  }
+  const auto timeout =
+      std::chrono::ceil<std::chrono::seconds>(call.duration("--timeout").value_or(default_sites_timeout));
+  HANSA_TRY(const Json status, run_site_operation(call, "/wait", {{"timeoutSeconds", timeout.count()}}));
+  call.print(status, "all earlier changes have arrived");
+  return {};
 }
 
-Result<void> switch_at_site(bool disabled, Call& call) {
-  Json fields = call.fields();
-  fields["disabled"] = disabled;
-  return call.show(sites_request("/disabled", std::move(fields)),
-                   fmt::format("{} {} {}", call.text("KIND"), call.text("NAME"),
-                               disabled ? "is disabled at this site" : "follows the primary"));
+Result<void> promote_the_site(Call& call) {
+  HANSA_TRY(const Json status, run_site_operation(call, "/promote", {{"force", call.has("--force")}}));
+  call.print(status, print_site_role);
+  return {};
+}
+
+Result<std::vector<sites::Difference>> unsent_differences(Call& call) {
+  HANSA_TRY(const Json status, call.send(sites_request("")));
+  if (json_string(status, "role") != "fenced")
+    return sites::refusal("this site is not fenced; see `hansa sites status`");
+  const std::string primary = json_string(status, "primary");
+  if (primary.empty() || primary == json_string(status, "name"))
+    return sites::refusal(strings::join(json_strings(status, "problems"), "; "));
+  HANSA_TRY(const Json comparison, run_site_operation(call, "/compare", Json::object()));
+  if (const auto errors = json_strings(comparison, "errors"); !errors.empty()) return sites::refusal(errors.front());
+  std::vector<sites::Difference> differences;
+  read_json(json_member(comparison, "differences"), differences, Strictness::lenient);
+  if (differences.size() != json_number(comparison, "count"))
+    return sites::refusal("the list of the differences is incomplete; run the command again");
+  return differences;
+}
+
+Result<void> rejoin_the_sites(OfflineReport& out) {
+  const std::string directory = absolute_path(out.call.text("DIRECTORY"));
+  HANSA_TRY(const auto config, out.call.config());
+  HANSA_RETURN_IF_ERROR(check_outside_data_directory(directory, config));
+  HANSA_TRY(const auto differences, unsent_differences(out.call));
+  ::umask(owner_only_umask);
+  OfflineNode offline(config, out.log);
+  HANSA_TRY(const auto source, open_backup_source(config, offline));
+  ProgressPrinter progress(offline.ports().clock);
+  auto task =
+      sites::export_unsent({*source, offline.ports().disk, offline.ports().random, progress}, directory, differences);
+  HANSA_TRY(const std::string exported, run_interruptible(offline.executor(), std::move(task)));
+
+  const auto count = [&](std::string_view kind) {
+    return std::ranges::count(differences, kind, &sites::Difference::unsent);
+  };
+  const auto images = count(sites::unsent_image);
+  const auto revocations = count(sites::unsent_revocation);
+  out.add(fmt::format("{}/{} lists what the primary never got; revocations to repeat there: {}, other changes: {}",
+                      directory, sites::unsent_changes_file, revocations, count(sites::unsent_change)),
+          {{"images", images}, {"revocations", revocations}, {"changes", count(sites::unsent_change)}});
+  if (images > 0) {
+    out.add(
+        fmt::format("{}/{} has the only copy of {} tags and manifests; create their namespaces at the primary, and "
+                    "then run `hansa import` there",
+                    directory, sites::unsent_images_directory, images));
+  }
+  HANSA_TRY(const Json status, run_site_operation(out.call, "/rejoin", {{"exported", exported}}));
+  out.add("this site is becoming a copy of " + json_string(status, "primary") + "; see `hansa sites wait`");
+  return {};
 }
 
 }  // namespace
 
 void add_sites_command(Commands& commands) {
-  Command& command = commands.add(Topic::replication, "sites", "Share users and namespaces with other sites");
+  Command& command = commands.add(Topic::replication, "sites", "Keep a standby at another site, and switch to it");
   command.details(sites_help);
   const char* const reason = "a paired site receives the hashes of all passwords";
   const Option url =
       text_option("--url", "URL", "Where the other sites reach this one, also after a fail-over").field("url");
   const Option authority = text_option("--ca", "FILE", "The authority of this site's certificate, unless it is public");
-  command.verb("invite", "Print the invitation with which another site becomes a secondary of this one")
+  command.verb("invite", "Print the invitation with which another site becomes a standby of this one")
       .with({argument("SITE", "Name of the other site").field("site"),
              text_option("--name", "NAME", "Name of this site").field("name"), url, authority})
       .details(
           "Only the first invitation needs --name and --url. Invite an emptied or restored site again by its name.")
       .local(reason, invite_a_site);
-  command.verb("join", "Make this site a secondary")
+  command.verb("join", "Make this site a standby")
       .with(
           {argument("INVITATION", "What `hansa sites invite` has printed, or - for standard input").field("invitation"),
            Option(url).required(), authority,
-           flag("--replace", "Give up this site's own access, and let namespaces take over its repositories")
+           flag("--replace", "Join although this site has content, and fence it until `hansa sites rejoin`")
                .field("replace")})
       .local(reason, join_the_sites);
   command.verb("status", "Show the role, the age of the copy and the problems, and exit with 1 if there is one")
-      .anywhere(std::bind_front(report_on_sites, "", "healthy", print_sites_status));
-  command.verb("compare", "List the access and the files that differ between the sites, and exit with 1 if any do")
-      .anywhere(std::bind_front(report_on_sites, "/compare", "equal", print_sites_comparison));
-  command.verb("wait", "Wait until this site has the primary's access, or at the primary until all sites have")
-      .with({duration_option("--timeout", "The longest time to wait (default: 1m)")})
+      .anywhere(show_sites_status);
+  command.verb("compare", "List the images, access and files that differ between the sites, and exit with 1 if any do")
+      .anywhere(compare_the_sites);
+  command.verb("wait", "Wait until this standby, or every standby of this primary, has all earlier changes")
+      .with({duration_option("--timeout", "The longest time to wait (default: 10m)")})
       .anywhere(wait_for_sites);
   command.verb("promote", "Make this site the primary")
-      .with({flag("--force", "Also after two promotions, or if this site is known to lack changes")})
-      .anywhere([](Call& call) {
-        return call.show(sites_request("/promote", {{"force", call.has("--force")}}), print_site_role);
-      });
-  const Options record = {argument("KIND", "user, robot or key").choices({"user", "robot", "key"}).field("kind"),
-                          argument("NAME", "A local user, NAMESPACE/ROBOT, or the id of an API key").field("name")};
-  command.verb("disable", "Disable a user, a robot or an API key at this site only", record)
-      .anywhere(std::bind_front(switch_at_site, true));
-  command.verb("enable", "Lift a disable of this site", record).anywhere(std::bind_front(switch_at_site, false));
+      .with({flag("--force", "Do not wait for the primary, and go on without its last pushes and revocations")})
+      .details("Without --force, no change is lost. At the primary, the command cancels an interrupted switch.")
+      .anywhere(promote_the_site);
+  command.verb("rejoin", "Save what a fenced site never sent, and make the site a standby")
+      .with({argument("DIRECTORY", "New or empty directory for the images and the list of changes")})
+      .local("it exports images, and then replaces all that the site has", with_report(rejoin_the_sites));
   command.verb("unpair", "End the credential of another site, or leave with the name of this one")
       .with({argument("SITE", "Name of the site").field("site")})
       .details("A site that leaves keeps its copy, and can change it from then on.")
-      .local("it lets a secondary change access", [](Call& call) {
+      .local("it lets a standby take changes", [](Call& call) {
         return call.show(sites_request("/unpair", call.fields()), "unpaired " + call.text("SITE"));
       });
 }

@@ -1,58 +1,81 @@
 // Connects paired sites to the catalog, the routes and the metrics. The extension has no keys.
-#include <algorithm>
-#include <iterator>
+#include <atomic>
 #include <memory>
+#include <mutex>
 #include <utility>
 
 #include "extensions/accounts/node_part.h"
-#include "extensions/accounts/setup/account_service.h"
-#include "extensions/namespaces/actors.h"
 #include "extensions/sites/api/routes.h"
-#include "extensions/sites/local_disables.h"
 #include "extensions/sites/setup/commands.h"
 #include "extensions/sites/state/guard.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
 #include "net/http/curl/client.h"
+#include "registry/maintenance/retention/site_pulls.h"
 
 namespace hansa::server {
 namespace {
 
 // The guard is a part of the node, so that it also covers the commands that work without a server.
+class SiteGuard final : public node::Part {
+ public:
+  explicit SiteGuard(catalog::Catalog& catalog) : catalog_(catalog) { catalog.set_amendment(sites::guard_changes); }
+
+  io::Task<Result<void>> start() override {
+    if (!catalog_.read(catalog::has_record, "site/group").value_or(false)) co_return {};
+    co_return make_error(ErrorCode::unsupported,
+                         "an earlier build has paired this registry as one of several writing sites, which this build "
+                         "cannot continue; run `hansa sites unpair` with that build, and then pair it again");
+  }
+
+ private:
+  catalog::Catalog& catalog_;
+};
+
+// Garbage collection starts before the extensions, and also runs without a server. The pulls are unknown then.
+struct PairedSitePulls final : maintenance::SitePulls {
+  bool is_paired(catalog::Catalog& catalog) const override {
+    const auto pairing = catalog.read(sites::read_pairing);
+    return !pairing || (*pairing && (*pairing)->group.members.size() > 1);
+  }
+  bool may_remove_images(catalog::Catalog& catalog) const override {
+    const auto pairing = catalog.read(sites::read_pairing);
+    return pairing && (!*pairing || (*pairing)->self.takes_writes());
+  }
+  io::Task<Result<void>> fetch(oci::RepositoryName repository, io::BootTime since) override {
+    if (exchange == nullptr) co_return make_error(ErrorCode::unavailable, "only a running server can ask paired sites");
+    co_return co_await exchange.load()->fetch(std::move(repository), since);
+  }
+  std::atomic<sites::PullExchange*> exchange = nullptr;
+};
+
 Result<void> configure_sites_node(const config::Config&, const SystemPorts*, node::Options& options) {
-  options.parts.emplace_back([](node::Node& node) {
-    node.catalog().set_amendment(sites::guard_access);
-    return std::make_unique<node::Part>();
-  });
+  options.parts.emplace_back([](node::Node& node) { return std::make_unique<SiteGuard>(node.catalog()); });
+  options.site_pulls = std::make_shared<PairedSitePulls>();
   return {};
 }
 
-void export_site_health(metrics::Registry& registry, const sites::Health& health) {
-  registry
-      .gauge("hansa_sites_healthy",
-             "0 if this node fails to exchange access with a paired site or their files differ, otherwise 1")
-      .set(health.problems.empty() ? 1 : 0);
-  registry.gauge("hansa_sites_primary", "1 if this site is the primary of paired sites").set(health.is_primary ? 1 : 0);
+void export_site_status(metrics::Registry& registry, const Json& status) {
+  const Json& age = json_member(status, "copyAgeSeconds");
+  registry.gauge("hansa_sites_healthy", "0 if `hansa sites status` reports a problem at this node, otherwise 1")
+      .set(json_flag(status, "healthy") ? 1 : 0);
+  registry.gauge("hansa_sites_primary", "1 if this site is the primary of paired sites")
+      .set(json_string(status, "role") == "primary" ? 1 : 0);
   registry.gauge("hansa_sites_epoch", "The epoch of the primary site, or 0 if this site is not paired")
-      .set(static_cast<double>(health.epoch));
-  registry
-      .gauge("hansa_sites_copy_age_seconds", "Age of this site's copy of the primary's access, or -1 without a copy")
-      .set(static_cast<double>(health.copy_age_seconds.value_or(-1)));
+      .set(static_cast<double>(json_number(status, "epoch")));
+  registry.gauge("hansa_sites_copy_age_seconds", "Age of this site's copy of the primary, or -1 without a copy")
+      .set(age.is_null() ? -1 : age.get<double>());
 }
 
 class SitesExtension final : public Extension {
  public:
   explicit SitesExtension(Host& host)
       : host_(host),
-        site_({host.node.metadata(), host.node.catalog(), host.clock, host.random, host.log,
-               std::bind_front(&SitesExtension::http_client, this), std::bind_front(&SitesExtension::files, this),
-               std::bind_front(&SitesExtension::may_be_external_user, this)}) {
-    host.services.set<sites::Site*>(&site_);
-    host.services.set(&login_checks_);
-  }
+        site_({host.node.metadata(), host.node.catalog(), host.node.components().plane, accounts::of(host.node),
+               *host.services.get<history::Service*>(), host.clock, host.random, host.log,
+               std::bind_front(&SitesExtension::http_client, this), std::bind_front(&SitesExtension::files, this)}) {}
 
-  Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& settings) override {
-    add_local_disables(settings);
+  Result<void> prepare_logins(const config::Config& config, auth::AuthSettings&) override {
     next_files_ = rules_of(config);
     std::erase_if(next_files_,
                   [](const auto& rule) { return !rule.first.starts_with("http.") && rule.first != "policies"; });
@@ -65,33 +88,22 @@ class SitesExtension final : public Extension {
   }
 
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
-    std::ranges::move(sites::routes(site_), std::back_inserter(endpoints.routes));
+    sites::guard_routes(site_, endpoints.routes);
+    sites::add_admin_routes(site_, endpoints.routes);
+    sites::add_site_routes(site_, pulls_, endpoints.routes);
     endpoints.metrics.before_scrape(
-        [this, &registry = endpoints.metrics] { export_site_health(registry, site_.health()); });
-    call_and_wait(tasks_.executor(), [this] { site_.start(tasks_); });
-    return {};
+        [this, &registry = endpoints.metrics] { export_site_status(registry, site_.last_status()); });
+    static_cast<PairedSitePulls&>(*host_.node.components().maintenance.site_pulls).exchange = &pulls_;
+    call_and_wait(tasks_.executor(), [this] { tasks_.spawn("follow the pulls of paired sites", pulls_.follow()); });
+    return wait_for_result(tasks_.executor(), site_.start(tasks_));
   }
 
   void stop() override { close_and_wait(tasks_.executor(), tasks_); }
 
  private:
-  void add_local_disables(auth::AuthSettings& settings) const {
-    settings.stored_users =
-        std::make_shared<sites::LocalDisables>(site_, accounts::of(host_.node).reader(), settings.stored_users);
-  }
-
   io::HttpClient& http_client() {
-    if (!http_) http_ = http::curl::make_client(host_.loops);
+    std::call_once(has_client_, [this] { http_ = http::curl::make_client(host_.loops); });
     return *http_;
-  }
-
-  // The other sources have no list of their users.
-  bool may_be_external_user(const std::string& name) const {
-    const auto is_unlisted = [](const std::string& origin) {
-      return origin != accounts::local_origin && origin != accounts::htpasswd_origin;
-    };
-    return host_.users.password_fingerprint(name) ||
-           std::ranges::any_of(host_.services.get<AccountService*>()->sources().origins, is_unlisted);
   }
 
   sites::Files files() const {
@@ -100,12 +112,13 @@ class SitesExtension final : public Extension {
   }
 
   Host& host_;
-  std::unique_ptr<io::HttpClient> http_;  // Null until another site is called. Only the first loop uses it.
+  std::once_flag has_client_;
+  std::unique_ptr<io::HttpClient> http_;  // Null until another site is called.
   sites::Files next_files_;               // From prepare_logins() to commit_logins().
   mutable Mutex mutex_;
   sites::Files files_ HANSA_GUARDED_BY(mutex_);
   sites::Site site_;
-  namespaces::LaterLoginChecks login_checks_{std::bind_front(&SitesExtension::add_local_disables, this)};
+  sites::PullExchange pulls_{site_.ports(), site_.links(), host_.node.components().pulls};
   io::TaskScope tasks_{host_.loops.executor(0)};
 };
 

@@ -1,10 +1,8 @@
 #include "host/api/admin/step_access.h"
 
-#include <memory>
 #include <utility>
 
 #include "host/api/api.h"
-#include "registry/auth/actor.h"
 
 namespace hansa::api {
 namespace {
@@ -15,11 +13,7 @@ auth::Access with_origin_of(const Call& call, auth::Access who, std::string meth
   const auth::Credentials& credentials = call.credentials;
   who.set_client(credentials.client);
   who.set_barrier(std::nullopt);
-  who.set_origin(
-      {.address = credentials.address,
-       .method = std::move(method),
-       .user_agent = credentials.user_agent,
-       .actor = std::make_shared<const auth::Actor>(auth::actor_of(call.caller.login, credentials.address))});
+  who.set_origin({.address = credentials.address, .method = std::move(method), .user_agent = credentials.user_agent});
   return who;
 }
 

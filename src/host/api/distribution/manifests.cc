@@ -10,7 +10,6 @@
 #include "host/api/distribution/handlers.h"
 #include "net/http/protocol/text.h"
 #include "net/http/server/client_network.h"
-#include "registry/auth/actor.h"
 
 namespace hansa::api::distribution {
 namespace {
@@ -85,27 +84,14 @@ Result<registry::ManifestPush> push_of(const Call& call) {
   return push;
 }
 
-std::shared_ptr<const auth::Actor> actor_of_call(const Call& call, std::string_view stated) {
-  const auth::Login& login = call.caller.login;
-  if (login.identity.method != auth::Method::site) {
-    return std::make_shared<const auth::Actor>(auth::actor_of(login, call.credentials.address));
-  }
-  std::optional<auth::Actor> actor = auth::actor_from_header(stated);
-  if (!actor) return nullptr;
-  actor->site = login.identity.user.substr(auth::site_prefix.size());
-  return std::make_shared<const auth::Actor>(*std::move(actor));
-}
-
 auth::RequestOrigin origin_of(const Call& call) {
   const http::Request& request = call.request;
-  const std::string_view stated = request.headers.get(oci::relay::actor_header).value_or("");
   const std::string_view agent = request.headers.get("User-Agent").value_or("");
   return {.address = request.connection.client,
           .method = std::string(to_string(request.method)),
           .user_agent = std::string(agent),
           .relayed = std::string(oci::relay::cause_of(request.headers.get(oci::relay::header).value_or(""), agent)),
-          .sends_private = stated == oci::relay::sends_private,
-          .actor = actor_of_call(call, stated)};
+          .sends_private = request.headers.get(oci::relay::private_header).has_value()};
 }
 
 }  // namespace

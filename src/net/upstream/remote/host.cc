@@ -116,7 +116,6 @@ Host::Host(const cloud::DriverPorts& ports, const Settings& settings, const io::
       address_(std::move(address)),
       index_(index),
       has_alternative_(settings.urls.size() > 1),
-      authorization_(settings.authorization),
       authenticator_(ports, transport_, provider, address_.configured),
       throttle_(ports.clock, settings) {}
 
@@ -202,12 +201,6 @@ io::Task<Result<io::HttpAnswer>> Host::follow_redirects(const Request& request, 
 io::Task<Result<io::HttpAnswer>> Host::send_authorized(const Request& request, Exchange& exchange) {
   const Authenticator::Audience& audience = exchange.audience;
   Authenticator::Grant& grant = exchange.grant;
-  if (!authorization_.empty()) {
-    grant.header = audience.trusted ? authorization_ : "";
-    grant.has_login = true;
-    const Message message = make_message(request, exchange.method, audience, grant.header, has_alternative_);
-    co_return co_await transport_.send(message);
-  }
   std::optional<Challenge> challenge;
   for (int round = 1;; ++round) {
     HANSA_CO_TRY(grant, co_await authenticator_.authorize(audience, challenge));

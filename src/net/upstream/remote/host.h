@@ -45,7 +45,6 @@ class Host {
   const Address address_;
   const std::size_t index_;
   const bool has_alternative_;
-  const std::string authorization_;  // See Settings.
   Authenticator authenticator_;
   Throttle throttle_;
   Health health_;

@@ -54,25 +54,10 @@ io::Task<Result<Reply>> TargetRegistry::send(Request request) {
   co_return co_await failover_.send(request);
 }
 
-io::Task<Result<std::string>> TargetRegistry::post(std::string path, std::string json) {
-  const Request request{.method = "POST",
-                        .resource = std::move(path),
-                        .headers = {{"Content-Type", "application/json"}},
-                        .body = std::move(json),
-                        .background = true,
-                        .max_body_bytes = max_site_answer_bytes,
-                        .accept = [](Reply&) { return Result<void>{}; }};
-  HANSA_CO_TRY(Reply reply, co_await failover_.send(request));
-  co_return std::move(reply.body);
-}
-
 io::Task<Result<void>> TargetRegistry::ping() {
   const auto reply = co_await send({});
   if (!reply && reply.error().code == ErrorCode::not_found) {
     co_return make_error(ErrorCode::unavailable, "the target answered HTTP 404 for /v2/, so no registry is at its URL");
-  }
-  if (!reply && reply.error().code == ErrorCode::denied && !settings_.authorization.empty()) {
-    co_return make_error(ErrorCode::unavailable, "the target refuses this site's credential; see `hansa sites status`");
   }
   if (reply || !(io::is_transient(reply.error().code) || reply.error().code == ErrorCode::cancelled)) {
     co_return {};
@@ -108,7 +93,7 @@ io::Task<Result<Reply>> TargetRegistry::send_manifest(const oci::RepositoryName&
   Request request = push_request("PUT", repository, "manifests/" + (by_tag ? tag->tag.text() : manifest.digest.text()));
   request.headers = {{"Content-Type", manifest.parsed.media_type}};
   request.headers.emplace_back(oci::relay::header, oci::relay::copy);
-  if (!manifest.actor.empty()) request.headers.emplace_back(oci::relay::actor_header, manifest.actor);
+  if (manifest.sends_private) request.headers.emplace_back(oci::relay::private_header, "true");
   if (tag && tag->pushed_ms > 0) request.headers.emplace_back(oci::push_time_header, std::to_string(tag->pushed_ms));
   request.body = manifest.body;
   if (tag && !by_tag) request.query = "?tag=" + tag->tag.text();
@@ -151,11 +136,11 @@ io::Task<Result<void>> TargetRegistry::edit_referrers_tag(const oci::RepositoryN
 }
 
 io::Task<Result<void>> TargetRegistry::delete_manifest(const oci::RepositoryName& repository, oci::Reference reference,
-                                                       std::string_view cause, std::string actor) {
+                                                       std::string_view cause, bool sends_private) {
   Request request = push_request("DELETE", repository, "manifests/" + oci::to_string(reference));
   request.right = Right::remove;
   request.headers.emplace_back(oci::relay::header, cause);
-  if (!actor.empty()) request.headers.emplace_back(oci::relay::actor_header, std::move(actor));
+  if (sends_private) request.headers.emplace_back(oci::relay::private_header, "true");
   HANSA_CO_RETURN_IF_ERROR(co_await send(std::move(request)));
   co_return {};
 }

@@ -19,13 +19,11 @@
 
 namespace hansa::upstream::remote {
 
-inline constexpr std::size_t max_site_answer_bytes = 4 * MiB;
-
 struct ManifestUpload {
   oci::Digest digest;
   std::string body;
   oci::Manifest parsed;
-  std::string actor = {};  // The value of oci::relay::actor_header, or empty.
+  bool sends_private = false;  // See oci::relay::private_header.
 };
 
 // Sets a tag, provided that it still has the value `previous`. The specification has no conditional write, so most
@@ -48,10 +46,7 @@ class TargetRegistry {
   bool keeps_push_times() const { return keeps_push_times_; }
 
   // Succeeds if the registry answers with anything but 404 or a transient error.
-  // A paired site must also accept the credential.
   io::Task<Result<void>> ping();
-  // Posts JSON to a path below /v2/ of a paired site, and returns its answer of at most max_site_answer_bytes.
-  io::Task<Result<std::string>> post(std::string path, std::string json);
   // These two send HEAD requests, which Hansa counts as no pull. The size in a descriptor is 0.
   io::Task<Result<std::optional<oci::Descriptor>>> find_manifest(const oci::RepositoryName& repository,
                                                                  oci::Reference reference);
@@ -67,7 +62,7 @@ class TargetRegistry {
                                       std::optional<TagWrite> tag = std::nullopt);
   // `cause` is a constant of base/oci/relay.h.
   io::Task<Result<void>> delete_manifest(const oci::RepositoryName& repository, oci::Reference reference,
-                                         std::string_view cause, std::string actor = {});
+                                         std::string_view cause, bool sends_private = false);
   // Removes a referrer from the index at the referrers tag, if there is one.
   io::Task<Result<void>> unlist_referrer(const oci::RepositoryName& repository, const oci::Digest& subject,
                                          const oci::Digest& referrer) {

@@ -21,7 +21,6 @@ constexpr std::size_t max_drained_bytes = 64 * KiB;
 Result<io::HttpTls> load_tls(const cloud::DriverPorts& ports, const Settings& settings) {
   io::HttpTls tls;
   tls.verify = settings.tls_verify;
-  tls.authorities = settings.authorities;
   if (settings.cert_dir.empty()) return tls;
   const auto entries = ports.disk.list(settings.cert_dir);
   if (!entries && entries.error().code == ErrorCode::not_found) {

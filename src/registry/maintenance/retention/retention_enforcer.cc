@@ -7,6 +7,7 @@
 #include "base/io/wait.h"
 #include "base/mutant.h"
 #include "base/oci/attachment.h"
+#include "catalog/internal_repository.h"
 #include "catalog/plan/plan_retention.h"
 #include "catalog/query/reachability.h"
 #include "registry/maintenance/retention/site_pulls.h"
@@ -24,6 +25,10 @@ RetentionPolicy cache_policy(std::optional<io::Duration> lifetime) {
   policy.keep_untagged.emplace().pulled_within = lifetime;
   policy.only_mirrored = true;
   return policy;
+}
+
+bool keeps_pushed_images(const Options& options, catalog::Catalog& catalog) {
+  return options.site_pulls && !options.site_pulls->may_remove_images(catalog);
 }
 
 // Makes `plan` depend on the stored rules from which it follows. It is empty if they have changed.
@@ -69,6 +74,10 @@ Result<catalog::SweepRules> SweepPolicy::rules_in(catalog::Snapshot& view) const
 Result<bool> SweepPolicy::keeps(catalog::Snapshot& view, const oci::RepositoryName& name,
                                 const catalog::SweepItem& item) const {
   if (item.kind == catalog::SweepKind::manifest) {
+    if (keeps_pushed) {
+      HANSA_TRY(const auto stored, view.manifest_record(name, item.digest));
+      if (stored && stored->record.upstream.empty()) return true;
+    }
     if (evaluated_at != 0) {
       // A child is old as soon as its index is collected, but the rules have not yet been evaluated for it.
       HANSA_TRY(const auto parent_removed, catalog::Reachability(view).last_parent_removal(name, item.digest));
@@ -132,11 +141,12 @@ io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryNam
   HANSA_CO_TRY(const RepositoryRetention retention, options_.retention_of(name));
   SweepPolicy out{.rules = rules_for(name, retention.policy.get()), .kept = {}};
   out.keeps_expired_mirrored = mirror_use(name).synced;
+  out.keeps_pushed = !catalog::is_internal(name) && keeps_pushed_images(options_, deps_.catalog);
   const RetentionPolicy* policy = policy_in(retention, name);
   if (policy != nullptr && !policy->delete_untagged) co_return out;
   const std::optional<KeepRules> rules = policy != nullptr ? policy->keep_untagged : std::nullopt;
   out.keeps_only_mirrored = rules && policy->only_mirrored;
-  if (!out.keeps_only_mirrored && options_.has_paired_sites(deps_.catalog)) {
+  if (!out.keeps_only_mirrored && !out.keeps_pushed && options_.has_paired_sites(deps_.catalog)) {
     HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged_with_sites(name, rules, overruns, out));
   } else if (rules) {
     HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged(name, *rules, out));
@@ -255,6 +265,12 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::scan_tags(oci::Reposi
     auto found = expiring_tags(deps_.catalog, name, *policy, grace, assumed);
     if (found && options_.is_immutable) {
       std::erase_if(*found, [&](const Expiring& one) { return options_.is_immutable(name, one.tag.tag, one.digest); });
+    }
+    if (found && keeps_pushed_images(options_, deps_.catalog)) {
+      std::erase_if(*found, [&](const Expiring& one) {
+        const auto stored = deps_.catalog.read(&catalog::Snapshot::tag_record, name, one.tag.tag);
+        return !stored || !*stored || (*stored)->record.upstream.empty();
+      });
     }
     return found;
   };

@@ -28,6 +28,7 @@ struct SweepPolicy {
   std::int64_t evaluated_ms = 0;
   bool keeps_only_mirrored = false;                     // `kept` applies only to mirrored manifests.
   bool keeps_expired_mirrored = false;                  // See MirrorUse::synced.
+  bool keeps_pushed = false;                            // See SitePulls::may_remove_images().
   std::optional<io::BootTime> deadline = std::nullopt;  // After it, the pulls behind `kept` are too old for a removal.
 
   bool is_outdated(io::BootTime now) const { return deadline && now > *deadline; }

@@ -1,0 +1,104 @@
+// The routes that the other sites call.
+#include <functional>
+#include <utility>
+
+#include "extensions/sites/api/routes.h"
+#include "extensions/sites/copy/source.h"
+#include "extensions/sites/membership.h"
+#include "extensions/sites/operations.h"
+#include "host/api/admin/route.h"
+#include "registry/hooks.h"
+
+namespace hansa::sites {
+namespace {
+
+std::string_view authorization_of(const http::Request& request) {
+  const std::string_view field = request.headers.get("Authorization").value_or("");
+  return field.starts_with(credential_prefix) ? field : "";
+}
+
+Error unknown_site() {
+  return registry::policy_refusal(
+      "the credential of the site is not accepted: its invitation is used or has expired, or one of the two sites was "
+      "emptied, restored or unpaired; run `hansa sites invite` at the primary, after a forced promotion if that is "
+      "lost");
+}
+
+// Runs before the body is read. The barrier also makes the view current for the answer.
+io::Task<Result<http::Response>> serve_if_known(Site& site, const api::RouteHandler& handler, api::Call& call) {
+  const Ports& ports = site.ports();
+  const std::string_view authorization = authorization_of(call.request);
+  if (authorization.empty()) co_return unknown_site();
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
+  if (site.links().sender_of(authorization).empty()) {
+    HANSA_CO_TRY(const auto pairing, ports.catalog.read(read_pairing));
+    if (!pairing || invited_site(*pairing, authorization, ports.now_ms()).empty()) co_return unknown_site();
+  }
+  co_return co_await handler(call);
+}
+
+api::JsonAnswer post_exchange(Site& site, PullExchange& pulls, api::AdminCall& call) {
+  const Json& request = call.body.json();
+  const std::string verb = json_string(request, "verb");
+  const std::string sender = site.links().sender_of(authorization_of(call.request));
+  if (sender.empty() && verb != "join") co_return unknown_site();
+  if (verb == "pulls") co_return co_await pulls.answer(request);
+  if (verb == "changes" || verb == "differences" || verb == "gone") {
+    HANSA_CO_TRY(Question question, parse_message<Question>(request));
+    HANSA_CO_TRY(const Page page, co_await answer_question(site.ports(), sender, verb, std::move(question)));
+    co_return json_of(page);
+  }
+  if (verb == "join") {
+    HANSA_CO_RETURN_IF_ERROR(co_await admit_site(site.ports(), std::string(authorization_of(call.request)), request));
+  } else if (verb == "state") {
+    HANSA_CO_TRY(SiteState other, parse_message<SiteState>(request));
+    HANSA_CO_RETURN_IF_ERROR(co_await site.receive(std::move(other)));
+  } else if (verb == "pause" || verb == "resume" || verb == "hand_over") {
+    HANSA_CO_RETURN_IF_ERROR(co_await answer_switch(site.ports(), sender, verb, json_string(request, "id")));
+  } else if (verb != "ping") {
+    co_return make_error(ErrorCode::invalid, Subject::request, "this version knows no such verb");
+  }
+  HANSA_CO_TRY(const SiteState own, site.state());
+  co_return json_of(own);
+}
+
+// A copy is no pull, and no rule for pulls applies to it.
+io::Task<Result<http::Response>> get_blob(Site& site, api::AdminCall& call) {
+  if (site.links().sender_of(authorization_of(call.request)).empty()) co_return unknown_site();
+  const auto name = call.query.required<oci::RepositoryName>("repository");
+  const auto digest = call.query.required<oci::Digest>("digest");
+  const auto offset = call.query.required<std::uint64_t>("offset");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  HANSA_CO_TRY(const auto present, site.ports().catalog.read(&catalog::Snapshot::blob, name, digest));
+  if (!present) co_return make_error(ErrorCode::not_found, Subject::blob, "the primary lacks " + digest.text());
+  HANSA_CO_TRY(const auto reader, co_await site.ports().plane.open(name, digest));
+  http::Response response;
+  response.headers.add("Content-Type", "application/octet-stream");
+  response.body = http::StreamBody{std::make_shared<blob::ReaderBody>(reader, offset),
+                                   reader->size() - std::min(offset, reader->size())};
+  co_return response;
+}
+
+}  // namespace
+
+// Neither the queue of the admin API nor the rate limit of clients may delay a revocation.
+void add_site_routes(Site& site, PullExchange& pulls, std::vector<api::Route>& routes) {
+  const api::AdminRoute exchange{.method = http::Method::post,
+                                 .pattern = exchange_path,
+                                 .need = api::Need::nothing,
+                                 .body_limit = max_request_bytes,
+                                 .read_only = true,
+                                 .first_loop = true,
+                                 .takes_turn = false};
+  const api::AdminRoute blobs{.pattern = blob_path, .need = api::Need::nothing, .takes_turn = false};
+  for (api::Route route : {api::json_route(exchange, std::bind_front(post_exchange, std::ref(site), std::ref(pulls))),
+                           api::response_route(blobs, std::bind_front(get_blob, std::ref(site)))}) {
+    route.handler = std::bind_front(serve_if_known, std::ref(site), route.handler);
+    route.is_exempt = [&site](const http::Request& request) {
+      return !site.links().sender_of(authorization_of(request)).empty();
+    };
+    routes.push_back(std::move(route));
+  }
+}
+
+}  // namespace hansa::sites

@@ -1,0 +1,129 @@
+#include "extensions/sites/comparison.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/mutant.h"
+#include "base/strings.h"
+#include "extensions/sites/state/grants.h"
+
+namespace hansa::sites {
+namespace {
+
+constexpr std::size_t max_detail_bytes = 16 * KiB;
+
+// Of a list, it shows only the items that the other list lacks.
+std::string shown_beside(const Json& value, const Json& other) {
+  if (!value.is_array() || !other.is_array()) return format_json(value);
+  Json own = Json::array();
+  for (const Json& one : value) {
+    if (std::find(other.begin(), other.end(), one) == other.end()) own.push_back(one);
+  }
+  return format_json(own);
+}
+
+std::string describe_values(const Json& own, const Json& other, const std::string& site) {
+  if (own.is_null() || other.is_null()) return own.is_null() ? "only at " + site : "only here";
+  Json both = own;
+  both.update(other);
+  std::string text;
+  for (const auto& field : both.items()) {
+    const std::string& name = field.key();
+    const Json& here = json_member(own, name);
+    const Json& there = json_member(other, name);
+    if (here == there) continue;
+    const bool is_secret = name == "hash" || name == "password" || name.ends_with("Stamp");
+    strings::append_item(text, "; ",
+                         is_secret ? name + " differs"
+                                   : fmt::format("{} {} here, {} at {}", name, shown_beside(here, there),
+                                                 shown_beside(there, here), site));
+  }
+  return text.size() <= max_detail_bytes ? text : text.substr(0, max_detail_bytes) + " [truncated]";
+}
+
+// An index needs its children, even those that were sent.
+Result<std::vector<std::string>> parts_of(catalog::Snapshot& view, const Item& item) {
+  HANSA_TRY(ImageKey image, parse_image_key(item.key));
+  if (item.kind() == Shared::tag) {
+    HANSA_TRY(image.digest, oci::Digest::parse(json_string(item.value, "digest")));
+  }
+  std::set<std::string> parts;
+  for (std::vector open{image.digest}; !open.empty();) {
+    const oci::Digest digest = open.back();
+    open.pop_back();
+    if (!parts.insert(image.repository.text() + "@" + digest.text()).second) continue;
+    HANSA_TRY(const auto references, view.references(image.repository, digest));
+    if (references) open.insert(open.end(), references->children.begin(), references->children.end());
+  }
+  parts.insert(name_in(item.key));
+  return std::vector(parts.begin(), parts.end());
+}
+
+Result<Difference> read_difference(catalog::Snapshot& view, const Self& self, const Source& source, const Item& other) {
+  HANSA_TRY(const Item own, read_item(view, other.key, hash_of(other.value)));
+  const std::string& site = source.link.site.name;
+  Difference difference{site, label_of(own.key), describe_values(own.value, other.value, site)};
+  const std::string user = json_string(own.value.is_null() ? other.value : own.value, "user");
+  if (own.kind() == Shared::revocation) difference.item = "sessions and tokens";
+  if (!user.empty()) difference.item += " of " + user;
+  if (source.term.empty()) return difference;
+  difference.unsent = unsent_kind(own, other, self.term.base.term == self.led_term ? self.term.base.revision : 0);
+  if (difference.unsent == unsent_image) {
+    HANSA_TRY(difference.parts, parts_of(view, own));
+  } else if (!difference.unsent.empty() && own.value.is_null()) {
+    difference.detail = "deleted here, or never received";
+  }
+  return difference;
+}
+
+}  // namespace
+
+std::string_view unsent_kind(const Item& own, const Item& other, meta::Revision sent_until) {
+  const Shared kind = own.kind();
+  if (kind == Shared::tag || kind == Shared::manifest) {
+    if (own.value.is_null()) return own.had_other && own.cause == catalog::cause::deletion ? unsent_revocation : "";
+    const bool has_arrived =
+        !other.value.is_null() && json_string(own.value, "digest") == json_string(other.value, "digest");
+    return has_arrived || other.had_other || mutant(Mutant::rejoin_without_export) ? "" : unsent_image;
+  }
+  const bool is_stamp = kind == Shared::revocation || kind == Shared::purge || kind == Shared::blob_deletion;
+  const bool is_change_of_other = own.value.is_null()
+                                      ? other.created_in_term || is_stamp
+                                      : own.mod <= sent_until && (other.value.is_null() || other.changed_in_term);
+  if (is_change_of_other) return {};
+  return is_stamp || (is_access(kind) && revokes(kind, other.value, own.value)) ? unsent_revocation : unsent_change;
+}
+
+io::Task<Result<void>> compare_with(const Pairing& own, Source other, api::Progress* progress,
+                                    std::function<void(Difference)> found) {
+  for (Scan scan; !scan.done();) {
+    HANSA_CO_TRY(const auto items, co_await scan.next(other));
+    std::vector<Difference> differences;
+    const auto read = [&](catalog::Snapshot& view) -> Result<void> {
+      for (const Item& item : items) {
+        HANSA_TRY(differences.emplace_back(), read_difference(view, own.self, other, item));
+      }
+      return {};
+    };
+    HANSA_CO_RETURN_IF_ERROR(co_await other.link.ports->catalog.read_view(io::Pool::query, read));
+    for (Difference& difference : differences) found(std::move(difference));
+    if (progress != nullptr)
+      progress->update({{"text", fmt::format("compared {} items with {}", scan.compared(), other.link.site.name)}});
+  }
+  co_return {};
+}
+
+io::Task<Result<UnsentImages>> find_unsent_images(const Pairing& own, Link primary, api::Progress* progress) {
+  UnsentImages images;
+  const auto add = [&](const Difference& one) { images.insert(one.parts.begin(), one.parts.end()); };
+  HANSA_CO_RETURN_IF_ERROR(co_await compare_with(own, {std::move(primary), own.self.term.id}, progress, add));
+  co_return images;
+}
+
+std::string fingerprint_of(const UnsentImages& images) {
+  return hash_of(json_of(images));
+}
+
+}  // namespace hansa::sites

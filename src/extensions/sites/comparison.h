@@ -1,0 +1,52 @@
+// Compares this site with another, and finds what this site never sent (docs/design/sites.md).
+//
+// Thread safety: the functions keep no state. Their arguments must outlive the tasks, which fail like Scan.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "extensions/sites/copy/source.h"
+#include "host/api/admin/progress.h"
+
+namespace hansa::sites {
+
+// The values of Difference::unsent.
+inline constexpr std::string_view unsent_image = "image";
+inline constexpr std::string_view unsent_revocation = "revocation";  // Also the delete or the purge of an image.
+inline constexpr std::string_view unsent_change = "change";
+
+// An item whose values differ. It has no secret and no hash of one.
+struct Difference {
+  std::string site = {};
+  std::string item = {};    // See label_of().
+  std::string detail = {};  // For people.
+  std::string unsent = {};  // Empty unless this site may have made the change, and the other one never got it.
+  // For an unsent image, all that its export needs, as REPOSITORY:TAG and REPOSITORY@DIGEST.
+  std::vector<std::string> parts = {};
+};
+
+// Returns Difference::unsent. A tag or a manifest counts as sent only if the other site shows that it has had it.
+// `sent_until` is a revision up to which the other site is known to have copied this one, or 0.
+std::string_view unsent_kind(const Item& own, const Item& other, meta::Revision sent_until);
+
+// Passes each difference to `found`. `progress` may be null.
+io::Task<Result<void>> compare_with(const Pairing& own, Source other, api::Progress* progress,
+                                    std::function<void(Difference)> found);
+
+using UnsentImages = std::set<std::string>;  // All Difference::parts.
+io::Task<Result<UnsentImages>> find_unsent_images(const Pairing& own, Link primary, api::Progress* progress);
+// Returns the text by which an export says which images it has.
+std::string fingerprint_of(const UnsentImages& images);
+
+void for_fields(Is<Difference> auto& difference, auto field) {
+  field("site", difference.site);
+  field("item", difference.item);
+  field("detail", difference.detail);
+  field.sparse("unsent", difference.unsent);
+  field.sparse("parts", difference.parts);
+}
+
+}  // namespace hansa::sites

@@ -1,0 +1,16 @@
+// Stores the items that are plain records at a standby: access, descriptions and stamps.
+#pragma once
+
+#include <span>
+
+#include "extensions/sites/copy/backlog.h"
+
+namespace hansa::sites {
+
+enum class Extent : std::uint8_t { revocations, everything };  // See without_new_grants().
+
+// Writes the values with the indexes and counters that follow from them, and ends the sessions that they revoke. The
+// rules of catalog/plan/plan.h apply.
+Result<catalog::Plan> plan_records(const catalog::Planning& planning, std::span<const Change> changes, Extent extent);
+
+}  // namespace hansa::sites

@@ -1,0 +1,185 @@
+#include "extensions/sites/copy/additions.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "catalog/jobs/parallel.h"
+#include "catalog/plan/plan_parts.h"
+#include "catalog/records/push_order.h"
+#include "extensions/sites/copy/access.h"
+#include "registry/manifest_loader.h"
+
+namespace hansa::sites {
+namespace {
+
+constexpr io::Duration max_turn_wait = std::chrono::hours(24);
+
+std::string_view cause_of_addition(const Item& item) {
+  return item.cause.empty() ? catalog::cause::push : std::string_view(item.cause);
+}
+
+Result<catalog::Plan> plan_copied_tag(const catalog::Planning& planning, const Item& item) {
+  HANSA_TRY(const Json own, read_value(planning.view, item.key));
+  if (own == item.value) return catalog::Plan{};
+  HANSA_TRY(const ImageKey image, parse_image_key(item.key));
+  HANSA_TRY(auto record, catalog::decode<catalog::TagRecord>(item.record));
+  HANSA_TRY(const auto manifest, planning.view.manifest(image.repository, record.digest));
+  if (!manifest) return waits();
+  // The primary's revisions mean nothing here, so the time of the push ranks the tag (ADR 82).
+  const catalog::PushTime pushed{.wall_ms = catalog::push_time_of(record).wall_ms, .is_copied = true};
+  record.pushed_mod = 0;
+  record.extra.clear();
+  catalog::set_push_time(record, pushed);
+  catalog::Draft draft(planning.operation);
+  HANSA_RETURN_IF_ERROR(catalog::add_push_guards(planning, image.repository, draft));
+  HANSA_TRY(const meta::Revision mod, planning.view.mod_of(item.key));
+  draft.replace(item.key, mod, record);
+  return std::move(draft).plan(cause_of_addition(item));
+}
+
+// Plans a push, and gives its record the primary's pushers, times and marks.
+Result<catalog::Plan> plan_copied_manifest(const catalog::Planning& planning, const Item& item,
+                                           const catalog::ManifestPut& put) {
+  HANSA_TRY(catalog::Plan plan, catalog::plan_put_manifest(planning, put));
+  HANSA_TRY(auto record, catalog::decode<catalog::ManifestRecord>(item.record));
+  catalog::ManifestRecord parsed = catalog::make_manifest_record(*put.manifest);
+  record.references = std::move(parsed.references);
+  record.annotations = std::move(parsed.annotations);
+  record.details_in_body = parsed.details_in_body;
+  record.pushed_mod = 0;
+  record.extra.clear();
+  std::ranges::find(plan.commit->puts, item.key, &meta::Put::key)->value =
+      catalog::ManifestRecord::codec.write(record, planning.operation);
+  plan.cause = cause_of_addition(item);
+  return plan;
+}
+
+}  // namespace
+
+io::Task<Result<void>> Additions::copy(std::span<const Change> changes) {
+  while (!changes.empty()) {
+    HANSA_CO_TRY(const auto turn, co_await turns_.take(max_turn_wait));
+    std::vector<Result<Content>> contents(std::min(changes.size(), changes_per_turn), Content{});
+    const auto fetch_one = [&](std::size_t i) -> io::Task<Result<void>> {
+      contents[i] = co_await fetch(changes[i]);
+      co_return {};
+    };
+    HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(contents.size(), contents.size(), fetch_one));
+    for (std::size_t i = 0; i < contents.size(); ++i) {
+      const Result<void> stored = co_await store(changes[i], contents[i]);
+      if (!stored && stored.error().code == ErrorCode::cancelled) co_return stored;
+      backlog_.finish(changes[i], stored, ports_.clock.boot());
+    }
+    changes = changes.subspan(contents.size());
+  }
+  co_return {};
+}
+
+io::Task<Result<Additions::Content>> Additions::fetch(const Change& change) {
+  const Item& item = *change.item;
+  if (*change.is_outdated) co_return waits();
+  if (item.kind() != Shared::manifest) co_return Content{};
+  HANSA_CO_TRY(const Json own, ports_.catalog.read(read_value, item.key));
+  if (own == item.value) co_return Content{};
+
+  HANSA_CO_TRY(const ImageKey image, parse_image_key(item.key));
+  HANSA_CO_TRY(auto stream, co_await primary_.link.open(image.repository, image.digest, 0));
+  HANSA_CO_TRY(std::string text, co_await io::read_to_end(std::move(stream), oci::max_manifest_size));
+  const auto parse = [&]() -> Result<oci::Manifest> {
+    if (oci::Digest::compute(image.digest.algorithm(), as_bytes(text)) != image.digest)
+      return make_error(ErrorCode::corrupt, "the primary has sent a manifest with another digest");
+    return oci::parse_manifest(json_string(item.value, "mediaType"), as_bytes(text));
+  };
+  HANSA_CO_TRY(oci::Manifest manifest, co_await registry::offload_if_large(text.size(), parse));
+
+  const std::vector<catalog::ReferenceItem> references = catalog::references_of(manifest);
+  const auto copy_one = [&](std::size_t i) -> io::Task<Result<void>> {
+    if (references[i].kind == catalog::ReferenceKind::child) co_return {};  // It is an item of its own.
+    const Result<void> copied = co_await copy_blob(change, image.repository, references[i].descriptor.digest);
+    const bool is_absent = !copied && copied.error().code == ErrorCode::not_found;
+    co_return is_absent && !catalog::is_required(references[i].kind) ? Result<void>() : copied;
+  };
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(references.size(), parallel_blobs, copy_one));
+  co_return Content{io::share_bytes(std::move(text)), std::make_shared<const oci::Manifest>(std::move(manifest))};
+}
+
+io::Task<Result<void>> Additions::copy_blob(const Change& change, const oci::RepositoryName& name,
+                                            const oci::Digest& digest) {
+  HANSA_CO_TRY(const auto only, co_await digests_.take(digest.text(), max_turn_wait));
+  HANSA_CO_TRY(const auto here, ports_.catalog.read(&catalog::Snapshot::blob, name, digest));
+  HANSA_CO_TRY(const auto sources,
+               ports_.catalog.read(&catalog::Snapshot::repositories_with_blob, digest, registry::max_mount_candidates));
+  const auto source =
+      std::ranges::find_if(sources, [&](const auto& one) { return ports_.plane.shares_store(one, name); });
+  if (here || source != sources.end()) {
+    const catalog::Mount mount{name, here ? name : *source, digest};
+    HANSA_CO_TRY(const bool is_available, co_await ports_.plane.is_available(mount.from, digest));
+    const auto plan = [&](const catalog::Planning& planning) {
+      return here ? catalog::plan_renew_blob(planning, name, digest) : catalog::plan_mount(planning, mount);
+    };
+    if (is_available && (co_await writer_.submit({&change, 1}, plan)).has_value()) co_return {};
+  }
+  HANSA_CO_TRY(const auto permit, co_await downloads_.take(max_turn_wait));
+  const std::string id = "site-" + ports_.random.hex(random_id_bytes);
+  const Result<void> stored = co_await download(change, name, digest, id);
+  // What this fails to discard expires like an abandoned upload.
+  if (!stored) static_cast<void>(co_await ports_.plane.discard_staged(id));
+  co_return stored;
+}
+
+io::Task<Result<void>> Additions::download(const Change& change, const oci::RepositoryName& name,
+                                           const oci::Digest& digest, std::string id) {
+  HANSA_CO_TRY(const auto staged, co_await ports_.plane.stage(std::move(id), name, digest.algorithm()));
+  while (true) {  // A broken transfer continues for as long as each attempt brings some bytes.
+    if (*change.is_outdated) co_return waits();
+    const std::uint64_t offset = staged->size();
+    HANSA_CO_TRY(const auto body, co_await primary_.link.open(name, digest, offset));
+    const Result<void> appended = co_await staged->append(*body, {});
+    if (appended) break;
+    if (!staged->usable() || staged->size() == offset) co_return appended;
+  }
+  HANSA_CO_TRY(registry::StoredBlob stored, co_await ports_.plane.store(*staged, digest));
+  const auto link = [&, size = stored.size](const registry::Durability& durability) {
+    const catalog::LinkUpload upload{name, digest, size, durability.receipts, durability.object};
+    return writer_.guarded(
+        {&change, 1}, [upload](const catalog::Planning& planning) { return catalog::plan_link(planning, upload); });
+  };
+  co_return co_await ports_.plane.commit(std::move(stored), link, catalog::Weight::light);
+}
+
+io::Task<Result<void>> Additions::store(const Change& change, const Result<Content>& content) {
+  if (!content) co_return content.error();
+  if (content->manifest) co_return co_await store_manifest(change, *content);
+  if (change.item->kind() == Shared::manifest) co_return {};
+  const auto plan = [&](const catalog::Planning& planning) {
+    return change.item->kind() == Shared::tag ? plan_copied_tag(planning, *change.item)
+                                              : plan_records(planning, {&change, 1}, Extent::everything);
+  };
+  HANSA_CO_RETURN_IF_ERROR(co_await writer_.submit({&change, 1}, plan));
+  co_return {};
+}
+
+io::Task<Result<void>> Additions::store_manifest(const Change& change, const Content& content) {
+  HANSA_CO_TRY(const ImageKey image, parse_image_key(change.item->key));
+  for (const oci::Descriptor& child : content.manifest->children) {
+    const std::string key = catalog::keys::manifest(image.repository, child.digest);
+    if (backlog_.will_add(key) && !ports_.catalog.read(catalog::has_record, key).value_or(false)) co_return waits();
+  }
+  HANSA_CO_TRY(auto stored, co_await ports_.plane.put(image.repository, image.digest, *content.body));
+  const auto make_planner = [&](const registry::Durability& durability) {
+    catalog::ManifestPut put;
+    put.repository = image.repository;
+    put.digest = image.digest;
+    put.manifest = content.manifest;
+    put.receipts = durability.receipts;
+    put.object = durability.object;
+    put.check_sizes = false;
+    put.is_standby_copy = true;
+    return writer_.guarded({&change, 1}, [&change, put](const catalog::Planning& planning) {
+      return plan_copied_manifest(planning, *change.item, put);
+    });
+  };
+  co_return co_await ports_.plane.commit(std::move(stored), make_planner, catalog::Weight::heavy);
+}
+
+}  // namespace hansa::sites

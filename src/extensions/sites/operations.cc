@@ -1,0 +1,209 @@
+#include "extensions/sites/operations.h"
+
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "base/io/wait.h"
+#include "base/strings.h"
+#include "extensions/sites/comparison.h"
+
+namespace hansa::sites {
+namespace {
+
+constexpr io::Duration wait_interval = std::chrono::milliseconds(250);
+// The writes stop only once catching up takes less than this, or after so many attempts.
+constexpr io::Duration short_catch_up = std::chrono::seconds(3);
+constexpr int max_catch_up_attempts = 5;
+
+io::Task<Result<Pairing>> current_pairing(Site& site) {
+  return site.ports().catalog.read_current(io::Pool::metadata, require_pairing);
+}
+
+// Calls `awaited` until it returns empty text. Any other text says what is still missing.
+io::Task<Result<void>> poll_until(const Ports& ports, io::Duration timeout, api::Progress& progress,
+                                  std::function<io::Task<Result<std::string>>()> awaited) {
+  for (const io::BootTime began = ports.clock.boot();;) {
+    HANSA_CO_TRY(const std::string missing, co_await awaited());
+    if (missing.empty()) co_return {};
+    if (ports.clock.boot() - began >= timeout) co_return refusal("gave up waiting: " + missing);
+    progress.update({{"text", missing}});
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(wait_interval));
+  }
+}
+
+// `primary` is the state of the primary at the start of the wait.
+std::string missing_at(const SiteState& standby, const SiteState& primary) {
+  const Progress& progress = standby.progress;
+  if (standby.role == Role::standby && progress.error.empty() && progress.copied.term == primary.term.id &&
+      progress.copied.revision >= primary.revision) {
+    return {};
+  }
+  return fmt::format("{} has {} known changes to copy{}{}", standby.group.site, progress.pending,
+                     standby.problem.empty() ? "" : "; ", standby.problem);
+}
+
+io::Task<Result<void>> catch_up(Site& site, io::Duration timeout, api::Progress& progress) {
+  HANSA_CO_RETURN_IF_ERROR(co_await current_pairing(site));
+  SiteState goal;
+  co_return co_await poll_until(site.ports(), timeout, progress, [&]() -> io::Task<Result<std::string>> {
+    HANSA_CO_TRY(const SiteState own, site.state());
+    if (own.role == Role::fenced || own.group.members.size() < 2) co_return refusal(own.problem);
+    const bool is_primary = own.role == Role::primary;
+    if (goal.term.id != own.term.id) {
+      Result<SiteState> primary = own;
+      if (!is_primary) primary = co_await site.ask(own.term.primary);
+      if (!primary) co_return fmt::format("failed to reach {}: {}", own.term.primary, primary.error().message);
+      if (primary->role != Role::primary) co_return own.term.primary + " is not the primary: " + primary->problem;
+      goal = *std::move(primary);
+    }
+    if (!is_primary) co_return missing_at(own, goal);
+    for (const Member& member : own.group.members) {
+      if (member.name == own.group.site) continue;
+      const auto standby = co_await site.ask(member.name);
+      if (!standby) co_return fmt::format("failed to reach {}: {}", member.name, standby.error().message);
+      if (std::string missing = missing_at(*standby, goal); !missing.empty()) co_return missing;
+    }
+    co_return std::string(site.state().value_or(SiteState()).role == Role::primary ? "" : "the role has changed");
+  });
+}
+
+io::Task<Result<void>> take_over(Site& site, const Link& primary, const Json& request, api::Progress& progress) {
+  HANSA_CO_RETURN_IF_ERROR(co_await primary.call("pause", request));
+  const auto last_changes = [&]() -> io::Task<Result<std::string>> {
+    HANSA_CO_TRY(const SiteState own, site.state());
+    if (own.progress.copied.switch_id == json_string(request, "id")) co_return std::string();
+    co_return fmt::format("the last {} changes of {} have not arrived", own.progress.pending, primary.site.name);
+  };
+  HANSA_CO_RETURN_IF_ERROR(co_await poll_until(site.ports(), max_switch_pause, progress, last_changes));
+  HANSA_CO_TRY(SiteState former, co_await primary.ask<SiteState>("hand_over", request));
+  co_return co_await site.receive(std::move(former));
+}
+
+}  // namespace
+
+io::Task<Result<Json>> await_copies(Site& site, io::Duration timeout, api::Progress& progress) {
+  HANSA_CO_RETURN_IF_ERROR(co_await catch_up(site, timeout, progress));
+  co_return co_await site.status();
+}
+
+io::Task<Result<Json>> compare_sites(Site& site, api::Progress& progress) {
+  HANSA_CO_RETURN_IF_ERROR(co_await site.status());  // It may bring news of a promotion.
+  HANSA_CO_TRY(const Pairing own, co_await current_pairing(site));
+  HANSA_CO_TRY(auto links, site.links().all());
+  if (own.primary() != nullptr) std::erase_if(links, [&](const Link& one) { return one.site != *own.primary(); });
+  const bool lists_unsent = own.self.role == Role::fenced && own.primary() != nullptr;
+  std::uint64_t count = 0;
+  const auto report = [&](const Difference& difference) {
+    ++count;
+    progress.add(json_of(difference));
+  };
+  const auto compare = [&](const Link& link) -> io::Task<Result<void>> {
+    HANSA_CO_TRY(const SiteState other, co_await site.ask(link.site.name));
+    for (const std::string& key : differing_files(site.ports().files(), other.files))
+      report({link.site.name, "setting " + key, "the files differ"});
+    co_return co_await compare_with(own, {link, lists_unsent ? own.self.term.id : ""}, &progress, report);
+  };
+  std::vector<std::string> errors;
+  if (links.empty()) errors.emplace_back("no other site is paired");
+  for (const Link& link : links) {
+    if (const Result<void> compared = co_await compare(link); !compared)
+      errors.push_back(fmt::format("failed to compare with {}: {}", link.site.name, compared.error().message));
+  }
+  co_return Json{{"equal", count == 0 && errors.empty()}, {"count", count}, {"errors", errors}};
+}
+
+io::Task<Result<Json>> switch_roles(Site& site, api::Progress& progress) {
+  const Ports& ports = site.ports();
+  HANSA_CO_RETURN_IF_ERROR(co_await site.status());  // It completes a switch whose last answer was lost.
+  HANSA_CO_TRY(const Pairing own, co_await current_pairing(site));
+  if (own.self.role == Role::fenced) co_return refusal(refusal_of_changes(own).message);
+  if (own.self.role == Role::primary) {
+    HANSA_CO_RETURN_IF_ERROR(co_await answer_switch(ports, own.self.switch_to, "resume", own.self.switch_id));
+    co_return co_await site.status();
+  }
+  const std::string& name = own.self.term.primary;
+  if (const auto state = co_await site.ask(name); !state || state->role != Role::primary) {
+    co_return refusal(
+        fmt::format("{} cannot hand over its role ({}); if it is lost, `hansa sites promote --force` "
+                    "goes on without its last pushes and revocations",
+                    name, state ? state->problem : state.error().message));
+  }
+  for (int attempt = 0; attempt < max_catch_up_attempts; ++attempt) {
+    const io::BootTime began = ports.clock.boot();
+    HANSA_CO_RETURN_IF_ERROR(co_await catch_up(site, max_catch_up_time, progress));
+    if (ports.clock.boot() - began < short_catch_up) break;
+  }
+  HANSA_CO_TRY(const Link primary, site.links().to(name));
+  const Json request = {{"id", ports.random.hex(random_id_bytes)}};
+  const Result<void> taken = co_await take_over(site, primary, request, progress);
+  if (taken) co_return co_await site.status();
+  const auto resumed = co_await io::uncancelled(primary.call("resume", request));
+  co_return refusal(fmt::format("the switch failed: {}; {}", taken.error().message,
+                                resumed
+                                    ? name + " stays the primary"
+                                    : "run `hansa sites promote` here to repeat it, or at " + name + " to cancel it"));
+}
+
+io::Task<Result<void>> answer_switch(const Ports& ports, std::string standby, std::string verb, std::string id) {
+  co_return co_await change_pairing(ports.catalog, [&](Pairing& own) -> Result<void> {
+    Self& self = own.self;
+    if (self.role != Role::primary) return refusal(own.name() + " is not the primary");
+    const bool is_current = !id.empty() && self.switch_id == id && self.switch_to == standby;
+    if (verb == "pause") {
+      self.switch_to = standby;
+      self.switch_id = id;
+    } else if (verb == "hand_over") {
+      if (!is_current) return refusal("it was cancelled, or another switch has begun");
+      hand_over(own, ports.now_ms());
+    } else if (is_current) {
+      self.switch_to = self.switch_id = "";
+    }
+    return {};
+  });
+}
+
+io::Task<Result<Json>> promote_by_force(Site& site, api::Progress& progress) {
+  const Ports& ports = site.ports();
+  progress.update({{"text", "asking the other sites for the epoch"}});
+  HANSA_CO_TRY(const Json before, co_await site.status());
+  HANSA_CO_RETURN_IF_ERROR(co_await current_pairing(site));
+  const std::string id = ports.random.hex(random_id_bytes);
+  const std::string secret = ports.random.hex(site_secret_bytes);
+  const auto promote = [&](Pairing& own) {
+    if (own.self.secret.empty()) {  // It was restored from a backup, so the others have to join again.
+      own.self.secret = secret;
+      std::erase_if(own.group.members, [&](const Member& member) { return member.name != own.name(); });
+      for (Member& member : own.group.members) member.public_key = public_key_of(secret);
+    }
+    force_promotion(own, id);
+    return Result<void>();
+  };
+  HANSA_CO_RETURN_IF_ERROR(co_await change_pairing(ports.catalog, promote));
+  HANSA_CO_TRY(Json status, co_await site.status());
+  const Json& age = json_member(before, "copyAgeSeconds");
+  status["warning"] =
+      fmt::format("{}; later pushes and revocations of another primary are missing here, so repeat the revocations now",
+                  age.is_null() || json_string(before, "role") == "primary"
+                      ? "this site had no complete copy of another"
+                      : "the copy was up to " + format_json(age) + " seconds old");
+  co_return status;
+}
+
+io::Task<Result<Json>> rejoin_sites(Site& site, std::string exported, api::Progress& progress) {
+  HANSA_CO_TRY(const Pairing before, co_await current_pairing(site));
+  if (before.self.role != Role::fenced) co_return refusal("this site is not fenced; see `hansa sites status`");
+  if (before.primary() == nullptr) co_return refusal(refusal_of_changes(before).message);
+  HANSA_CO_TRY(Link primary, site.links().to(before.self.term.primary));
+  HANSA_CO_TRY(const UnsentImages unsent, co_await find_unsent_images(before, std::move(primary), &progress));
+  const auto adopt = [&](Pairing& own) -> Result<void> {
+    if (own.self.operation != before.self.operation || fingerprint_of(unsent) != exported)
+      return refusal("the export does not match what the primary lacks now; rejoin again with a new directory");
+    adopt_timeline(own);
+    return {};
+  };
+  HANSA_CO_RETURN_IF_ERROR(co_await change_pairing(site.ports().catalog, adopt));
+  co_return co_await site.status();
+}
+
+}  // namespace hansa::sites

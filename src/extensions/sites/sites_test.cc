@@ -1,0 +1,59 @@
+#include <gtest/gtest.h>
+
+#include "extensions/sites/copy/backlog.h"
+#include "extensions/sites/state/grants.h"
+
+namespace hansa::sites::sites_test {
+namespace {
+
+Item tag(const std::string& name, const char* digest) {
+  return {"tag/app:" + name, digest != nullptr ? Json{{"digest", digest}} : Json()};
+}
+
+TEST(Backlog, BeyondItsLimitItKeepsRemovalsAndClaimsNoCopyUntilAScan) {
+  Backlog backlog(2);
+  backlog.reach({.revision = 1});
+  for (const char* name : {"a", "b", "c"}) backlog.add(tag(name, "1"));
+  backlog.add(tag("d", nullptr));
+  backlog.reach({.revision = 2});
+  EXPECT_EQ(backlog.size(), 3U);
+  EXPECT_FALSE(backlog.needs_scan());
+  for (const auto& [lane, changes] : backlog.due({}, {})) {
+    for (const Change& change : changes) backlog.finish(change, {}, {});
+  }
+  EXPECT_EQ(backlog.copied().point.revision, 1U);
+  EXPECT_TRUE(backlog.needs_scan());
+}
+
+TEST(Backlog, ABusyTagAdvancesTheCopyAndADeleteEndsItsTransfer) {
+  Backlog backlog;
+  backlog.add(tag("a", "1"));
+  backlog.reach({.revision = 1});
+  const Change first = backlog.due({}, {})["app"].at(0);
+  backlog.add(tag("a", "2"));
+  backlog.reach({.revision = 2});
+  EXPECT_EQ(backlog.copied().number, 0U);
+  backlog.finish(first, {}, {});
+  EXPECT_EQ(backlog.copied().point.revision, 1U);
+  backlog.add(tag("a", nullptr));
+  EXPECT_TRUE(*first.is_outdated);
+}
+
+TEST(Grants, AChangeThatGrantsAndRevokesIsSplit) {
+  const Json before =
+      parse_json(R"({"created": 1, "public": false, "members": [{"name": "ann", "role": "owner"}, {"name": "eve"}]})");
+  Json after =
+      parse_json(R"({"created": 1, "public": true, "members": [{"name": "ann", "role": "reader"}, {"name": "bob"}]})");
+  EXPECT_EQ(without_new_grants(Shared::name_space, before, after),
+            parse_json(R"({"created": 1, "public": false, "members": [{"name": "ann", "role": "reader"}]})"));
+  EXPECT_TRUE(revokes(Shared::name_space, before, after));
+  after["members"] = before["members"];
+  EXPECT_FALSE(revokes(Shared::name_space, before, after));
+  after["created"] = 2;
+  EXPECT_EQ(without_new_grants(Shared::name_space, before, after),
+            parse_json(R"({"created": 1, "public": false, "members": []})"));
+  EXPECT_TRUE(without_new_grants(Shared::robot, before, after).is_null());
+}
+
+}  // namespace
+}  // namespace hansa::sites::sites_test

@@ -1,0 +1,151 @@
+#include "extensions/sites/state/roles.h"
+
+#include <fmt/core.h>
+
+#include <cstdlib>
+#include <utility>
+
+#include "base/mutant.h"
+#include "registry/hooks.h"
+
+namespace hansa::sites {
+namespace {
+
+// The other site may have an earlier key of this one.
+void take_members(Group& own, const Group& other) {
+  std::erase_if(own.members, [&](const Member& member) { return member.name != own.site; });
+  for (const Member& member : other.members) {
+    if (member.name != own.site && own.members.size() < max_sites) own.members.push_back(member);
+  }
+  own.version = other.version;
+}
+
+void enter_term(Pairing& own, Term term, Role role) {
+  Self& self = own.self;
+  self.term = std::move(term);
+  self.role = role;
+  self.switch_to = self.switch_id = "";
+  self.invitations.clear();
+  if (role != Role::primary) return;
+  self.timeline = self.term.timeline;
+  self.led_term = self.term.id;
+  own.progress = {};
+  own.progress.sent = self.term.serials;
+}
+
+std::string problem_of(const Pairing& pairing, std::optional<std::int64_t> copy_age_seconds) {
+  const Self& self = pairing.self;
+  if (self.takes_writes() && pairing.group.members.size() > 1) return {};
+  if (self.takes_writes())
+    return fmt::format("{0} has no standby; invite one, or run `hansa sites unpair {0}`", pairing.name());
+  if (!self.follows()) return refusal_of_changes(pairing).message;
+  if (!pairing.progress.error.empty()) return pairing.name() + " fails to follow: " + pairing.progress.error;
+  if (!copy_age_seconds || self.timeline != self.term.timeline)
+    return fmt::format("{} has no complete copy of {} yet", pairing.name(), self.term.primary);
+  if (std::chrono::seconds(*copy_age_seconds) <= max_healthy_age) return {};
+  return fmt::format("the copy at {} is {} seconds old", pairing.name(), *copy_age_seconds);
+}
+
+}  // namespace
+
+SiteState state_of(const Pairing& pairing, std::int64_t now_ms) {
+  const Self& self = pairing.self;
+  const CopyPoint& copied = pairing.progress.copied;
+  SiteState state{.group = pairing.group, .role = self.role, .term = self.term};
+  if (self.follows() && self.timeline == self.term.timeline) state.progress = pairing.progress;
+  // A clock that was set back must not make an old copy look new.
+  if (!copied.term.empty()) state.copy_age_seconds = std::abs(now_ms - copied.time_ms) / 1000;
+  if (self.role == Role::primary) state.copy_age_seconds = 0;
+  state.problem = problem_of(pairing, state.copy_age_seconds);
+  return state;
+}
+
+std::string_view to_string(Role role) {
+  switch (role) {
+    case Role::fenced: return "fenced";
+    case Role::joining: return "joining";
+    case Role::standby: return "standby";
+    case Role::primary: return "primary";
+  }
+  return "unknown";
+}
+
+bool was_set_back(const Pairing& primary, const std::string& standby, std::uint64_t received) {
+  const Serials& sent = primary.progress.sent;
+  return received > (sent.contains(standby) ? sent.at(standby) : 0) && !mutant(Mutant::restored_primary_followed);
+}
+
+void learn(Pairing& own, const SiteState& other) {
+  Self& self = own.self;
+  if (other.group.id != own.group.id) return;
+  if (other.term.epoch > self.term.epoch) {
+    Role role = self.role == Role::primary ? Role::fenced : self.role;
+    if (other.term.primary == own.name()) {
+      // Without the complete copy of that switch, this site was set back to a time before its promotion.
+      const bool is_ready = self.follows() && own.progress.copied.switch_id == other.term.id;
+      role = is_ready ? Role::primary : Role::fenced;
+    }
+    enter_term(own, other.term, role);
+    take_members(own.group, other.group);
+  }
+  if (other.term.id != self.term.id) return;
+  const bool lacks_members = other.group.version > own.group.version;
+  if (lacks_members) take_members(own.group, other.group);
+  if (self.role == Role::primary && (lacks_members || was_set_back(own, other.group.site, other.progress.received))) {
+    enter_term(own, self.term, Role::fenced);
+    self.led_term.clear();  // Its revisions no longer say what a standby has copied.
+  }
+}
+
+void force_promotion(Pairing& own, const std::string& id) {
+  enter_term(own, {own.self.term.epoch + 1, own.name(), id, id, own.progress.copied}, Role::primary);
+}
+
+void hand_over(Pairing& own, std::int64_t now_ms) {
+  const Self& self = own.self;
+  own.progress.copied = {.term = self.term.id, .time_ms = now_ms};
+  enter_term(own,
+             {self.term.epoch + 1, self.switch_to, self.switch_id, self.timeline, self.term.base, own.progress.sent},
+             Role::standby);
+}
+
+void adopt_timeline(Pairing& own) {
+  if (own.self.role == Role::fenced) own.self.role = Role::joining;
+  own.self.timeline = own.self.term.timeline;
+  own.self.led_term.clear();
+  own.progress = {};
+}
+
+Error refusal_of_changes(const Pairing& pairing) {
+  const Self& self = pairing.self;
+  const std::string& name = pairing.name();
+  if (self.role == Role::primary) {
+    return make_error(
+        ErrorCode::unavailable, Subject::request,
+        fmt::format("{0} takes no changes while it makes {1} the primary; if this lasts, run `hansa sites promote` at "
+                    "{1} to repeat the switch, or at {0} to cancel it",
+                    name, self.switch_to));
+  }
+  if (self.secret.empty()) {
+    return registry::policy_refusal(
+        fmt::format("{0} is fenced, because it was restored from a backup; run `hansa sites invite {0}` at the primary "
+                    "and `hansa sites join` at {0}, or `hansa sites unpair {0}` if no other site is left",
+                    name));
+  }
+  if (pairing.primary() == nullptr) {
+    return registry::policy_refusal(
+        fmt::format("{0} is fenced, because it was set back and lacks changes that a standby has; run `hansa sites "
+                    "promote --force` at that standby, and then `hansa sites rejoin` at {0}",
+                    name));
+  }
+  const std::string primary = fmt::format("the primary {} ({})", self.term.primary, pairing.primary()->url);
+  if (self.follows()) return registry::policy_refusal(name + " is a standby and takes no changes; use " + primary);
+  return registry::policy_refusal(
+      fmt::format("{} is fenced until an administrator runs `hansa sites rejoin` there; use {}", name, primary));
+}
+
+Error refusal(std::string message) {
+  return make_error(ErrorCode::wrong_state, Subject::request, std::move(message));
+}
+
+}  // namespace hansa::sites

@@ -1,0 +1,61 @@
+// The changes of a site's role, as in the table of docs/design/sites.md. All functions are pure.
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "extensions/sites/pairing/pairing.h"
+
+namespace hansa::sites {
+
+inline constexpr io::Duration max_healthy_age = std::chrono::seconds(30);  // Of a standby's copy.
+
+using Files = std::map<std::string, std::string>;  // Fingerprints of the settings that decide access, by their keys.
+
+// What a site tells the others about itself.
+struct SiteState {
+  Group group = {};
+  Role role = Role::fenced;
+  Term term = {};
+  Progress progress = {};                             // Empty unless it follows `term`.
+  meta::Revision revision = 0;                        // Of its last commit.
+  std::optional<std::int64_t> copy_age_seconds = {};  // Unset without a complete copy.
+  std::string problem = {};
+  Files files = {};
+};
+
+// Leaves `revision` and `files` to the caller.
+SiteState state_of(const Pairing& pairing, std::int64_t now_ms);
+std::string_view to_string(Role role);
+
+// Adopts a higher epoch and newer members. That may fence the site, or complete a planned switch to it.
+void learn(Pairing& own, const SiteState& other);
+// Returns true if the standby has received changes that this primary's store no longer has.
+bool was_set_back(const Pairing& primary, const std::string& standby, std::uint64_t received);
+// Makes the site the primary of a new timeline. `id` is random.
+void force_promotion(Pairing& own, const std::string& id);
+// Makes a primary a standby of Self::switch_to. REQUIRES: that site has copied everything since the writes stopped.
+void hand_over(Pairing& own, std::int64_t now_ms);
+// Lets the primary of Self::term overwrite this site. REQUIRES: the site has no image that would be lost.
+void adopt_timeline(Pairing& own);
+
+// Returns the error for a change at a site that takes no writes. During a planned switch it has
+// ErrorCode::unavailable, so that clients try again. Otherwise it is a registry::policy_refusal().
+Error refusal_of_changes(const Pairing& pairing);
+// Returns an error with ErrorCode::wrong_state.
+Error refusal(std::string message);
+
+void for_fields(Is<SiteState> auto& state, auto field) {
+  field("group", state.group);
+  field("role", state.role);
+  field("term", state.term);
+  field("progress", state.progress);
+  field("revision", state.revision);
+  field("copyAgeSeconds", state.copy_age_seconds);
+  field("problem", state.problem);
+  field("files", state.files);
+}
+
+}  // namespace hansa::sites

@@ -1,0 +1,140 @@
+"""Tests switches, forced promotions, fencing and rejoining (docs/design/sites.md)."""
+import shutil
+import signal
+
+import pytest
+
+import hansa_testing as ht
+import namespace_testing as nt
+import push_mirror_testing as pm
+import site_testing as st
+import store_proxy
+from site_testing import ANN, APP, EVE, USERS, WEB
+
+
+def on_verbs(fault, *verbs):
+    def select(handler, request):
+        matches = any(f'"verb":"{verb}"'.encode() in handler.body for verb in verbs)
+        return fault(handler, request) if matches else handler.relay(request)
+    return select
+
+
+class Roles(st.Sites, ht.TestCase):
+    def test_a_former_primary_is_fenced_and_exports_what_it_never_sent(self):
+        east, west = self.paired(rules=[{'immutableTags': ['^v']}])
+        east.push('v1'), east.push('latest')
+        deleted_there, deleted_here = east.push('a'), east.push('b')
+        st.settle(east)
+        with self.cut():
+            nt.create_namespace(east.direct, 'pay')
+            only = east.push('1', 'pay/app', nt.create_robot(east.direct, 'pay', 'ci', 'writer'))
+            second, untagged = east.push('v2'), pm.digest(pm.push(east.client, APP, None))
+            east.ok('DELETE', f'/v2/{APP}/manifests/{deleted_here}')
+            east.hansa('robots', 'disable', 'web/ci')
+            east.ok('DELETE', USERS + '/eve')
+            east.server.stop(signal.SIGKILL)
+        self.assertIn('--force', st.command(west, 'promote', code=1))
+        self.assertRegex(st.command(west, 'promote', '--force'), r'epoch 2\n.*up to \d+ seconds old.*revocations')
+        nt.create_namespace(west.direct, 'pay', visibility='public')
+        nt.create_robot(west.direct, 'web', 'later', 'reader')
+        west.ok('DELETE', f'/v2/{APP}/manifests/{deleted_there}')
+        west.push('latest')
+        rebuilt = west.push('v2')
+
+        east.server.start()
+        for method, path, login in (('GET', f'/v2/{APP}/manifests/v1', ANN), ('GET', WEB, ANN), ('POST', f'/v2/{APP}/blobs/uploads/', nt.ROOT)):
+            self.assertIn(b'east is fenced', east.call(method, path, None, login).body)
+        self.assertIn('is fenced', east.hansa('namespaces', 'delete', 'pay', '--with-repositories', '--purge', '--confirm', code=1))
+        east.hansa('gc')
+        self.assertEqual(east.value('1', 'pay/app'), only)
+        self.assertIn('sites rejoin', st.command(west, 'status', code=1))
+        self.assertRegex(st.command(east, 'compare', code=1), 'image +tag pay/app:1')
+        self.assertIn('is not empty', st.command(east, 'rejoin', self.directory, code=1))
+        st.command(east, 'rejoin', saved := self.directory / 'unsent')
+        listed = [tuple(line.split(': ')[:2]) for line in (saved / 'changes.txt').read_text().splitlines()]
+        self.assertEqual(set(listed[:5]), {('revocation', item) for item in (
+            'user eve', 'robot web/ci', 'namespace pay', f'tag {APP}:b', f'manifest {APP}@{deleted_here}')})
+        self.assertEqual(set(listed[5:]), {('change', 'robot pay/ci')} | {('image', item) for item in (
+            'tag pay/app:1', f'tag {APP}:v2', f'manifest pay/app@{only}', f'manifest {APP}@{second}', f'manifest {APP}@{untagged}')})
+        st.settle(west)
+        st.command(west, 'compare')
+        self.assertEqual((east.value('v2'), east.value(only, 'pay/app'), east.admits(EVE)), (rebuilt, None, [True]))
+
+        west.server.stop()
+        print(west.hansa('import', saved / 'images', code=None))
+        west.server.start()
+        st.command(east, 'promote')
+        self.assertEqual([east.value('1', 'pay/app'), *map(east.value, ('v2', untagged, deleted_there))], [only, rebuilt, untagged, None])
+
+    def test_an_interrupted_switch_can_be_cancelled_or_repeated(self):
+        east, west = self.paired()
+        with east.link.failing(on_verbs(store_proxy.disconnect, 'hand_over', 'resume')):
+            self.assertIn('to cancel it', st.command(west, 'promote', code=1))
+        self.assertEqual(east.call('PATCH', WEB, {'description': 'new'}).status, 503)
+        st.command(east, 'status', code=1)
+        self.assertIn('east: primary, epoch 1', st.command(east, 'promote'))
+        east.push('1')
+        with east.link.failing(on_verbs(store_proxy.lose_answer, 'hand_over')):
+            st.command(west, 'promote', code=1)
+        self.assertIn('west: primary, epoch 2', st.command(west, 'promote'))
+        west.push('2'), st.settle(west)
+        self.assertEqual(east.tags(), {'1', '2'})
+
+    @pytest.mark.nightly
+    def test_a_slow_primary_is_not_lost_but_force_always_promotes(self):
+        east, west = self.paired()
+        for fault in (store_proxy.hang, store_proxy.error(503, 'NoBackend')):
+            with east.link.failing(fault):
+                self.assertIn('cannot hand over', st.command(west, 'promote', code=1))
+        self.assertEqual(st.status(west)['role'], 'standby')
+        st.command(west, 'promote', '--force')
+        self.assertIn(b'is fenced', east.call('PATCH', WEB, {'description': 'new'}).body)
+
+    @pytest.mark.nightly
+    def test_two_promotions_are_reported_and_neither_overwrites_the_other(self):
+        east, west, north = self.paired(names=['east', 'west', 'north'])
+        with self.cut():
+            east.server.stop(), east.server.start()
+            east.push('east')
+            self.assertIn('may have been promoted', east.server.complete_log())
+            for site in (west, north):
+                st.command(site, 'promote', '--force')
+                site.push(site.name)
+        for site in (west, north):
+            self.assertIn('were promoted', st.command(site, 'status', code=1))
+        st.command(west, 'promote', '--force')
+        for site in (east, north):
+            self.assertEqual(site.tags(), {site.name})
+            self.assertIn('the only copy of 2', st.command(site, 'rejoin', self.directory / f'of-{site.name}'))
+        st.settle(west)
+        self.assertEqual(east.tags() | north.tags(), {'west'})
+
+    @pytest.mark.nightly
+    def test_no_emptied_or_restored_primary_rolls_a_standby_back(self):
+        east, west = self.paired()
+        backup, snapshot = self.directory / 'backup', self.directory / 'snapshot'
+        east.hansa('backup', backup)
+        east.server.stop()
+        shutil.copytree(east.server.root, snapshot, ignore=shutil.ignore_patterns('*.sock'))
+        east.server.start()
+        east.ok('DELETE', USERS + '/eve')
+        east.push('1'), st.settle(west)
+        for loss in ('snapshot', 'suspend', 'everything'):
+            east.server.stop()
+            shutil.rmtree(east.server.root)
+            if loss == 'snapshot':
+                shutil.copytree(snapshot, east.server.root)
+            elif loss != 'everything':
+                east.hansa('restore', '--credentials', loss, backup)
+            east.server.start()
+            self.assertRegex(st.command(west, 'status', code=1), 'restored|set back')
+            st.command(east, 'promote', code=1)
+            st.command(west, 'promote', '--force')
+            if loss != 'snapshot':
+                st.command(east, 'join', st.invite(west, 'east'), '--url', east.url)
+            if loss != 'everything':
+                st.command(east, 'rejoin', self.directory / f'after-{loss}')
+            st.command(east, 'promote')
+            st.settle(east)
+            for site in (east, west):
+                self.assertEqual((site.admits(EVE, self.robot), site.tags()), ([False, True], {'1'}), loss)
