@@ -250,12 +250,12 @@ groups:
         annotations:
           summary: 'A change in {{ $labels.job }} has not reached the push mirror {{ $labels.mirror }} for ten minutes.'
           runbook_url: docs/how-to/runbook.md#hansapushmirrorbehind
-      - alert: HansaSiteAccessStale
+      - alert: HansaStandbyUnhealthy
         expr: min by (namespace, job) (hansa_sites_healthy) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.job }} fails to exchange access with a paired site, or their files differ.'
+          summary: '{{ $labels.job }} has a paired site that is behind, fenced or away, or whose files differ.'
           runbook_url: docs/how-to/runbook.md#hansasiteaccessstale
   - name: hansa-cache-nodes
     rules:

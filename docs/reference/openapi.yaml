@@ -1126,8 +1126,6 @@ paths:
                     Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror
                     destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a
                     change that removes or demotes the last owner.
-                    From an administrator, at the creation or in a PATCH without `members`, it also lets the namespace
-                    cover the repositories of paired sites.
       responses:
         '201': {$ref: '#/components/responses/Namespace'}
         default: {$ref: '#/components/responses/Error'}
@@ -1614,35 +1612,42 @@ paths:
     get:
       operationId: siteStatus
       tags: [administration]
-      summary: The role of this site, and what this node knows of the paired ones.
+      summary: The role of this site, and the states of the paired ones, which it asks now.
       responses:
         '200': {$ref: '#/components/responses/Sites'}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/sites/compare:
-    get:
+    post:
       operationId: compareSites
       tags: [administration]
-      summary: Asks all paired sites, and lists the access and the settings that differ.
+      summary: Compares this site with its primary, or a primary with all others. It changes nothing.
+      description: |
+        Each item is a difference with `site`, `item` and `detail`. At a fenced site, `unsent` is `image`, `revocation` or
+        `change` for what the site never sent, and an image has `parts`. The result has `equal`, `count` and `errors`.
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, additionalProperties: false}
       responses:
-        '200':
-          description: One entry for each other site.
-          content:
-            application/json:
-              schema:
-                type: object
-                properties:
-                  equal: {type: boolean, description: 'There are other sites, and neither access nor files differ.'}
-                  sites:
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        name: {type: string}
-                        equal: {type: boolean, description: Of the stored access.}
-                        error: {type: string}
-                        differences: {type: array, items: {type: string}}
-                        truncated: {type: boolean}
-                        differingFiles: {type: array, items: {type: string}}
+        '200': {$ref: '#/components/responses/Stream'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/sites/wait:
+    post:
+      operationId: waitForSites
+      tags: [administration]
+      summary: Waits until this standby, or every standby of this primary, has all earlier changes.
+      description: The progress has `text`, and the result is the status.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [timeoutSeconds]
+              properties:
+                timeoutSeconds: {type: integer, minimum: 0, maximum: 604800}
+      responses:
+        '200': {$ref: '#/components/responses/Stream'}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/sites/invite:
     post:
@@ -1676,7 +1681,7 @@ paths:
     post:
       operationId: joinSites
       tags: [administration]
-      summary: Makes this site a secondary.
+      summary: Makes this site a standby.
       x-local: true
       requestBody:
         required: true
@@ -1689,7 +1694,7 @@ paths:
                 invitation: {type: string}
                 url: {type: string, description: Where the other sites reach this one.}
                 authorities: {type: string, description: PEM certificates to trust for that URL.}
-                replace: {type: boolean, description: Gives up the access of this site.}
+                replace: {type: boolean, description: Also if this site has content. It is then fenced.}
       responses:
         '200': {$ref: '#/components/responses/Sites'}
         default: {$ref: '#/components/responses/Error'}
@@ -1715,7 +1720,8 @@ paths:
     post:
       operationId: promoteSite
       tags: [administration]
-      summary: Makes this site the primary.
+      summary: Makes this site the primary. At the primary, it cancels an interrupted switch.
+      description: The progress has `text`. The result is the status, with a `warning` after a forced promotion.
       requestBody:
         required: true
         content:
@@ -1723,28 +1729,27 @@ paths:
             schema:
               type: object
               properties:
-                force: {type: boolean, description: Also if that is known to lose changes.}
+                force: {type: boolean, description: Goes on without the primary and its last changes.}
       responses:
-        '200': {$ref: '#/components/responses/Sites'}
+        '200': {$ref: '#/components/responses/Stream'}
         default: {$ref: '#/components/responses/Error'}
-  /v2/_hansa/sites/disabled:
+  /v2/_hansa/sites/rejoin:
     post:
-      operationId: disableAtSite
+      operationId: rejoinSites
       tags: [administration]
-      summary: Disables a credential at this site only, or lifts that.
+      summary: Makes a fenced site a standby, after the command has exported what the site never sent.
+      x-local: true
       requestBody:
         required: true
         content:
           application/json:
             schema:
               type: object
-              required: [kind, name, disabled]
+              required: [exported]
               properties:
-                kind: {type: string, enum: [user, robot, key]}
-                name: {type: string}
-                disabled: {type: boolean}
+                exported: {type: string, description: The fingerprint of the exported images.}
       responses:
-        '200': {$ref: '#/components/responses/Sites'}
+        '200': {$ref: '#/components/responses/Stream'}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/admin/push-mirrors:
     get:
@@ -1788,7 +1793,6 @@ paths:
                 type: object
                 properties:
                   repositories: {type: array, items: {type: string}, description: Those of both sites by their names here.}
-                  site: {type: string, description: 'The name of the target as a paired site, or empty.'}
                   catalogError: {type: string, description: 'Why the repositories of the target are unknown, or empty.'}
                   equal: {type: integer}
                   omitted: {$ref: '#/components/schemas/PushMirrorOmitted'}
@@ -1824,7 +1828,7 @@ paths:
     post:
       operationId: resolvePushMirrorConflicts
       tags: [administration]
-      summary: Decides conflicts. An image without one gets 409.
+      summary: Decides conflicts. An image without one gets 409, and so does a value that the target refuses.
       requestBody:
         required: true
         content:
@@ -1837,8 +1841,7 @@ paths:
                 mirror: {type: string, description: The name of the rule.}
                 keep: {type: string, enum: [source, target]}
                 image: {type: string, description: As the status names it.}
-                all: {type: boolean, description: Instead of `image`. It leaves out the refused changes.}
-                refused: {type: boolean, description: Instead of `image`. The changes whose authors lack the right.}
+                all: {type: boolean, description: Instead of `image`.}
       responses:
         '200':
           description: The number of conflicts that were decided.
@@ -1847,7 +1850,7 @@ paths:
               schema:
                 type: object
                 properties:
-                  refused: {type: integer, description: The refused changes that `all` has left.}
+                  pending: {type: integer, description: Those that had not reached the target after ten seconds.}
                   count: {type: integer}
         default: {$ref: '#/components/responses/Error'}
 
@@ -1997,7 +2000,7 @@ paths:
                   localUser: {type: boolean, description: Present with http.auth.localUsers.}
                   primary:
                     type: object
-                    description: The site at which access is changed, if that is another one. It needs a login.
+                    description: The site that takes changes, if that is another one. It needs a login.
                     properties: {name: {type: string}, url: {type: string}}
                   privileges:
                     type: object
@@ -2096,18 +2099,14 @@ components:
           schema:
             type: object
             properties:
-              role: {type: string, enum: [unpaired, primary, secondary, restored]}
+              role: {type: string, enum: [unpaired, primary, standby, joining, fenced]}
               name: {type: string}
               primary: {type: string}
               epoch: {type: integer}
-              conflict: {type: boolean, description: Two sites were promoted.}
               healthy: {type: boolean}
               problems: {type: array, items: {type: string}}
               copyAgeSeconds: {type: integer, nullable: true}
-              records: {type: integer, description: Including the deleted ones.}
-              disabled: {type: array, items: {type: string}, description: At this site only.}
-              discarded: {type: array, items: {type: string}, description: Records with a change that did not last.}
-              truncated: {type: boolean}
+              pending: {type: integer, description: The changes that a standby knows of and has not stored.}
               sites:
                 type: array
                 items:
@@ -2115,12 +2114,10 @@ components:
                   properties:
                     name: {type: string}
                     url: {type: string}
-                    role: {type: string, enum: [primary, secondary]}
-                    connected: {type: boolean}
-                    equal: {type: boolean}
-                    lastContactSeconds: {type: integer, nullable: true}
-                    error: {type: string}
-                    differingFiles: {type: array, items: {type: string}}
+                    role: {type: string, enum: [primary, standby, joining, fenced, unknown]}
+                    epoch: {type: integer}
+                    copyAgeSeconds: {type: integer, nullable: true}
+                    pending: {type: integer}
     Stream:
       description: One JSON object per line, of which the last has `result` or `error`. See "Long operations" in api.md.
       content: {application/x-ndjson: {schema: {type: string}}}
@@ -2250,7 +2247,6 @@ components:
       properties:
         name: {type: string}
         url: {type: string}
-        site: {type: string, description: 'The name of the target as a paired site, or empty.'}
         node: {type: string, description: 'The node that has the lease of the rule, or empty.'}
         error: {type: string, description: 'Why the target cannot be reached, or empty.'}
         replicated: {type: integer}
@@ -2278,7 +2274,6 @@ components:
         source: {type: string, nullable: true, description: The digest here.}
         target: {type: string, nullable: true, description: The digest that was last seen at the target.}
         state: {type: string, enum: [conflict, failed, held, skipped]}
-        refused: {type: boolean, description: The conflict is that the author lacks the right.}
         error: {type: string}
     User:
       type: object

@@ -4,7 +4,7 @@ import { Footer } from './components/Footer';
 import { Header } from './components/Header';
 import { LateIndexNotice } from './components/LateIndexNotice';
 import { PartialAnswerNotice } from './components/PartialAnswerNotice';
-import { SecondaryNotice } from './components/SecondaryNotice';
+import { StandbyNotice } from './components/StandbyNotice';
 import { Async, EmptyState } from './components/states';
 import { Toasts } from './components/Toasts';
 import { paths } from './lib/paths';
@@ -45,7 +45,7 @@ export function App() {
       <main id="main" class="page" tabIndex={-1} ref={main}>
         <LateIndexNotice path={path} />
         <PartialAnswerNotice path={path} />
-        <SecondaryNotice path={path} primary={viewer.data?.caller?.primary} />
+        <StandbyNotice path={path} primary={viewer.data?.caller?.primary} />
         <Async query={viewer}>
           {({ caller }) =>
             caller || isOpenToAll(path) ? (

@@ -7,15 +7,11 @@ export interface Problem {
   source: string | null;
   target: string | null;
   error: string;
-  /** Whether the author of the change lacks the right to it at the target. */
-  refused?: boolean;
 }
 
 export interface PushMirror {
   name: string;
   url: string;
-  /** The name of the target, if it is a paired site. */
-  site?: string;
   /** Empty while no node works on the rule. */
   node: string;
   /** Why the target cannot be reached, or empty. */

@@ -1,50 +1,36 @@
-// The paired sites, which share their users, namespaces, robots and keys. These routes are for administrators.
-import { requestJson } from './http';
+// The paired sites: a primary and its standbys. These routes are for administrators.
+import { requestJson, runLongOperation } from './http';
 
-export interface OtherSite {
+interface Site {
   name: string;
-  url: string;
-  role: 'primary' | 'secondary';
-  connected: boolean;
-  /** Whether it had the same access at the last contact. */
-  equal: boolean;
-  lastContactSeconds: number | null;
-  error: string;
-  differingFiles: string[];
+  role: 'unpaired' | 'primary' | 'standby' | 'joining' | 'fenced' | 'unknown';
+  epoch: number;
+  /** Null without a complete copy. */
+  copyAgeSeconds: number | null;
+  pending: number;
 }
 
-export interface SiteStatus {
-  role: 'unpaired' | 'primary' | 'secondary' | 'restored';
-  name: string;
+export interface OtherSite extends Site {
+  url: string;
+}
+
+export interface SiteStatus extends Site {
   primary: string;
-  epoch: number;
-  /** Whether two sites were promoted without knowing of each other. */
-  conflict: boolean;
   healthy: boolean;
   problems: string[];
-  /** Null before the first copy. */
-  copyAgeSeconds: number | null;
-  records: number;
   sites: OtherSite[];
-  disabled: string[];
-  discarded: string[];
-  truncated: boolean;
 }
 
-export interface SiteComparison {
-  name: string;
-  /** Does not cover the files. */
-  equal: boolean;
-  error: string;
-  differences: string[];
-  differingFiles: string[];
-  truncated: boolean;
+interface Difference {
+  site: string;
+  item: string;
+  /** Set at a fenced site for what it never sent. */
+  unsent?: string;
 }
 
 const path = '/v2/_hansa/sites';
-const comparisonTimeoutMs = 300_000;
 
 export const fetchSites = (signal: AbortSignal) => requestJson<SiteStatus>(path, { signal });
 
-export const compareSites = () =>
-  requestJson<{ sites: SiteComparison[] }>(`${path}/compare`, { timeoutMs: comparisonTimeoutMs });
+export const compareSites = (signal: AbortSignal) =>
+  runLongOperation<{ equal: boolean; errors: string[] }, Difference>(`${path}/compare`, {}, signal);

@@ -13,7 +13,7 @@ const pollIntervalMs = 2000;
 /** Asks before it sends an operation. The question keeps the values that were shown when it was opened. */
 type Ask = (verb: string, title: string, consequence: string, send: () => Promise<unknown>) => void;
 
-export const omittedText = ({ omitted: { cached, filtered } }: PushMirror) =>
+const omittedText = ({ omitted: { cached, filtered } }: PushMirror) =>
   [
     cached > 0 && `${counted(cached, 'tag')} cached on demand`,
     filtered > 0 && `${counted(filtered, 'tag')} by the filter`,
@@ -26,7 +26,6 @@ const Value = ({ digest }: { digest: string | null }) =>
 
 function ProblemRow({ mirror, problem, ask }: { mirror: PushMirror; problem: Problem; ask: Ask }) {
   const { image, state } = problem;
-  const warning = problem.refused ? 'You approve a change whose author has no right to it there. ' : '';
   const choice = (keep: string, verb: string, consequence: string) => (
     <button
       class="button"
@@ -53,7 +52,7 @@ function ProblemRow({ mirror, problem, ask }: { mirror: PushMirror; problem: Pro
       <td class="control">
         {state === 'conflict' && (
           <>
-            {choice('source', 'Overwrite the target', `${warning}${mirror.name} loses the value that it has now.`)}{' '}
+            {choice('source', 'Overwrite the target', `${mirror.name} loses the value that it has now.`)}{' '}
             {choice('target', 'Keep the target', 'The two sites differ until this tag is pushed again.')}
           </>
         )}

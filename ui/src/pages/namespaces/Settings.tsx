@@ -8,7 +8,6 @@ import { visibilityTexts } from '../../components/VisibilityBadge';
 import { sizeText } from '../../lib/format';
 import { paths } from '../../lib/paths';
 import { navigate } from '../../lib/router';
-import { useViewer } from '../../lib/viewer';
 import { periodText, withDays } from '../../model/restrictions';
 import { durationInput } from './entries';
 import { GeneralFields, generalIn, QuotaFields, quotaIn } from './fields';
@@ -57,8 +56,6 @@ function DeleteNamespaceDialog({ namespace, onClose }: NamespaceDialogProps) {
 export function Settings({ namespace }: SectionProps) {
   const { description, visibility, history, quota, createdAt, may, warnings = [] } = namespace;
   const [dialog, open] = useDialog();
-  // A secondary site would delete the images, and then refuse to delete the namespace.
-  const isSecondary = Boolean(useViewer().caller?.primary);
   const edit = (
     <button class="button" onClick={() => open(SettingsDialog, { namespace })}>
       Edit the settings
@@ -87,7 +84,7 @@ export function Settings({ namespace }: SectionProps) {
           </Fact>
         </dl>
       </Card>
-      {may.deleteNamespace && !isSecondary && (
+      {may.deleteNamespace && (
         <div class="card card-body actions spread">
           <p>Deleting the namespace also deletes its repositories. You see a preview first.</p>
           <button class="button destructive" onClick={() => open(DeleteNamespaceDialog, { namespace })}>

@@ -4,8 +4,8 @@ import { Notice } from './states';
 
 const pagesOfAccess = /^\/(namespaces|admin|user\/(apikey|password))(\/|$)/;
 
-/** At a secondary site, leads from a page that changes access to the same page of the primary. */
-export function SecondaryNotice({ path, primary }: { path: string; primary: Caller['primary'] }) {
+/** At a standby, leads from a page that changes access to the same page of the primary. */
+export function StandbyNotice({ path, primary }: { path: string; primary: Caller['primary'] }) {
   if (!primary || !pagesOfAccess.test(path)) return null;
   return (
     <Notice tone="warn">
