@@ -61,7 +61,7 @@ class Roles(st.Sites, ht.TestCase):
         self.assertEqual((east.value('v2'), east.value(only, 'pay/app'), east.admits(EVE)), (rebuilt, None, [True]))
 
         west.server.stop()
-        print(west.hansa('import', saved / 'images', code=None))
+        self.assertIn(f'{APP}:v2 already exists', west.hansa('import', saved / 'images', code=1))
         west.server.start()
         st.command(east, 'promote')
         self.assertEqual([east.value('1', 'pay/app'), *map(east.value, ('v2', untagged, deleted_there))], [only, rebuilt, untagged, None])
