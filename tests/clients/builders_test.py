@@ -7,6 +7,7 @@ import pytest
 
 import hansa_testing as ht
 import recorded_pushes as rp
+import site_testing as st
 
 pytestmark = pytest.mark.nightly
 DOCKER = ht.CLIENTS / 'docker.io/usr'
@@ -63,6 +64,11 @@ class Builders(ht.TestCase):
     def hansa(self, line):
         return json.loads(ht.run(ht.BINARY, *line.split(), '--json', self.registry.config_file).stdout)
 
+    def become_standby(self):
+        other = st.site_of('west', self.server('west'))
+        st.pair(st.site_of('east', self.registry), other)
+        st.command(other, 'promote')
+
     def test_a_rebuild_shares_the_platforms_and_has_its_own_attestations(self):
         build, output = self.buildkit('builder'), f'--output=type=image,push=true,name={self.image}'
         release = self.recorded('buildkit-release', build, *PLATFORMS, f'{output}:v1', '--opt=attest:provenance=')
@@ -73,6 +79,8 @@ class Builders(ht.TestCase):
         promoted = self.hansa('images promote web/app:v1 prod/app')
         self.assertEqual((promoted['manifests'], promoted['attachments']), (5, 0))
         self.assertEqual(self.hansa('images delete web/app:trial --confirm')['manifests'], 3)
+        self.become_standby()
+        self.assertRaisesRegex(AssertionError, 'use the primary west', build, *PLATFORMS, f'{output}:late', '--opt=attest:provenance=')
 
     def test_an_empty_builder_imports_an_exported_cache_of_either_form(self):
         build = self.buildkit('builder')
@@ -96,3 +104,5 @@ class Builders(ht.TestCase):
         push = self.recorded('docker-push', ht.run, *client, 'push', self.image)
         ht.run(*client, 'rmi', self.image)
         self.assertIn(push.digest, ht.run(*client, 'pull', self.image).stdout)
+        self.become_standby()
+        self.assertIn('use the primary west', ht.run(*client, 'push', self.image, check=False).stderr)
