@@ -8,6 +8,7 @@
 #include "base/io/wait.h"
 #include "base/mutant.h"
 #include "catalog/jobs/task_leader.h"
+#include "catalog/running_pushes.h"
 #include "extensions/sites/comparison.h"
 #include "extensions/sites/copy/access.h"
 #include "extensions/sites/copy/additions.h"
@@ -52,6 +53,14 @@ class Applier {
       busy_.insert(lane);
       tasks.spawn("copy from the primary", run_lane(lane, std::move(changes)));
     }
+  }
+
+  // Keeps garbage collection from taking the first layers of an image whose transfer outlasts the grace period.
+  io::Task<Result<void>> keep_arrived_parts() {
+    for (const std::string& lane : busy_) {
+      if (const auto name = oci::RepositoryName::parse(lane)) transfers_.note_arrival(*name);
+    }
+    return transfers_.commit();
   }
 
  private:
@@ -120,6 +129,7 @@ class Applier {
   Backlog& backlog_;
   Additions additions_;
   Removals removals_;
+  catalog::RunningPushes transfers_{ports_.catalog};
   std::set<std::string> busy_;
 };
 
@@ -173,7 +183,9 @@ class Follower {
     HANSA_CO_RETURN_IF_ERROR(co_await applier_.revoke());
     if (!is_complete) co_return io::Duration(std::chrono::milliseconds(1));
     if (is_joining_) HANSA_CO_RETURN_IF_ERROR(co_await open_to_clients());
+    const Result<void> kept = co_await applier_.keep_arrived_parts();
     applier_.start_lanes(lanes);
+    if (!kept) co_return kept.error();
     co_return backlog_.size() > 0 && error_.empty() ? busy_round_interval : idle_round_interval;
   }
 
