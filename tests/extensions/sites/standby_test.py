@@ -1,6 +1,7 @@
 """Tests what a standby copies from its primary, and what it refuses (docs/design/sites.md)."""
 import json
 import os
+import time
 
 import pytest
 
@@ -13,6 +14,7 @@ import namespace_testing as nt
 import openid_provider as op
 import policy_testing as pt
 import push_mirror_testing as pm
+import recorded_pushes as rp
 import site_testing as st
 import slapd
 import store_proxy
@@ -122,6 +124,43 @@ class Standby(st.Sites, ht.TestCase):
             st.settle(east)
         self.assertGreater(max(offsets), 0)
         self.assertEqual(west.client.request('GET', f'/v2/{APP}/blobs/{ht.sha256(data)}').body, data)
+
+    def test_attestations_and_build_caches_arrive_and_leave_as_at_the_primary(self):
+        east, west = self.paired()
+        pushes = []
+
+        def served(site):
+            parts = [f'{kind}/{one}' for push in pushes for kind in ('manifests', 'blobs') for one in getattr(push, kind)]
+            return {part for part in parts if site.client.request('GET', f'/v2/{APP}/{part}').status == 200}
+        for name, tag in (('release', 'v1'), ('rebuild', 'trial'), ('cache-index', 'cache'), ('cache-manifest', 'cache')):
+            pushes.append(rp.load(f'buildkit-{name}').replay(east.client, APP, tag))
+            st.settle(west)
+        self.assertEqual(served(west), served(east))
+        st.command(west, 'compare')
+        st.command(west, 'promote')
+        west.hansa('images', 'delete', f'{APP}:trial', '--confirm')
+        st.settle(east)
+        self.assertEqual(served(east), served(west))
+        self.assertEqual(list(filter(east.value, pushes[0].attestations + pushes[1].attestations)), pushes[0].attestations)
+        st.command(west, 'compare')
+
+    @pytest.mark.nightly
+    def test_the_first_blobs_of_an_image_stay_while_a_layer_takes_several_grace_periods(self):
+        east, west = self.paired(config={'storage': {'gcDelay': '4s', 'gcInterval': '1s'}})
+        layer, fetched = os.urandom(16), []
+
+        def one_byte_per_second(handler, _):
+            status, headers, body = handler.forward()
+            fetched.append(body)
+            handler.answer(status, headers, b'' if body == layer else body)
+            for byte in layer if body == layer else b'':
+                time.sleep(1)
+                handler.wfile.write(bytes([byte]))
+        with east.link.failing(store_proxy.only(is_blob, one_byte_per_second)):
+            pm.push(east.client, APP, 'slow', layer)
+            st.settle(west)
+        self.assertCountEqual(fetched, set(fetched))
+        self.assertEqual(west.client.request('GET', f'/v2/{APP}/blobs/{ht.sha256(layer)}').body, layer)
 
     @pytest.mark.nightly
     def test_no_rule_refuses_what_the_primary_sends_and_mirrored_images_are_local(self):
