@@ -146,7 +146,6 @@ void add_push_mirror_rules(const config::Config& config, Rules& rules) {
 }  // namespace
 
 extern const ExtensionType push_mirror_extension{.feature = &config::push_mirror_feature,
-                                                 .configure_node = configure_push_mirror_node,
                                                  .make = make_extension<PushMirrorExtension>,
                                                  .add_rules = add_push_mirror_rules,
                                                  .add_commands = cli::add_push_mirrors_command};

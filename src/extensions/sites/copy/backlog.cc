@@ -1,6 +1,7 @@
 #include "extensions/sites/copy/backlog.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "base/io/backoff.h"
@@ -83,7 +84,7 @@ std::map<std::string, Changes> Backlog::due(io::BootTime now, const std::set<std
   }
   // In one push the manifest precedes its tags, as its key does. A removed tag has no order, and so comes first.
   for (auto& [lane, changes] : lanes)
-    std::ranges::stable_sort(changes, {}, [](const Change& change) { return change.item->order; });
+    std::ranges::sort(changes, {}, [](const Change& one) { return std::tie(one.item->order, one.item->key); });
   return lanes;
 }
 

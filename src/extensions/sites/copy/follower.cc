@@ -72,10 +72,11 @@ class Applier {
     busy_.erase(lane);
   }
 
-  io::Task<void> add_and_purge(Changes& changes) {
-    const auto purges =
-        std::ranges::stable_partition(changes, [](const Change& one) { return one.item->kind() != Shared::purge; });
-    if (!co_await additions_.copy({changes.begin(), purges.begin()})) co_return;
+  io::Task<void> add_and_purge(const Changes& changes) {
+    Changes additions;
+    Changes purges;
+    for (const Change& change : changes) (change.item->kind() == Shared::purge ? purges : additions).push_back(change);
+    if (!co_await additions_.copy(additions)) co_return;
     for (const Change& stamp : purges) {
       if (!stamp.has_predecessor) backlog_.finish(stamp, co_await removals_.purge(stamp), ports_.clock.boot());
     }
