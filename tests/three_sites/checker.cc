@@ -18,9 +18,10 @@ void Checker::record(SiteId site, const std::function<void()>& action) {
   const bool was_primary = sites_.is_primary(site);
   const Facts before = sites_[site].images();
   action();
-  if (!was_primary || !sites_.is_primary(site)) return;
+  if (!was_primary && !sites_.is_primary(site)) return;
   const Facts after = sites_[site].images();
   acknowledged_ = without(std::move(acknowledged_), without(before, after));
+  if (was_primary != sites_.is_primary(site)) return;
   acknowledged_.merge(without(after, before));
   allowed_reads_.merge(new_reads(site));
 }

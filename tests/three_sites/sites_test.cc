@@ -186,11 +186,12 @@ class Scenario {
 
   void collect() {
     const int ticks = random_.one_in(3) ? ticks_until_collection : 0;
-    for (int tick = 0; tick < ticks; ++tick) sites_.skip_tick();
-    for (const SiteId site : all_sites) {
-      sites_.note(name_of(site) + ": collection");
-      checker_.record(site, [&] { sites_[site].collect(); });
-    }
+    sites_.note("collection");
+    const auto run = [&] {  // The periodic collection of any site may begin during the ticks.
+      for (int tick = 0; tick < ticks; ++tick) sites_.skip_tick();
+      for (const SiteId site : all_sites) sites_[site].collect();
+    };
+    checker_.record(0, [&] { checker_.record(1, [&] { checker_.record(2, run); }); });
   }
 
   // A private image is pushed and deleted. Then the namespace, or a new one of its name, becomes public.

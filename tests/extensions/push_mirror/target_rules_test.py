@@ -29,8 +29,8 @@ class TargetRules(ht.TestCase):
         east.server.stop()
         east.server.config['extensions'] |= pm.config(rule | {'privateNamespaces': ['pay']})['extensions']
         east.server.start()
-        pm.command(east.config_file, 'wait', 'pay/app:1')
-        self.assertIn('1 of 1 replicated', pm.command(east.config_file, 'status', '--namespace', 'pay'))
+        pm.command(east.config_file, 'wait', 'pay/app:1'), pm.command(east.config_file, 'wait', 'pay/app:2')
+        self.assertIn('2 of 2 replicated', pm.command(east.config_file, 'status', '--namespace', 'pay'))
         self.assertEqual(write('west', copy), 201)
         west.stop()
         east.push('3', 'pay/app')

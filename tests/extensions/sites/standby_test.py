@@ -30,6 +30,7 @@ class Standby(st.Sites, ht.TestCase):
         east, west = self.paired()
         digest = east.push('1')
         key = lt.create_key(east.direct, 'ann', ANN)[0]
+        st.settle(west)
         east.push('1'), st.settle(west)
         for method, path, body in (
                 ('POST', f'/v2/{APP}/blobs/uploads/', None), ('DELETE', f'/v2/{APP}/manifests/{digest}', None),
