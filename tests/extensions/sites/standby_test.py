@@ -37,6 +37,7 @@ class Standby(st.Sites, ht.TestCase):
                 ('POST', '/v2/_hansa/copies', {'repository': APP, 'reference': '1', 'tag': '2'}),
                 ('POST', '/v2/_hansa/deletions', {'repository': APP}), ('POST', '/v2/_hansa/restores', {'repository': APP, 'tag': '1'}),
                 ('POST', '/v2/_hansa/purges', {'repository': APP, 'all': True}), ('POST', nt.NAMESPACES, {'name': 'new'}),
+                ('POST', '/v2/_hansa/apply', {}), ('POST', '/v2/_hansa/admin/user-imports', {}), ('POST', '/v2/_hansa/admin/gc/undo', {}),
                 ('PATCH', WEB, {'description': 'new'}), ('DELETE', USERS + '/eve', None), ('POST', '/zot/auth/apikey', {}),
                 ('DELETE', f'/v2/_hansa/admin/apikeys?id={key["uuid"]}', None)):
             response = west.call(method, path, body)
@@ -172,7 +173,8 @@ class Standby(st.Sites, ht.TestCase):
         east.push('v1'), st.settle(west)
         with self.cut():
             moved = east.push('v1')
-            east.ok('PATCH', WEB, {'quota': {'maxBytes': 1}, 'rules': [{'immutableTags': ['^v']}]})
+            east.ok('PATCH', WEB, {'version': east.call('GET', WEB).json['version'], 'quota': {'maxBytes': 1},
+                                   'rules': [{'immutableTags': ['^v']}]})
         west.ok('GET', '/v2/hub/base/manifests/1')
         st.settle(west)
         self.assertEqual(west.value('v1'), moved)

@@ -12,10 +12,18 @@ namespace {
 
 using HttpAnswer = io::Task<Result<http::Response>>;
 
+// guard_changes() refuses every commit, but too late for an upload, and for a route that reports failures item by item.
+bool is_refused_early(const api::Route& route) {
+  for (const char* last : {"/restores", "/apply", "/user-imports", "/undo"}) {
+    if (route.pattern.ends_with(last)) return true;
+  }
+  return route.need == api::Need::push || route.need == api::Need::remove;
+}
+
 // The ping, a token and the caller's description show nothing of the registry, and a login needs them.
 bool admits(Role role, const api::Route& route, const api::Call& call) {
   if (role == Role::primary) return true;
-  if (route.need == api::Need::push || route.need == api::Need::remove) return false;
+  if (is_refused_early(route)) return false;
   if (role == Role::standby || call.caller.privileges.admin || call.access.is_admin()) return true;
   return route.pattern == "/v2/" || route.pattern.ends_with("/token") || route.pattern == "/v2/_hansa/me";
 }
