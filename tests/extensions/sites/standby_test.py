@@ -37,7 +37,7 @@ class Standby(st.Sites, ht.TestCase):
                 ('POST', '/v2/_hansa/copies', {'repository': APP, 'reference': '1', 'tag': '2'}),
                 ('POST', '/v2/_hansa/deletions', {'repository': APP}), ('POST', '/v2/_hansa/restores', {'repository': APP, 'tag': '1'}),
                 ('POST', '/v2/_hansa/purges', {'repository': APP, 'all': True}), ('POST', nt.NAMESPACES, {'name': 'new'}),
-                ('POST', '/v2/_hansa/apply', {}), ('POST', '/v2/_hansa/admin/user-imports', {}), ('POST', '/v2/_hansa/admin/gc/undo', {}),
+                ('POST', '/v2/_hansa/apply', {}), ('POST', '/v2/_hansa/admin/user-imports', {}),
                 ('PATCH', WEB, {'description': 'new'}), ('DELETE', USERS + '/eve', None), ('POST', '/zot/auth/apikey', {}),
                 ('DELETE', f'/v2/_hansa/admin/apikeys?id={key["uuid"]}', None)):
             response = west.call(method, path, body)

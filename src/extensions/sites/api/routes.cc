@@ -14,7 +14,7 @@ using HttpAnswer = io::Task<Result<http::Response>>;
 
 // guard_changes() refuses every commit, but too late for an upload, and for a route that reports failures item by item.
 bool is_refused_early(const api::Route& route) {
-  for (const char* last : {"/restores", "/apply", "/user-imports", "/undo"}) {
+  for (const char* last : {"/restores", "/apply", "/user-imports"}) {
     if (route.pattern.ends_with(last)) return true;
   }
   return route.need == api::Need::push || route.need == api::Need::remove;
