@@ -36,6 +36,20 @@ void report_unreadable(const fs::path& directory, const std::error_code& error, 
   ++report.transient_problems;
 }
 
+// Returns true for a directory blobs/<algorithm> that is no part of the name of a nested repository. The one at the top
+// of a data directory has subdirectories, but only blobs in them.
+bool has_only_blobs(const fs::path& source, const fs::path& directory) {
+  const fs::path parent = directory.parent_path();
+  if (parent.filename() != "blobs" || !oci::parse_algorithm(directory.filename().string())) return false;
+  if (parent == source / "blobs") return !is_layout(directory);
+  std::error_code error;
+  std::error_code ignored;
+  for (fs::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error)) {
+    if (entry->is_directory(ignored)) return false;
+  }
+  return true;
+}
+
 void check_symlink(const fs::path& source, const fs::path& link, std::size_t depth, ImportReport& report);
 
 // Appends the layouts in and below `directory` in byte order of their paths. Reports symbolic links but does not follow
@@ -53,9 +67,7 @@ void find_layouts(const fs::path& source, const fs::path& directory, std::size_t
   for (fs::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error)) {
     const std::string name = entry->path().filename().string();
     std::error_code ignored;
-    // Skip only blobs/<algorithm>, because "blobs" may also be part of the name of a nested repository.
-    const bool bytes = directory.filename() == "blobs" && oci::parse_algorithm(name);
-    if (bytes || name.starts_with('.') || !entry->is_directory(ignored)) continue;
+    if (name.starts_with('.') || !entry->is_directory(ignored) || has_only_blobs(source, entry->path())) continue;
     (entry->is_symlink(ignored) ? linked : below).push_back(entry->path());
   }
   // Ignore unreadable directories that cannot be repositories, such as lost+found.
