@@ -27,6 +27,11 @@ inline constexpr std::size_t max_request_bytes = 1 * MiB;
 inline constexpr std::size_t max_answer_bytes = 32 * MiB;
 inline constexpr io::Duration max_silence = std::chrono::seconds(10);  // A request ends after this time without a byte.
 
+struct Damage {             // What the node has noticed of lost data.
+  std::uint64_t blobs = 0;  // The corrupt ones since its start, and those that it knows to be missing.
+  io::Duration since_scrub{};
+};
+
 // The parts of the node that this extension uses. They outlive it.
 struct Ports {
   meta::MetadataStore& store;
@@ -39,6 +44,7 @@ struct Ports {
   Logger& log;
   std::function<io::HttpClient&()> http;
   std::function<Files()> files;
+  std::function<Damage()> damage;  // It blocks for a short read.
 
   std::int64_t now_ms() const { return io::unix_ms(clock.wall()); }
 };

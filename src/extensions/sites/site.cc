@@ -101,6 +101,9 @@ io::Task<Result<void>> Site::watch_role(io::TaskScope& tasks) {
     if (pairing && !std::exchange(has_periodic_work_, true)) {
       tasks.spawn("ask the other sites", io::every(io::now_and_after(state_interval), [this] { return status(); },
                                                    {ports_.log, LogLevel::warn, "failed to ask the other sites"}));
+      tasks.spawn("repair blobs",
+                  io::every(state_interval, [this] { return repair(); },
+                            {ports_.log, LogLevel::warn, "failed to fetch a lost blob from another site"}));
       tasks.spawn("follow the primary",
                   io::every(io::now_and_after(busy_round_interval), [this] { return follow(); },
                             {ports_.log, LogLevel::warn, "failed to follow the primary site", pause_after_failure}));
@@ -114,12 +117,19 @@ io::Task<Result<void>> Site::follow() {
   co_return co_await follow_primary(ports_, links_);
 }
 
+io::Task<Result<void>> Site::repair() {
+  if (role_ == Role::fenced) co_return {};
+  co_return co_await repair_.run();
+}
+
 Result<SiteState> Site::state() const {
   HANSA_TRY(auto view, ports_.catalog.snapshot());
   HANSA_TRY(const auto pairing, read_pairing(view));
   if (!pairing) return SiteState();
   SiteState own = state_of(*pairing, ports_.now_ms());
   own.files = ports_.files();
+  if (const std::string loss = repair_.problem(); own.problem.empty() && !loss.empty())
+    own.problem = pairing->name() + " " + loss;
   HANSA_TRY(own.revision, view.mod_of(meta::head_key));
   return own;
 }

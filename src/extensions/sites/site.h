@@ -11,6 +11,7 @@
 #include <string>
 
 #include "base/io/scope.h"
+#include "extensions/sites/copy/repair.h"
 #include "extensions/sites/links.h"
 
 namespace hansa::sites {
@@ -44,9 +45,11 @@ class Site {
  private:
   io::Task<Result<void>> watch_role(io::TaskScope& tasks);
   io::Task<Result<void>> follow();
+  io::Task<Result<void>> repair();
 
   const Ports ports_;
   Links links_{ports_};
+  BlobRepair repair_{ports_, links_};
   std::atomic<Role> role_ = Role::fenced;
   bool has_periodic_work_ = false;
   mutable Mutex mutex_;

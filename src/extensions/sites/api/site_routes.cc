@@ -70,7 +70,7 @@ io::Task<Result<http::Response>> get_blob(Site& site, api::AdminCall& call) {
   const auto offset = call.query.required<std::uint64_t>("offset");
   HANSA_CO_RETURN_IF_ERROR(call.finish());
   HANSA_CO_TRY(const auto present, site.ports().catalog.read(&catalog::Snapshot::blob, name, digest));
-  if (!present) co_return make_error(ErrorCode::not_found, Subject::blob, "the primary lacks " + digest.text());
+  if (!present) co_return make_error(ErrorCode::not_found, Subject::blob, "the other site lacks " + digest.text());
   HANSA_CO_TRY(const auto reader, co_await site.ports().plane.open(name, digest));
   http::Response response;
   response.headers.add("Content-Type", "application/octet-stream");

@@ -7,6 +7,7 @@
 #include "catalog/plan/plan_parts.h"
 #include "catalog/records/push_order.h"
 #include "extensions/sites/copy/access.h"
+#include "extensions/sites/copy/download.h"
 #include "registry/manifest_loader.h"
 
 namespace hansa::sites {
@@ -120,31 +121,9 @@ io::Task<Result<void>> Additions::copy_blob(const Change& change, const oci::Rep
     if (is_available && (co_await writer_.submit({&change, 1}, plan)).has_value()) co_return {};
   }
   HANSA_CO_TRY(const auto permit, co_await downloads_.take(max_turn_wait));
-  const std::string id = "site-" + ports_.random.hex(random_id_bytes);
-  const Result<void> stored = co_await download(change, name, digest, id);
-  // What this fails to discard expires like an abandoned upload.
-  if (!stored) static_cast<void>(co_await ports_.plane.discard_staged(id));
-  co_return stored;
-}
-
-io::Task<Result<void>> Additions::download(const Change& change, const oci::RepositoryName& name,
-                                           const oci::Digest& digest, std::string id) {
-  HANSA_CO_TRY(const auto staged, co_await ports_.plane.stage(std::move(id), name, digest.algorithm()));
-  while (true) {  // A broken transfer continues for as long as each attempt brings some bytes.
-    if (*change.is_outdated) co_return waits();
-    const std::uint64_t offset = staged->size();
-    HANSA_CO_TRY(const auto body, co_await primary_.link.open(name, digest, offset));
-    const Result<void> appended = co_await staged->append(*body, {});
-    if (appended) break;
-    if (!staged->usable() || staged->size() == offset) co_return appended;
-  }
-  HANSA_CO_TRY(registry::StoredBlob stored, co_await ports_.plane.store(*staged, digest));
-  const auto link = [&, size = stored.size](const registry::Durability& durability) {
-    const catalog::LinkUpload upload{name, digest, size, durability.receipts, durability.object};
-    return writer_.guarded(
-        {&change, 1}, [upload](const catalog::Planning& planning) { return catalog::plan_link(planning, upload); });
-  };
-  co_return co_await ports_.plane.commit(std::move(stored), link, catalog::Weight::light);
+  const auto check_wanted = [&change] { return *change.is_outdated ? Result<void>(waits()) : Result<void>(); };
+  const auto guard = [&](catalog::Planner link) { return writer_.guarded({&change, 1}, std::move(link)); };
+  co_return co_await download_blob(primary_.link, {name, digest, check_wanted, guard});
 }
 
 io::Task<Result<void>> Additions::store(const Change& change, const Result<Content>& content) {

@@ -33,8 +33,6 @@ class Additions {
   };
   io::Task<Result<Content>> fetch(const Change& change);
   io::Task<Result<void>> copy_blob(const Change& change, const oci::RepositoryName& name, const oci::Digest& digest);
-  io::Task<Result<void>> download(const Change& change, const oci::RepositoryName& name, const oci::Digest& digest,
-                                  std::string id);
   io::Task<Result<void>> store(const Change& change, const Result<Content>& content);
   io::Task<Result<void>> store_manifest(const Change& change, const Content& content);
 

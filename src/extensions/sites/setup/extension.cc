@@ -67,13 +67,19 @@ void export_site_status(metrics::Registry& registry, const Json& status) {
       .set(age.is_null() ? -1 : age.get<double>());
 }
 
+sites::Damage damage_of(node::Node& node) {
+  const node::Status status = node.status();
+  return {status.corrupt_blobs + status.missing_blobs + status.repair.unobtainable, status.since_scrub};
+}
+
 class SitesExtension final : public Extension {
  public:
   explicit SitesExtension(Host& host)
       : host_(host),
         site_({host.node.metadata(), host.node.catalog(), host.node.components().plane, accounts::of(host.node),
                *host.services.get<history::Service*>(), host.clock, host.random, host.log,
-               std::bind_front(&SitesExtension::http_client, this), std::bind_front(&SitesExtension::files, this)}) {}
+               std::bind_front(&SitesExtension::http_client, this), std::bind_front(&SitesExtension::files, this),
+               std::bind_front(damage_of, std::ref(host.node))}) {}
 
   Result<void> prepare_logins(const config::Config& config, auth::AuthSettings&) override {
     next_files_ = rules_of(config);
