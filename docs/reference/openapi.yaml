@@ -1729,7 +1729,7 @@ paths:
             schema:
               type: object
               properties:
-                force: {type: boolean, description: Goes on without the primary and its last changes.}
+                force: {type: boolean, description: Goes on without the primary and its last changes. Only the admin socket accepts it.}
       responses:
         '200': {$ref: '#/components/responses/Stream'}
         default: {$ref: '#/components/responses/Error'}

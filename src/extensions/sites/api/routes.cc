@@ -6,6 +6,7 @@
 #include "extensions/sites/membership.h"
 #include "extensions/sites/operations.h"
 #include "host/api/admin/route.h"
+#include "registry/hooks.h"
 
 namespace hansa::sites {
 namespace {
@@ -95,6 +96,10 @@ Result<api::LongOperation> post_wait(Site& site, api::AdminCall& call) {
 Result<api::LongOperation> post_promotion(Site& site, api::AdminCall& call) {
   const bool force = call.body.flag("force");
   HANSA_RETURN_IF_ERROR(call.finish());
+  // A site that is cut off or fenced still admits an administrator whom the primary has deleted.
+  if (force && !call.caller.privileges.local)
+    return registry::policy_refusal(
+        "a forced promotion needs a shell on a node of this site; run it there with CONFIG");
   call.audit("site_promotion_requested", "this site", force ? "force" : "");
   return api::LongOperation(std::bind_front(force ? promote_by_force : switch_roles, std::ref(site)));
 }
