@@ -74,6 +74,8 @@ Result<Difference> read_difference(catalog::Snapshot& view, const Self& self, co
     HANSA_TRY(difference.parts, parts_of(view, own));
   } else if (!difference.unsent.empty() && own.value.is_null()) {
     difference.detail = "deleted here, or never received";
+  } else if (!difference.unsent.empty() && other.changed_in_term) {
+    difference.detail += "; " + site + " has changed it since its promotion, so that value may be the newer one";
   }
   return difference;
 }

@@ -243,15 +243,24 @@ class Follower {
   std::string error_;
 };
 
-// After a forced promotion, a standby may have images that the new primary never received. Following would delete them.
+// After a forced promotion, a standby may have images or revocations that the new primary never received. Following
+// would undo them. A standby that was behind the new primary merely lacks some grants.
 io::Task<Result<void>> enter_timeline(const Ports& ports, const Pairing& before, Link primary) {
-  HANSA_CO_TRY(const UnsentImages unsent, co_await find_unsent_images(before, std::move(primary), nullptr));
-  if (!unsent.empty())
-    ports.log.warn("found images that the new primary site lacks; fencing this site",
+  const CopyPoint& base = before.self.term.base;
+  const Progress& progress = before.progress;
+  const bool may_be_ahead =
+      progress.pending > 0 || progress.copied.term != base.term || progress.copied.revision > base.revision;
+  bool has_unsent = false;
+  const auto note = [&](const Difference& one) {
+    has_unsent = has_unsent || one.unsent == unsent_image || (may_be_ahead && one.unsent == unsent_revocation);
+  };
+  HANSA_CO_RETURN_IF_ERROR(co_await compare_with(before, {std::move(primary), before.self.term.id}, nullptr, note));
+  if (has_unsent)
+    ports.log.warn("found images or revocations that the new primary site lacks; fencing this site",
                    {{"peer", before.self.term.primary}});
   co_return co_await change_pairing(ports.catalog, [&](Pairing& own) -> Result<void> {
     if (own.self.operation != before.self.operation) return {};
-    if (unsent.empty()) {
+    if (!has_unsent) {
       adopt_timeline(own);
     } else {
       own.self.role = Role::fenced;
