@@ -231,7 +231,8 @@ std::string Site::export_unsent(std::vector<sites::Difference> differences, Fact
   const std::string directory = "/unsent-" + random_.hex(sites::random_id_bytes);
   const auto source = backup::make_node_source(server_->node(), disk_, random_, config_.storage.root);
   std::string fingerprint =
-      run(sites::export_unsent({*source, backups_->disk, random_, *backups_}, directory, std::move(differences)));
+      run(sites::export_unsent({*source, backups_->disk, random_, *backups_}, directory, std::move(differences)))
+          .fingerprint;
   const auto layouts = backup::make_directory_storage(backups_->disk, random_, directory + "/images");
   for (const std::string name : {"lab/app", "prod/app"}) {
     const Json index =

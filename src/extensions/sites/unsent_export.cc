@@ -2,15 +2,28 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/io/wait.h"
+#include "base/strings.h"
 #include "extensions/backup/storage.h"
 
 namespace hansa::sites {
+namespace {
 
-io::Task<Result<std::string>> export_unsent(exporter::ExportPorts ports, std::string directory,
-                                            std::vector<Difference> differences) {
+std::string directory_for(std::string_view part) {
+  const auto is_layout_file = [](std::string_view name) { return name == "index.json" || name == "oci-layout"; };
+  const auto clashes =
+      std::ranges::count_if(strings::split(part.substr(0, part.find_first_of(":@")), '/'), is_layout_file);
+  return clashes == 0 ? "images" : fmt::format("images-{}", clashes + 1);
+}
+
+}  // namespace
+
+io::Task<Result<UnsentExport>> export_unsent(exporter::ExportPorts ports, std::string directory,
+                                             std::vector<Difference> differences) {
   // An earlier export may have the only copy of an image, and this one would replace its index.
   const auto claim = [&]() -> Result<void> {
     HANSA_RETURN_IF_ERROR(ports.disk.make_directories(directory));
@@ -28,21 +41,22 @@ io::Task<Result<std::string>> export_unsent(exporter::ExportPorts ports, std::st
       list += fmt::format("{}: {}: {}\n", kind, one.item, one.detail);
     }
   }
-  if (!images.empty()) {
-    const auto selects = [&](const oci::RepositoryName& name, const std::string& reference) {
-      return images.contains(name.text() + (reference.contains(':') ? "@" : ":") + reference);
-    };
-    exporter::ExportOptions options{directory + "/" + unsent_images_directory, {}, selects};
-    HANSA_CO_TRY(const auto report, co_await exporter::export_layouts(ports, std::move(options)));
-    if (!report.problems.empty()) {
-      co_return refusal("the site stays fenced, because the export lacks " + report.problems.front() +
-                        "; push that image to the primary, or unpair this site, delete the image and join again");
-    }
-  }
   const auto storage = backup::make_directory_storage(ports.disk, ports.random, directory);
   HANSA_CO_RETURN_IF_ERROR(co_await backup::put_text(*storage, unsent_changes_file, std::move(list)));
+
+  std::map<std::string, UnsentImages> by_directory;
+  for (const std::string& part : images) by_directory[directory_for(part)].insert(part);
+  UnsentExport out{fingerprint_of(images)};
+  for (const auto& [below, parts] : by_directory) {
+    const auto selects = [&](const oci::RepositoryName& name, const std::string& reference) {
+      return parts.contains(name.text() + (reference.contains(':') ? "@" : ":") + reference);
+    };
+    exporter::ExportOptions options{out.directories.emplace_back(directory + "/" + below), {}, selects};
+    HANSA_CO_TRY(const auto report, co_await exporter::export_layouts(ports, std::move(options)));
+    out.damaged.insert(out.damaged.end(), report.problems.begin(), report.problems.end());
+  }
   HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::sync, [&] { return ports.disk.sync_directory(directory); }));
-  co_return fingerprint_of(images);
+  co_return out;
 }
 
 }  // namespace hansa::sites

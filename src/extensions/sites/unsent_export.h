@@ -9,13 +9,19 @@
 
 namespace hansa::sites {
 
-inline constexpr const char* unsent_images_directory = "images";
 inline constexpr const char* unsent_changes_file = "changes.txt";
 
-// Writes the unsent images as OCI layouts, and the other unsent changes as a list with the revocations on top. Returns
-// the fingerprint_of() the images once all are durable. `directory` is an absolute path. Fails like
-// exporter::export_layouts(), and with ErrorCode::wrong_state if the directory is not empty or an image is damaged.
-io::Task<Result<std::string>> export_unsent(exporter::ExportPorts ports, std::string directory,
-                                            std::vector<Difference> differences);
+struct UnsentExport {
+  std::string fingerprint;  // See fingerprint_of().
+  // Usually only "images". A repository such as "app/index.json" cannot lie beside "app", and is in "images-2".
+  std::vector<std::string> directories = {};
+  std::vector<std::string> damaged = {};  // Each names an image that the export lacks, because the site lost its data.
+};
+
+// Writes the unsent changes as a list with the revocations on top, and the unsent images as OCI layouts. Everything is
+// durable on return. `directory` is an absolute path. Fails like exporter::export_layouts(), and with
+// ErrorCode::wrong_state if the directory is not empty.
+io::Task<Result<UnsentExport>> export_unsent(exporter::ExportPorts ports, std::string directory,
+                                             std::vector<Difference> differences);
 
 }  // namespace hansa::sites

@@ -1,9 +1,11 @@
 """Tests switches, forced promotions, fencing and rejoining (docs/design/sites.md)."""
+import re
 import shutil
 import signal
 
 import pytest
 
+import backup_testing as bk
 import hansa_testing as ht
 import namespace_testing as nt
 import push_mirror_testing as pm
@@ -17,6 +19,67 @@ def on_verbs(fault, *verbs):
         matches = any(f'"verb":"{verb}"'.encode() in handler.body for verb in verbs)
         return fault(handler, request) if matches else handler.relay(request)
     return select
+
+
+def config_of(site, tag):
+    """Returns the digest and the file of the configuration of an image."""
+    digest = site.call('GET', f'/v2/{APP}/manifests/{tag}').json['config']['digest']
+    return digest, site.server.root / bk.file_of(digest)
+
+
+class Losses(st.Sites, ht.TestCase):
+    def test_each_site_reports_its_lost_blobs_and_fetches_them_from_the_other(self):
+        east, west = self.paired()
+        manifests = [east.push(tag) for tag in 'abc']
+        st.settle(east)
+        (missing, missing_file), (corrupt, corrupt_file) = config_of(west, 'a'), config_of(west, 'b')
+        at_primary, primary_file = config_of(east, 'c')
+        corrupt_file.chmod(0o600)
+        corrupt_file.write_bytes(bytes(corrupt_file.stat().st_size))
+        for file in (missing_file, primary_file, west.server.root / bk.file_of(manifests[2])):
+            file.unlink()
+
+        def without_blobs(handler, request):
+            return store_proxy.disconnect(handler, request) if '/sites/blob' in handler.path else handler.relay(request)
+        with east.link.failing(without_blobs):
+            east.hansa('scrub', code=1), west.hansa('scrub', code=1)
+            st.await_problem(east, 'west has lost 3 blobs')
+        for site, digest in ((west, missing), (west, corrupt), (east, at_primary)):
+            ht.wait_for((site.server.root / bk.file_of(digest)).exists, st.SECONDS, 'the blob has returned')
+        ht.wait_for(lambda: st.status(east)['healthy'], st.SECONDS, 'the sites are healthy')
+        east.hansa('scrub'), west.hansa('scrub')
+
+    def test_a_standby_with_a_revocation_that_the_new_primary_lacks_is_fenced(self):
+        east, west, north = self.paired(('east', 'west', 'north'))
+        west.server.stop(signal.SIGKILL)
+        east.hansa('users', 'disable', 'eve')
+        st.settle(north)
+        east.server.stop(signal.SIGKILL)
+        west.server.start()
+        st.command(west, 'promote', '--force')
+        st.await_problem(west, 'north is fenced')
+        self.assertRegex(st.command(north, 'compare', code=1), 'revocation +user eve')
+        self.assertEqual(north.admits(EVE), [False])
+
+    def test_no_login_lifts_the_fence_and_no_name_or_damaged_image_prevents_the_rejoin(self):
+        east, west = self.paired()
+        with self.cut():
+            names = (APP, APP + '/index.json', APP + '/blobs/sha256', APP + '/blobs/sha512/below')
+            pushed = [east.push('1', name) for name in names]
+            east.push('damaged')
+            config_of(east, 'damaged')[1].unlink()
+            east.server.stop(signal.SIGKILL)
+        st.command(west, 'promote', '--force')
+        east.server.start()
+        self.assertEqual(east.call('POST', st.SITES + '/promote', {'force': True}).status, 403)
+        self.assertRegex(st.command(east, 'rejoin', self.directory / 'first', code=1), f'(?s){APP}:damaged.*--allow-missing')
+        self.assertTrue((self.directory / 'first/changes.txt').exists())
+        said = st.command(east, 'rejoin', '--allow-missing', self.directory / 'second')
+        west.server.stop()
+        for layouts in re.findall(r'(\S+) has the only copy', said):
+            west.hansa('import', layouts)
+        west.server.start()
+        self.assertEqual([west.value('1', name) for name in names], pushed)
 
 
 class Roles(st.Sites, ht.TestCase):

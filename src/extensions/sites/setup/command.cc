@@ -157,7 +157,7 @@ Result<void> rejoin_the_sites(OfflineReport& out) {
   ProgressPrinter progress(offline.ports().clock);
   auto task =
       sites::export_unsent({*source, offline.ports().disk, offline.ports().random, progress}, directory, differences);
-  HANSA_TRY(const std::string exported, run_interruptible(offline.executor(), std::move(task)));
+  HANSA_TRY(const auto exported, run_interruptible(offline.executor(), std::move(task)));
 
   const auto count = [&](std::string_view kind) {
     return std::ranges::count(differences, kind, &sites::Difference::unsent);
@@ -167,13 +167,19 @@ Result<void> rejoin_the_sites(OfflineReport& out) {
   out.add(fmt::format("{}/{} lists what the primary never got; revocations to repeat there: {}, other changes: {}",
                       directory, sites::unsent_changes_file, revocations, count(sites::unsent_change)),
           {{"images", images}, {"revocations", revocations}, {"changes", count(sites::unsent_change)}});
-  if (images > 0) {
-    out.add(
-        fmt::format("{}/{} has the only copy of {} tags and manifests; create their namespaces at the primary, and "
-                    "then run `hansa import` there",
-                    directory, sites::unsent_images_directory, images));
+  if (!exported.damaged.empty() && !out.call.has("--allow-missing")) {
+    return sites::refusal(
+        "the site stays fenced, because it has lost data of these images, which the export therefore lacks:\n" +
+        strings::join(exported.damaged, "\n") +
+        "\nStart any member that is down. To give up these images, rejoin with a new directory and --allow-missing");
   }
-  HANSA_TRY(const Json status, run_site_operation(out.call, "/rejoin", {{"exported", exported}}));
+  for (const std::string& image : exported.damaged) out.add("gave up " + image);
+  for (const std::string& layouts : exported.directories) {
+    out.add(layouts +
+            " has the only copy of its images; create their namespaces at the primary, and then run "
+            "`hansa import` there");
+  }
+  HANSA_TRY(const Json status, run_site_operation(out.call, "/rejoin", {{"exported", exported.fingerprint}}));
   out.add("this site is becoming a copy of " + json_string(status, "primary") + "; see `hansa sites wait`");
   return {};
 }
@@ -209,14 +215,19 @@ void add_sites_command(Commands& commands) {
       .anywhere(wait_for_sites);
   command.verb("promote", "Make this site the primary")
       .with({flag("--force", "Do not wait for the primary, and go on without its last pushes and revocations")})
-      .details("Without --force, no change is lost. At the primary, the command cancels an interrupted switch.")
+      .details(
+          "Without --force, no change is lost. At the primary, the command cancels an interrupted switch.\n"
+          "--force works only on a node, because a site that is cut off may still admit a revoked administrator.")
       .anywhere(promote_the_site);
   command.verb("rejoin", "Save what a fenced site never sent, and make the site a standby")
-      .with({argument("DIRECTORY", "New or empty directory for the images and the list of changes")})
+      .with({argument("DIRECTORY", "New or empty directory for the images and the list of changes"),
+             flag("--allow-missing", "Give up the unsent images whose data this site has lost")})
       .local("it exports images, and then replaces all that the site has", with_report(rejoin_the_sites));
   command.verb("unpair", "End the credential of another site, or leave with the name of this one")
       .with({argument("SITE", "Name of the site").field("site")})
-      .details("A site that leaves keeps its copy, and can change it from then on.")
+      .details(
+          "A site that leaves keeps its copy, and can change it from then on. A fenced site then serves all\n"
+          "its users again, including those whom the primary has revoked.")
       .local("it lets a standby take changes", [](Call& call) {
         return call.show(sites_request("/unpair", call.fields()), "unpaired " + call.text("SITE"));
       });
