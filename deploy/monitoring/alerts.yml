@@ -256,7 +256,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.job }} has a paired site that is behind, fenced or away, or whose files differ.'
-          runbook_url: docs/how-to/runbook.md#hansasiteaccessstale
+          runbook_url: docs/how-to/runbook.md#hansastandbyunhealthy
   - name: hansa-cache-nodes
     rules:
       - alert: HansaCacheNodeNotReady

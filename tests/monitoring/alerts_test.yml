@@ -629,8 +629,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: hansa}
             exp_annotations:
-              summary: 'hansa fails to exchange access with a paired site, or their files differ.'
-              runbook_url: docs/how-to/runbook.md#hansasiteaccessstale
+              summary: 'hansa has a paired site that is behind, fenced or away, or whose files differ.'
+              runbook_url: docs/how-to/runbook.md#hansastandbyunhealthy
   - name: HansaStandbyUnhealthy is silent
     interval: 1m
     input_series:
