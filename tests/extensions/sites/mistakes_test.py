@@ -48,7 +48,7 @@ class Mistakes(ht.TestCase):
         self.assertIn('no complete invitation', st.command(west, 'join', invitation[:-9], '--url', west.url, code=1))
         self.assertIn('content of its own', st.command(west, 'join', invitation, '--url', west.url, code=1))
         self.assertIn('west: fenced', st.command(west, 'join', invitation, '--url', west.url, '--replace'))
-        self.assertIn('the only copy of 2', st.command(west, 'rejoin', self.directory / 'own'))
+        self.assertIn('own/images has the only copy', st.command(west, 'rejoin', self.directory / 'own'))
         self.assertIn('invitation is used', st.command(west, 'join', invitation, '--url', west.url, code=1))
         st.settle(west)
         self.assertEqual(west.admits(nt.ROOT), [False])

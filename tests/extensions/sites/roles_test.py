@@ -51,6 +51,7 @@ class Losses(st.Sites, ht.TestCase):
 
     def test_a_standby_with_a_revocation_that_the_new_primary_lacks_is_fenced(self):
         east, west, north = self.paired(('east', 'west', 'north'))
+        ht.wait_for(lambda: len(st.status(west)['sites']) == 2, st.SECONDS, 'west knows of north')
         west.server.stop(signal.SIGKILL)
         east.hansa('users', 'disable', 'eve')
         st.settle(north)

@@ -248,8 +248,9 @@ class Follower {
 io::Task<Result<void>> enter_timeline(const Ports& ports, const Pairing& before, Link primary) {
   const CopyPoint& base = before.self.term.base;
   const Progress& progress = before.progress;
+  const bool was_copying = progress.pending > 0 || progress.copied.revision == 0;  // A scan resets the revision.
   const bool may_be_ahead =
-      progress.pending > 0 || progress.copied.term != base.term || progress.copied.revision > base.revision;
+      was_copying || progress.copied.term != base.term || progress.copied.revision > base.revision;
   bool has_unsent = false;
   const auto note = [&](const Difference& one) {
     has_unsent = has_unsent || one.unsent == unsent_image || (may_be_ahead && one.unsent == unsent_revocation);
