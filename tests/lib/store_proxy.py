@@ -7,6 +7,7 @@ import collections
 import contextlib
 import http.client
 import http.server
+import select
 import threading
 import time
 import urllib.parse
@@ -118,6 +119,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
     do_GET = do_HEAD = do_PUT = do_POST = do_PATCH = do_DELETE = serve
 
     def send_upstream(self):
+        if self.upstream.sock:  # An idle connection is readable only if the server has closed it, as at a restart.
+            idle = select.poll()
+            idle.register(self.upstream.sock, select.POLLIN)
+            if idle.poll(0):
+                self.upstream.close()
         self.upstream.putrequest(self.command, self.path, skip_host=True, skip_accept_encoding=True)
         for name, value in self.headers.items():
             self.upstream.putheader(name, value)
