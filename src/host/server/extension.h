@@ -51,6 +51,9 @@ struct Endpoints {
   std::function<io::Task<Result<std::string>>()> status;  // See node::Node::cluster_status(). It may be decorated too.
   std::vector<api::Route> routes = {};  // For the network and the admin socket. See host/api/admin/route.h.
   std::vector<std::function<http::Handler(http::Handler)>> filters = {};  // Each wraps the network's handler.
+  // Returns "", or why the whole registry refuses its clients, as the end of a sentence that begins with "this node".
+  // /readyz then fails and shows the text to anyone. The start of the service and the other members do not wait for it.
+  std::function<std::string()> closed_reason = [] { return std::string(); };
 };
 
 // The part of an extension that lives in a server. All methods are called on the main thread and may block. The server

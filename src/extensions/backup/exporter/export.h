@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,8 @@ struct ExportOptions {
   std::vector<oci::Glob> patterns;  // Of the repositories. Empty selects all.
   // If it is set, it selects the manifests and the tags. `reference` is a digest or a tag.
   std::function<bool(const oci::RepositoryName&, const std::string& reference)> selects = nullptr;
+  // By the name of a repository, the annotations for each entry of its index.json.
+  std::map<std::string, std::map<std::string, std::string>> annotations = {};
 };
 
 struct ExportReport {
