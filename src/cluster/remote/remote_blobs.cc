@@ -110,10 +110,14 @@ io::Task<RemoteBlobs::Opened> RemoteBlobs::open(Read read) {
       fills_.prefetch(fill_request(read.digest, large));
     }
   }
+  co_return co_await open_replica(read);
+}
+
+io::Task<RemoteBlobs::Opened> RemoteBlobs::open_replica(const Read& read) {
   // A response without a body needs only the size, so it requests one byte.
   const ReplicaReader::Request request{
       .digest = read.digest, .offset = read.offset, .length = std::max<std::uint64_t>(read.length, 1)};
-  co_return co_await ReplicaReader::open(replicas_, request);
+  return ReplicaReader::open(replicas_, request);
 }
 
 io::Task<RemoteBlobs::Opened> RemoteBlobs::open_copy(Read read) {

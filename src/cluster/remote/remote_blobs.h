@@ -54,6 +54,8 @@ class RemoteBlobs {
   // Opens the blob. A read of a large blob may fail later if its digest does not match (H11). Fails with
   // ErrorCode::unavailable if no member supplies the blob.
   io::Task<Opened> open(Read read);
+  // Like open(), but neither uses nor makes an extra copy. The blob need not be remote.
+  io::Task<Opened> open_replica(const Read& read);
   // Returns true if another member has a replica. An extra copy does not count.
   io::Task<Result<bool>> has_replica(oci::Digest digest);
 

@@ -135,6 +135,8 @@ class BlobFetcher {
   // chains and trees instead of all reading from the node that took the upload. All backfills together are limited to
   // backfill_rate. A backfill loses these restrictions when a client starts to wait for the same blob.
   io::Task<Result<void>> backfill(oci::Digest digest);
+  // Starts a backfill unless the blob is being fetched, and does not wait for it.
+  void start_backfill(const oci::Digest& digest) { fetcher_.prefetch(request_for(digest, true)); }
 
   // Return the totals of all successful fetches and backfills since the process started.
   std::uint64_t fetched_blobs() const { return fetched_blobs_; }

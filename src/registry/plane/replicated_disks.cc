@@ -15,6 +15,14 @@ using LocalReplica = cluster::BlobFetcher::LocalReplica;
 constexpr std::uint64_t min_streamed_size = 1 * MiB;
 // How long is_available() waits for a peer to start sending the blob.
 constexpr io::Duration availability_timeout = std::chrono::seconds(2);
+// A fetch may be queued behind those of other large blobs. After this time its client reads from a replica.
+constexpr io::Duration max_fetch_start_wait = std::chrono::seconds(2);
+
+cluster::RemoteBlobs::Read remote_read(const BlobRead& read, bool may_stream) {
+  const std::uint64_t offset = read.suffix == 0 ? read.offset : read.size - std::min(read.size, read.suffix);
+  const std::uint64_t length = read.suffix == 0 ? read.length : read.suffix;
+  return {.digest = read.digest, .size = read.size, .offset = offset, .length = length, .may_stream = may_stream};
+}
 
 // Consumes the snapshot, so that it is released before the caller waits for the network.
 Result<std::optional<cluster::RedirectSelector::Candidate>> choose_member(cluster::RedirectSelector& redirects,
@@ -55,27 +63,42 @@ io::Task<BlobPlane::Opened> ReplicatedDisks::open(const oci::RepositoryName& rep
 io::Task<BlobPlane::Opened> ReplicatedDisks::open_remote(BlobRead read, bool may_stream) {
   auto local = co_await LocalDisk::open_range(read);
   if (local || local.error().code == ErrorCode::cancelled) co_return local;
-  const std::uint64_t offset = read.suffix == 0 ? read.offset : read.size - std::min(read.size, read.suffix);
-  const cluster::RemoteBlobs::Read remote{
-      .digest = read.digest, .size = read.size, .offset = offset, .length = read.length, .may_stream = may_stream};
-  co_return co_await deps_.remote->open(remote);
+  co_return co_await deps_.remote->open(remote_read(read, may_stream));
+}
+
+// Opens a blob that this node should have. A fetch proceeds from the first byte to the last, and its bytes are verified
+// only at the end. So it serves only clients of the whole blob without a delay that grows with the size.
+io::Task<BlobPlane::Opened> ReplicatedDisks::open_assigned(BlobRead read, LocalReplica local) {
+  auto& fetcher = deps_.replication.fetcher();
+  if (read.size < min_streamed_size) co_return co_await fetcher.fetch(read.digest, local);
+  if (local == LocalReplica::usable) {
+    auto stored = co_await deps_.blobs.open(read.digest);
+    if (stored || stored.error().code == ErrorCode::cancelled) co_return stored;
+  }
+  const auto wanted = remote_read(read, true);
+  const bool whole = wanted.offset == 0 && wanted.length >= read.size;
+  if (whole) {
+    auto arriving = co_await io::with_deadline(max_fetch_start_wait, fetcher.stream(read.digest, local));
+    if (arriving || arriving.error().code != ErrorCode::timeout) co_return arriving;
+  } else {
+    fetcher.start_backfill(read.digest);
+  }
+  if (deps_.remote != nullptr) {
+    auto replica = co_await deps_.remote->open_replica(wanted);
+    if (replica || replica.error().code == ErrorCode::cancelled) co_return replica;
+  }
+  // The peers may refuse further readers while they still supply the fetch.
+  auto fetched = whole ? fetcher.stream(read.digest, local) : fetcher.fetch(read.digest, local);
+  co_return co_await std::move(fetched);
 }
 
 io::Task<BlobPlane::Opened> ReplicatedDisks::open_range(BlobRead read) {
   if (is_remote(read.digest)) co_return co_await open_remote(read, true);
   constexpr int attempts = 2;
-  auto& fetcher = deps_.replication.fetcher();
-  // A partial blob withholds its last bytes until the digest is verified. That protects only a client that reads to
-  // the end, so other clients must wait for the whole blob.
-  const bool to_end = read.offset < read.size && read.length >= read.size - read.offset;
   Opened opened = make_error(ErrorCode::internal, "the blob was not opened");
   auto local = LocalReplica::usable;
   for (int attempt = 0; attempt < attempts; ++attempt) {
-    if (to_end && read.size >= min_streamed_size) {
-      opened = co_await fetcher.stream(read.digest, local);
-    } else {
-      opened = co_await fetcher.fetch(read.digest, local);
-    }
+    opened = co_await open_assigned(read, local);
     if (!opened) co_return opened;
     const std::uint64_t prefix = verified_prefix(read.length);
     // A blob that is still arriving cannot be verified in advance.

@@ -54,6 +54,7 @@ class ReplicatedDisks final : public LocalDisk {
  private:
   bool is_remote(const oci::Digest& digest) const { return deps_.remote != nullptr && deps_.remote->is_remote(digest); }
   io::Task<Opened> open_remote(BlobRead read, bool may_stream);
+  io::Task<Opened> open_assigned(BlobRead read, cluster::BlobFetcher::LocalReplica local);
   io::Task<Result<std::vector<catalog::ReplicaReceipt>>> collect_receipts(StoredBlob stored) override;
 
   const Dependencies deps_;
