@@ -23,6 +23,13 @@ std::uint64_t first_buffer_size(std::uint64_t needed, std::uint64_t limit) {
   return step == first_buffer_sizes.end() ? limit : std::min(*step, limit);
 }
 
+// Garbage collection removes the parts that remain.
+io::Task<void> remove_parts(object_store::ObjectStore& store, object_store::MultipartUpload upload, Logger& log) {
+  const auto removed = co_await store.abort_upload(std::move(upload));
+  if (removed || removed.error().code == ErrorCode::cancelled) co_return;
+  log.warn("failed to remove the parts of a completed upload", {{"error", removed.error().message}});
+}
+
 }  // namespace
 
 io::Task<Result<Object>> put_object(UploadTarget target, io::SharedBytes content, const ContentHasher& hasher) {
@@ -249,6 +256,10 @@ io::Task<Result<void>> ObjectUpload::complete() {
     co_return object_store::as_outage(std::move(result).error());
   }
   completed_ = true;
+  if (sender_->upload().leaves_parts) {
+    target_.environment.spawn("remove parts",
+                              remove_parts(target_.store, sender_->upload(), target_.environment.ports.log));
+  }
   co_return {};
 }
 

@@ -15,6 +15,13 @@
 #include "store/blob/cache/cache.h"
 
 namespace hansa::bucket {
+namespace {
+
+io::Task<void> abort_owned(std::shared_ptr<Upload> upload) {
+  co_await upload->abort();
+}
+
+}  // namespace
 
 struct Storage::Parts {
   Parts(StoragePorts ports, StorageOptions options)
@@ -54,6 +61,10 @@ io::Task<void> Storage::start(io::TaskScope& scope) {
 Result<std::shared_ptr<Upload>> Storage::begin_upload(const std::string& store, oci::Algorithm algorithm) {
   HANSA_TRY(auto target, parts_->target(store));
   return std::shared_ptr<Upload>(std::make_shared<ObjectUpload>(std::move(target), parts_->memory, algorithm));
+}
+
+void Storage::start_abort(std::shared_ptr<Upload> upload) {
+  parts_->environment.spawn("abort an upload", abort_owned(std::move(upload)));
 }
 
 io::Task<Result<Object>> Storage::put(std::string store, oci::Digest digest, std::string content) {

@@ -110,6 +110,8 @@ class Storage {
 
   // Begins an upload without any I/O. Fails with ErrorCode::unavailable if `store` is not configured.
   Result<std::shared_ptr<Upload>> begin_upload(const std::string& store, oci::Algorithm algorithm);
+  // Calls Upload::abort() in the background. The caller must not use the upload any more.
+  void start_abort(std::shared_ptr<Upload> upload);
   // Stores content that is in memory, such as a manifest, as a new object. Fails like Upload::finish().
   io::Task<Result<Object>> put(std::string store, oci::Digest digest, std::string content);
   // Tries to delete a new object that no record names. Call it only if no commit that names it can still take effect.

@@ -100,7 +100,9 @@ class BucketStorage final : public Storage {
       HANSA_CO_TRY(auto part, co_await bucket_.put_part(upload, number, io::share_bytes(std::move(bytes))));
       parts.push_back(std::move(part));
     }
-    co_return co_await bucket_.complete_upload(std::move(upload), std::move(parts));
+    HANSA_CO_RETURN_IF_ERROR(co_await bucket_.complete_upload(upload, std::move(parts)));
+    if (!upload.leaves_parts) co_return {};
+    co_return co_await bucket_.abort_upload(std::move(upload));
   }
 
   object_store::ObjectStore& bucket_;

@@ -34,6 +34,9 @@ class PendingObject final : public StagedContent, public std::enable_shared_from
 
 namespace {
 
+// The push of a larger blob that the bucket already has is answered before its parts and its local copy are removed.
+constexpr std::uint64_t max_awaited_abort_size = 32 * MiB;
+
 // Frees what the content occupies, unless a record may name it.
 io::Task<void> end_pending(bucket::Storage& storage, PendingObject& pending) {
   if (std::exchange(pending.ended, true)) co_return;
@@ -236,6 +239,7 @@ io::Task<Result<void>> SharedBucket::commit(StoredBlob stored, PlannerFactory ma
     const auto submitted = co_await catalog_.submit(make_planner({.object = existing}), weight);
     if (submitted) {
       take_staged(pending.id);
+      if (pending.upload && stored.size > max_awaited_abort_size) storage_.start_abort(std::move(pending.upload));
       co_await end_pending(storage_, pending);
       co_return {};
     }

@@ -58,6 +58,7 @@ struct Page {
 struct MultipartUpload {
   std::string key;
   std::string id;
+  bool leaves_parts = false;  // The parts outlast complete_upload(). abort_upload() then removes only them.
 };
 
 struct UploadedPart {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -20,6 +21,7 @@ namespace {
 constexpr std::string_view upload_marker = ".hansa-upload-";
 constexpr std::size_t upload_id_bytes = 8;
 constexpr std::size_t max_concurrent_removals = 16;
+constexpr std::size_t max_concurrent_compositions = 128;  // All groups of a blob of 32 GiB.
 
 // Returns the upload to which the object `key` belongs, if it is a temporary one.
 std::optional<MultipartUpload> upload_of(std::string_view key) {
@@ -34,7 +36,7 @@ std::optional<MultipartUpload> upload_of(std::string_view key) {
 class GcsStore final : public ObjectStore {
  public:
   GcsStore(cloud::DriverPorts ports, Connection connection, std::string root)
-      : random_(ports.random), log_(ports.log), root_(std::move(root)), api_(std::move(ports), std::move(connection)) {}
+      : random_(ports.random), root_(std::move(root)), api_(std::move(ports), std::move(connection)) {}
 
   std::string location(const std::string& key) const override { return api_.location(root_ + key); }
 
@@ -60,7 +62,7 @@ class GcsStore final : public ObjectStore {
   }
 
   io::Task<Result<MultipartUpload>> begin_upload(std::string key) override {
-    co_return MultipartUpload{std::move(key), random_.hex(upload_id_bytes)};
+    co_return MultipartUpload{.key = std::move(key), .id = random_.hex(upload_id_bytes), .leaves_parts = true};
   }
   io::Task<Result<UploadedPart>> put_part(MultipartUpload upload, std::uint32_t number, io::SharedBytes body) override {
     HANSA_CO_RETURN_IF_ERROR(
@@ -70,33 +72,28 @@ class GcsStore final : public ObjectStore {
   io::Task<Result<void>> complete_upload(MultipartUpload upload, std::vector<UploadedPart> parts) override {
     std::vector<std::string> sources;
     for (const UploadedPart& part : parts) sources.push_back(parts_prefix(upload) + std::to_string(part.number));
-    std::vector<std::string> temporary = sources;
     // Each round replaces groups of sources by intermediate objects, whose numbers follow those of the parts.
-    while (sources.size() > Api::max_compose_sources) {
+    for (std::size_t number = max_parts; sources.size() > Api::max_compose_sources;) {
       std::vector<std::string> composed;
-      for (std::size_t first = 0; first < sources.size(); first += Api::max_compose_sources) {
-        const std::size_t end = std::min(first + Api::max_compose_sources, sources.size());
-        composed.push_back(parts_prefix(upload) + std::to_string(max_parts + temporary.size()));
-        temporary.push_back(composed.back());
-        HANSA_CO_RETURN_IF_ERROR(
-            co_await api_.compose(composed.back(), {sources.data() + first, sources.data() + end}));
+      while (composed.size() * Api::max_compose_sources < sources.size()) {
+        composed.push_back(parts_prefix(upload) + std::to_string(++number));
       }
+      const auto compose_group = [&](std::size_t group) {
+        const std::size_t first = group * Api::max_compose_sources;
+        const std::size_t end = std::min(first + Api::max_compose_sources, sources.size());
+        return api_.compose(composed[group], {sources.data() + first, sources.data() + end});
+      };
+      HANSA_CO_RETURN_IF_ERROR(co_await run_concurrently(composed.size(), max_concurrent_compositions, compose_group));
       sources = std::move(composed);
     }
-    HANSA_CO_RETURN_IF_ERROR(co_await api_.compose(root_ + upload.key, std::move(sources)));
-    // The object exists now. Parts that remain appear in list_uploads(), so the garbage collector removes them later.
-    if (const auto removed = co_await remove_all(std::move(temporary)); !removed) {
-      log_.warn("failed to remove the parts of a completed upload", {{"error", removed.error().message}});
-    }
-    co_return {};
+    co_return co_await api_.compose(root_ + upload.key, std::move(sources));
   }
   io::Task<Result<void>> abort_upload(MultipartUpload upload) override {
     std::string token;
     do {
       HANSA_CO_TRY(auto page, co_await api_.list(parts_prefix(upload), token));
-      std::vector<std::string> names;
-      for (ObjectInfo& info : page.items) names.push_back(std::move(info.key));
-      HANSA_CO_RETURN_IF_ERROR(co_await remove_all(std::move(names)));
+      const auto remove_part = [&](std::size_t i) { return api_.remove(page.items[i].key); };
+      HANSA_CO_RETURN_IF_ERROR(co_await run_concurrently(page.items.size(), max_concurrent_removals, remove_part));
       token = std::move(page.next);
     } while (!token.empty());
     co_return {};
@@ -131,25 +128,24 @@ class GcsStore final : public ObjectStore {
     co_return page;
   }
 
-  // Stops at the first failure.
-  io::Task<Result<void>> remove_all(std::vector<std::string> names) {
+  // Calls `request` with each number below `count`. Stops at the first failure.
+  static io::Task<Result<void>> run_concurrently(std::size_t count, std::size_t limit,
+                                                 std::function<io::Task<Result<void>>(std::size_t)> request) {
     Result<void> result;
     std::size_t next = 0;
     const auto work = [&]() -> io::Task<void> {
-      while (result && next < names.size()) {
-        auto removed = co_await api_.remove(names[next++]);
-        if (!removed) result = std::move(removed);
+      while (result && next < count) {
+        auto done = co_await request(next++);
+        if (!done) result = std::move(done);
       }
     };
     io::TaskScope scope((co_await io::current_context()).executor());
-    for (std::size_t i = 0; i < std::min(names.size(), max_concurrent_removals); ++i)
-      scope.spawn("remove parts", work());
+    for (std::size_t i = 0; i < std::min(count, limit); ++i) scope.spawn("send requests for parts", work());
     co_await scope.join();
     co_return result;
   }
 
   io::Random& random_;
-  Logger& log_;
   const std::string root_;
   Api api_;
 };

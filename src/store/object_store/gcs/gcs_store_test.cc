@@ -73,6 +73,8 @@ TEST_P(GcsEmulatorTest, MorePartsThanOneComposeAllowsAreJoinedInOrder) {
   EXPECT_TRUE(sizes("").empty());
   EXPECT_THAT(upload_keys(""), ::testing::ElementsAre("key"));
   ASSERT_EQ(outcome(run(store().complete_upload(upload, parts))), "ok");
+  EXPECT_THAT(upload_keys(""), ::testing::ElementsAre("key"));
+  ASSERT_EQ(outcome(run(store().abort_upload(upload))), "ok");
   EXPECT_EQ(read("key"), expected);
   EXPECT_TRUE(upload_keys("").empty());
 }

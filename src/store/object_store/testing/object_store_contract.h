@@ -227,6 +227,9 @@ TEST_P(ObjectStoreContract, MultipartObjectAppearsOnCompletionWithItsPartsInOrde
   EXPECT_THAT(outcome(run(store().head("dir/large"))), StartsWith("not_found"));
 
   ASSERT_EQ(outcome(run(store().complete_upload(upload, {first, second}))), "ok");
+  if (upload.leaves_parts) {
+    ASSERT_EQ(outcome(run(store().abort_upload(upload))), "ok");
+  }
   EXPECT_TRUE(read("dir/large") == large + "tail");
   EXPECT_EQ(read("dir/large", {.offset = min_part_size - 1, .length = 2}),
             "at of " + std::to_string(min_part_size + 4));
