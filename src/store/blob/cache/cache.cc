@@ -31,16 +31,41 @@ void Cache::NewFile::release() {
 Result<void> Cache::NewFile::reserve(std::uint64_t size) {
   const std::uint64_t written = reserved_.value_or(0);
   release();
-  HANSA_RETURN_IF_ERROR(cache_.reserve_now(size, written));
+  const std::uint64_t more = cached_file_size(size) - written;
+  const auto evicted = cache_.index_.reserve(size, cache_.shortfall_now(more));
+  if (!evicted) return make_error(ErrorCode::out_of_space, Subject::blob, "the cache has no space for this blob");
   reserved_ = size;
+  {
+    const MutexLock guard(mutex_);
+    evicted_.insert(evicted_.end(), evicted->begin(), evicted->end());
+  }
+  if (more <= max_eviction_lag || cache_.shortfall_now(0) > 0) remove_evicted();
   if (is_open()) return {};
   auto file = cache_.temporary_.create(name_);
-  if (!file) return cache_.write_failed(std::move(file).error());
+  if (!file) {
+    remove_evicted();
+    return cache_.write_failed(std::move(file).error());
+  }
   file_ = *std::move(file);
   return {};
 }
 
+void Cache::NewFile::remove_evicted(std::optional<std::uint64_t> written) {
+  std::vector<CacheEntry> due;
+  {
+    const MutexLock guard(mutex_);
+    written_bytes_ += written.value_or(0);
+    while (!evicted_.empty() && (!written || written_bytes_ > removed_bytes_ + max_eviction_lag)) {
+      removed_bytes_ += evicted_.back().size;
+      due.push_back(evicted_.back());
+      evicted_.pop_back();
+    }
+  }
+  cache_.remove_evicted(due);
+}
+
 Result<void> Cache::NewFile::write(std::uint64_t offset, ConstBytes data) {
+  remove_evicted(data.size());
   auto written = file_->write(offset, data);
   if (!written) return cache_.write_failed(std::move(written).error());
   return {};
@@ -53,6 +78,7 @@ Result<std::unique_ptr<io::File>> Cache::NewFile::open_for_reading() {
 }
 
 Result<void> Cache::NewFile::install(const oci::Digest& digest, disk::ChunkSums sums) {
+  remove_evicted();
   const CacheEntry entry = cache_.index_.new_entry(digest, *reserved_);
   HANSA_RETURN_IF_ERROR(write(entry.size, as_bytes(disk::encode_sidecar(digest, entry.size, sums))));
   io::Disk& disk = cache_.ports_.disk;
@@ -74,6 +100,7 @@ Result<void> Cache::NewFile::install(const oci::Digest& digest, disk::ChunkSums 
 }
 
 void Cache::NewFile::remove() {
+  remove_evicted();
   release();
   if (!is_open()) return;
   // The next start removes a file that stays.
@@ -247,13 +274,6 @@ std::uint64_t Cache::shortfall_now(std::uint64_t more) const {
 void Cache::remove_evicted(const std::vector<CacheEntry>& evicted) {
   evictions_ += evicted.size();
   for (const CacheEntry& entry : evicted) remove_file(entry);
-}
-
-Result<void> Cache::reserve_now(std::uint64_t size, std::uint64_t written) {
-  const auto evicted = index_.reserve(size, shortfall_now(cached_file_size(size) - written));
-  if (!evicted) return make_error(ErrorCode::out_of_space, Subject::blob, "the cache has no space for this blob");
-  remove_evicted(*evicted);
-  return {};
 }
 
 io::Task<void> Cache::evict_idle() {

@@ -21,6 +21,7 @@
 #include "base/io/byte_source.h"
 #include "base/io/clock.h"
 #include "base/log.h"
+#include "base/mutex.h"
 #include "store/blob/cache/cache_index.h"
 #include "store/blob/cache/options.h"
 #include "store/blob/disk/open_blob.h"
@@ -29,6 +30,9 @@
 namespace hansa::blob {
 
 inline constexpr io::Duration cache_pause = std::chrono::seconds(30);
+// A new file may be this many bytes ahead of the removal of the files that it evicts. Removing them all first would
+// delay the first byte of a blob in proportion to its size.
+inline constexpr std::uint64_t max_eviction_lag = 16 * MiB;
 
 struct CachePorts {
   io::Disk& disk;
@@ -86,7 +90,6 @@ class Cache final : public FetchStore {
   Result<std::shared_ptr<disk::OpenBlob>> open_now(const CacheEntry& entry);
   std::uint64_t shortfall_now(std::uint64_t more) const;
   void remove_evicted(const std::vector<CacheEntry>& evicted);
-  Result<void> reserve_now(std::uint64_t size, std::uint64_t written);
   void remove_file(const CacheEntry& entry);
   void remove_unusable(const CacheEntry& entry, const Error& error);
 
@@ -124,11 +127,17 @@ class Cache::NewFile {
  private:
   std::string path() const { return cache_.temporary_.path(name_); }
   void release();
+  // Removes as many evicted files as `written` further bytes require, or all of them.
+  void remove_evicted(std::optional<std::uint64_t> written = std::nullopt);
 
   Cache& cache_;
   const std::string name_;
   std::optional<std::uint64_t> reserved_;  // The size of the blob.
   std::unique_ptr<io::File> file_;
+  Mutex mutex_;
+  std::vector<CacheEntry> evicted_ HANSA_GUARDED_BY(mutex_);  // They have left the index, but not yet the disk.
+  std::uint64_t written_bytes_ HANSA_GUARDED_BY(mutex_) = 0;
+  std::uint64_t removed_bytes_ HANSA_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace hansa::blob
