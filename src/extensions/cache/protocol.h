@@ -11,6 +11,7 @@
 // ignore fields that they do not know.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -37,8 +38,14 @@ inline constexpr std::string_view heartbeat_path = "/v2/_hansa/cache/heartbeat";
 inline constexpr std::string_view blob_path = "/v2/_hansa/cache/blob";
 
 inline constexpr io::Duration heartbeat_interval = std::chrono::seconds(2);
-inline constexpr io::Duration grant_lifetime = std::chrono::minutes(5);
 inline constexpr std::size_t max_site_nodes = 256;
+
+// Returns how long a grant for a blob of `size` bytes lasts. A download that breaks off resumes with the same grant,
+// so each MiB adds a second.
+constexpr io::Duration grant_lifetime(std::uint64_t size) {
+  constexpr std::uint64_t max_added_seconds = 24 * 60 * 60;
+  return std::chrono::minutes(5) + std::chrono::seconds(std::min<std::uint64_t>(size / MiB, max_added_seconds));
+}
 
 // What a cache node knows about the connection of its client.
 struct Client {

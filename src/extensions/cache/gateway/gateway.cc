@@ -106,11 +106,12 @@ Result<void> Gateway::add_grant(const http::Request& request, const Credential& 
   const http::Headers& decision = response.headers;
   HANSA_TRY(auto repository, oci::RepositoryName::parse(field_of(decision, distribution::blob_repository_header)));
   HANSA_TRY(const auto digest, oci::Digest::parse(field_of(decision, distribution::digest_header)));
-  const auto expires = std::chrono::floor<std::chrono::seconds>(ports_.clock.wall() + grant_lifetime);
+  const std::uint64_t size = http::parse_decimal(field_of(decision, distribution::blob_size_header)).value_or(0);
+  const auto expires = std::chrono::floor<std::chrono::seconds>(ports_.clock.wall() + grant_lifetime(size));
   Grant grant{.site = credential.site,
               .repository = std::move(repository),
               .digest = digest,
-              .size = http::parse_decimal(field_of(decision, distribution::blob_size_header)).value_or(0),
+              .size = size,
               .expires = static_cast<std::uint64_t>(expires.time_since_epoch().count())};
   if (request.query.get("ticket").value_or("").empty()) {  // The API ignores the hints of a client with a ticket.
     grant.registry = request.query.get("ns").value_or("");

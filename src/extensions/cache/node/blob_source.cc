@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "base/io/wait.h"
 
 namespace hansa::cache {
@@ -14,7 +16,7 @@ constexpr io::Duration peer_suspension = std::chrono::seconds(5);
 // Every attempt at a hung peer costs a client owner_timeout.
 constexpr io::Duration hung_peer_suspension = std::chrono::minutes(1);
 constexpr io::Duration wrong_bytes_suspension = std::chrono::minutes(10);
-constexpr std::size_t max_store_transfers = 3;  // Per blob.
+constexpr std::size_t max_fruitless_transfers = 3;  // In a row, from store nodes.
 // Covers a stall and the attempts that follow it.
 constexpr io::Duration pass_through_timeout = std::chrono::minutes(3);
 
@@ -123,16 +125,20 @@ io::Task<Result<blob::Transfer>> BlobSource::open(blob::FetchStatus status) {
   co_return blob::Transfer{.size = size, .body = std::move(response.body)};
 }
 
-io::Task<Result<void>> BlobSource::recover(Error error, blob::FetchStatus) {
+io::Task<Result<void>> BlobSource::recover(Error error, blob::FetchStatus status) {
   if (error.code == ErrorCode::cancelled) co_return error;
   const bool refused = error.code == ErrorCode::precondition || error.code == ErrorCode::unauthenticated;
+  if (status.offset > furthest_) fruitless_transfers_ = 0;
+  furthest_ = std::max(furthest_, status.offset);
   if (at_owner()) {
     ++ports_.counters.peer_failures;
     if (!refused) ports_.site.suspend(owners_[failures_], ports_.clock.monotonic() + suspension_after(error.code));
-  } else if (refused || error.code == ErrorCode::unavailable || failures_ + 1 >= owners_.size() + max_store_transfers) {
+  } else if (refused || error.code == ErrorCode::unavailable || ++fruitless_transfers_ >= max_fruitless_transfers) {
     co_return error;  // StoreClient has already tried the other store nodes.
   }
   ++failures_;
+  // The next owner would have to download all the earlier bytes before it could continue.
+  if (status.offset > max_awaited_bytes) failures_ = std::max(failures_, owners_.size());
   co_return {};
 }
 

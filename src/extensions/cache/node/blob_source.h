@@ -34,6 +34,8 @@ struct Counters {
 };
 
 inline constexpr io::Duration transfer_stall_timeout = std::chrono::seconds(20);
+// A reader waits for at most so many bytes that it does not need. Beyond that, a store node serves the reader.
+inline constexpr std::uint64_t max_awaited_bytes = 16 * MiB;
 
 // A blob to which a store node has just admitted a caller.
 struct GrantedBlob {
@@ -71,6 +73,8 @@ class BlobSource final : public blob::BlobOrigin {
   const GrantedBlob blob_;
   const std::vector<Server> owners_;
   std::size_t failures_ = 0;
+  std::uint64_t furthest_ = 0;           // The highest offset at which a transfer has failed.
+  std::size_t fruitless_transfers_ = 0;  // From store nodes, since furthest_ last grew.
 };
 
 // Returns a reader that passes the blob from `origin` to one caller without storing it, as a blob::PassThroughReader

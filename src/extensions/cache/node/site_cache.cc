@@ -58,8 +58,12 @@ SiteCache::Opened SiteCache::download(const GrantedBlob& blob, std::vector<Serve
   // The Fetcher then looks at the disk again, in case a download has just ended. A fetch that arriving blobs may join
   // must not do that.
   request.background = request.key != arrival_key(blob.grant);
-  if (use == Use::ranges) co_return co_await io::with_deadline(range_wait, fetcher_.fetch(std::move(request)));
-  co_return co_await fetcher_.stream(std::move(request));
+  if (use != Use::ranges) co_return co_await fetcher_.stream(std::move(request));
+  if (blob.grant.size <= max_awaited_bytes) {
+    co_return co_await io::with_deadline(range_wait, fetcher_.fetch(std::move(request)));
+  }
+  fetcher_.prefetch(std::move(request));
+  co_return make_error(ErrorCode::unavailable, Subject::blob, "this cache node is still downloading the blob");
 }
 
 // Fetcher::stream() is not used, because after a failed download it accepts any copy on the disk.

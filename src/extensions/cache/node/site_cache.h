@@ -21,8 +21,8 @@ namespace hansa::cache {
 
 inline constexpr std::size_t max_fills = 128;          // Concurrent downloads into the cache, for each kind of source.
 inline constexpr std::size_t max_pass_throughs = 256;  // Each needs about a third of a MiB.
-// How long a read of a range waits for the whole blob. The download continues afterwards.
-inline constexpr io::Duration range_wait = std::chrono::seconds(10);
+// How long a read of a range waits for a whole blob of up to max_awaited_bytes. The download continues afterwards.
+inline constexpr io::Duration range_wait = std::chrono::seconds(3);
 
 enum class Use : std::uint8_t {
   to_end,    // A client reads forwards to the last byte, so it may start before the digest is verified.
