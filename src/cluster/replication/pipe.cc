@@ -59,12 +59,15 @@ io::Task<Result<std::size_t>> Pipe::read(Bytes out) {
 
 // ---- Follower ---------------------------------------------------------------------------------------------------
 
-Follower::Follower(blob::BlobStore& blobs, std::string file, std::uint64_t from, std::uint64_t have)
+Follower::Follower(blob::BlobStore& blobs, std::string file, std::uint64_t from, std::uint64_t have,
+                   std::uint64_t min_lag)
     : blobs_(blobs),
       file_(std::move(file)),
       from_(from),
       at_(from),
       have_(have),
+      min_lag_(min_lag),
+      extra_lag_(have - from),
       partial_(file_, std::numeric_limits<std::uint64_t>::max()) {
   partial_.advance(have);
 }
@@ -72,6 +75,11 @@ Follower::Follower(blob::BlobStore& blobs, std::string file, std::uint64_t from,
 io::Task<bool> Follower::write(ConstBytes bytes) {
   have_ += bytes.size();
   partial_.advance(have_);
+  extra_lag_ -= std::min<std::uint64_t>(extra_lag_, bytes.size());
+  // The writer may be the one that starts the reader, so it waits only for a reader that has begun.
+  while (reader_ && !closed_ && have_ - at_ > min_lag_ + extra_lag_) {
+    if (!co_await writer_.wait()) co_return false;
+  }
   co_return !closed_;
 }
 
@@ -83,6 +91,7 @@ void Follower::end() {
 void Follower::close() {
   closed_ = true;
   partial_.end();
+  writer_.notify();
 }
 
 io::Task<Result<std::size_t>> Follower::read(Bytes out) {
@@ -96,6 +105,7 @@ io::Task<Result<std::size_t>> Follower::read(Bytes out) {
   HANSA_CO_TRY(const std::size_t got, co_await reader_->read(at_, out.first(count)));
   if (got == 0) co_return make_error(ErrorCode::disconnected, "the staged file of this upload is truncated");
   at_ += got;
+  writer_.notify();
   co_return got;
 }
 

@@ -61,10 +61,11 @@ class Pipe final : public Feed {
 class Follower final : public Feed {
  public:
   // Reads the staged blob `file`, which currently has `have` bytes, from offset `from` on. `blobs` must outlive this
-  // object.
-  Follower(blob::BlobStore& blobs, std::string file, std::uint64_t from, std::uint64_t have);
+  // object. A reader that is at most `min_lag` bytes behind never delays the writer.
+  Follower(blob::BlobStore& blobs, std::string file, std::uint64_t from, std::uint64_t have, std::uint64_t min_lag);
 
-  // Only counts the bytes. The caller must already have appended them to the file.
+  // Only counts the bytes. The caller must already have appended them to the file. Waits until the reader has
+  // taken two bytes for each that was written, so that the reader catches up while the writer still advances.
   io::Task<bool> write(ConstBytes bytes) override;
   void end() override;
   void close() override;
@@ -78,6 +79,9 @@ class Follower final : public Feed {
   const std::uint64_t from_;
   std::uint64_t at_;
   std::uint64_t have_;
+  const std::uint64_t min_lag_;
+  std::uint64_t extra_lag_;  // How many bytes beyond min_lag_ the reader may still be behind.
+  io::Wakeup writer_;
   bool ended_ = false;
   bool closed_ = false;
   blob::PartialBlob partial_;

@@ -101,7 +101,8 @@ void Relay::resume(io::TaskScope& scope, std::uint64_t offset, std::size_t min_s
   if (acknowledged_ == offset) {
     feed_ = std::make_shared<Pipe>(relays_.options_.buffer);
   } else {
-    feed_ = std::make_shared<Follower>(relays_.ports_.blobs, upload_.id, std::min(acknowledged_, offset), offset);
+    feed_ = std::make_shared<Follower>(relays_.ports_.blobs, upload_.id, std::min(acknowledged_, offset), offset,
+                                       relays_.options_.buffer);
   }
 }
 
@@ -153,7 +154,11 @@ io::Task<void> Relay::send_body(std::shared_ptr<Feed> feed) {
     if (feed->starved()) ++beat;
     return feed->taken() + beat;
   };
-  io::StallLimit limit = [stall = relays_.options_.stall_timeout] { return stall; };
+  io::StallLimit limit = [this, feed] {
+    const RelayOptions& options = relays_.options_;
+    const bool is_large = acknowledged_ + feed->taken() > options.max_abandoned_bytes;
+    return is_large ? options.large_stall_timeout : options.stall_timeout;
+  };
   io::PeerRequest request{.verb = "relay.append", .arguments = arguments(acknowledged_), .body = feed};
   auto response = co_await io::with_stall_timeout(std::move(limit), std::move(progress),
                                                   relays_.ports_.peers.call(to_, std::move(request)));

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/crypto/mac.h"
+#include "base/io/late_cancellation.h"
 #include "base/io/scope.h"
 #include "base/io/wait.h"
 #include "base/mutant.h"
@@ -177,7 +178,8 @@ io::Task<Result<UploadSessions::Handle>> UploadSessions::acquire(oci::Repository
   }
   if (reopen) {
     // The id is valid but unknown to this process, so the session may date from before a restart.
-    auto staged = co_await deps_.plane.reopen_staged(id, *algorithm);
+    auto staged =
+        co_await io::with_late_cancellation(io::max_unattended_work, deps_.plane.reopen_staged(id, *algorithm));
     if (!staged) {
       erase(id);
       if (staged.error().code == ErrorCode::not_found) co_return unknown_upload();

@@ -13,12 +13,12 @@ constexpr std::size_t max_catch_up_attempts = 2;
 
 UploadReplica::Stream::Stream(UploadReplica& replica, cluster::RelayedUpload upload, catalog::Catalog& catalog,
                               io::Executor& executor, std::uint64_t offset, std::size_t min_bytes)
-    : replica_(replica),
-      upload_(std::move(upload)),
-      catalog_(catalog),
-      enabled_(replica.relay_ != nullptr),
-      scope_(executor) {
-  if (enabled_) replica_.relay_->resume(scope_, offset, min_bytes);
+    : replica_(replica), upload_(std::move(upload)), catalog_(catalog), scope_(executor) {
+  if (replica_.relay_) {
+    replica_.relay_->resume(scope_, offset, min_bytes);
+  } else {
+    last_replacement_ = catalog_.boot_time();
+  }
 }
 
 io::Task<void> UploadReplica::Stream::write(ConstBytes bytes, std::uint64_t staged_size) {
@@ -31,7 +31,7 @@ io::Task<void> UploadReplica::Stream::write(ConstBytes bytes, std::uint64_t stag
 void UploadReplica::Stream::replace_failed_relay(std::uint64_t staged_size) {
   const io::BootTime now = catalog_.boot_time();
   const bool too_soon = last_replacement_ && now - *last_replacement_ < min_replacement_interval;
-  if (!enabled_ || replica_.superseded() || too_soon || failed_relays_.size() == max_replacements) return;
+  if (replica_.superseded() || too_soon || failed_relays_.size() == max_replacements) return;
   last_replacement_ = now;
   io::NodeId failed_peer;
   if (replica_.relay_) {

@@ -22,7 +22,7 @@ class UploadReplica {
   class Stream {
    public:
     // The body starts at `offset`. If nothing has been relayed yet, a body shorter than `min_bytes` is not relayed.
-    // `catalog` serves as the clock. If the replica has no relay, the stream does nothing.
+    // `catalog` serves as the clock. If the replica has no relay, write() keeps trying to start one.
     Stream(UploadReplica& replica, cluster::RelayedUpload upload, catalog::Catalog& catalog, io::Executor& executor,
            std::uint64_t offset, std::size_t min_bytes);
 
@@ -38,7 +38,6 @@ class UploadReplica {
     UploadReplica& replica_;
     const cluster::RelayedUpload upload_;
     catalog::Catalog& catalog_;
-    const bool enabled_;
     std::optional<io::BootTime> last_replacement_;
     std::vector<std::shared_ptr<cluster::Relay>> failed_relays_;  // Kept alive because their calls run in `scope_`.
     io::TaskScope scope_;

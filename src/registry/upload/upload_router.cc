@@ -72,6 +72,8 @@ constexpr int max_forwards = 3;
 constexpr io::Duration forward_timeout = std::chrono::seconds(5);
 // Applies while the owner accepts no bytes of the body.
 constexpr io::Duration forward_stall_timeout = std::chrono::seconds(10);
+// Applies instead once the owner waits longer for its relay peer (cluster::RelayOptions::large_stall_timeout).
+constexpr io::Duration large_forward_stall_timeout = std::chrono::seconds(25);
 // Applies after the last byte, while the owner syncs, replicates and commits.
 constexpr io::Duration forward_commit_timeout = std::chrono::minutes(2);
 
@@ -147,30 +149,38 @@ Result<UploadRequest> decode_upload_request(UploadVerb verb, const std::string& 
   return request;
 }
 
-io::Task<Result<io::PeerResponse>> call_owner(io::PeerNetwork& peers, io::NodeId owner, io::PeerRequest request,
-                                              io::ByteSource* body, BodyProgress* body_progress) {
+io::Task<Result<io::PeerResponse>> call_owner(const UploadRouter::Cluster& nodes, io::NodeId owner,
+                                              const UploadRequest& upload, io::ByteSource* body,
+                                              BodyProgress* body_progress) {
+  io::PeerRequest request = encode_upload_request(upload);
   if (body == nullptr) {
-    co_return co_await io::with_deadline(forward_timeout, peers.call(std::move(owner), std::move(request)));
+    co_return co_await io::with_deadline(forward_timeout, nodes.peers.call(std::move(owner), std::move(request)));
   }
   auto source = std::make_shared<BorrowedSource>(*body);
   request.body = source;
   // Waiting for a slow client counts as progress, because it is not the owner's fault.
-  io::ProgressCounter progress = [source, client_waits = std::uint64_t{0}]() mutable {
+  io::ProgressCounter progress = [&, client_waits = std::uint64_t{0}, committing = false]() mutable {
     if (source->reading()) ++client_waits;
-    return source->bytes_read() + client_waits;
+    // An empty body ends before the owner has accepted anything, so only its heartbeats show that it is at work.
+    committing = committing || (source->ended() && nodes.heartbeats.fresh(owner));
+    return source->bytes_read() + client_waits + (committing ? 1U : 0U);
   };
-  io::StallLimit timeout = [source] { return source->ended() ? forward_commit_timeout : forward_stall_timeout; };
+  io::StallLimit timeout = [source, start = upload.range ? upload.range->first : 0] {
+    if (source->ended()) return forward_commit_timeout;
+    const bool is_large = start + source->bytes_read() > cluster::RelayOptions().max_abandoned_bytes;
+    return is_large ? large_forward_stall_timeout : forward_stall_timeout;
+  };
   auto response = co_await io::with_stall_timeout(std::move(timeout), std::move(progress),
-                                                  peers.call(std::move(owner), std::move(request)));
+                                                  nodes.peers.call(owner, std::move(request)));
   co_await source->detach();
   *body_progress = {.consumed = source->bytes_read() > 0, .client_error = source->error()};
   co_return response;
 }
 
-io::Task<ForwardResult> forward_request(io::PeerNetwork& peers, io::NodeId owner, const UploadRequest& request,
-                                        io::ByteSource* body) {
+io::Task<ForwardResult> forward_request(const UploadRouter::Cluster& nodes, io::NodeId owner,
+                                        const UploadRequest& request, io::ByteSource* body) {
   BodyProgress progress;
-  const auto response = co_await call_owner(peers, owner, encode_upload_request(request), body, &progress);
+  const auto response = co_await call_owner(nodes, owner, request, body, &progress);
   const auto unavailable = [&owner](const std::string& message) {
     return to_client_error(make_error(ErrorCode::unavailable, Subject::upload, message), owner);
   };
@@ -325,7 +335,7 @@ io::Task<Result<UploadStatus>> UploadRouter::route_to_owner(UploadRequest reques
       search.set_hint(request.session, *owner);
     }
     ++forwards;
-    auto result = co_await forward_request(cluster_->peers, *owner, request, body == nullptr ? nullptr : &rewindable);
+    auto result = co_await forward_request(*cluster_, *owner, request, body == nullptr ? nullptr : &rewindable);
     if (result.reachable && !result.actual_owner) co_return std::move(result.response);
     search.set_hint(request.session, result.actual_owner.value_or(io::NodeId()));
     const bool stopping = result.unavailable && cluster_->heartbeats.leaving(*owner) && forwards < max_forwards;
@@ -345,7 +355,7 @@ io::Task<Result<UploadStatus>> UploadRouter::route_to_opener(UploadRequest reque
   // The view may not yet show a node that has just started.
   if (!is_live_member(cluster_->members, opened_by)) HANSA_CO_RETURN_IF_ERROR(co_await cluster_->catalog.barrier());
   if (is_live_member(cluster_->members, opened_by)) {
-    auto result = co_await forward_request(cluster_->peers, opened_by, request, body);
+    auto result = co_await forward_request(*cluster_, opened_by, request, body);
     if (result.reachable) co_return std::move(result.response);
     // A node that has announced its shutdown and no longer responds will not come back under this id.
     const bool stopped = cluster_->heartbeats.leaving(opened_by) && !cluster_->heartbeats.fresh(opened_by);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/io/late_cancellation.h"
 #include "base/mutant.h"
 #include "registry/hooks.h"
 #include "registry/upload/staging_space.h"
@@ -14,6 +15,14 @@ namespace {
 constexpr std::uint64_t growth_check_step = 8 * MiB;
 // A larger declared size counts as this one, so that the sum over all uploads cannot overflow.
 constexpr std::uint64_t declared_size_ceiling = std::uint64_t{64} * 1024 * GiB;
+
+// A smaller upload is cancelled with its request, because the client's next attempt repeats the work quickly.
+constexpr std::uint64_t min_unattended_upload = 16 * MiB;
+
+io::Task<Result<void>> outlasting_client(std::uint64_t size, io::Task<Result<void>> work) {
+  if (size < min_unattended_upload) return work;
+  return io::with_late_cancellation(io::max_unattended_work, std::move(work));
+}
 
 io::Task<void> finish_relay(std::shared_ptr<cluster::Relay> relay, oci::Digest digest, std::uint64_t size,
                             std::optional<catalog::ReplicaReceipt>* receipt) {
@@ -81,7 +90,7 @@ cluster::RelayedUpload UploadSession::relayed_upload(bool resumable) const {
 io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSource& body) {
   const bool has_range = options.range.has_value();
   if (state_ == State::first_body_interrupted) {
-    if (!has_range) HANSA_CO_RETURN_IF_ERROR(co_await restart(options.repository));
+    if (!has_range) HANSA_CO_RETURN_IF_ERROR(co_await restart(options.repository, algorithm()));
     state_ = State::receiving;
   } else if (state_ == State::later_body_interrupted) {
     state_ = has_range ? State::receiving : State::offset_unconfirmed;
@@ -93,6 +102,11 @@ io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSour
                            fmt::format("the next byte of this upload is {}, not {}", start, options.range->first));
     }
     confirm_offset();
+  }
+  // Otherwise the blob would be hashed a second time after its last byte.
+  if (const auto& digest = options.final_digest;
+      digest && digest->algorithm() != algorithm() && start == 0 && state_ == State::receiving) {
+    HANSA_CO_RETURN_IF_ERROR(co_await restart(options.repository, digest->algorithm()));
   }
   options.declared_size = std::min(options.declared_size, declared_size_ceiling);
   if (options.declared_size > 0 && state_ != State::offset_unconfirmed) {
@@ -150,11 +164,13 @@ io::Task<Result<void>> UploadSession::replicate_body(AppendOptions options, io::
   const bool is_short = options.final_digest && size() == 0 && options.declared_size > 0 &&
                         options.declared_size < cluster::min_relay_size && !replica_.healthy();
   if (!replica_.healthy()) replica_.release();
-  if (relayed() && !is_short && !replica_.healthy()) {
+  bool wants_relay = relayed() && !is_short;
+  if (wants_relay && !replica_.healthy()) {
     // If this node already has the blob, its peers usually have it too. The commit will ask them.
     const bool exists =
         options.final_digest && size() == 0 && (co_await deps_.relaying->blobs.stat(*options.final_digest));
-    if (!exists) replica_.begin(relayed_upload(options.resumable));
+    wants_relay = !exists;
+    if (wants_relay) replica_.begin(relayed_upload(options.resumable));
   }
   // The 202 for a chunk promises that two nodes have its bytes, however few they are. A short final body is cheaper to
   // replicate during the commit.
@@ -164,25 +180,27 @@ io::Task<Result<void>> UploadSession::replicate_body(AppendOptions options, io::
                               is_final ? cluster::min_relay_size : 1);
   // With a range, the size is checked below and must therefore be exact.
   StagedContent::Append staging{.final_digest = options.range ? std::nullopt : options.final_digest};
-  if (relayed() && !is_short)
-    staging.relay = [&relay](ConstBytes bytes, std::uint64_t size) { return relay.write(bytes, size); };
+  if (wants_relay) staging.relay = [&relay](ConstBytes bytes, std::uint64_t size) { return relay.write(bytes, size); };
   ChargedBody charged(*this, options, body);
   auto outcome = co_await staged_->append(charged, std::move(staging));
   // The peer needs the bytes after an error too, because the client may resume from them.
-  co_await relay.close();
-  if (relayed()) {
-    if (outcome && !is_final) co_await replica_.catch_up(relayed_upload(true), size());
-    if (replica_.superseded()) HANSA_CO_RETURN_IF_ERROR(co_await abandon());
-    if (context.cancelled()) {
-      co_return make_error(ErrorCode::cancelled, "this node is shutting down and did not replicate the upload");
-    }
-  }
+  HANSA_CO_RETURN_IF_ERROR(co_await outlasting_client(size(), await_replica(relay, outcome && !is_final)));
   if (const auto& range = options.range; outcome && range && size() != range->last + 1) {
     co_return make_error(ErrorCode::range, Subject::upload,
                          fmt::format("the chunk does not have the {} bytes that its Content-Range declares",
                                      range->last - range->first + 1));
   }
   co_return outcome;
+}
+
+io::Task<Result<void>> UploadSession::await_replica(UploadReplica::Stream& relay, bool catch_up) {
+  co_await relay.close();
+  if (!relayed()) co_return {};
+  if (catch_up) co_await replica_.catch_up(relayed_upload(true), size());
+  if (replica_.superseded()) co_return co_await abandon();
+  const io::TaskContext& context = co_await io::current_context();
+  if (!context.cancelled()) co_return {};
+  co_return make_error(ErrorCode::cancelled, "this node is shutting down and did not replicate the upload");
 }
 
 io::Task<Result<std::size_t>> UploadSession::read_within_quota(io::ByteSource& body, Bytes out) {
@@ -196,6 +214,11 @@ io::Task<Result<std::size_t>> UploadSession::read_within_quota(io::ByteSource& b
 }
 
 io::Task<Result<void>> UploadSession::commit(oci::RepositoryName repository, oci::Digest digest, AllowedBy allowed) {
+  return outlasting_client(size(), store_and_link(std::move(repository), std::move(digest), allowed));
+}
+
+io::Task<Result<void>> UploadSession::store_and_link(oci::RepositoryName repository, oci::Digest digest,
+                                                     AllowedBy allowed) {
   auto obtain = state_ == State::stored ? renew_stored() : store(std::move(digest));
   HANSA_CO_TRY(auto stored, co_await std::move(obtain));
   HANSA_CO_RETURN_IF_ERROR(co_await deps_.plane.link(std::move(repository), std::move(stored), {}, allowed));
@@ -232,8 +255,7 @@ io::Task<Result<StoredBlob>> UploadSession::renew_stored() {
   co_return renewed;
 }
 
-io::Task<Result<void>> UploadSession::restart(const oci::RepositoryName& repository) {
-  const oci::Algorithm algorithm = staged_->algorithm();
+io::Task<Result<void>> UploadSession::restart(const oci::RepositoryName& repository, oci::Algorithm algorithm) {
   close();
   co_await replica_.drop();
   const auto removed = co_await deps_.plane.discard_staged(id_);

@@ -1,6 +1,6 @@
 // UploadSession is one blob upload on the node that owns it. append() stages request bodies in the blob plane and,
 // on replicated disks, relays them to a peer. commit() turns the staged bytes into a blob and links it to the
-// repository.
+// repository. For a large upload, both finish the work after the last byte even if the client leaves (ADR 109).
 //
 // Thread safety: a request must acquire the session from UploadSessions, which grants it to one request at a time.
 #pragma once
@@ -141,13 +141,16 @@ class UploadSession {
   void open(std::shared_ptr<StagedContent> staged);
   void close();
   // Replaces the staged file by an empty one.
-  io::Task<Result<void>> restart(const oci::RepositoryName& repository);
+  io::Task<Result<void>> restart(const oci::RepositoryName& repository, oci::Algorithm algorithm);
   // Asks the UploadHook whether the upload may reach `size` bytes.
   io::Task<Result<void>> check_growth(const AppendOptions& options, std::uint64_t size);
   // Stages the body, and relays it to a peer if the plane does that.
   io::Task<Result<void>> replicate_body(AppendOptions options, io::ByteSource& body);
+  // Waits until the peer has the body that `relay` has passed on, and with `catch_up` also all earlier bytes.
+  io::Task<Result<void>> await_replica(UploadReplica::Stream& relay, bool catch_up);
   // Reads the next bytes of the body and charges them to the quotas.
   io::Task<Result<std::size_t>> read_within_quota(io::ByteSource& body, Bytes out);
+  io::Task<Result<void>> store_and_link(oci::RepositoryName repository, oci::Digest digest, AllowedBy allowed);
   // Verifies and syncs the staged file, here and on the peer in parallel.
   io::Task<Result<StoredBlob>> store(oci::Digest digest);
   // Prepares a blob that an earlier commit() stored for another attempt.

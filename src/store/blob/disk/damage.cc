@@ -2,6 +2,8 @@
 // and without the digest's lock.
 #include "store/blob/disk/store_impl.h"
 
+#include "base/io/late_cancellation.h"
+
 namespace hansa::blob::disk {
 namespace {
 
@@ -137,9 +139,11 @@ Result<void> Store::repair_sidecar_locked(const oci::Digest& digest, const Hashe
 
 // ---- errors found by readers ------------------------------------------------------------------------------------
 
-// Hashes the whole file. Concurrent callers share one pass.
+// Hashes the whole file. Concurrent callers share one pass, which continues if their clients leave.
 io::Task<Result<void>> Store::hash_shared(oci::Digest digest) {
-  return hashes_.run(digest, [this, digest] { return scrub_on(io::Pool::disk, digest); });
+  return hashes_.run(digest, [this, digest] {
+    return io::with_late_cancellation(io::max_unattended_work, scrub_on(io::Pool::disk, digest));
+  });
 }
 
 // Reads the range from the current file, because the reader's file may have been replaced since it was opened.

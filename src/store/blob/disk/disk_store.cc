@@ -357,7 +357,7 @@ void Store::mark_all_verified() {
 
 io::Task<Result<DurabilityReceipt>> Store::renew_receipt(oci::Digest digest) {
   if (!is_trusted(digest)) {
-    auto valid = co_await scrub_on(io::Pool::disk, digest);
+    auto valid = co_await hash_shared(digest);
     if (!valid && valid.error().code == ErrorCode::corrupt) co_return no_blob(digest);
     if (!valid) co_return valid.error();
   }
