@@ -6,6 +6,7 @@
 #include <archive_entry.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -17,15 +18,26 @@ constexpr std::size_t source_block_bytes = 256 * KiB;
 
 using Handle = std::unique_ptr<::archive, decltype(&::archive_read_free)>;
 
-// RFC 1952, section 2.3.1, and RFC 8878, sections 3.1.1 and 3.1.2.
-int compression_of(std::string_view start) {
-  if (start.starts_with("\x1f\x8b\x08")) return ARCHIVE_FILTER_GZIP;
-  const bool skippable_frame =
-      !start.empty() && (start[0] & 0xf0) == 0x50 && start.substr(1).starts_with("\x2a\x4d\x18");
-  return start.starts_with("\x28\xb5\x2f\xfd") || skippable_frame ? ARCHIVE_FILTER_ZSTD : ARCHIVE_FILTER_NONE;
+int filter_of(Compression compression) {
+  if (compression == Compression::none) return ARCHIVE_FILTER_NONE;
+  return compression == Compression::gzip ? ARCHIVE_FILTER_GZIP : ARCHIVE_FILTER_ZSTD;
+}
+
+std::string link_of(::archive_entry* header, const std::filesystem::path& path) {
+  if (const char* hard = ::archive_entry_hardlink(header)) return std::filesystem::path(hard).lexically_normal();
+  const char* const symbolic = ::archive_entry_symlink(header);
+  return symbolic != nullptr ? (path.parent_path() / symbolic).lexically_normal().string() : "";
 }
 
 }  // namespace
+
+// RFC 1952, section 2.3.1, and RFC 8878, sections 3.1.1 and 3.1.2.
+Compression compression_of(ConstBytes start) {
+  const std::string_view text = as_text(start);
+  if (text.starts_with("\x1f\x8b\x08")) return Compression::gzip;
+  const bool skippable_frame = !text.empty() && (text[0] & 0xf0) == 0x50 && text.substr(1).starts_with("\x2a\x4d\x18");
+  return text.starts_with("\x28\xb5\x2f\xfd") || skippable_frame ? Compression::zstd : Compression::none;
+}
 
 // The bytes pass from `source` through `decompressor` to `parser`. With two handles, they can be counted in between.
 struct Reader::State {
@@ -74,9 +86,9 @@ struct Reader::State {
     return self.decompressed <= self.limits.bytes ? static_cast<la_ssize_t>(count) : self.fail(self.too_many_bytes());
   }
 
-  Result<void> open() {
+  Result<void> open_decompressor() {
     HANSA_TRY(peeked, source(block));
-    const int compression = compression_of(as_text(ConstBytes(block).first(peeked)));
+    const int compression = filter_of(compression_of(ConstBytes(block).first(peeked)));
     ::archive* const raw = decompressor.get();
     ::archive_entry* whole = nullptr;
     if (::archive_read_support_format_raw(raw) != ARCHIVE_OK ||
@@ -85,6 +97,11 @@ struct Reader::State {
         ::archive_read_next_header(raw, &whole) != ARCHIVE_OK) {
       return error_of(decompressor);
     }
+    return {};
+  }
+
+  Result<void> open() {
+    HANSA_RETURN_IF_ERROR(open_decompressor());
     parser.reset(::archive_read_new());
     ::archive_read_support_format_tar(parser.get());
     if (::archive_read_open(parser.get(), this, nullptr, read_decompressed, nullptr) != ARCHIVE_OK) {
@@ -125,6 +142,8 @@ Result<std::optional<Entry>> Reader::next() {
       .size = static_cast<std::uint64_t>(std::max<la_int64_t>(::archive_entry_size(header), 0)),
       .is_regular_file = ::archive_entry_filetype(header) == AE_IFREG && ::archive_entry_hardlink(header) == nullptr};
   if (entry.path.starts_with("./")) entry.path.erase(0, 2);
+  entry.is_sparse = ::archive_entry_sparse_count(header) > 0;
+  entry.link = link_of(header, entry.path);
   state.left_in_entry = entry.size;
   return std::optional(std::move(entry));
 }
@@ -141,6 +160,21 @@ Result<std::size_t> Reader::read(Bytes out) {
   state.left_in_entry -= out.size();
   state.returned += out.size();
   return out.size();
+}
+
+std::uint64_t Reader::position() const {
+  return static_cast<std::uint64_t>(::archive_filter_bytes(state_->parser.get(), 0));
+}
+
+Result<void> Reader::decompress(const std::function<void(ConstBytes)>& consume) {
+  HANSA_RETURN_IF_ERROR(state_->open_decompressor());
+  while (true) {
+    const void* data = nullptr;
+    const la_ssize_t count = State::read_decompressed(nullptr, state_.get(), &data);
+    if (count < 0) return state_->error_of(state_->decompressor);
+    if (count == 0) return {};
+    consume({static_cast<const std::byte*>(data), static_cast<std::size_t>(count)});
+  }
 }
 
 }  // namespace hansa::tar

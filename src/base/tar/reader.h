@@ -30,11 +30,19 @@ struct Entry {
   std::string path;  // Without a leading "./". It may lead anywhere, so check it before using it as a path.
   std::uint64_t size = 0;
   bool is_regular_file = false;
+  bool is_sparse = false;  // The archive omits runs of zeros, so only read() yields the content.
+  // The target of a hard or symbolic link, relative to the root of the archive. It may lead anywhere too.
+  std::string link = {};
 };
 
 // Fills the buffer with the next bytes of the archive, and returns their number. It is full except at the end.
 using Source = std::function<Result<std::size_t>(Bytes)>;
 Source source_of(ConstBytes archive);  // `archive` must outlive the result.
+
+enum class Compression : std::uint8_t { none, gzip, zstd };
+inline constexpr std::size_t compression_magic_bytes = 4;
+// Recognises the compression by the first `compression_magic_bytes` of a file.
+Compression compression_of(ConstBytes start);
 
 // The methods fail with ErrorCode::invalid for a malformed or incomplete archive, with ErrorCode::too_large beyond a
 // limit, and with the errors of the source. The reader must then be discarded.
@@ -47,6 +55,11 @@ class Reader {
   Result<std::optional<Entry>> next();
   // Reads from the current entry. Returns 0 at its end.
   Result<std::size_t> read(Bytes out);
+  // Returns the offset in the decompressed archive. After next(), the content of the entry begins there. At the end,
+  // it is behind the blocks of zeros that close a complete archive. REQUIRES: next() has succeeded.
+  std::uint64_t position() const;
+  // Passes the whole decompressed archive to `consume` without parsing it. Call it instead of the other methods.
+  Result<void> decompress(const std::function<void(ConstBytes)>& consume);
 
  private:
   struct State;
