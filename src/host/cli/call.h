@@ -52,6 +52,8 @@ class Call {
   // "docker.io/library/alpine" is also a valid repository.
   Result<void> check_no_host(const std::string& name) const;
 
+  // Returns the name of the selected registry, or an empty string for a node on this machine.
+  Result<std::string> selected_registry() const;
   // Returns the client of the registry that CONFIG, --root or --registry selects. Without them, it is the default
   // registry (host/cli/target.h), or else the server on the default data directory. It lives as long as this call.
   Result<Client*> client();
@@ -77,8 +79,6 @@ class Call {
 
  private:
   Json json_value(const Option& option) const;
-  // Returns the name of the selected registry, or an empty string for a node on this machine.
-  Result<std::string> selected_registry() const;
 
   const Command& command_;
   Values values_;

@@ -122,6 +122,20 @@ bool token_may_help(const std::optional<upstream::remote::Challenge>& challenge)
          !challenge->realm.ends_with(api::token_path);
 }
 
+io::HttpExchange exchange_of(const Request& request, const std::string& url) {
+  io::HttpExchange exchange;
+  exchange.method = request.method;
+  exchange.url = url;
+  exchange.headers = {{"User-Agent", "hansa"}};
+  exchange.connect_timeout = request.idle_timeout.value_or(registry_connect_timeout);
+  exchange.idle_timeout = request.idle_timeout.value_or(max_server_silence);
+  if (request.raw_body || !request.body.is_null()) {
+    exchange.headers.emplace_back("Content-Type", request.raw_body ? "application/octet-stream" : "application/json");
+    cloud::set_body(exchange, io::share_bytes(request.raw_body.value_or(format_json(request.body))));
+  }
+  return exchange;
+}
+
 }  // namespace
 
 bool is_not_running(const Error& error) {
@@ -138,7 +152,7 @@ struct Client::Transport {
     if (directory_descriptor >= 0) ::close(directory_descriptor);
   }
 
-  io::Task<Result<io::HttpAnswer>> send_once(const Request& request) const;
+  io::Task<Result<io::HttpAnswer>> send_once(io::HttpExchange exchange) const;
   template <class T>
   T wait(io::Task<T> task) const {
     return server::wait_for_result(loops.executor(0), std::move(task));
@@ -152,20 +166,16 @@ struct Client::Transport {
   std::string authorization;
 };
 
-io::Task<Result<io::HttpAnswer>> Client::Transport::send_once(const Request& request) const {
-  HANSA_CO_TRY(const std::string target, target_of(request));
-  io::HttpExchange exchange;
-  exchange.method = request.method;
-  exchange.url = (remote ? remote->endpoint.url() : "http://localhost") + target;
-  exchange.headers = {{"User-Agent", "hansa"}};
-  if (!authorization.empty()) exchange.headers.emplace_back("Authorization", authorization);
-  exchange.connect_timeout = request.idle_timeout.value_or(registry_connect_timeout);
-  exchange.idle_timeout = request.idle_timeout.value_or(max_server_silence);
-  if (remote) exchange.tls = remote->tls;
-  if (request.raw_body || !request.body.is_null()) {
-    exchange.headers.emplace_back("Content-Type", request.raw_body ? "application/octet-stream" : "application/json");
-    cloud::set_body(exchange, io::share_bytes(request.raw_body.value_or(format_json(request.body))));
+io::Task<Result<io::HttpAnswer>> Client::Transport::send_once(io::HttpExchange exchange) const {
+  if (remote) {
+    HANSA_CO_TRY(const cloud::Url own, cloud::parse_url(remote->endpoint.url()));
+    HANSA_CO_TRY(const cloud::Url asked, cloud::parse_url(exchange.url));
+    if (asked.origin != own.origin) {
+      co_return make_error(ErrorCode::invalid, "the registry refers to " + asked.origin + "; name that in --registry");
+    }
+    exchange.tls = remote->tls;
   }
+  if (!authorization.empty()) exchange.headers.emplace_back("Authorization", authorization);
   auto answer = co_await http->send(std::move(exchange));
   if (answer) co_return answer;
   if (remote) co_return explain_network_failure(std::move(answer).error(), *remote);
@@ -203,17 +213,31 @@ std::string Client::registry() const {
   return transport_->remote ? registry_name(transport_->remote->endpoint) : std::string();
 }
 
-io::Task<Result<std::shared_ptr<io::ByteSource>>> Client::open(Request request) {
+io::Executor& Client::executor() const {
+  return transport_->loops.executor(0);
+}
+
+std::string Client::url() const {
+  return transport_->remote ? transport_->remote->endpoint.url() : "http://localhost";
+}
+
+io::Task<Result<io::HttpAnswer>> Client::exchange(std::function<io::HttpExchange()> make) {
   Transport& transport = *transport_;
-  HANSA_CO_TRY(io::HttpAnswer answer, co_await transport.send_once(request));
+  HANSA_CO_TRY(io::HttpAnswer answer, co_await transport.send_once(make()));
   const auto challenge = upstream::remote::parse_challenge(answer.headers);
   if (answer.status == 401 && !transport.authorization.empty() && token_may_help(challenge)) {
     HANSA_CO_TRY(const std::string token, co_await fetch_token(*transport.http, *transport.remote, *challenge));
     transport.authorization = "Bearer " + token;
-    HANSA_CO_TRY(answer, co_await transport.send_once(request));
+    HANSA_CO_TRY(answer, co_await transport.send_once(make()));
   }
-  if (cloud::is_success(answer.status)) co_return std::move(answer.body);
   if (answer.status == 401 && transport.remote) co_return login_refused(*transport.remote);
+  co_return answer;
+}
+
+io::Task<Result<std::shared_ptr<io::ByteSource>>> Client::open(Request request) {
+  HANSA_CO_TRY(const std::string target, target_of(request));
+  HANSA_CO_TRY(io::HttpAnswer answer, co_await exchange([&] { return exchange_of(request, url() + target); }));
+  if (cloud::is_success(answer.status)) co_return std::move(answer.body);
   const auto text = co_await io::read_to_end(answer.body, cloud::max_response_bytes);
   if (!text && text.error().code == ErrorCode::cancelled) co_return text.error();
   const Json body = parse_json(text.value_or(""));
@@ -221,7 +245,7 @@ io::Task<Result<std::shared_ptr<io::ByteSource>>> Client::open(Request request) 
   if (errors.is_array() && !errors.empty()) co_return refusal_of(answer.status, errors[0]);
   Error error = refusal_of(answer.status, Json());
   // A port with TLS answers plain HTTP in this way.
-  if (answer.status == 400 && transport.remote && transport.remote->endpoint.url().starts_with("http://")) {
+  if (answer.status == 400 && transport_->remote && url().starts_with("http://")) {
     error.message += "\nThe registry may require HTTPS; write its name without http://";
   }
   co_return error;

@@ -6,7 +6,7 @@
 // A refusal becomes an error with the server's description and details, and a code that follows from the status: 401 is
 // unauthenticated, 403 denied, 404 not_found, 409 wrong_state, a transient status unavailable, and any other invalid.
 //
-// Thread safety: call open() on the first event loop. Call the other methods, which block, on the main thread.
+// Thread safety: call open() and exchange() on executor(). Call the other methods, which block, on the main thread.
 #pragma once
 
 #include <functional>
@@ -60,7 +60,12 @@ class Client {
   // Returns the body of a successful response. Several may be open at once, and dropping one closes its connection. A
   // body that is cut short fails with ErrorCode::disconnected.
   io::Task<Result<std::shared_ptr<io::ByteSource>>> open(Request request);
+  // Sends the request that `make` returns with the login and the TLS settings, and returns the response whatever its
+  // status, except that 401 is an error. Calls `make` again if a token has expired. Refuses a URL of another server.
+  io::Task<Result<io::HttpAnswer>> exchange(std::function<io::HttpExchange()> make);
 
+  io::Executor& executor() const;
+  std::string url() const;  // Returns what precedes "/v2/" in the URL of a request.
   // Returns the registry as --registry accepts it, or an empty string for a socket.
   std::string registry() const;
 
