@@ -29,9 +29,9 @@ bool is_signature_type(std::string_view artifact_type);
 // The artifact type of BuildKit's attestations. Each describes one build of its subject, which is a platform.
 inline constexpr std::string_view build_attestation_type = "application/vnd.docker.attestation.manifest.v1+json";
 
-// Decides whether a referrer is a part of its subject (ADR 105). `has_index` is true if an index states which builds
-// belong to the image: one has listed the referrer with its subject, or the caller takes the subject as a platform of
-// an index. No other type depends on an index, or a writer could remove a signature by listing it in one.
+// Decides whether a referrer is a part of its subject (ADR 105). `has_index` is true if only indexes say which builds
+// belong to the image: one has listed the referrer with its subject, or the caller copies or protects a release. No
+// other type depends on an index, or a writer could remove a signature by listing it in one.
 constexpr bool belongs_to_subject(std::string_view artifact_type, bool has_index) {
   return artifact_type != build_attestation_type || !has_index;
 }

@@ -45,10 +45,8 @@ Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::Reposito
 Result<std::optional<oci::Digest>> subject_in_copies(Snapshot& view, const oci::RepositoryName& name,
                                                      const oci::Digest& referrer) {
   HANSA_TRY(const auto stored, view.manifest_record(name, referrer));
-  const auto subject = stored ? stored->record.owning_subject() : std::nullopt;
-  if (!subject) return subject;
-  HANSA_TRY(const bool is_platform, view.is_child(name, *subject));
-  return oci::belongs_to_subject(stored->record.artifact_type, is_platform) ? subject : std::nullopt;
+  const bool belongs = stored && oci::belongs_to_subject(stored->record.artifact_type, /*has_index=*/true);
+  return belongs ? stored->record.subject : std::nullopt;
 }
 
 Result<std::optional<oci::Tag>> find_tag_above(Snapshot& view, const oci::RepositoryName& name,
@@ -61,11 +59,13 @@ Result<std::optional<oci::Tag>> find_tag_above(Snapshot& view, const oci::Reposi
     if (const auto found = std::ranges::find_if(tags, wanted); found != tags.end()) return std::optional(*found);
     complete = complete && tags.size() < max_examined_tags;
     HANSA_TRY(auto owners, Reachability(view).indexes_of(name, reached[i], max_examined_owners));
-    if (tags.size() < max_examined_tags) {
-      HANSA_TRY(const auto subjects, subjects_of(view, name, reached[i]));
-      owners.insert(owners.end(), subjects.begin(), subjects.end());
+    HANSA_TRY(const auto subject, subject_in_copies(view, name, reached[i]));
+    if (subject) owners.push_back(*subject);
+    for (const oci::Tag& tag : tags) {
+      if (const auto named = oci::subject_of(tag.text(), reached[i])) owners.push_back(*named);
     }
     for (const oci::Digest& owner : owners) {
+      if (reached.size() > max_examined_owners) break;
       if (std::ranges::count(reached, owner) == 0) reached.push_back(owner);
     }
   }

@@ -33,13 +33,14 @@ Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::
 Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::RepositoryName& name,
                                              const oci::Digest& digest);
 
-// Returns the subject with which a copy takes the referrer, or nullopt. A platform of an index takes no attestation of
-// BuildKit along, not even one whose own index is still to come or was refused.
+// Returns the subject with which a copy takes the referrer, or nullopt. An attestation of BuildKit is copied only as the
+// child of an index, because any other one may describe a build that is unfinished or was aborted.
 Result<std::optional<oci::Digest>> subject_in_copies(Snapshot& view, const oci::RepositoryName& name,
                                                      const oci::Digest& referrer);
 
 // Returns a tag that `wanted` accepts, of the manifest or of one that it is a part of. Returns nullopt if there is
-// none. Fails with ErrorCode::too_many if a limit above ends the search before it finds one.
+// none. Fails with ErrorCode::too_many if a limit above ends the search before it finds one. As in a copy, an
+// attestation of BuildKit is a part only of its indexes.
 Result<std::optional<oci::Tag>> find_tag_above(Snapshot& view, const oci::RepositoryName& name,
                                                const oci::Digest& digest,
                                                const std::function<bool(const oci::Tag&)>& wanted);
