@@ -2,6 +2,7 @@
 //
 // The protocol does not say which requests form one push. A push therefore counts as *running* in a repository until no
 // byte or blob has arrived there for a grace period. The record pushing/<name> has the revision of the last arrival.
+// catalog/query/push_parts.h says which records such a push may need.
 #pragma once
 
 #include <cstddef>
@@ -12,15 +13,7 @@
 
 namespace hansa::catalog {
 
-// A part is spared for at most this many grace periods, so that a busy repository does not keep its garbage for ever.
-inline constexpr int max_push_graces = 24;
 inline constexpr std::size_t max_arrivals_per_commit = 50;
-
-// Returns true if a push is running and may need `item`, which `rules` would otherwise let a sweep remove. That is
-// - a link or manifest that has not lost a tag, a parent or its subject since it was last pushed or confirmed, or
-// - the tombstone of a collected manifest, whose blobs the push may have confirmed while a tag still kept them (H14).
-Result<bool> running_push_may_need(Snapshot& view, const oci::RepositoryName& name, const SweepItem& item,
-                                   const SweepRules& rules);
 
 // Collects the arrivals at this node, so that no request waits for their commit.
 //

@@ -33,6 +33,15 @@ std::optional<Error> outage_after(const CommitShare& share, io::Duration took, i
   return make_error(ErrorCode::unavailable, "the metadata store does not confirm changes; try again later");
 }
 
+// Returns the plan that commits only the preparation of `whole`. It shares no commit, because its operation goes on.
+Plan preparing_plan(Plan whole) {
+  return {.commit = whole.preparation,
+          .supply = std::nullopt,
+          .repeatable = true,
+          .skips_amendment = whole.skips_amendment,
+          .preparation = std::move(whole.preparation)};
+}
+
 }  // namespace
 
 Error unconfirmed_commit() {
@@ -49,10 +58,15 @@ io::Task<Result<Submitted>> Submission::run() {
     }
     HANSA_CO_TRY(Attempt attempt, co_await plan());
     if (attempt.plan && attempt.plan->commit) {
+      const bool only_prepares = attempt.plan->preparation.has_value();
       HANSA_CO_TRY(auto share, co_await queue_or_commit(std::move(attempt)));
       if (!share) continue;
-      if (!ended_as(*share, meta::CommitStatus::conflict)) co_return co_await acknowledge(*std::move(share));
-      HANSA_CO_RETURN_IF_ERROR(co_await catch_up(share->planned_at));
+      if (ended_as(*share, meta::CommitStatus::conflict)) {
+        HANSA_CO_RETURN_IF_ERROR(co_await catch_up(share->planned_at));
+        continue;
+      }
+      auto submitted = co_await acknowledge(*std::move(share));
+      if (!submitted || !only_prepares) co_return submitted;
       continue;
     }
     place_.leave();
@@ -97,6 +111,7 @@ io::Task<Result<Submission::Attempt>> Submission::plan() {
 Result<Plan> Submission::plan_one(const Planner& planner, const Planning& planning, CommitShare& share) const {
   share.planned_at = planning.view.revision();
   HANSA_TRY(Plan planned, planner(planning));
+  if (planned.commit && planned.preparation) planned = preparing_plan(std::move(planned));
   if (const Amendment amend = catalog_.amendment_; amend != nullptr && planned.commit && !planned.skips_amendment)
     HANSA_RETURN_IF_ERROR(amend(planning, planned));
   if (history_ == nullptr) return planned;

@@ -156,13 +156,17 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
   }
   if (found.renewable && renews) {
     // The client may reference the manifest in its next push, so it must not be collected until then (H6).
-    catalog::Planner plan = [repository, digest = found.state->digest](const catalog::Planning& planning) {
-      return plan_renew_manifest(planning, repository, digest);
+    bool needs_renewal = true;
+    catalog::Planner plan = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      HANSA_TRY(const catalog::Plan renewal, plan_renew_manifest(planning, repository, found.state->digest));
+      needs_renewal = renewal.commit.has_value();
+      return plan_confirm_manifest(planning, repository, found.state->digest);
     };
     auto renewed = co_await deps_.catalog.submit(std::move(plan), catalog::Weight::light, repository.text());
     if (!renewed && renewed.error().code == ErrorCode::not_found) co_return no_manifest(repository, reference);
-    // The client may only be pulling, which must work while the store is full. A later push checks its references.
-    if (!renewed && renewed.error().code != ErrorCode::out_of_space) co_return renewed.error();
+    // The client may only be pulling, which must work while the store is full, or if only the confirmation fails. A
+    // later push checks its references.
+    if (!renewed && needs_renewal && renewed.error().code != ErrorCode::out_of_space) co_return renewed.error();
   } else if (!tagged && deps_.recent_pulls != nullptr) {
     // A client that has the image in its cache sends only a HEAD request.
     deps_.recent_pulls->note(repository, found.state->digest);

@@ -29,7 +29,7 @@
 namespace hansa::catalog {
 
 inline constexpr std::size_t max_tags_per_commit = 100;
-// One push of an index marks this many attestations as listed, and stops earlier once the commit has these bytes.
+// One commit marks at most this many attestations, of about these bytes, as listed. More take further commits.
 inline constexpr std::size_t max_marked_attestations = 32;
 inline constexpr std::size_t max_marking_bytes = 96 * 1024;
 inline constexpr std::size_t max_sweep_records = 50;
@@ -67,6 +67,9 @@ struct Plan {
   // For Catalog::set_amendment(), through which paired sites see every plan.
   bool skips_amendment = false;  // It is a standby's copy or a part of a restore, which no role of the site refuses.
   std::string purges = {};       // The repository whose history it purges, or empty.
+  // Writes that must precede `commit` and do not fit in it. Catalog::submit() commits them and then plans again, so
+  // they must be harmless without `commit`.
+  std::optional<meta::Commit> preparation = std::nullopt;
 };
 
 // ---- pushes -----------------------------------------------------------------------------------------------------
@@ -112,6 +115,10 @@ Result<Plan> plan_mount(const Planning& planning, const Mount& mount);
 // manifest is absent.
 Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest);
 Result<Plan> plan_renew_manifest(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest);
+// Like plan_renew_manifest(), but also sets ManifestRecord::confirmed if a coming index may list the manifest. While a
+// tag keeps the manifest, that takes one commit per grace period.
+Result<Plan> plan_confirm_manifest(const Planning& planning, const oci::RepositoryName& name,
+                                   const oci::Digest& digest);
 // Returns false if plan_renew_blob() has nothing to do for `blob`, even if `view` lacks up to `missed_ticks` ticks and
 // the changes between them. A tag that the view shows may have gone meanwhile, but then the blob is at most that old.
 Result<bool> may_need_renewal(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,

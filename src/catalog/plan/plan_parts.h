@@ -1,6 +1,8 @@
 // Helpers shared by the planners: a commit builder, and checks of the tick, the receipts and the conflict keys.
 #pragma once
 
+#include <algorithm>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -41,6 +43,14 @@ class Draft {
   Draft& remove(std::string key) {
     bytes_ += key.size();
     commit_.deletes.push_back(std::move(key));
+    return *this;
+  }
+  // Adds the compares and writes of `other`, which must have the same operation.
+  Draft& add(Draft other) {
+    std::ranges::move(other.commit_.compares, std::back_inserter(commit_.compares));
+    std::ranges::move(other.commit_.puts, std::back_inserter(commit_.puts));
+    std::ranges::move(other.commit_.deletes, std::back_inserter(commit_.deletes));
+    bytes_ += other.bytes_;
     return *this;
   }
   std::size_t bytes() const { return bytes_; }

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <ranges>
 #include <set>
 
 #include <fmt/core.h>
@@ -71,6 +70,30 @@ Error no_blob(const oci::RepositoryName& name, const oci::Digest& digest) {
 Error no_manifest(const oci::RepositoryName& name, const oci::Digest& digest) {
   return make_error(ErrorCode::not_found, Subject::manifest,
                     "manifest " + digest.text() + " is not in repository " + name.text());
+}
+
+// Resets the age of the manifest, which is no new push for retention.
+Result<Plan> plan_rewrite_manifest(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
+                                   Stored<ManifestRecord> manifest) {
+  Draft draft(planning.operation);
+  HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
+  HANSA_TRY(const bool retained, planning.view.is_manifest_retained(name, digest));
+  if (manifest.record.alone && !retained) {
+    HANSA_TRY(const bool deleted, planning.view.subject_deleted_since(name, manifest));
+    manifest.record.alone = !deleted;  // The subject's tombstone will be gone by the time this manifest is old again.
+  }
+  manifest.record.pushed_mod = manifest.record.pushed_at(manifest.mod);
+  draft.replace(keys::manifest(name, digest), manifest.mod, manifest.record);
+  return repeatable(std::move(draft).plan());
+}
+
+// Returns true if a pusher who asks for the manifest may be about to list it. Clients ask for a top-level index in order
+// to pull or sign it, and a referrer stays with its subject anyway.
+Result<bool> may_become_child(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
+                              const ManifestRecord& record) {
+  if (!record.upstream.empty() || record.is_build_cache || record.owning_subject()) return false;
+  if (record.kind != oci::ManifestKind::index) return true;
+  return view.is_child(name, digest);
 }
 
 }  // namespace
@@ -148,16 +171,19 @@ Result<Plan> plan_renew_manifest(const Planning& planning, const oci::Repository
   // collection may run on another node (H6).
   HANSA_TRY(const std::uint64_t age, planning.view.age(manifest->mod));
   if (age < renew_age) return Plan{};
-  Draft draft(planning.operation);
-  HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
-  HANSA_TRY(const bool retained, planning.view.is_manifest_retained(name, digest));
-  if (manifest->record.alone && !retained) {
-    HANSA_TRY(const bool deleted, planning.view.subject_deleted_since(name, *manifest));
-    manifest->record.alone = !deleted;  // The subject's tombstone will be gone by the time this manifest is old again.
-  }
-  manifest->record.pushed_mod = manifest->record.pushed_at(manifest->mod);
-  draft.replace(keys::manifest(name, digest), manifest->mod, manifest->record);
-  return repeatable(std::move(draft).plan());
+  return plan_rewrite_manifest(planning, name, digest, *std::move(manifest));
+}
+
+Result<Plan> plan_confirm_manifest(const Planning& planning, const oci::RepositoryName& name,
+                                   const oci::Digest& digest) {
+  HANSA_TRY(auto manifest, planning.view.manifest_record(name, digest));
+  if (!manifest) return no_manifest(name, digest);
+  HANSA_TRY(const bool may_be_child, may_become_child(planning.view, name, digest, manifest->record));
+  HANSA_TRY(const std::uint64_t age, planning.view.age(manifest->mod));
+  if (!may_be_child || (manifest->record.confirmed && age < ticks_per_grace))
+    return plan_renew_manifest(planning, name, digest);
+  manifest->record.confirmed = true;
+  return plan_rewrite_manifest(planning, name, digest, *std::move(manifest));
 }
 
 namespace {
@@ -246,33 +272,42 @@ Result<void> draft_needed_links(const Planning& planning, const ManifestPut& put
 }
 
 // Marks the attestations that the index lists together with their subjects, which an index of the referrers tag schema
-// never does. An attestation that does not fit in the commit stays with its subject until the index is pushed again.
-Result<void> draft_listed_attestations(const Planning& planning, const ManifestPut& put, Draft& draft) {
+// never does. If they do not all fit in `draft`, returns a Plan::preparation that marks some of them.
+Result<std::optional<meta::Commit>> draft_listed_attestations(const Planning& planning, const ManifestPut& put,
+                                                              Draft& draft) {
   std::set<oci::Digest> children;
   for (const oci::Descriptor& child : put.manifest->children) children.insert(child.digest);
-  std::size_t space =
-      std::min(max_marked_attestations, max_tags_per_commit - std::min(max_tags_per_commit, draft.writes()));
-  std::vector<oci::Digest> absent;
+  Draft marks(planning.operation);
+  std::vector<std::string> absent;
   for (const oci::Digest& child : children) {
-    if (space == 0) break;
     auto found = planning.view.manifest_record(put.repository, child);
     if (!found) continue;  // A record that cannot be read does not prevent the push.
     if (!*found) {
-      absent.push_back(child);
+      absent.push_back(keys::manifest(put.repository, child));
       continue;
     }
     ManifestRecord& record = (*found)->record;
     if (!record.owning_subject() || !children.contains(*record.subject)) continue;
     record.listed = true;
-    if (record.owning_subject() || draft.bytes() + encode(record).size() > max_marking_bytes) continue;
+    if (record.owning_subject()) continue;
     record.pushed_mod = record.pushed_at((*found)->mod);
-    draft.replace(keys::manifest(put.repository, child), (*found)->mod, record);
-    --space;
+    marks.replace(keys::manifest(put.repository, child), (*found)->mod, record);
+    if (marks.writes() == max_marked_attestations || draft.bytes() + marks.bytes() > max_marking_bytes)
+      return std::move(marks).plan().commit;
   }
-  // A stale view may be missing an attestation that another node has just accepted (H9).
-  for (const oci::Digest& child : absent | std::views::take(space))
-    draft.same(keys::manifest(put.repository, child), 0);
-  return {};
+  if (marks.writes() > 0 && draft.writes() + marks.writes() > max_tags_per_commit)
+    return std::move(marks).plan().commit;
+  draft.add(std::move(marks));
+
+  // A stale view may be missing an attestation that another node has just accepted (H9). The push guard covers any
+  // number of those, but makes the index conflict with every other push.
+  if (draft.writes() + absent.size() <= max_tags_per_commit) {
+    for (std::string& key : absent) draft.same(std::move(key), 0);
+  } else if (!absent.empty()) {
+    HANSA_TRY(const Revision mod, planning.view.mod_of(keys::push_guard(put.repository)));
+    draft.same(keys::push_guard(put.repository), mod);
+  }
+  return std::optional<meta::Commit>();
 }
 
 Result<bool> is_mirrored_subject(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
@@ -300,6 +335,7 @@ ManifestRecord record_for_push(const Planning& planning, const ManifestPut& put)
   }
   const ManifestRecord* const earlier = stored ? &stored->record : deleted ? &deleted->record.manifest : nullptr;
   record.listed = earlier != nullptr && earlier->listed;
+  record.confirmed = stored && stored->record.confirmed;
   record.first_credential = earlier != nullptr ? earlier->first_credential : put.credential;
   if (!record.first_credential.empty()) {
     record.first_pushed_ms = earlier != nullptr ? earlier->first_pushed_ms : wall_ms(planning);
@@ -421,13 +457,17 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
   record.upstream = put.upstream;
+  if (mod != 0 && tags.empty() && !put.from_history && !record.confirmed) {  // Some clients send no HEAD.
+    HANSA_TRY(record.confirmed, may_become_child(planning.view, put.repository, put.digest, record));
+  }
   if (put.from_history && !record.owning_subject()) HANSA_RETURN_IF_ERROR(keep_former_push(planning.view, put, record));
   draft.replace(key, mod, record);
   for (const oci::Tag& tag : tags) HANSA_RETURN_IF_ERROR(draft_tag(planning, put, record.media_type, tag, draft));
-  HANSA_RETURN_IF_ERROR(draft_listed_attestations(planning, put, draft));
+  HANSA_TRY(auto preparation, draft_listed_attestations(planning, put, draft));
 
   Plan plan = std::move(draft).plan(put.from_history ? cause::restore : cause::push);
   plan.author.user = put.user;
+  plan.preparation = std::move(preparation);
   if (record.details_in_body) plan.supply = Plan::Supply{put.repository, put.digest, put.manifest};
   return plan;
 }

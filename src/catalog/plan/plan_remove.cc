@@ -4,6 +4,7 @@
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/covered_links.h"
 #include "catalog/query/history.h"
+#include "catalog/query/push_parts.h"
 
 namespace hansa::catalog {
 
@@ -22,6 +23,7 @@ Result<void> draft_tombstone(const Planning& planning, const oci::RepositoryName
   const std::string tombstone_key = keys::tombstone(name, digest);
   HANSA_TRY(const Revision tombstone_mod, planning.view.mod_of(tombstone_key));
   ManifestTombstone tombstone;
+  HANSA_TRY(tombstone.was_possible_part, is_possible_part(planning.view, name, digest, manifest));
   tombstone.manifest = std::move(manifest.record);
   // A referrer is not ranked, and its return must count as later than the deletion of its subject.
   if (!tombstone.manifest.owning_subject()) tombstone.manifest.pushed_mod = tombstone.manifest.pushed_at(manifest.mod);
@@ -170,6 +172,29 @@ Result<void> draft_sweep(const Planning& planning, const oci::RepositoryName& na
   return {};
 }
 
+// Without its tombstone, a lost part of a running push looks like the child that a sparse index never had. The record
+// of the push therefore says that the sweep has removed such a tombstone early.
+Result<void> draft_lost_parts(const Planning& planning, const oci::RepositoryName& name,
+                              const std::vector<const SweepItem*>& swept, const SweepRules& rules, Draft& draft) {
+  HANSA_TRY(auto push, find_stored<RunningPushRecord>(planning.view, keys::running_push(name)));
+  if (!push) return {};
+  const std::int64_t needed_ms = max_push_graces * rules.age.measured_ms;
+  for (const SweepItem* item : swept) {
+    if (item->kind != SweepKind::tombstone) continue;
+    const auto gone = planning.view.tombstone(name, item->digest).value_or(std::nullopt);
+    if (!gone || !gone->record.was_possible_part) continue;
+    if (gone->record.manifest.is_build_cache || gone->record.manifest.owning_subject()) continue;
+    HANSA_TRY(const std::int64_t age_ms, planning.view.measured_age(gone->record.deleted_at(gone->mod)));
+    HANSA_TRY(const bool kept, History(planning.view).keeps_tombstone(name, item->digest));
+    if (kept || age_ms >= needed_ms) continue;
+    push->record.lost_part = planning.view.revision();
+    push->record.lost_part_needed_ms = needed_ms;
+    draft.replace(keys::running_push(name), push->mod, push->record);
+    break;
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<Plan> plan_sweep(const Planning& planning, const oci::RepositoryName& name, const std::vector<SweepItem>& items,
@@ -203,6 +228,7 @@ Result<Plan> plan_sweep(const Planning& planning, const oci::RepositoryName& nam
     taken.push_back(&item);
   }
   if (draft.writes() == guard_writes) return Plan{};
+  HANSA_RETURN_IF_ERROR(draft_lost_parts(planning, name, taken, rules, draft));
   return std::move(draft).plan(cause::retention);
 }
 

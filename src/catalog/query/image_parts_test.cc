@@ -50,27 +50,29 @@ TEST_F(Attestations, StayWithTheirSubjectInAnIndexOfReferrers) {
 }
 
 TEST_F(Attestations, AreNotMissedByAnIndexThatWasPlannedOnAStaleView) {
-  Plan stale;
-  must([&](const Planning& planning) -> Result<Plan> {
-    HANSA_TRY(stale, putting("app", "index", index({"platform", "unseen"}))(planning));
-    return Plan{};
-  });
-  attest("unseen");
-  EXPECT_TRUE(conflicts(stale));
+  for (const std::size_t absent : {std::size_t{1}, meta::max_compares + 1}) {
+    std::vector<std::string> children{"platform"};
+    for (std::size_t i = 0; i < absent; ++i) children.push_back(std::to_string(absent + i));
+    Plan stale;
+    must([&](const Planning& planning) -> Result<Plan> {
+      HANSA_TRY(stale, putting("app", "index", index(children))(planning));
+      return Plan{};
+    });
+    attest(children.back());
+    EXPECT_TRUE(conflicts(stale));
+  }
 }
 
-TEST_F(Attestations, BeyondTheLimitsOfOneCommitWaitForTheNextPushOfTheIndex) {
+TEST_F(Attestations, BeyondTheLimitsOfOneCommitTakeFurtherCommits) {
   constexpr std::size_t large = max_marking_bytes / 4;
   for (const auto& [count, bytes] :
-       {std::pair{max_marked_attestations + 1, std::size_t{1}}, std::pair{std::size_t{4}, large}}) {
+       {std::pair{4 * max_marked_attestations + 1, std::size_t{1}}, std::pair{std::size_t{20}, large}}) {
     std::vector<std::string> children{"platform"};
     const auto manifest = referrer("platform", oci::build_attestation_type);
     manifest->annotations["note"] = std::string(bytes, 'x');
     for (std::size_t i = 0; i < count; ++i) put("app", children.emplace_back(std::to_string(bytes + i)), manifest);
-    for (const std::size_t left : {1u, 0u}) {
-      put("app", "index of " + children.back(), index(children));
-      EXPECT_EQ(attached(), left);
-    }
+    put("app", "index of " + children.back(), index(children));
+    EXPECT_EQ(attached(), 0u);
   }
 }
 

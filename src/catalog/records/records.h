@@ -101,6 +101,9 @@ struct RepositoryRecord : RecordBase {
 struct RunningPushRecord : RecordBase {
   static const Codec<RunningPushRecord> codec;
   Revision last_arrival = 0;  // A revision of the GC tick in which bytes or a blob last arrived.
+  // When the tombstone of a possible part was last removed early, or 0, and for how long a push could need that part.
+  Revision lost_part = 0;
+  std::int64_t lost_part_needed_ms = 0;
 };
 
 // The role of a descriptor in a manifest. A `child` and a `foreign` blob need not exist in the registry.
@@ -136,6 +139,8 @@ struct ManifestRecord : RecordBase {
   bool alone = false;
   // True for an attestation of BuildKit that an index has listed together with its subject. It outlasts that index.
   bool listed = false;
+  // True once a pusher has confirmed the stored manifest by its digest, so that a coming index may list it (ADR 103).
+  bool confirmed = false;
   std::int64_t pushed_ms = 0;
   std::string pushed_by;
   Revision pushed_mod = 0;  // If the record was rewritten without a push, the revision of the last push; otherwise 0.
@@ -168,6 +173,7 @@ struct ManifestTombstone : RecordBase {
   // True if garbage collection, not a client, deleted the manifest. Only then can `hansa gc --undo` restore it
   // (plan_retention.h).
   bool swept = false;
+  bool was_possible_part = false;  // The result of is_possible_part() (catalog/query/push_parts.h) at the deletion.
   TombstoneState state = TombstoneState::recent;
   Revision deleted_mod = 0;  // If the tombstone was rewritten, the revision of the original delete; otherwise 0 (H14).
   Revision deleted_at(Revision mod) const { return deleted_mod != 0 ? deleted_mod : mod; }

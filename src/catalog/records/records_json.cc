@@ -20,6 +20,8 @@ constinit const Codec<RepositoryRecord> RepositoryRecord::codec = json::codec<Re
 
 void for_fields(Is<RunningPushRecord> auto& record, auto field) {
   field("lastArrival", record.last_arrival);
+  field.sparse("lostPart", record.lost_part);
+  field.sparse("lostPartNeededMs", record.lost_part_needed_ms);
 }
 
 constinit const Codec<RunningPushRecord> RunningPushRecord::codec = json::codec<RunningPushRecord>("running push");
@@ -36,6 +38,7 @@ void for_fields(Is<ManifestRecord> auto& record, auto field) {
   field.sparse("subject", record.subject);
   field.sparse("alone", record.alone);
   field.sparse("listed", record.listed);
+  field.sparse("confirmed", record.confirmed);
   field.sparse("body", record.details_in_body);
   field.sparse("ann", record.annotations);
   field.sparse("when", record.pushed_ms);
@@ -65,6 +68,7 @@ constinit const Codec<ManifestRecord> ManifestRecord::codec =
 // The field "was" is a record of its own, with its operation id and unknown fields.
 void for_fields(Is<ManifestTombstone> auto& record, auto field) {
   field.sparse("swept", record.swept);
+  field.sparse("possiblePart", record.was_possible_part);
   field.sparse("state", record.state, TombstoneState::recent);
   field.sparse("buried", record.deleted_mod);  // Stored name.
 }

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "catalog/running_pushes.h"
+#include "catalog/query/push_parts.h"
 #include "catalog/testing/fixture.h"
 #include "catalog/testing/model.h"
 

@@ -1,6 +1,7 @@
-// DeletedChildren refuses a new index that lists a manifest which a client has deleted within the grace period, or
-// which was collected and still has a tombstone. The children of an index need not exist (ADR 15), so the push would
-// otherwise succeed without that platform. The error is missing_reference, as for a deleted layer.
+// DeletedChildren refuses a new index that lists a manifest which a client has deleted within the grace period, which
+// was collected and still has a tombstone, or which a running push may have lost. The children of an index need not
+// exist (ADR 15), so the push would otherwise succeed without that platform. The error is missing_reference, as for a
+// deleted layer.
 //
 // Thread safety: it keeps no state.
 #pragma once

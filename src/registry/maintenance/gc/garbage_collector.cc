@@ -5,9 +5,9 @@
 
 #include "base/io/wait.h"
 #include "catalog/plan/counter_plan.h"
+#include "catalog/query/push_parts.h"
 #include "catalog/records/pull_records.h"
 #include "catalog/records/route.h"
-#include "catalog/running_pushes.h"
 #include "registry/maintenance/gc/redundant_records.h"
 
 namespace hansa::maintenance {

@@ -1,5 +1,6 @@
 // Tests what a running push keeps, on a complete node with a GC tick of 1 s and a grace period of 8 s.
 #include "catalog/running_pushes.h"
+#include "catalog/query/push_parts.h"
 
 #include "host/node/testing/fixture.h"
 
