@@ -1,13 +1,10 @@
 #include "net/http/curl/proxy.h"
 
-#include <arpa/inet.h>
-
-#include <array>
 #include <cstdlib>
 #include <ranges>
 #include <string_view>
-#include <vector>
 
+#include "net/http/protocol/address_range.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::http::curl {
@@ -21,39 +18,22 @@ std::string first_variable(const char* name, const char* alternative) {
   return {};
 }
 
-// Returns the 4 or 16 bytes of an IP address, or no bytes if `text` is not one.
-std::vector<unsigned char> address_bytes(std::string_view text) {
-  const std::string terminated(text);
-  std::array<unsigned char, sizeof(in6_addr)> bytes{};
-  if (::inet_pton(AF_INET, terminated.c_str(), bytes.data()) == 1) {
-    return {bytes.begin(), bytes.begin() + sizeof(in_addr)};
-  }
-  if (::inet_pton(AF_INET6, terminated.c_str(), bytes.data()) == 1) return {bytes.begin(), bytes.end()};
-  return {};
-}
-
 bool in_block(std::string_view host, std::string_view block) {
-  const std::size_t slash = block.find('/');
-  const auto address = address_bytes(host);
-  const auto network = address_bytes(block.substr(0, slash));
-  const auto bits = parse_decimal(block.substr(slash + 1));
-  if (address.empty() || address.size() != network.size() || !bits || *bits > address.size() * 8) return false;
-  for (std::size_t bit = 0; bit < *bits; ++bit) {
-    if (((address[bit / 8] ^ network[bit / 8]) & (0x80 >> (bit % 8))) != 0) return false;
-  }
-  return true;
+  const auto address = IpAddress::parse(host);
+  const auto range = AddressRange::parse(block);
+  return address && range && range->contains(*address);
 }
 
 bool matches_exception(const Origin& origin, std::string_view entry) {
   if (entry == "*") return true;
   if (entry.contains('/')) return in_block(origin.host, entry);
   const std::size_t colon = entry.rfind(':');
-  if (colon != std::string_view::npos && !entry.ends_with(']') && address_bytes(entry).empty()) {
+  if (colon != std::string_view::npos && !entry.ends_with(']') && !IpAddress::parse(entry)) {
     if (parse_decimal(entry.substr(colon + 1)) != origin.port) return false;
     entry = entry.substr(0, colon);
   }
   if (entry.starts_with('[') && entry.ends_with(']')) entry = entry.substr(1, entry.size() - 2);
-  if (const auto address = address_bytes(origin.host); !address.empty()) return address == address_bytes(entry);
+  if (const auto address = IpAddress::parse(origin.host)) return address == IpAddress::parse(entry);
   if (entry.starts_with("*.")) entry.remove_prefix(1);
   const std::string_view host = origin.host;
   if (entry.empty() || entry.size() > host.size()) return false;
