@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/io/clock.h"
+#include "base/io/semaphore.h"
 #include "base/io/single_flight.h"
 #include "base/mutex.h"
 #include "base/resource_budget.h"
@@ -20,6 +21,10 @@
 namespace hansa::auth {
 
 inline constexpr std::size_t max_check_waiters = 4096;  // Requests that share one check.
+// The checks of one client that a verifier gets at once. The others wait for up to max_check_turn_wait, so that the
+// login of another client waits only for these few and not for a whole flood of guesses.
+inline constexpr std::size_t max_running_checks_per_client = 4;
+inline constexpr io::Duration max_check_turn_wait = std::chrono::seconds(30);
 
 // Limits the password checks of one verifier. Concurrent requests with the same user and password share one check,
 // because hundreds of machines behind one address may use the same pull secret. Thread-safe.
@@ -33,7 +38,10 @@ class CheckLimiter {
   io::Task<Verdict> run(std::string key, std::string client, io::Task<Verdict> check);
 
  private:
+  io::Task<Verdict> run_in_turn(std::string client, io::Task<Verdict> check);
+
   ResourceBudget running_;
+  io::PerClientSemaphore turns_{"logins of this client", max_running_checks_per_client};
   io::SingleFlight<std::string, std::optional<Login>> checks_;
 };
 
