@@ -17,7 +17,8 @@ namespace hansa::pki {
 
 inline constexpr io::Duration ca_lifetime = std::chrono::hours(24 * 3650);
 inline constexpr io::Duration certificate_lifetime = std::chrono::hours(24 * 90);
-inline constexpr io::Duration clock_skew = std::chrono::hours(1);  // Node certificates are backdated by this much.
+// Node certificates are backdated by this much, so that a peer whose clock is behind by a time zone accepts them.
+inline constexpr io::Duration clock_skew = std::chrono::hours(24);
 inline constexpr std::string_view node_suffix = ".node.hansa";
 inline constexpr std::size_t max_names = 64;  // Per certificate.
 
