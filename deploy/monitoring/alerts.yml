@@ -40,6 +40,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is much slower than the other members in {{ $labels.resource }}.'
           runbook_url: docs/how-to/runbook.md#hansamemberslow
+      - alert: HansaClockWrong
+        expr: hansa_clock_error_seconds > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} differs from those of the other members.'
+          runbook_url: docs/how-to/runbook.md#hansaclockwrong
       - alert: HansaServerErrors
         expr: |-
           sum by (namespace, job) (rate(zot_http_requests_total{job=~".*hansa.*", code=~"5.."}[5m]))

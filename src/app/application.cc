@@ -194,7 +194,8 @@ Result<void> Application::start_node() {
                     .random = *random_,
                     .executor = loops_->executor(0),
                     .log = log_,
-                    .traffic = &traffic_};
+                    .traffic = &traffic_,
+                    .cluster_clock = &clock_};
   node::Options options = node_options_;
   options.check_health = true;
   options.measure_speed = true;
@@ -337,6 +338,9 @@ metrics::NodeNumbers Application::numbers() {
   metrics::NodeNumbers out = node_numbers(*node_);
   out.certificate_expiries = certificates_.all();
   if (cluster_) cluster_->add_numbers(out);
+  const cluster::ClockVerdict clocks = clock_.verdict();
+  const io::Duration clock_error = clocks.has_majority ? std::chrono::abs(clocks.correction) : clocks.skew;
+  out.clock_error = static_cast<std::uint64_t>(std::chrono::round<std::chrono::seconds>(clock_error).count());
   if (const http::Server* server = listening_.load()) {
     const auto counters = server->counters();
     out.connections = counters.connections;

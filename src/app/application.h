@@ -22,6 +22,7 @@
 #include "base/io/traffic.h"
 #include "base/metrics/server_metrics.h"
 #include "catalog/records/route.h"
+#include "cluster/membership/cluster_clock.h"
 #include "host/admin/admin_socket.h"
 #include "host/api/admin/first_loop.h"
 #include "host/api/api.h"
@@ -112,7 +113,7 @@ class Application {
   config::Config config_;
   const std::string directory_;  // See node_directory().
   EffectiveLimits limits_;       // The effective limits.
-  io::Clock& clock_;
+  cluster::ClusterClock clock_;
   ServerLog& log_;
   ConfigReport config_report_{config_, log_};
   std::unique_ptr<ServerLog> audit_;  // Null if there is no audit log.

@@ -78,7 +78,7 @@ inline constexpr const char* gc_help = R"(Examples:
 inline constexpr const char* client_config_help =
     R"(A client that uses the generated configuration needs no load balancer, because it fails over by itself.
 The first line of the output shows where to install the file.
-See docs/how-to/load-balancers-and-mirrors.md.
+See docs/how-to/run-behind-a-proxy.md.
 
 Examples:
   hansa client-config containerd config.json --name registry.example --client worker1

@@ -187,6 +187,7 @@ class Catalog {
   bool passed_within(io::Duration span) const;
   io::BootTime boot_time() const { return clock_.boot(); }
   io::WallTime wall_time() const { return clock_.wall(); }
+  io::Duration max_clock_skew() const { return clock_.max_skew(); }
 
   // Runs `planner` and commits its plan.
   // - If the planner rejects the operation, it runs once more after a barrier (H9) before the error is returned.

@@ -152,7 +152,8 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
     HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::read, repository));
   } else {
     const auto check_with = [&](const std::string& secret) {
-      return check_ticket(secret, pull.ticket, repository, digest, deps_.catalog.wall_time());
+      return check_ticket(secret, pull.ticket, repository, digest, deps_.catalog.wall_time(),
+                          deps_.catalog.max_clock_skew());
     };
     HANSA_CO_RETURN_IF_ERROR(secret_.verify(check_with));
   }

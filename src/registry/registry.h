@@ -79,6 +79,7 @@ struct BlobPull {
   bool check_only = false;
   // The offsets and lengths of the ranges that the caller will read after the first. They may reach past the end.
   std::vector<std::pair<std::uint64_t, std::uint64_t>> further = {};
+  std::string direct_host = {};  // The Host field of the request, or empty if the request shows a sign of a proxy.
 };
 
 // Directs the client to another node or to a bucket for the blob's data.

@@ -37,7 +37,7 @@ std::string make_ticket(std::string_view secret, const oci::RepositoryName& repo
 }
 
 Result<void> check_ticket(std::string_view secret, std::string_view ticket, const oci::RepositoryName& repository,
-                          const oci::Digest& digest, io::WallTime now) {
+                          const oci::Digest& digest, io::WallTime now, io::Duration skew) {
   const auto dot = ticket.find('.');
   if (dot == std::string_view::npos) return ticket_error("is malformed");
   const std::string_view expiry = ticket.substr(0, dot);
@@ -47,9 +47,8 @@ Result<void> check_ticket(std::string_view secret, std::string_view ticket, cons
   }
   const auto until = strings::parse_number<std::int64_t>(expiry, hexadecimal);
   if (!until) return ticket_error("is malformed");
-  const std::int64_t left = *until - unix_seconds(now);
-  if (left < 0) return ticket_error("has expired");
-  if (std::chrono::seconds(left) > max_ticket_lifetime)
+  if (*until < unix_seconds(now - skew)) return ticket_error("has expired");
+  if (*until > unix_seconds(now + skew + max_ticket_lifetime))
     return ticket_error("was issued by a node whose clock is far ahead");
   return {};
 }

@@ -27,8 +27,8 @@ inline constexpr io::Duration max_ticket_lifetime = std::chrono::minutes(5);
 std::string make_ticket(std::string_view secret, const oci::RepositoryName& repository, const oci::Digest& digest,
                         io::WallTime now);
 // Fails with ErrorCode::denied if the ticket is malformed, has expired, or was issued for another repository, digest or
-// cluster.
+// cluster. `skew` is io::Clock::max_skew().
 Result<void> check_ticket(std::string_view secret, std::string_view ticket, const oci::RepositoryName& repository,
-                          const oci::Digest& digest, io::WallTime now);
+                          const oci::Digest& digest, io::WallTime now, io::Duration skew = {});
 
 }  // namespace hansa::registry

@@ -33,7 +33,7 @@ class TlsNode(ct.tool.Node):
         connection = http.client.HTTPSConnection(self.extra['http'].get('address', '127.0.0.1'), self.ports['http'],
                                                  timeout=30, context=context)
         with contextlib.closing(connection):
-            connection.request(method, path, body)
+            connection.request(method, path, body, {'Host': self.name})
             response = connection.getresponse()
             response.body = response.read()
             return response

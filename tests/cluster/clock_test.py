@@ -1,4 +1,5 @@
 """Tests that a cluster tolerates wall-clock jumps, such as corrections by a time server (P10)."""
+import json
 import os
 import signal
 import time
@@ -7,11 +8,78 @@ import pytest
 
 import cluster_testing as ct
 import hansa_testing as ht
+import login_testing as lt
 from fake_clock import LIBRARY, FakeClock
 
 pytestmark = pytest.mark.release_only  # ThreadSanitizer builds hang under libfaketime
 
 RECOVERY_SECONDS = 20.0  # seconds until every node must accept a push again; covers an etcd election and reconnecting
+
+
+class OneWrongClock(ct.TestCase):
+    def start(self, members):
+        if not LIBRARY:
+            ht.missing_tool('libfaketime is not installed; apt-get install faketime')
+        ht.htpasswd(self.directory / 'htpasswd', {'ann': 'word'})
+        self.login, self.clock = lt.basic('ann', 'word'), FakeClock(self.directory / 'clock')
+        self.nodes = ct.DisposableCluster(self.directory / 'cluster')
+        self.addCleanup(self.nodes.stop)
+        self.nodes.tool.prepare(members, {'http': {'auth': {'htpasswd': {'path': str(self.directory / 'htpasswd')}}}}, ct.NamedNode)
+        self.wrong = self.nodes.nodes[-1]
+        self.wrong.environment = self.clock.environment()
+        self.nodes.tool.up()
+        self.layer = os.urandom(1024 * 1024)
+        pushed = lt.request('POST', f'{self.wrong.url}/v2/app/blobs/uploads/?digest={ht.sha256(self.layer)}', self.login, self.layer)
+        self.assertEqual(pushed.status, 201)
+
+    def clock_problems(self, node):
+        status = json.loads(self.nodes.hansa('cluster', 'status', '--json', node.config, check=False).stdout)
+        return [line for line in status['degraded'] if 'clock' in line]
+
+    def set_clock(self, seconds):
+        self.clock.set(f'{seconds:+}')
+        for node in self.nodes.nodes:
+            self.nodes.wait(lambda n=node: [f' {abs(seconds)} s ' in line for line in self.clock_problems(n)] == [True] * bool(seconds),
+                            60, f'node {node.number} reports the clock')
+
+    def check_pulls(self):
+        """Uses a token of each member at each member, until each member has redirected to each other one."""
+        urls, redirects = self.nodes.urls, set()
+        tokens = [lt.fetch_token(url, self.login, 'repository:app:pull') for url in urls]
+
+        def pull_everywhere():
+            for url in urls:
+                for token in tokens:
+                    response = lt.request('GET', f'{url}/v2/app/blobs/{ht.sha256(self.layer)}', token)
+                    if response.status == 307:
+                        redirects.add((url, response.headers['Location'].partition('/v2/')[0]))
+                        response = lt.request('GET', response.headers['Location'], {})
+                    self.assertTrue(response.body == self.layer, response.body[:300])
+            return len(redirects) == len(urls) * (len(urls) - 1)
+        ht.wait_for(pull_everywhere, 120, 'each member has redirected to each other one')
+
+    def test_one_of_three_clocks_fails_no_pull_and_no_session_and_is_named(self):
+        self.start(3)
+        first = self.nodes.nodes[0]
+        session = lt.start_session(first.url, self.login)
+        for seconds in (150, -200, 660, 3 * 3600):
+            self.set_clock(seconds)
+            self.check_pulls()
+            self.assertEqual(lt.request('GET', f'{self.wrong.url}/v2/app/tags/list', session).status, 200)
+            self.assertIn(f':{self.wrong.ports["http"]} is ', self.clock_problems(first)[0])
+        self.assertRegex(lt.request('GET', f'{self.wrong.url}/metrics', self.login).body, rb'hansa_clock_error_seconds 10\d{3}\n')
+        self.set_clock(0)
+
+    @pytest.mark.nightly
+    def test_two_clocks_that_differ_after_a_crash_fail_no_pull(self):
+        self.start(2)
+        self.nodes.crash([self.wrong])
+        self.clock.set('-7200')
+        self.nodes.start(2)
+        for seconds in (-7200, 660):
+            self.set_clock(seconds)
+            self.check_pulls()
+            self.assertIn('no majority', self.clock_problems(self.wrong)[0])
 
 
 class WallClock(ct.TestCase):

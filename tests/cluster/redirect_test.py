@@ -83,6 +83,24 @@ def credentials():
 
 @pytest.mark.slow
 class Redirects(ct.TestCase):
+    def test_by_default_only_a_client_that_addresses_the_member_itself_is_redirected(self):
+        cluster = ct.DisposableCluster(self.directory / 'cluster')
+        self.addCleanup(cluster.stop)
+        cluster.tool.prepare(2)
+        for node in cluster.nodes:
+            node.url = f'http://localhost:{node.ports["http"]}'
+            node.write_config()
+        cluster.tool.up()
+        entry = ct.Node(cluster.urls[0], 30.0)
+        path = f'/v2/app/blobs/{entry.push_blob("app", random.Random(1).randbytes(MIB))}'
+
+        def statuses(headers):
+            return {entry.request('GET', path, None, headers).status for _ in range(12)}
+        cluster.wait(lambda: 307 in statuses({}), 60, 'a direct client is redirected')
+        for sign in ({'Host': 'registry.example'}, {'Host': 'localhost:443'}, {'X-Forwarded-For': '192.0.2.7'}, {'Via': '1.1 a'}):
+            self.assertEqual(statuses(sign), {200}, sign)
+        self.assertIn('set cluster.route to redirect', cluster.hansa('cluster', 'status', cluster.nodes[0].config, check=False).stdout)
+
     def test_layers_are_served_by_all_nodes_including_to_unmodified_clients(self):
         cluster = self.cluster(kind=NamedCluster)
         blobs = cluster.push('team/app', [2 * MIB] * 6)

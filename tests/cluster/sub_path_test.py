@@ -101,7 +101,7 @@ class NodeUnderPrefix(tool.Node):
 
     def write_config(self):
         url = f'http://localhost:{self.ports["http"]}{PREFIX if self.number % 2 else ""}/'
-        self.extra = {'http': {'externalUrl': f'http://hub.example{PREFIX}'}, 'cluster': {'node': {'url': url}}}
+        self.extra = {'http': {'externalUrl': f'http://hub.example{PREFIX}'}, 'cluster': {'node': {'url': url}, 'route': 'redirect'}}
         super().write_config()
 
 

@@ -42,7 +42,8 @@ class Browser:
         arguments = ['--headless=new', '--no-sandbox', '--disable-dev-shm-usage', '--disable-gpu', '--no-first-run',
                      f'--user-data-dir={self.directory / "profile"}', '--window-size=1280,1400']
         options = {'binary': self.chromium, 'args': arguments}
-        wanted = {'browserName': 'chrome', 'goog:chromeOptions': options, 'goog:loggingPrefs': {'browser': 'ALL'}}
+        wanted = {'browserName': 'chrome', 'goog:chromeOptions': options, 'goog:loggingPrefs': {'browser': 'ALL'},
+                  'acceptInsecureCerts': True}
         response = self.call('POST', '/session', {'capabilities': {'alwaysMatch': wanted}})
         self.session = response['sessionId']
 

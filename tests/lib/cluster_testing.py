@@ -6,7 +6,6 @@ whether or not the test passed.
 import base64
 import contextlib
 import http.client
-import itertools
 import json
 import os
 import pathlib
@@ -15,13 +14,13 @@ import re
 import shutil
 import signal
 import sqlite3
-import subprocess
 import tempfile
 import urllib.parse
 
 import cluster as tool
 import hansa_testing as ht
 import packed_values
+import proxies
 
 NO_ANSWER = (OSError, http.client.HTTPException)  # raised when a node is down or does not respond
 LEASE_WAIT = 2.2  # seconds; how long a write waits for a silent reader with the default cluster.readLease
@@ -37,6 +36,9 @@ class Node:
         parts = urllib.parse.urlsplit(url)
         self.host, self.port = parts.hostname, parts.port
 
+    def new_connection(self):
+        return http.client.HTTPConnection(self.host, self.port, timeout=self.timeout)
+
     def request(self, method, path, body=None, headers=None):
         """Sends a request and returns the response, which has .status, .headers and .body.
 
@@ -46,7 +48,7 @@ class Node:
         self.sent = False
         fresh = self.connection is None
         if fresh:
-            self.connection = http.client.HTTPConnection(self.host, self.port, timeout=self.timeout)
+            self.connection = self.new_connection()
         try:
             if fresh:
                 self.connection.connect()
@@ -126,12 +128,16 @@ def manifest_of(config, layers, **more):
 
 
 class NamedNode(tool.Node):
-    """A node that advertises a host name, because clients refuse redirects to numeric loopback addresses."""
+    """A node that advertises a host name, because clients refuse redirects to numeric loopback addresses.
+
+    Unless the test sets cluster.route, the node also redirects the clients that address it by its number.
+    """
 
     def write_config(self):
         node = {'cluster': {'node': {'url': f'http://localhost:{self.ports["http"]}'}}}
         self.extra = json.loads(json.dumps(self.extra))
         tool.merge(self.extra, node)
+        self.extra['cluster'].setdefault('route', 'redirect')
         super().write_config()
 
 
@@ -449,35 +455,14 @@ class SharedCluster(ht.TestCase):
         cls.cluster.begin()
 
 
-class Balancer:
-    """Runs haproxy in front of the nodes, with the configuration from the how-to guide and only its addresses changed.
-
-    It sends each request to the next node, even on a keep-alive connection. Unless `health_checks` is set, the
-    health checks and retries are omitted, so that the client sees every response of every node.
-    """
-
-    GUIDE = ht.ROOT / 'docs/how-to/load-balancers-and-mirrors.md'
+class Balancer(proxies.HAProxy):
+    """Runs deploy/proxies/haproxy.cfg without TLS. It sends each request to the next node, even on one connection."""
 
     def __init__(self, directory, urls, health_checks=False, port=None):
-        self.port, self.file, self.process = port or ht.free_port(), pathlib.Path(directory) / 'haproxy.cfg', None
-        text, = re.findall(r'```haproxy\n(.*?)```', self.GUIDE.read_text(), re.DOTALL)
-        text = text.replace('bind :5000', f'bind 127.0.0.1:{self.port}')
-        if not health_checks:
-            text = re.sub(r'^  (option (httpchk|redispatch)|http-check|retry-on|default-server|use_backend) .*| track .*', '', text,
-                          flags=re.MULTILINE)
-        for number, url in zip((1, 2, 3), itertools.cycle(urls)):
-            text = text.replace(f'node{number}.example:5000', urllib.parse.urlsplit(url).netloc)
-        self.file.write_text(text)
+        super().__init__(directory, urls, port=port, health_checks=health_checks)
 
     def __enter__(self):
-        program = shutil.which('haproxy', path=f'{os.environ.get("PATH", "")}:/usr/sbin')
-        if not program:
-            ht.missing_tool('haproxy is not installed; apt-get install haproxy')
-        self.process = subprocess.Popen([program, '-db', '-n', '2000', '-f', str(self.file)], stderr=subprocess.DEVNULL)
+        super().__enter__()
         ping = f'http://127.0.0.1:{self.port}/v2/'
         assert tool.wait_until(lambda: tool.get(ping)[0] in (200, 401), 10), 'haproxy is not up'
         return self
-
-    def __exit__(self, *_):
-        self.process.terminate()
-        self.process.wait(10)

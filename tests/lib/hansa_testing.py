@@ -84,9 +84,10 @@ def run(*command, env=None, cwd=None, check=True, stdin=None):
 
 
 class Certificates:
-    """A certificate authority and a server certificate for localhost and 127.0.0.1."""
+    """A certificate authority and a server certificate for localhost, 127.0.0.1 and the further `hosts`."""
 
-    def __init__(self, directory, name='server'):
+    def __init__(self, directory, name='server', hosts=()):
+        self.hosts = hosts
         directory = pathlib.Path(directory)
         directory.mkdir(parents=True, exist_ok=True)
         self.ca, self.cert, self.key = directory / 'ca.crt', directory / f'{name}.crt', directory / f'{name}.key'
@@ -99,7 +100,8 @@ class Certificates:
 
     def issue(self, directory, name, ca_key):
         request, names = directory / f'{name}.csr', directory / f'{name}.ext'
-        names.write_text('subjectAltName=DNS:localhost,IP:127.0.0.1\nbasicConstraints=CA:FALSE\n')
+        more = ''.join(f',DNS:{host}' for host in self.hosts)
+        names.write_text(f'subjectAltName=DNS:localhost,IP:127.0.0.1{more}\nbasicConstraints=CA:FALSE\n')
         run('openssl', 'req', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes',
             '-keyout', self.key, '-out', request, '-subj', '/CN=localhost')
         run('openssl', 'x509', '-req', '-in', request, '-CA', self.ca, '-CAkey', ca_key, '-CAcreateserial',

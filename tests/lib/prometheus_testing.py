@@ -27,13 +27,13 @@ def with_variables(expression):
 
 
 class Prometheus:
-    """A Prometheus server that scrapes `urls` and evaluates the alerts."""
+    """A Prometheus server that scrapes `urls` and evaluates the alerts. `job` has further settings of the job."""
 
-    def __init__(self, stack, directory, urls):
+    def __init__(self, stack, directory, urls, job=None):
         targets = [urllib.parse.urlsplit(url).netloc for url in urls]
         (directory / 'prometheus.yml').write_text(json.dumps({
             'global': {'scrape_interval': '1s', 'evaluation_interval': '2s'}, 'rule_files': [str(ALERTS)],
-            'scrape_configs': [{'job_name': 'hansa', 'static_configs': [{'targets': targets}]}]}))
+            'scrape_configs': [{'job_name': 'hansa', 'static_configs': [{'targets': targets}]} | (job or {})]}))
         address = f'127.0.0.1:{ht.free_port()}'
         process = subprocess.Popen(['prometheus', '--config.file=prometheus.yml', '--storage.tsdb.path=prometheus',
                                     f'--web.listen-address={address}', '--log.level=error'], cwd=directory)

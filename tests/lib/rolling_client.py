@@ -27,9 +27,12 @@ class Client(threading.Thread):
         except (AssertionError, OSError, http.client.HTTPException) as error:
             self.error = f'{self.repository} v{self.done}: {type(error).__name__} {error}'
 
+    def connect(self):
+        return ct.Node(self.url, 60.0)
+
     def expect(self, status, method, path, body=None, headers=None):
         began = time.monotonic()
-        node = ct.Node(self.url, 60.0)
+        node = self.connect()
         try:
             return node.expect(status, method, path, body, headers)
         finally:

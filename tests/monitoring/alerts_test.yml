@@ -94,6 +94,24 @@ tests:
       - {series: 'hansa_cluster_slow{job="hansa",instance="a",resource="cpu"}', values: 0+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaMemberSlow}
+  - name: HansaClockWrong fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_clock_error_seconds{job="hansa",instance="a"}', values: 150+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaClockWrong
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, instance: a}
+            exp_annotations:
+              summary: 'The clock of a differs from those of the other members.'
+              runbook_url: docs/how-to/runbook.md#hansaclockwrong
+  - name: HansaClockWrong is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_clock_error_seconds{job="hansa",instance="a"}', values: 0+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaClockWrong}
   - name: HansaServerErrors fires
     interval: 1m
     input_series:

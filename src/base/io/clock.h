@@ -43,6 +43,9 @@ class Clock {
  public:
   virtual ~Clock() = default;
   virtual WallTime wall() const = 0;
+  // Returns how far wall() is known to differ on another member of the cluster. It is zero while the members agree on
+  // the time. Code that checks an expiry which another member has set allows for this difference.
+  virtual Duration max_skew() const { return {}; }
   virtual MonotonicTime monotonic() const = 0;
   virtual BootTime boot() const = 0;
   // Blocks the thread for the given time, and returns how much later than that it ran again. A simulated clock does

@@ -130,6 +130,8 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
               "Client connections refused because a limit was reached");
   set_counter("hansa_connections_refused_per_client_total", now.connections_refused_clients,
               "Client connections refused because an address reached its per-client limit");
+  set_gauge("hansa_clock_error_seconds", now.clock_error,
+            "Distance of the system clock from those of the other members, or 0 if they agree");
   set_gauge("hansa_members", now.members, "Members of the cluster; 1 on a single node");
   set_gauge("hansa_members_alive", now.members_alive,
             "Members that respond to heartbeats and, while the metadata store is reachable, hold their liveness lease");

@@ -149,6 +149,7 @@ struct NodeNumbers {
   std::optional<BucketNumbers> bucket = std::nullopt;
   std::optional<LogNumbers> log = std::nullopt;
   std::optional<ReadLeaseNumbers> read_leases = std::nullopt;
+  std::uint64_t clock_error = 0;  // Seconds between the system clock and those of the other members, if they disagree.
 };
 
 class ServerMetrics {

@@ -7,6 +7,7 @@
 
 #include "base/io/wait.h"
 #include "base/json_fields.h"
+#include "cluster/membership/cluster_clock.h"
 #include "cluster/membership/scaling.h"
 #include "cluster/speed/speed_rule.h"
 #include "cluster/status/condition.h"
@@ -102,7 +103,12 @@ std::string HeartbeatMonitor::encode_pong(const io::NodeId& from) {
   }
   if (condition) out["condition"] = encode_condition(*condition);
   if (speed) out["speed"] = encode_speed(*speed);
+  if (cluster_clock_ != nullptr) out["time_ms"] = io::unix_ms(cluster_clock_->system_time());
   return format_json(out);
+}
+
+std::vector<std::string> HeartbeatMonitor::wrong_clocks() const {
+  return cluster_clock_ == nullptr ? std::vector<std::string>() : clock_problems(cluster_clock_->verdict());
 }
 
 void HeartbeatMonitor::set_speed(std::shared_ptr<const SpeedReport> speed) {
@@ -139,7 +145,11 @@ io::Task<void> HeartbeatMonitor::loop(io::TaskScope& scope) {
     record(members_.self(),
            {.at = clock_.monotonic(), .sending = sending_->load(std::memory_order_relaxed), .leaving = leaving_},
            std::move(own));
-    for (io::NodeId& id : begin_round(members_.members())) scope.spawn("ping", ping(std::move(id)));
+    const MemberList members = members_.members();
+    if (cluster_clock_ != nullptr) {
+      cluster_clock_->update(members_.self(), [&members](const io::NodeId& id) { return members.find(id) != nullptr; });
+    }
+    for (io::NodeId& id : begin_round(members)) scope.spawn("ping", ping(std::move(id)));
   } while (co_await io::sleep_for(heartbeat_interval));
 }
 
@@ -197,9 +207,10 @@ std::vector<io::NodeId> HeartbeatMonitor::begin_round(const MemberList& members)
 
 io::Task<void> HeartbeatMonitor::ping(io::NodeId id) {
   const auto call = [&] { return peers_.call(id, {.verb = "ping", .arguments = "{}", .body = nullptr}); };
+  const io::BootTime sent = clock_.boot();
   const auto response = co_await io::with_deadline(heartbeat_timeout, call());
   if (response) {
-    receive_pong(id, response->result);
+    receive_pong(id, response->result, sent);
   } else {
     record_failure(id, response.error());
   }
@@ -212,12 +223,15 @@ io::Task<void> HeartbeatMonitor::ping(io::NodeId id) {
   // A timeout closes the connection, and on a congested link the handshakes of a new one outlast every ordinary ping.
   // The member would then count as down and not as slow. The ordinary pings continue beside this one.
   const auto late = co_await io::with_deadline(timeouts_per_long_ping * heartbeat_timeout, call());
-  if (late && report(id).error == ping_timeout_error) receive_pong(id, late->result);
+  if (late && report(id).error == ping_timeout_error) receive_pong(id, late->result, sent);
 }
 
-void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& text) {
+void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& text, io::BootTime sent) {
   const auto pong = parse_json(text);
   if (find_json_string(pong, "node") != id.value()) return;
+  if (cluster_clock_ != nullptr && pong.contains("time_ms")) {
+    cluster_clock_->record(id, io::WallTime(std::chrono::milliseconds(json_number(pong, "time_ms"))), sent);
+  }
   Report report{.load = {},
                 .failed_pings = 0,
                 .error = {},

@@ -68,6 +68,7 @@ inline constexpr std::uint64_t failed_pings_to_report = 5;
 inline constexpr std::uint64_t max_pings_while_stopping = 15;
 inline constexpr io::Duration follow_duration = std::chrono::seconds(3);  // See HeartbeatMonitor::follow().
 
+class ClusterClock;  // See cluster/membership/cluster_clock.h.
 struct SpeedReport;  // See cluster/speed/speed_rule.h.
 struct Condition;    // See cluster/status/condition.h.
 
@@ -75,10 +76,15 @@ class HeartbeatMonitor {
  public:
   // Returns the load figures of this node. Called once per interval.
   using SampleLoad = std::function<MemberLoad()>;
-  // With `sample_load`, responses carry the figures that a stateless node does not publish in the metadata.
+  // With `sample_load`, responses carry the figures that a stateless node does not publish in the metadata. With
+  // `cluster_clock`, the pings also measure the clocks of the peers for it.
   HeartbeatMonitor(io::PeerNetwork& peers, const Membership& members, io::Clock& clock,
-                   SampleLoad sample_load = nullptr)
-      : peers_(peers), members_(members), clock_(clock), sample_load_(std::move(sample_load)) {}
+                   SampleLoad sample_load = nullptr, ClusterClock* cluster_clock = nullptr)
+      : peers_(peers),
+        members_(members),
+        clock_(clock),
+        sample_load_(std::move(sample_load)),
+        cluster_clock_(cluster_clock) {}
 
   // Registers the handler of the peer verb "ping". `boot` identifies this run of the process.
   void serve(PeerDispatch& dispatch, std::string boot);
@@ -121,6 +127,9 @@ class HeartbeatMonitor {
   // false without `sample_load`.
   bool take_unknown_caller() { return unknown_caller_.exchange(false); }
 
+  // Returns a sentence for each member whose clock is wrong.
+  std::vector<std::string> wrong_clocks() const;
+
   // Adds `bytes` to the load that this node reports, for as long as the returned handle exists.
   std::shared_ptr<const void> sending(std::uint64_t bytes);
 
@@ -157,7 +166,7 @@ class HeartbeatMonitor {
   static PingUrgency urgency_of(const Peer& peer, const MemberState& member, io::MonotonicTime now);
   io::Task<void> ping(io::NodeId id);
   std::string encode_pong(const io::NodeId& from);
-  void receive_pong(const io::NodeId& id, const std::string& text);
+  void receive_pong(const io::NodeId& id, const std::string& text, io::BootTime sent);
   void record(const io::NodeId& id, Heartbeat heartbeat, Report report);
   void record_failure(const io::NodeId& id, const Error& error);
   void set_state(const io::NodeId& id, Peer& peer, State state) HANSA_REQUIRES(mutex_);
@@ -170,6 +179,7 @@ class HeartbeatMonitor {
   const Membership& members_;
   io::Clock& clock_;
   const SampleLoad sample_load_;
+  ClusterClock* const cluster_clock_;
   std::string boot_;  // Set by serve(), before any ping is sent or received.
   std::atomic<bool> unknown_caller_ = false;
   const std::shared_ptr<std::atomic<std::uint64_t>> sending_ = std::make_shared<std::atomic<std::uint64_t>>(0);

@@ -40,6 +40,20 @@ HostKind host_kind(const std::string& host) {
 
 }  // namespace
 
+Route effective_route(Route configured, std::string_view own_url, std::string_view external_url) {
+  if (configured != Route::automatic || external_url.empty()) return configured;
+  const auto own = cloud::parse_endpoint(own_url, "");
+  const auto external = cloud::parse_endpoint(external_url, "");
+  return own && external && own->address() == external->address() ? configured : Route::behind_proxy;
+}
+
+bool is_host_of(std::string_view url, std::string_view host) {
+  const auto server = cloud::parse_endpoint(url, "");
+  if (!server || host.empty()) return false;
+  const auto addressed = cloud::parse_endpoint(host, server->scheme);
+  return addressed && addressed->address() == server->address();
+}
+
 bool follows_private_redirects(std::string_view user_agent) {
   return oci::has_quirk(user_agent, oci::ClientQuirk::follows_private_redirects) &&
          !oci::has_quirk(user_agent, oci::ClientQuirk::refuses_private_redirects);
@@ -53,9 +67,12 @@ bool may_redirect_to(std::string_view url, ClientTraits client) {
   return client.follows_private && (kind == HostKind::private_address || client.on_this_machine);
 }
 
-std::vector<std::string> balancing_limits(Route route, std::span<const std::string> urls) {
+std::vector<std::string> balancing_limits(Route route, std::span<const std::string> urls, bool has_indirect_clients) {
   if (urls.size() < 2) return {};
-  if (route != Route::redirect) return {"off for all clients of this member: its cluster.route is not redirect"};
+  const std::string remedy = "; if these clients can reach every cluster.node.url, set cluster.route to redirect";
+  if (route == Route::behind_proxy)
+    return {"off for all clients of this member: http.externalUrl names a proxy" + remedy};
+  if (!ever_redirects(route)) return {"off for all clients of this member: its cluster.route is not redirect or auto"};
   std::string local;
   std::string private_only;
   std::string plain;
@@ -69,6 +86,9 @@ std::vector<std::string> balancing_limits(Route route, std::span<const std::stri
     if (!may_redirect_to(url, {.secure = true, .follows_private = true})) strings::append_item(plain, ", ", url);
   }
   std::vector<std::string> out;
+  if (has_indirect_clients) {
+    out.push_back("off for clients that reach this member through a proxy or under another name" + remedy);
+  }
   if (!local.empty()) {
     out.push_back("off for all clients towards " + local +
                   ": the address is loopback or link-local; use a host name in cluster.node.url");

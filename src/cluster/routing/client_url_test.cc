@@ -74,5 +74,22 @@ TEST(JudgeProbe, MemberThatIsNotReadyHasNoWrongUrl) {
   EXPECT_EQ(verdict.failure, "");
 }
 
+TEST(ClientUrl, AHostFieldNamesAUrlWithOrWithoutTheDefaultPort) {
+  EXPECT_TRUE(is_host_of("https://node1.example/registry", "Node1.example:443"));
+  EXPECT_TRUE(is_host_of("https://node1.example:443", "node1.example"));
+  EXPECT_TRUE(is_host_of("http://[fd00::1]:5000", "[fd00::1]:5000"));
+  for (const char* host : {"", "node1.example", "node1.example:443", "registry.example:5000", "a b"}) {
+    EXPECT_FALSE(is_host_of("https://node1.example:5000", host)) << host;
+  }
+}
+
+TEST(ClientUrl, AnExternalUrlOfAnotherServerTurnsOffOnlyAutomaticRedirects) {
+  const char* own = "https://node1.example:5000";
+  EXPECT_EQ(effective_route(Route::automatic, own, ""), Route::automatic);
+  EXPECT_EQ(effective_route(Route::automatic, own, "https://node1.example:5000/registry"), Route::automatic);
+  EXPECT_EQ(effective_route(Route::automatic, own, "https://node1.example"), Route::behind_proxy);
+  EXPECT_EQ(effective_route(Route::redirect, own, "https://registry.example"), Route::redirect);
+}
+
 }  // namespace
 }  // namespace hansa::cluster::client_url_test

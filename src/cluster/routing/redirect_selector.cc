@@ -92,9 +92,15 @@ Result<std::optional<RedirectSelector::Candidate>> RedirectSelector::choose(cata
                                                                             const Wanted& wanted) {
   const std::optional<Candidate> serve_locally;
   const std::uint64_t bytes = std::min(wanted.bytes, max_load_per_response);
-  if (route_ != Route::redirect || bytes < min_redirect_size) return serve_locally;
+  if (!ever_redirects(route_) || bytes < min_redirect_size) return serve_locally;
   const auto members = members_.members();
   if (members.size() < 2) return serve_locally;
+  const MemberState* self = members.find(members_.self());
+  if (route_ == Route::automatic &&
+      (self == nullptr || !is_host_of(self->record.addresses.client, wanted.direct_host))) {
+    has_served_indirect_client_ = true;
+    return serve_locally;
+  }
   HANSA_TRY(const auto placement, placements_.of(view));
   HANSA_TRY(const catalog::Revision since, view.referenced_since_estimate(wanted.digest));
   std::vector<Source> sources = find_sources(members, *placement, wanted, since);

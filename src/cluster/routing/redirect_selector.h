@@ -83,7 +83,8 @@ class RedirectSelector {
     std::uint64_t offset = 0;
     std::uint64_t bytes = 0;
     ClientTraits traits;
-    std::string client;  // The client's address. If it is empty, retries are not detected.
+    std::string client;            // The client's address. If it is empty, retries are not detected.
+    std::string direct_host = {};  // See registry::BlobPull::direct_host.
   };
   struct Candidate {
     io::NodeId id;
@@ -101,6 +102,8 @@ class RedirectSelector {
   }
 
   std::uint64_t redirects() const { return redirects_; }  // Returns the number of redirects since the process started.
+  // Returns true if Route::automatic has ever prevented a redirect in this process.
+  bool has_served_indirect_client() const { return has_served_indirect_client_; }
 
  private:
   // The bytes assigned to a member, as of the time `at`.
@@ -131,6 +134,7 @@ class RedirectSelector {
   std::map<io::NodeId, AssignedLoad> assigned_ HANSA_GUARDED_BY(mutex_);
   std::map<std::string, Redirect> recent_ HANSA_GUARDED_BY(mutex_);  // By client, digest and offset.
   std::atomic<std::uint64_t> redirects_ = 0;
+  std::atomic<bool> has_served_indirect_client_ = false;
 };
 
 }  // namespace hansa::cluster

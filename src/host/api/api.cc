@@ -16,9 +16,11 @@
 #include "host/api/operations.h"
 #include "host/api/spec_error.h"
 #include "net/http/protocol/text.h"
+#include "net/http/server/client_network.h"
 #include "registry/auth/access.h"
 #include "registry/auth/audit.h"
 #include "registry/auth/local_operator.h"
+#include "registry/auth/own_tokens.h"
 #include "registry/hooks.h"
 
 namespace hansa::api {
@@ -40,7 +42,7 @@ auth::RequestFacts request_facts(const http::Request& request, const RouteTable:
   }
   if (request.relay) {
     auth::RequestFacts relay = facts;
-    relay.peer_address = request.relay->address;
+    facts.peer_address = request.relay->claimed_client;
     relay.forwarded_for = request.relay->forwarded_for;
     relay.tls_version = request.relay->tls_version;
     facts.relay = std::make_shared<const auth::RequestFacts>(std::move(relay));
@@ -169,6 +171,8 @@ class Api {
     http::Response response = co_await answer(request, info);
     response.status = final_status(response.status, (co_await io::current_context()).cancelled());
     finish(request, response);
+    // A proxy cannot repeat a body that it sends just as a stopping node closes its idle connections.
+    if (services_.started && !services_.started() && http::shows_sign_of_proxy(request)) response.close = true;
     const io::Duration latency = services_.clock.monotonic() - start;
     // Labels are permanent and limited in number, so failed requests must not create labels for made-up names.
     const std::string repository = response.status < 400 ? info.repository : std::string();
@@ -223,6 +227,7 @@ class Api {
     info.audited = match.route->audited;
     const Result<oci::RepositoryName> name = match.name.empty() ? oci::RepositoryName() : repository_of(match.name);
     Call call = call_for(request, match, name.value_or(oci::RepositoryName()));
+    if (match.route->pattern.ends_with("{session}")) call.credentials.target.upload = match.parameter;
     // Two pointers fit into a std::function without an allocation, so a policy without conditions costs nothing.
     call.credentials.facts = [this, &request] {
       return request_facts(request, table_.match(request.method, request.segments), services_.clock.wall(),
@@ -276,7 +281,11 @@ class Api {
       HANSA_CO_TRY(call.caller, co_await services_.authenticator.authenticate(call.credentials));
       call.access = call.caller.access;
       info.user = call.access.identity().user;
-      if (route.need == Need::push) call.access.set_client(call.credentials.client);
+      if (route.need == Need::push) {
+        call.access.set_client(call.credentials.client);
+        call.access.set_upload_hints({.token_fingerprint = auth::fingerprint_of_own_token(call.credentials),
+                                      .through_proxy = http::shows_sign_of_proxy(request)});
+      }
       if (route.need == Need::read || route.need == Need::read_or_ticket) {
         call.access.set_mirror_hints({.registry = std::string(request.query.get("ns").value_or("")),
                                       .via = std::string(request.headers.get("Hansa-Via").value_or(""))});

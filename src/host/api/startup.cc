@@ -4,7 +4,9 @@
 
 #include "base/io/wait.h"
 #include "host/api/access_log.h"
+#include "host/api/cors.h"
 #include "host/api/spec_error.h"
+#include "net/http/server/client_network.h"
 
 namespace hansa::api {
 namespace {
@@ -58,7 +60,9 @@ io::Task<http::Response> Startup::handle_early(http::Request& request) {
   } else if (is_check("/readyz") || is_check("/startupz")) {
     response = probe_response(503, explanation() + "\n");
   } else {
-    while (!finished_ && !abandoned_ && clock_.monotonic() - began_ < startup_grace) {
+    const bool is_proxied_write = !only_reads(request.method) && http::shows_sign_of_proxy(request);
+    const io::Duration grace = is_proxied_write ? proxied_write_startup_grace : startup_grace;
+    while (!finished_ && !abandoned_ && clock_.monotonic() - began_ < grace) {
       if (!co_await io::sleep_for(startup_poll_interval)) break;
     }
     if (finished_) co_return co_await handler_(request);

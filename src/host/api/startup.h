@@ -17,6 +17,9 @@
 namespace hansa::api {
 
 inline constexpr io::Duration startup_grace = std::chrono::seconds(5);  // For how long requests wait.
+// For how long the writes that come through a proxy wait. nginx has no health checks, and cannot repeat a streamed body
+// at another member. The time is below the 60 s for which proxies wait.
+inline constexpr io::Duration proxied_write_startup_grace = std::chrono::seconds(45);
 
 class Startup {
  public:

@@ -141,8 +141,9 @@ std::optional<ClusterDiscovery> read_discovery(const Keys& in, const std::string
 cluster::Route to_route(const Setting& key) {
   if (key.text() == "proxy") return cluster::Route::proxy;
   if (key.text() == "local") return cluster::Route::local;
-  if (key.text() != "redirect") key.error("must be redirect, proxy or local, not \"" + key.text() + "\"");
-  return cluster::Route::redirect;
+  if (key.text() == "redirect") return cluster::Route::redirect;
+  if (key.text() != "auto") key.error("must be auto, redirect, proxy or local, not \"" + key.text() + "\"");
+  return cluster::Route::automatic;
 }
 
 void read_backfill_limits(const Keys& in, Cluster& out) {
@@ -308,9 +309,9 @@ Cluster read_cluster(const Keys& in, const ClusterDefaults& http) {
   read_members_and_secrets(in, http.bucket, out);
   const char* only_disks = "applies only to a cluster on disks, because a bucket keeps its own replicas; remove it";
   read_placement(in.refused_if(http.bucket, only_disks), node.refused_if(http.bucket, only_disks), out.placement);
-  in.bind(out.route, "route", "redirect",
-          "How blobs are served: redirect (to the least loaded member), proxy, or local (by the member that got the "
-          "request)",
+  in.bind(out.route, "route", "auto",
+          "How blobs are served: redirect (to the least loaded member), proxy or local (by the member that got the "
+          "request), or auto (redirect only clients that address a member directly)",
           to_route);
   read_backfill_limits(in.section("limits", "Limits on background replication between members"), out);
   in.bind(out.max_staleness, "maxStaleness", "1h",

@@ -84,7 +84,7 @@ struct Cluster {
   std::optional<ClusterTls> tls;
   io::Duration max_staleness = std::chrono::hours(1);
   io::Duration read_lease = std::chrono::seconds(2);  // 0 means that this node takes no read leases.
-  cluster::Route route = cluster::Route::redirect;
+  cluster::Route route = cluster::Route::automatic;
   ClusterPlacement placement;
   std::uint64_t backfill_rate = 0;                    // Bytes per second. 0 means unlimited.
   std::size_t backfill_concurrency = 4;               // Concurrent backfill transfers.

@@ -81,6 +81,18 @@ std::string to_external_url(const Setting& key) {
   return url;
 }
 
+std::vector<http::AddressRange> to_trusted_proxies(const Setting& key) {
+  std::vector<http::AddressRange> ranges;
+  for (const std::string& text : key.texts()) {
+    const auto range = http::AddressRange::parse(text);
+    if (range) ranges.push_back(*range);
+    const std::string shown = "\"" + text + "\"";
+    key.error_if(!range, shown + " is not an IP address or a range such as 10.0.0.0/24; host names are not resolved")
+        .warn_if(text.ends_with("/0"), shown + " lets every client choose its own address; list only your proxies");
+  }
+  return ranges;
+}
+
 void read_http(const Keys& in, Http& out) {
   in.bind(out.address, "address", "127.0.0.1", "Address to listen on; an empty string means all addresses");
   if (out.address.empty()) out.address = "0.0.0.0";
@@ -92,6 +104,9 @@ void read_http(const Keys& in, Http& out) {
   in.bind(out.external_url, "externalUrl", "",
           "URL at which clients reach this server, http(s)://host[:port][/path]; needed behind a proxy",
           to_external_url);
+  in.bind(out.trusted_proxies, "trustedProxies", "",
+          "Addresses and ranges of the HTTP proxies whose X-Forwarded-For names the client", to_trusted_proxies,
+          Type::texts);
   in.bind(out.allow_origin, "allowOrigin", "", "CORS origin whose web pages may push and delete; empty allows none");
   in.bind(out.realm, "realm", "Authorization Required", "Realm that clients show when they ask for a password",
           text_or_default)

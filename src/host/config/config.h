@@ -36,6 +36,7 @@ struct Http {
   std::uint16_t port = 8080;
   std::string allow_origin;
   std::string external_url;  // http(s)://host[:port][/path] without a final slash, or empty if unset.
+  std::vector<http::AddressRange> trusted_proxies;
   io::Duration transfer_timeout = std::chrono::seconds(60);
   io::Duration shutdown_timeout = std::chrono::seconds(30);
   std::optional<http::TlsFiles> tls;

@@ -54,7 +54,8 @@ void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, blob::BlobMaintenance&
   replication_ = std::make_unique<cluster::BlobReplication>(shared, options);
   replication_->run(scope);
   attach_remote_blobs();
-  heartbeats_ = std::make_unique<cluster::HeartbeatMonitor>(*parts_.ports.peers, *members_, parts_.ports.clock);
+  heartbeats_ = std::make_unique<cluster::HeartbeatMonitor>(*parts_.ports.peers, *members_, parts_.ports.clock, nullptr,
+                                                            parts_.ports.cluster_clock);
   watch_ = std::make_unique<cluster::MemberWatch>(*members_, *heartbeats_, parts_.ports.log);
   blob_counter_ =
       std::make_unique<cluster::BlobCounter>(parts_.catalog, parts_.ports.clock, [this] { return down_members(); });
@@ -191,7 +192,7 @@ void ClusterRuntime::run(io::TaskScope& scope) {
   driver_->run(scope);
   replicator_->run(scope);
   placement_->run(scope);
-  if (parts_.ports.url_prober != nullptr && parts_.options.cluster->route == cluster::Route::redirect) {
+  if (parts_.ports.url_prober != nullptr && cluster::ever_redirects(parts_.options.cluster->route)) {
     client_urls_->run(scope, *parts_.ports.url_prober);
   }
   if (traffic_) traffic_->run(scope);
@@ -317,6 +318,7 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   if (std::string problem = replica_setting_.problem(); !problem.empty())
     input.also_degraded.push_back(std::move(problem));
   add_routing_status(input);
+  for (std::string& problem : heartbeats_->wrong_clocks()) input.also_degraded.push_back(std::move(problem));
   const auto replication = replicator_->progress();
   const Json metadata = {{"reachable", health.reachable},
                          {"version", health.version},
@@ -345,7 +347,8 @@ void ClusterRuntime::add_routing_status(cluster::StatusInput& input) const {
   }
   std::vector<std::string> urls;
   for (const auto& member : input.members) urls.push_back(member.state.record.addresses.client);
-  input.balancing = cluster::balancing_limits(parts_.options.cluster->route, urls);
+  input.balancing =
+      cluster::balancing_limits(parts_.options.cluster->route, urls, redirect_selector_->has_served_indirect_client());
 }
 
 Result<cluster::MemberNames> ClusterRuntime::member_names() {

@@ -93,7 +93,8 @@ struct Ports {
   io::PeerNetwork* peers = nullptr;
   PeerDirectory* peer_directory = nullptr;  // Null if the network resolves node ids by itself.
   meta::etcd::ChannelFactory channels = nullptr;
-  cluster::UrlProber* url_prober = nullptr;  // If null, no client is redirected.
+  cluster::UrlProber* url_prober = nullptr;        // If null, no client is redirected.
+  cluster::ClusterClock* cluster_clock = nullptr;  // The same object as `clock`, or null to compare no clocks.
   // The remaining fields are used only by nodes on a bucket, which also need `peers`.
   std::map<std::string, object_store::ObjectStore*> stores = {};  // By the names in BucketOptions::stores.
   meta::log::CommitLog* commit_log = nullptr;                     // If null, the metadata is in etcd (`channels`).

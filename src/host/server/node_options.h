@@ -24,6 +24,7 @@ inline http::ServerOptions listener_options(const config::Http& http, const Effe
   options.address = http.address == "0.0.0.0" ? "" : http.address;
   options.port = http.port;
   options.tls = http.tls;
+  options.trusted_proxies = http.trusted_proxies;
   options.limits.drain_timeout = http.shutdown_timeout;
   options.limits.transfer_timeout = http.transfer_timeout;
   options.limits.min_progress = http::client_min_progress;

@@ -78,6 +78,12 @@ Rules all_rules_of(const config::Config& config) {
   if (!config.cluster.etcd && !config.storage.bucket) {
     rules.emplace(managed_etcd::voters_rule, std::to_string(config.cluster.managed.voters));
   }
+  Values proxies = Values::array();
+  for (const auto& range : config.http.trusted_proxies) {
+    proxies.push_back(range.network.text() + "/" + std::to_string(range.prefix_bits));
+  }
+  std::sort(proxies.begin(), proxies.end());
+  rules.emplace("http.trustedProxies", fingerprint_of_values(proxies));
   rules.merge(login_rules_of(config.http));
   for (const ExtensionType* type : extension_types()) {
     if (type->add_rules != nullptr) type->add_rules(config, rules);

@@ -102,6 +102,12 @@ struct RequestOrigin {
   bool sends_private = false;  // See oci::relay::private_header.
 };
 
+// The facts about a request that let the upload which it begins outlast a proxy that holds back a long body.
+struct UploadHints {
+  std::string token_fingerprint = {};  // See fingerprint_of_own_token(). It becomes a part of the upload's id.
+  bool through_proxy = false;
+};
+
 // A barrier of the metadata store (meta::BarrierResult) that was passed to check the credential of a request.
 struct PassedBarrier {
   std::uint64_t revision = 0;
@@ -135,6 +141,9 @@ class Access {
   const MirrorHints& mirror_hints() const { return mirror_hints_; }
   void set_mirror_hints(MirrorHints hints) { mirror_hints_ = std::move(hints); }
 
+  const UploadHints& upload_hints() const { return upload_hints_; }
+  void set_upload_hints(UploadHints hints) { upload_hints_ = std::move(hints); }
+
   // Returns null except for a client's push or deletion of a manifest.
   const RequestOrigin* origin() const { return origin_.get(); }
   void set_origin(RequestOrigin origin) { origin_ = std::make_shared<const RequestOrigin>(std::move(origin)); }
@@ -154,6 +163,7 @@ class Access {
   Identity identity_;
   std::string client_;
   MirrorHints mirror_hints_;
+  UploadHints upload_hints_;
   std::shared_ptr<const RequestOrigin> origin_;
   std::shared_ptr<const AccessPolicy> policy_;
 };
@@ -166,7 +176,7 @@ struct RequestFacts {
   // The tags and digests that a manifest request names, in its path and in `?tag=`. An action must be allowed for each.
   std::vector<std::string> references = {};
   std::string mounted_digest = {};  // The blob of a mount request. It is the reference for reading the source.
-  std::string peer_address = {};    // The IP address of the TCP peer, which may be a proxy.
+  std::string peer_address = {};    // The client's IP address. See http::Connection::client.
   std::vector<std::string> forwarded_for = {};  // The elements of X-Forwarded-For, from left to right.
   std::string tls_version = {};                 // "1.2" or "1.3", or empty without TLS.
   Logger* log = nullptr;                        // For conditions that cannot be evaluated. May be null.

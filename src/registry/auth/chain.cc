@@ -241,7 +241,7 @@ class Chain::Methods {
   }
 
   io::Task<Result<Proof>> by_own_token(const Credentials& credentials) {
-    HANSA_CO_TRY(TokenLogin token, co_await tokens.check(*bearer_token_of(credentials), credentials.client));
+    HANSA_CO_TRY(TokenLogin token, co_await tokens.check(*bearer_token_of(credentials), credentials));
     if (token.login.identity.method == Method::ldap && settings.names) {
       HANSA_CO_RETURN_IF_ERROR(co_await settings.names->claim(token.login));
     }

@@ -20,6 +20,7 @@ struct Resource {
   Action action = Action::read;  // For a repository: read, create (for every push) or remove.
   // The request is about the server itself, and must be answered while the metadata store is away.
   bool operational = false;
+  std::string upload = {};  // The id of the upload that the request continues, or empty. It is not verified yet.
 };
 
 struct Credentials {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/crypto/mac.h"
 #include "base/strings.h"
 
 namespace hansa::auth {
@@ -30,6 +31,13 @@ std::vector<std::string> groups_for_token(const AuthSettings& settings, const Lo
 }
 
 }  // namespace
+
+std::string fingerprint_of_own_token(const Credentials& credentials) {
+  constexpr std::size_t digits = 16;
+  const auto token = credentials.authorization ? after_scheme(*credentials.authorization, "bearer") : std::nullopt;
+  if (!token || !token->starts_with(token_prefix)) return {};
+  return crypto::hmac_sha256_hex(*token, "hansa upload").substr(0, digits);
+}
 
 Result<TokenClaims> OwnTokens::claims_for(const Admission& caller) const {
   const Identity& identity = caller.login.identity;
@@ -70,12 +78,16 @@ io::Task<Result<IssuedToken>> OwnTokens::issue(const Admission& caller, const st
   co_return IssuedToken{.token = std::move(token), .expires_in = token_lifetime};
 }
 
-io::Task<Result<TokenLogin>> OwnTokens::check(std::string_view token, std::string client) const {
+io::Task<Result<TokenLogin>> OwnTokens::check(std::string_view token, const Credentials& credentials) const {
   HANSA_CO_TRY(std::string key_id, key_id_of_token(token));
   HANSA_CO_TRY(const std::optional<SigningKey> key,
-               co_await settings_.signing_keys->find(std::move(key_id), std::move(client)));
+               co_await settings_.signing_keys->find(std::move(key_id), credentials.client));
   if (!key) co_return unauthenticated_error("the token's signing key is unknown or has been retired");
-  HANSA_CO_TRY(const TokenClaims claims, verify_token(token, *key, clock_.wall()));
+  const std::string& upload = credentials.target.upload;
+  const bool began_upload = !upload.empty() && upload.contains(fingerprint_of_own_token(credentials));
+  const io::Duration skew = clock_.max_skew();
+  const TokenTolerance tolerance{.before_issue = skew, .after_expiry = began_upload ? upload_token_grace : skew};
+  HANSA_CO_TRY(const TokenClaims claims, verify_token(token, *key, clock_.wall(), tolerance));
   HANSA_CO_TRY(std::optional<Login> login, co_await resolve(claims));
   if (!login) co_return unauthenticated_error("the password, session or API key of the token is no longer valid");
   auto scope = std::make_shared<TokenScope>();

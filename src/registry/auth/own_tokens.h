@@ -20,6 +20,10 @@
 
 namespace hansa::auth {
 
+// Returns 16 hexadecimal digits that identify the request's token, or an empty string unless the request carries one of
+// Hansa's own tokens.
+std::string fingerprint_of_own_token(const Credentials& credentials);
+
 struct TokenLogin {
   Login login;  // Anonymous if the token was requested without a login.
   std::shared_ptr<const TokenScope> scope;
@@ -34,8 +38,10 @@ class OwnTokens {
 
   // See Authenticator::issue_token().
   io::Task<Result<IssuedToken>> issue(const Admission& caller, const std::vector<std::string>& scopes) const;
+  // Checks `token`, which is that of `credentials`. An expired token passes only for an upload whose id contains its
+  // fingerprint (see upload_token_grace). The id has a MAC, which the registry verifies afterwards.
   // Fails with unauthenticated, or with the error of the keys or the resolver.
-  io::Task<Result<TokenLogin>> check(std::string_view token, std::string client) const;
+  io::Task<Result<TokenLogin>> check(std::string_view token, const Credentials& credentials) const;
 
  private:
   Result<TokenClaims> claims_for(const Admission& caller) const;

@@ -49,16 +49,16 @@ std::optional<Method> token_method(std::string_view name) {
   return std::nullopt;
 }
 
-Result<TokenClaims> parse_claims(std::string_view encoded, io::WallTime now) {
+Result<TokenClaims> parse_claims(std::string_view encoded, io::WallTime now, TokenTolerance tolerance) {
   auto fields = split_claims(crypto::base64url_decode(encoded).value_or(""));
   if (fields.size() < groups) return unauthenticated_error("the token is malformed");
   const auto issued = strings::parse_number<std::int64_t>(fields[issued_at]);
   const auto method = token_method(fields[method_name]);
   if (!issued || !method) return unauthenticated_error("the token is malformed");
-  if (*issued < io::unix_ms(now - token_lifetime - token_leeway)) {
+  if (*issued < io::unix_ms(now - token_lifetime - token_leeway - tolerance.after_expiry)) {
     return unauthenticated_error("the token has expired");
   }
-  if (*issued > io::unix_ms(now + token_leeway)) {
+  if (*issued > io::unix_ms(now + token_leeway + tolerance.before_issue)) {
     return unauthenticated_error("the token was issued in the future; check the clocks of the nodes");
   }
   return TokenClaims{
@@ -96,7 +96,8 @@ Result<std::string> key_id_of_token(std::string_view token) {
   return unauthenticated_error("the token is malformed");
 }
 
-Result<TokenClaims> verify_token(std::string_view token, const SigningKey& key, io::WallTime now) {
+Result<TokenClaims> verify_token(std::string_view token, const SigningKey& key, io::WallTime now,
+                                 TokenTolerance tolerance) {
   HANSA_TRY(const std::string key_id, key_id_of_token(token));
   const std::string_view signed_part = token.substr(0, token.rfind('.'));
   const auto is_signed_with = [&](const std::string& secret) {
@@ -105,7 +106,8 @@ Result<TokenClaims> verify_token(std::string_view token, const SigningKey& key, 
   if (!key.secret.verify(is_signed_with) && !mutant(Mutant::own_signature_unchecked)) {
     return unauthenticated_error("the token was not issued by this registry");
   }
-  HANSA_TRY(TokenClaims claims, parse_claims(signed_part.substr(token_prefix.size() + key_id.size() + 1), now));
+  HANSA_TRY(TokenClaims claims,
+            parse_claims(signed_part.substr(token_prefix.size() + key_id.size() + 1), now, tolerance));
   if (key.revoked_until != nullptr && key.revoked_until->contains(claims.identity.user) &&
       io::unix_ms(claims.issued) <= key.revoked_until->at(claims.identity.user)) {
     return unauthenticated_error("the tokens of its user have been revoked");

@@ -21,6 +21,15 @@ inline constexpr std::size_t max_token = 8000;
 inline constexpr std::chrono::seconds token_lifetime = std::chrono::minutes(5);  // The lifetime reported to clients.
 // Extra validity that allows for requests in transit and clock skew between nodes.
 inline constexpr std::chrono::seconds token_leeway = std::chrono::minutes(5);
+// For this long after its expiry, a token may still finish an upload that it began. A proxy that buffers a slow body
+// delivers the token only with the last byte, and docker does not repeat a layer after a 401.
+inline constexpr std::chrono::seconds upload_token_grace = std::chrono::hours(24);
+
+// Further time for which a token is accepted.
+struct TokenTolerance {
+  io::Duration before_issue{};
+  io::Duration after_expiry{};
+};
 
 struct TokenClaims {
   Identity identity;                      // Without `claims`.
@@ -36,6 +45,7 @@ Result<std::string> key_id_of_token(std::string_view token);
 
 // Fails with unauthenticated if the token is malformed, was not signed with `key`, is revoked or is not valid at
 // `now`.
-Result<TokenClaims> verify_token(std::string_view token, const SigningKey& key, io::WallTime now);
+Result<TokenClaims> verify_token(std::string_view token, const SigningKey& key, io::WallTime now,
+                                 TokenTolerance tolerance = {});
 
 }  // namespace hansa::auth

@@ -36,7 +36,8 @@ Result<std::optional<cluster::RedirectSelector::Candidate>> choose_member(cluste
                                      .offset = read.offset,
                                      .bytes = bytes,
                                      .traits = traits,
-                                     .client = pull.client});
+                                     .client = pull.client,
+                                     .direct_host = pull.direct_host});
 }
 
 }  // namespace

@@ -84,10 +84,11 @@ io::Task<Result<void>> discard_sessions(const std::vector<std::shared_ptr<Upload
 }  // namespace
 
 std::string SessionIds::make(io::Random& random, const oci::RepositoryName& repository, std::string_view user,
-                             oci::Algorithm algorithm) const {
+                             oci::Algorithm algorithm, std::string_view token_fingerprint) const {
   constexpr std::size_t random_bytes = 16;
   const std::string node = node_.empty() ? "" : node_ + "_";
-  const std::string prefix = node + random.hex(random_bytes) + "-" + std::string(oci::to_string(algorithm));
+  const std::string prefix =
+      fmt::format("{}{}{}-{}", node, random.hex(random_bytes), token_fingerprint, oci::to_string(algorithm));
   return prefix + "-" + session_id_mac(secret_.current, repository, user, prefix);
 }
 
@@ -127,10 +128,12 @@ Result<void> UploadSessions::admit(const std::string& client) {
   return outcome;
 }
 
-io::Task<Result<UploadSessions::Handle>> UploadSessions::begin(oci::RepositoryName repository, std::string user,
-                                                               std::string address, oci::Algorithm algorithm) {
-  const std::string id = ids_.make(deps_.random, repository, user, algorithm);
-  auto session = std::make_shared<UploadSession>(*this, deps_, id, quota_key(user, address));
+io::Task<Result<UploadSessions::Handle>> UploadSessions::begin(oci::RepositoryName repository, auth::Access who,
+                                                               oci::Algorithm algorithm) {
+  const std::string& user = who.identity().user;
+  const std::string id = ids_.make(deps_.random, repository, user, algorithm, who.upload_hints().token_fingerprint);
+  auto session = std::make_shared<UploadSession>(*this, deps_, id, quota_key(user, who.client()));
+  session->usage_.began_through_proxy = who.upload_hints().through_proxy;
   session->usage_.repository = repository;
   session->usage_.acquired = true;
   session->usage_.last_used = deps_.catalog.newest_tick();
@@ -444,6 +447,14 @@ io::Task<void> UploadSessions::await_none_open(io::Duration limit) {
   }
 }
 
+bool UploadSessions::may_await_buffered_body(const UploadSession& session) const {
+  const UploadSession::Usage& usage = session.usage_;
+  const bool crowded = sessions_.size() > options_.max_open / 4 ||
+                       session_quota_.usage(session.client_) > options_.max_open_per_client / 4;
+  return usage.began_through_proxy && usage.size_at_release == 0 && !crowded &&
+         deps_.catalog.boot_time() - usage.idle_since < max_buffered_body_wait;
+}
+
 io::Task<Result<std::size_t>> UploadSessions::expire() {
   const blob::TickNumber now = deps_.catalog.newest_tick();
   HANSA_CO_TRY(const auto staged, co_await deps_.plane.list_staged());
@@ -454,6 +465,7 @@ io::Task<Result<std::size_t>> UploadSessions::expire() {
     for (const auto& [id, session] : sessions_) {
       if (mutant(Mutant::abandoned_upload_kept)) continue;
       if (session->usage_.acquired || session->usage_.last_used + options_.idle_ticks > now) continue;
+      if (may_await_buffered_body(*session)) continue;
       session->usage_.acquired = true;
       expired.push_back(session);
     }

@@ -27,15 +27,21 @@
 #include "base/key_ring.h"
 #include "base/mutex.h"
 #include "base/per_client_quota.h"
+#include "registry/auth/access.h"
 #include "registry/registry.h"
 #include "registry/upload/upload_session.h"
 #include "registry/upload_space.h"
 
 namespace hansa::registry {
 
+// A proxy may hold back a body until it is complete, so a session that began through a proxy waits this long for its
+// first byte. It gets only the usual idle time while more than a quarter of the sessions of its client or of the node
+// are taken, because some clients abandon an empty session after each failed mount.
+inline constexpr io::Duration max_buffered_body_wait = std::chrono::hours(24);
+
 // SessionIds creates and verifies the ids of upload sessions. An id has the form
 //
-//   [<node>_]<random>-<algorithm>-<mac>
+//   [<node>_]<random>[<token fingerprint>]-<algorithm>-<mac>
 //
 // and is valid both as a URL path segment and as a file name. The MAC also covers the repository and the user.
 //
@@ -46,7 +52,7 @@ class SessionIds {
   SessionIds(KeyRing secret, std::string node) : secret_(std::move(secret)), node_(std::move(node)) {}
 
   std::string make(io::Random& random, const oci::RepositoryName& repository, std::string_view user,
-                   oci::Algorithm algorithm) const;
+                   oci::Algorithm algorithm, std::string_view token_fingerprint = {}) const;
 
   // Returns the session's digest algorithm if this registry ever issued `id` for the repository and the user.
   std::optional<oci::Algorithm> verify(const oci::RepositoryName& repository, std::string_view user,
@@ -107,10 +113,9 @@ class UploadSessions {
         session_quota_(options_.max_open_per_client, options_.max_open),
         byte_quota_(options_.max_bytes_per_client) {}
 
-  // Opens a session. `address` is the client's address and may be empty. Fails with ErrorCode::too_many if the node or
+  // Opens a session. Fails with ErrorCode::too_many if the node or
   // the client has too many open sessions.
-  io::Task<Result<Handle>> begin(oci::RepositoryName repository, std::string user, std::string address,
-                                 oci::Algorithm algorithm);
+  io::Task<Result<Handle>> begin(oci::RepositoryName repository, auth::Access who, oci::Algorithm algorithm);
 
   // Acquires an existing session. Fails with ErrorCode::not_found if it is unknown, has expired, or belongs to another
   // repository or user, and with ErrorCode::too_many while another request is using it.
@@ -189,6 +194,7 @@ class UploadSessions {
   Result<void> admit(const std::string& client) HANSA_REQUIRES(mutex_);
   // Sets the session's charge without checking the limits.
   void set_charge(UploadSession& session, std::uint64_t bytes) HANSA_REQUIRES(mutex_);
+  bool may_await_buffered_body(const UploadSession& session) const HANSA_REQUIRES(mutex_);
   void erase_locked(const std::string& id) HANSA_REQUIRES(mutex_);
   void forget_finished(blob::TickNumber now) HANSA_REQUIRES(mutex_);
 

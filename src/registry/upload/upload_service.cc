@@ -39,7 +39,7 @@ io::Task<Result<void>> append_in_one_namespace(catalog::Catalog& catalog, Upload
 io::Task<Result<UploadSessions::Handle>> UploadService::open_session(auth::Access who, oci::RepositoryName repository,
                                                                      oci::Algorithm algorithm) {
   HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::create, repository));
-  auto session = co_await deps_.sessions.begin(std::move(repository), who.identity().user, who.client(), algorithm);
+  auto session = co_await deps_.sessions.begin(std::move(repository), std::move(who), algorithm);
   if (!session) deps_.sessions.log_if_over_limit(session.error());
   co_return session;
 }

@@ -130,6 +130,7 @@ class UploadSession {
   struct Usage {
     bool acquired = false;
     bool for_handover = false;  // The session is not acquired for a request, so its idle time continues.
+    bool began_through_proxy = false;
     blob::TickNumber last_used = 0;
     std::uint64_t size_at_release = 0;
     std::uint64_t charged_bytes = 0;  // The bytes that count against the quotas.

@@ -249,7 +249,7 @@ class Access(Case):
             return connection.getresponse().status
         for node, expected in ((plain, [200, 403, 403, 403]), (trusted, [200, 403, 200, 403])):
             self.assertEqual([status(node, *each) for each in itertools.product(paths, ('127.0.0.2', '127.0.0.3'))], expected)
-        self.assertIn('"clientIP":"127.0.0.3"', self.store.complete_log())
+            self.assertEqual('"clientIP":"127.0.0.3"' in self.store.complete_log(), node is trusted)
 
     def test_tls_is_verified_and_client_certificates_need_trust_and_the_same_authority(self):
         ours, theirs = ht.Certificates(self.directory / 'ours'), ht.Certificates(self.directory / 'theirs')

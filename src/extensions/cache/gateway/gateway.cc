@@ -133,7 +133,8 @@ Gateway::Answer Gateway::heartbeat(const http::Request& request, const Credentia
 
 Gateway::Answer Gateway::granted_blob(const http::Request& request, const Credential& credential) {
   const auto verify_with = [&](const std::string& secret) {
-    return verify_grant(field_of(request.headers, grant_header), secret, credential.site, ports_.clock.wall());
+    return verify_grant(field_of(request.headers, grant_header), secret, credential.site,
+                        ports_.clock.wall() - ports_.clock.max_skew());
   };
   HANSA_CO_TRY(const Grant grant, options_.secret.verify(verify_with));
   registry::BlobPull pull;

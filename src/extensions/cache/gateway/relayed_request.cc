@@ -16,9 +16,9 @@ namespace {
 constexpr std::string_view forwarded_for = "X-Forwarded-For";
 constexpr std::string_view forwarded_proto = "X-Forwarded-Proto";
 
-http::Relay relay_of(const http::Request& request) {
+http::Relay relay_of(const http::Request& request, const Client& client) {
   http::Relay relay{
-      .address = request.connection.client, .forwarded_for = {}, .tls_version = request.connection.tls_version};
+      .claimed_client = client.address, .forwarded_for = {}, .tls_version = request.connection.tls_version};
   for (const std::string_view field : request.headers.all(forwarded_for)) {
     for (const std::string_view address : http::split_list(field)) relay.forwarded_for.emplace_back(address);
   }
@@ -66,9 +66,8 @@ Result<void> adopt_client(http::Request& request, const Client& client, bool tru
     if (client.tls_version == version) connection.tls_version = version;
   }
   connection.tls = !connection.tls_version.empty();
-  http::Relay relay = relay_of(request);
-  // Behind a proxy, a client that came directly would also have the proxy's address.
-  connection.client = relay.forwarded_for.empty() ? client.address : relay.address;
+  http::Relay relay = relay_of(request, client);
+  connection.client = trusted ? client.address : request.connection.client;
   request.connection = std::move(connection);
   request.headers = headers_of_client(request.headers, client, relay);
   if (!trusted) request.relay = std::make_shared<const http::Relay>(std::move(relay));

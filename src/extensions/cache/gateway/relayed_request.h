@@ -11,9 +11,9 @@ namespace hansa::cache {
 
 // Puts the client in the place of the cache node, and removes the fields of the cache protocol.
 //
-// Unless the credential is `trusted`, the conditions of the access policy must also hold for the cache node itself
-// (http::Request::relay), and a client certificate fails with ErrorCode::denied. So does a certificate that was
-// verified against another file than this node's, whose fingerprint is `authority`.
+// Unless the credential is `trusted`, limits and logs keep the address of the cache node, the conditions of the access
+// policy must hold for both addresses (http::Request::relay), and a client certificate fails with ErrorCode::denied. So
+// does a certificate that was verified against another file than this node's, whose fingerprint is `authority`.
 Result<void> adopt_client(http::Request& request, const Client& client, bool trusted, std::string_view authority);
 
 // Makes a challenge that names this registry's token endpoint name that of the cache node, because its clients may be

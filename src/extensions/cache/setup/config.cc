@@ -22,7 +22,8 @@ void allow_only(const Keys& section, std::initializer_list<std::string_view> all
 void refuse_store_keys(const Keys& file) {
   file.at("cluster").if_present().error(store_key_problem);
   allow_only(file.at("storage"), {"rootDirectory", "cacheSize", "verifyEvery"});
-  allow_only(file.at("http"), {"address", "port", "tls", "limits", "readTimeout", "writeTimeout", "shutdownTimeout"});
+  allow_only(file.at("http"),
+             {"address", "port", "tls", "trustedProxies", "limits", "readTimeout", "writeTimeout", "shutdownTimeout"});
   allow_only(file.at("http.limits"), {"connections", "connectionsPerClient"});
   allow_only(file.at("log"), {"level", "output"});
   allow_only(file.at("extensions"), {"metrics"});

@@ -6,6 +6,7 @@
 #include "host/api/distribution/common.h"
 #include "host/api/distribution/handlers.h"
 #include "host/api/external_url.h"
+#include "net/http/server/client_network.h"
 
 namespace hansa::api::distribution {
 namespace {
@@ -44,6 +45,7 @@ registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
   pull.check_only = for_cache == blob_check;
   pull.secure = client_uses_tls(call.request);  // A client that forges this only prevents its own redirects.
   pull.client = call.request.connection.client;
+  if (!http::shows_sign_of_proxy(call.request)) pull.direct_host = call.request.headers.get("Host").value_or("");
   pull.ticket = call.ticket;
   pull.user_agent = call.request.headers.get("User-Agent").value_or("");
   if (none_match_hits(call.request.headers, digest)) {

@@ -58,7 +58,9 @@ Result<std::unique_ptr<PeerGroup>> PeerGroup::open(Parts parts, catalog::NodeRec
 PeerGroup::PeerGroup(Parts parts, std::unique_ptr<cluster::Members> members, catalog::NodeRecord record)
     : parts_(parts),
       members_(std::move(members)),
-      heartbeats_(*parts.ports.peers, *members_, parts.ports.clock, [this] { return sample_load(); }),
+      heartbeats_(
+          *parts.ports.peers, *members_, parts.ports.clock, [this] { return sample_load(); },
+          parts.ports.cluster_clock),
       watch_(*members_, heartbeats_, parts.ports.log),
       member_(
           {.store = parts.store,
@@ -259,6 +261,7 @@ void PeerGroup::add_status(cluster::StatusInput& input) const {
                                   parts_.options.cluster->peer + " (" + report.reverse_error +
                                   "); check the network, or set cluster.node.peer");
   }
+  for (std::string& problem : heartbeats_.wrong_clocks()) input.also_degraded.push_back(std::move(problem));
   if (!registered) input.also_degraded.emplace_back("this node is not registered; its log says why");
   if (traffic_) input.history = traffic_->show();
 }

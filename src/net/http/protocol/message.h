@@ -52,17 +52,21 @@ class Query {
 };
 
 struct Connection {
-  std::string client;  // The remote IP address. IPv4 is in dotted form, even on a dual-stack listener.
-  std::uint16_t client_port = 0;
+  // The client's IP address: that of the TCP peer, or the one that a trusted proxy names (see client_address()). IPv4
+  // is in dotted form, even on a dual-stack listener.
+  std::string client;
+  std::uint16_t client_port = 0;  // Of the TCP peer.
   bool tls = false;
   // The client certificate, verified against TlsFiles::client_ca. Null if the client sent none.
   std::shared_ptr<const ClientCertificate> certificate;
   std::string_view tls_version = {};  // "1.2" or "1.3" in static storage, or empty without TLS.
+  // The TCP peer is a trusted proxy, or it speaks HTTP/1.0, as nginx does by default and no registry client does.
+  bool may_be_proxy = false;
 };
 
-// How a cache node reached this server with the request of one of its clients.
+// How a cache node that is not trusted reached this server with the request of one of its clients.
 struct Relay {
-  std::string address;
+  std::string claimed_client;              // The address of the client, according to the cache node.
   std::vector<std::string> forwarded_for;  // The elements of X-Forwarded-For.
   std::string_view tls_version;            // As in Connection.
 };
@@ -78,7 +82,8 @@ struct Request {
   std::optional<std::uint64_t> content_length;  // Absent if the body is chunked or there is none.
   bool chunked = false;
   Connection connection;
-  // Set if `connection` is only what a cache node says about its client.
+  // Set if a cache node that is not trusted relays the request. `connection` then has the address of the cache node,
+  // and the TLS version that the cache node claims for its client.
   std::shared_ptr<const Relay> relay = nullptr;
   // Streams the body from the socket. Never null in a handler. The first read sends "100 Continue" if the client
   // expects it. After the handler returns, the server discards a limited amount of unread data or closes the

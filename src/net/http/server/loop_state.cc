@@ -66,7 +66,28 @@ void ServerState::leave_request(const std::string& client) {
 void ServerState::exempt(const std::string& client) {
   const MutexLock lock(clients_lock_);
   clients_.release(client);
-  files_.release(client, options.limits.files == 0 ? 1 : 2);
+  files_.release(client, files_during_request());
+}
+
+Admission ServerState::charge(const std::string& client) {
+  MutexLock lock(clients_lock_);
+  Decision decision;
+  if (!clients_.take(client)) {
+    decision = {Admission::client_full, "connections", options.limits.connections_per_client};
+  } else if (!files_.take(client, files_during_request())) {
+    clients_.release(client);
+    decision = {Admission::client_full, "open files", files_.limit()};
+  }
+  lock.unlock();
+  return record(decision, client);
+}
+
+void ServerState::note_ignored_forwarding(const std::string& peer) {
+  if (ignored_forwardings_.fetch_add(1, std::memory_order_relaxed) + 1 != ignored_forwardings_to_warn) return;
+  log.warn(
+      "ignored X-Forwarded-For; if this address is your HTTP proxy, list it in http.trustedProxies, because all "
+      "its clients now share one address in limits and logs",
+      {{"address", peer}});
 }
 
 ServerState::Decision ServerState::take_connection(const std::string& client) {

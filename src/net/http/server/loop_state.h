@@ -25,6 +25,8 @@ enum class Admission : std::uint8_t { admitted, server_full, client_full };
 
 // How many rejected connections a loop sends an error response to concurrently. Further ones are just closed.
 inline constexpr std::size_t refusals_per_loop = 64;
+// The server warns once, when it has ignored the X-Forwarded-For of this many requests.
+inline constexpr std::uint64_t ignored_forwardings_to_warn = 20;
 
 struct ServerState {
   ServerState(ServerOptions options, Handler handler, Logger& log);
@@ -53,6 +55,10 @@ struct ServerState {
   void leave_request(const std::string& client);
   // Releases the client's share of a connection and of its current request. From then on, both belong to the client "".
   void exempt(const std::string& client);
+  // The reverse of exempt(): makes a connection of the client "" and its current request count for `client`.
+  Admission charge(const std::string& client);
+  // Counts a request with X-Forwarded-For from `peer`, which is not a trusted proxy.
+  void note_ignored_forwarding(const std::string& peer);
 
  private:
   struct Decision {
@@ -66,6 +72,9 @@ struct ServerState {
   // Counts and logs the decision if it is a rejection. REQUIRES: clients_lock_ is not held.
   Admission record(Decision decision, const std::string& client);
 
+  std::size_t files_during_request() const { return options.limits.files == 0 ? 1 : 2; }
+
+  std::atomic<std::uint64_t> ignored_forwardings_ = 0;
   // Taken at the start and end of each connection, and of each request if files are counted.
   Mutex clients_lock_;
   PerClientQuota clients_ HANSA_GUARDED_BY(clients_lock_);  // Open connections.

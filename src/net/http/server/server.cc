@@ -55,13 +55,15 @@ void assign_connection(LoopState& own, int descriptor, const sockaddr_storage& f
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof unsent_bytes);
   ::setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
   PeerAddress peer = peer_address(from);
-  std::string network = client_network(peer.address);
+  const bool trusted_proxy = is_trusted_proxy(peer.address, own.server.options.trusted_proxies);
+  std::string network = trusted_proxy ? std::string() : client_network(peer.address);
   const Admission admission = own.server.admit(network);
   Accepted accepted{.descriptor = descriptor,
                     .client = std::move(peer.address),
                     .network = std::move(network),
                     .port = peer.port,
-                    .admission = admission};
+                    .admission = admission,
+                    .trusted_proxy = trusted_proxy};
   if (admission != Admission::admitted) return refuse_session(own, std::move(accepted));
   own.server.accepted.fetch_add(1, std::memory_order_relaxed);
   LoopState& chosen = least_loaded(own);

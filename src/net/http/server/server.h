@@ -7,12 +7,14 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/io/clock.h"
 #include "base/io/traffic.h"
 #include "base/log.h"
 #include "base/per_client_quota.h"
 #include "base/result.h"
+#include "net/http/protocol/address_range.h"
 #include "net/http/protocol/message.h"
 
 namespace hansa::io::asio {
@@ -66,6 +68,9 @@ struct ServerOptions {
   io::Traffic* traffic = nullptr;  // Optional counter of body bytes. Must outlive the server.
   // A listening TCP or Unix socket that replaces `address` and `port`. The server duplicates it and leaves it open.
   std::optional<int> inherited_socket = std::nullopt;
+  // The proxies whose X-Forwarded-For names the client. The connection of such a proxy counts against the limits of a
+  // client only while it carries a request of that client.
+  std::vector<AddressRange> trusted_proxies = {};
 };
 
 // Handles a request on the connection's loop. Transport errors (disconnected, timeout) surface when reading

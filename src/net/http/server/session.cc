@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "base/io/wait.h"
+#include "net/http/server/client_network.h"
 
 namespace hansa::http {
 namespace {
@@ -23,19 +24,6 @@ Refusal refusal_of(Admission admission) {
   }
   return {503, "this server has reached its connection limit; try again later"};
 }
-
-// Releases the quota of an admitted request on destruction.
-class RequestQuotaGuard {
- public:
-  RequestQuotaGuard(ServerState& server, const std::string& client) : server_(server), client_(client) {}
-  ~RequestQuotaGuard() { server_.leave_request(client_); }
-  RequestQuotaGuard(const RequestQuotaGuard&) = delete;
-  RequestQuotaGuard& operator=(const RequestQuotaGuard&) = delete;
-
- private:
-  ServerState& server_;
-  const std::string& client_;
-};
 
 bool has_hung_up(int descriptor) {
   pollfd state{.fd = descriptor, .events = POLLRDHUP, .revents = 0};
@@ -61,6 +49,23 @@ class Session::Watched {
   io::TaskContext context_;
 };
 
+// Releases the quota of an admitted request on destruction.
+class Session::RequestQuotaGuard {
+ public:
+  explicit RequestQuotaGuard(Session& session) : session_(session) {}
+  ~RequestQuotaGuard() {
+    ServerState& server = session_.loop_.server;
+    // The next request of a proxy may be that of another client.
+    if (session_.trusted_proxy_) server.exempt(std::exchange(session_.network_, {}));
+    server.leave_request(session_.network_);
+  }
+  RequestQuotaGuard(const RequestQuotaGuard&) = delete;
+  RequestQuotaGuard& operator=(const RequestQuotaGuard&) = delete;
+
+ private:
+  Session& session_;
+};
+
 io::Task<void> serve_session(LoopState& loop, Accepted accepted) {
   const bool admitted = accepted.admission == Admission::admitted;
   std::string network;
@@ -82,7 +87,8 @@ Session::Session(LoopState& loop, Accepted accepted)
       channel_(loop, accepted.descriptor),
       peer_{.client = std::move(accepted.client), .client_port = accepted.port, .tls = false, .certificate = {}},
       network_(std::move(accepted.network)),
-      admission_(accepted.admission) {
+      admission_(accepted.admission),
+      trusted_proxy_(accepted.trusted_proxy) {
   entry_ = loop_.enter_session(*this);
 }
 
@@ -236,6 +242,21 @@ io::Task<std::expected<Head, Refusal>> Session::read_head(Request& request) {
   }
 }
 
+Admission Session::identify_client(Request& request, const Head& head) {
+  ServerState& server = loop_.server;
+  request.connection = peer_;
+  request.connection.may_be_proxy = trusted_proxy_ || head.http10;
+  if (!trusted_proxy_) {
+    if (request.headers.get(forwarded_for_field)) server.note_ignored_forwarding(peer_.client);
+    return Admission::admitted;
+  }
+  request.connection.client = client_address(peer_.client, request.headers, server.options.trusted_proxies);
+  std::string network = client_network(request.connection.client);
+  const Admission admission = server.charge(network);
+  if (admission == Admission::admitted) network_ = std::move(network);
+  return admission;
+}
+
 io::Task<Response> Session::call_handler(Request& request) {
   std::string failure;
   try {
@@ -271,8 +292,11 @@ io::Task<Result<void>> Session::send_stream(Response& response, ResponseContext 
     co_await refuse(refusal_of(admission));
     co_return false;
   }
-  const RequestQuotaGuard quota_guard(loop_.server, network_);
-  request.connection = peer_;
+  const RequestQuotaGuard quota_guard(*this);
+  if (const Admission admission = identify_client(request, *head); admission != Admission::admitted) {
+    co_await refuse(refusal_of(admission));
+    co_return false;
+  }
   request.exempt_from_client_limits = [this] { loop_.server.exempt(std::exchange(network_, {})); };
   IncomingBody body(channel_, {.what = "the request body",
                                .length = request.content_length.value_or(0),

@@ -24,6 +24,7 @@ struct Accepted {
   std::string network;  // The key for per-client limits. See client_network().
   std::uint16_t port = 0;
   Admission admission = Admission::admitted;  // A connection that is not admitted only gets an error response.
+  bool trusted_proxy = false;
 };
 
 // Serves a connection until it closes, then releases its quota. Meant to be spawned.
@@ -46,6 +47,7 @@ class Session {
 
  private:
   class Watched;
+  class RequestQuotaGuard;
   enum class End : std::uint8_t {
     close,   // Close immediately. The client expects no more data.
     linger,  // The client may still be sending. Let it read the response before closing.
@@ -61,6 +63,8 @@ class Session {
   // Serves one request. Returns true if the connection can be reused.
   io::Task<bool> exchange();
   io::Task<std::expected<Head, Refusal>> read_head(Request& request);
+  // Sets request.connection. Behind a trusted proxy, also counts the connection against the limits of the client.
+  Admission identify_client(Request& request, const Head& head);
   io::Task<Response> call_handler(Request& request);
   io::Task<Result<void>> send_stream(Response& response, ResponseContext facts);
   io::Task<void> refuse(Refusal refusal);
@@ -79,6 +83,7 @@ class Session {
   std::uint32_t pipelined_ = 0;  // Pipelined requests served without waiting.
   End end_ = End::close;
   Admission admission_;
+  const bool trusted_proxy_;
   bool idle_ = false;
 };
 

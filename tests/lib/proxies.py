@@ -1,0 +1,114 @@
+"""Runs the files of deploy/proxies, with only their addresses and paths changed. Each class is a context manager."""
+import os
+import pathlib
+import re
+import shutil
+import socket
+import subprocess
+import urllib.parse
+
+import hansa_testing as ht
+
+FILES = ht.ROOT / 'deploy/proxies'
+
+
+def for_members(text, urls):
+    """Replaces the lines of the three example members by one line for each of `urls`."""
+    def repeat(match):
+        members = enumerate(map(urllib.parse.urlsplit, urls), 1)
+        return ''.join(match[0].replace('node1.example:5000', url.netloc).replace('node1.example', url.hostname)
+                       .replace('node1', f'node{number}') for number, url in members)
+    return re.sub(r'.*node1\.example.*\n', repeat, re.sub(r'.*node[23]\.example.*\n', '', text))
+
+
+class Proxy:
+    """A proxy on `self.port` in front of the members at `urls`.
+
+    `tls` is the ht.Certificates of the proxy and the members. The proxy then listens on all addresses, so the test must
+    have a network namespace of its own. Only HAProxy also runs without TLS.
+    """
+    program = None
+
+    def __init__(self, directory, urls, tls=None, port=None):
+        self.urls, self.tls, self.port, self.process = urls, tls, port or ht.free_port(), None
+        self.directory = pathlib.Path(directory) / f'proxy-{self.port}'
+        self.directory.mkdir(parents=True, exist_ok=True)
+        if tls:
+            for name, file in (('registry.crt', tls.cert), ('registry.crt.key', tls.key), ('members-ca.crt', tls.ca)):
+                shutil.copy(file, self.directory / name)
+
+    def adapted(self, name):
+        text = for_members(re.sub(r'\b443\b', str(self.port), (FILES / name).read_text()), self.urls)
+        return re.sub(r'/etc/(ssl/hansa|traefik)', str(self.directory), text)
+
+    def write(self, name, text=None):
+        (self.directory / name).write_text(text or self.adapted(name))
+        return self.directory / name
+
+    def configure(self):
+        """Writes the configuration and returns the arguments of the program."""
+        raise NotImplementedError
+
+    def log(self):
+        return (self.directory / 'log').read_text(errors='replace')[-5000:]
+
+    def is_listening(self):
+        assert self.process.poll() is None, f'{self.program} has exited:\n{self.log()}'
+        with socket.socket() as probe:
+            return probe.connect_ex(('127.0.0.1', self.port)) == 0
+
+    def __enter__(self):
+        program = shutil.which(self.program, path=f'{ht.CLIENTS}/traefik/bin:{os.environ.get("PATH", "")}:/usr/sbin')
+        if not program:
+            ht.missing_tool(f'{self.program} is not installed; ./dev test --nightly=proxies installs it')
+        with open(self.directory / 'log', 'ab') as log:
+            self.process = subprocess.Popen([program, *self.configure()], stdout=log, stderr=log,
+                                            env={'HOME': str(self.directory)})
+        ht.wait_for(self.is_listening, ht.START_SECONDS, f'{self.program} listens')
+        return self
+
+    def __exit__(self, *_):
+        self.process.terminate()
+        self.process.wait(60)
+
+
+class HAProxy(Proxy):
+    """Without `health_checks`, the checks and retries are omitted, so that the client sees every response."""
+    program = 'haproxy'
+
+    def __init__(self, directory, urls, tls=None, port=None, health_checks=True):
+        super().__init__(directory, urls, tls, port)
+        self.health_checks = health_checks
+
+    def configure(self):
+        text = self.adapted('haproxy.cfg')
+        if not self.tls:
+            text = re.sub(r' ssl (crt|ca-file) \S+| verifyhost \S+', '', text).replace('bind :', 'bind 127.0.0.1:')
+        if not self.health_checks:
+            text = re.sub(r'^  (option (httpchk|redispatch)|http-check|retry-on|default-server|use_backend) .*| track .*', '',
+                          text, flags=re.MULTILINE)
+        return ['-db', '-n', '2000', '-f', self.write('haproxy.cfg', text)]
+
+
+class Nginx(Proxy):
+    program = 'nginx'
+
+    def configure(self):
+        main = (f'user root; daemon off; worker_processes 2; pid {self.directory}/pid; error_log stderr warn; events {{}}\n'
+                f'http {{ access_log off; client_body_temp_path {self.directory}/body; include {self.write("nginx.conf")}; }}\n')
+        return ['-e', 'stderr', '-c', self.write('main.conf', main)]
+
+
+class Traefik(Proxy):
+    program = 'traefik'
+
+    def configure(self):
+        self.write('traefik-routes.yml')
+        return ['--configFile', self.write('traefik.yml')]
+
+
+class Caddy(Proxy):
+    program = 'caddy'
+
+    def configure(self):
+        return ['run', '--adapter', 'caddyfile', '--config', self.write('Caddyfile')]
