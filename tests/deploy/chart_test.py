@@ -36,6 +36,10 @@ class Templates(ht.TestCase):
         self.assertEqual(yaml.safe_load((chart.CHART / 'Chart.yaml').read_text())['appVersion'], version)
         self.assertIn(f'hansa:{version}}}', (ht.ROOT / 'deploy/compose/compose.yaml').read_text())
 
+    def test_no_proxy_is_trusted_unless_the_values_name_it(self):
+        self.assertNotIn('trustedProxies', chart.template({}).stdout)
+        self.assertRegex(chart.template({'trustedProxies': ['10.42.7.0/24']}).stdout, r'trustedProxies\W+10\.42\.7\.0/24')
+
     def test_bad_values_are_explained(self):
         monitor = {'serviceMonitor': {'enabled': True}}
         for values, message in [({'replicas': 3}, "'replicas' not allowed"), ({'mode': 's3'}, "'disk', 'bucket'"),

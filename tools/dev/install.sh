@@ -188,6 +188,11 @@ install_test_tools() {
   fi
 }
 
+install_proxies() {
+  need "the tests of proxies" "${PROXY_PACKAGES[@]}"
+  conda_program traefik traefik "$TRAEFIK_PACKAGE"
+}
+
 install_rare_clients() {
   need "Charliecloud and oras-py" charliecloud-builders charliecloud-runtime python3-venv
   conda_program apptainer apptainer "$APPTAINER_PACKAGE"

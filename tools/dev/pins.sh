@@ -30,6 +30,7 @@ JAVA_PACKAGE='openjdk=21.0.6'                  # From conda-forge. It runs Keycl
 KEYCLOAK_VERSION=26.7.3                        # From Maven Central.
 COMPOSE_PACKAGE='docker-compose=5.5.1'         # From conda-forge.
 SEAWEEDFS_PACKAGE='seaweedfs=4.18'   # From conda-forge. An S3 server whose conditional writes are atomic.
+TRAEFIK_PACKAGE='traefik=3.7.1'       # From conda-forge.
 ACTIONLINT_PACKAGE='actionlint=1.7.12'  # From conda-forge.
 FAKE_GCS_MODULE=github.com/fsouza/fake-gcs-server@v1.56.1
 VERSITYGW_MODULE=github.com/versity/versitygw/cmd/versitygw@v1.8.0  # A second S3 server, for the tests on Kubernetes.

@@ -82,7 +82,7 @@ run_suites() { # preset, pattern
   [ $failed -eq 0 ] && [ $status -eq 0 ]
 }
 
-NIGHTLY_STAGES=dev,fuzz,asan,tsan,full,mutants,seeds,recovery,kubernetes,keycloak,builders,openapi,hosts,arm64
+NIGHTLY_STAGES=dev,fuzz,asan,tsan,full,mutants,seeds,recovery,kubernetes,keycloak,builders,proxies,openapi,hosts,arm64
 NIGHTLY_STAGES_WITH_PATTERN=asan,tsan,full  # A pattern without stages runs these.
 
 run_tests() {
@@ -134,6 +134,7 @@ run_nightly_stage() { # stage, pattern
       if go_is_new_enough; then zot && etcd_releases; fi
       need "the power cuts" xfsprogs e2fsprogs
       install_rare_clients
+      install_proxies
       if go_is_new_enough; then install_builders; fi
       install_keycloak
       install_schemathesis
@@ -165,6 +166,11 @@ run_nightly_stage() { # stage, pattern
       install_builders
       build release hansa
       run_pytest release --nightly tests/clients/builders_test.py -k "${2//[^[:alnum:]_.-]/_}"
+      ;;
+    proxies)
+      install_proxies
+      build release hansa
+      run_pytest release --nightly tests/deploy/proxies_test.py -k "${2//[^[:alnum:]_.-]/_}"
       ;;
     openapi)
       install_schemathesis

@@ -32,6 +32,8 @@ disk:
   # The label of the pods that names their zone, such as topology.kubernetes.io/zone, which Kubernetes 1.35 copies from
   # their nodes. The pods, the replicas of each blob and the voters of etcd are then spread over the zones.
   zoneLabel: ""
+  # cluster.route. Most clients, including the kubelet, cannot follow a redirect to the name of a pod.
+  route: local
   scaleDownFrom: 0   # To lower replicaCount, drain the last pods first, and then set this to the current count.
   maintenance: false # Start the pods without Hansa, for commands that need a stopped server.
 
@@ -59,6 +61,10 @@ service:
   type: ClusterIP
   port: 5000
   annotations: {}
+
+# The addresses or ranges of the ingress controller, whose X-Forwarded-For then names the client in limits, conditions
+# and logs. Every pod in such a range can claim any address, so the chart trusts none by default.
+trustedProxies: []
 
 ingress:
   enabled: false

@@ -65,6 +65,9 @@ http:
   {{- if and .Values.ingress.enabled (ne .Values.mode "cache") }}
   externalUrl: {{ include "hansa.ingressUrl" . }}
   {{- end }}
+  {{- with .Values.trustedProxies }}
+  trustedProxies: {{ toJson . }}
+  {{- end }}
   {{- if include "hansa.hasLogins" . }}
   accessControl:
     adminPolicy: {users: [admin], actions: [read, create, update, delete]}
@@ -72,8 +75,7 @@ http:
   {{- end }}
 {{- if eq .Values.mode "disk" }}
 cluster:
-  # Most clients, including the kubelet, cannot follow a redirect to the name of a pod.
-  route: local
+  route: {{ .Values.disk.route }}
 {{- end }}
 {{- end -}}
 
