@@ -1260,6 +1260,7 @@ paths:
                   kept: {type: integer}
                   truncated: {type: boolean, description: True if `tags` does not have all removed tags.}
                   pullsUnknown: {type: string, description: Why the pulls of a paired site are unknown. Rules by pulls then keep all.}
+                  warnings: {type: array, items: {type: string}, description: The kinds of artifact that a policy removes without naming them.}
                   enforced: {type: boolean, description: False while storage.gc is false or storage.retention.dryRun is true.}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/namespaces/{namespace}/push-mirrors:
@@ -2334,7 +2335,7 @@ components:
           properties:
             bytes: {type: integer, description: What the quota counts.}
             keptBytes: {type: integer, description: What only the history keeps. It may take four times the quota.}
-        warnings: {type: array, items: {type: string}, description: For owners. Absent if there are none.}
+        warnings: {type: array, items: {type: string}, description: For members. Absent if there are none.}
         createdAt: {type: string, format: date-time}
         version: {type: string, description: Changes with every edit of these fields.}
     Space:

@@ -63,7 +63,12 @@ Result<void> ScopePolicy::check(const std::vector<std::string>& scopes) {
                       fmt::format("a key may have at most {} scopes of {} bytes in all", max_scopes, max_scope_bytes));
   }
   ScopePolicy policy;
-  for (const std::string& scope : scopes) HANSA_RETURN_IF_ERROR(policy.add(scope));
+  for (const std::string& scope : scopes) {
+    HANSA_RETURN_IF_ERROR(policy.add(scope));
+    if (!scope.starts_with(repository_scope_prefix)) continue;
+    const Result<void> matchable = policy.rules_.back().pattern.require_matchable();
+    if (!matchable) return bad_scope(scope, matchable.error().message);
+  }
   return {};
 }
 

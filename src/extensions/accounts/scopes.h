@@ -26,7 +26,7 @@ inline constexpr std::string_view every_repository_scope = "repository:**:*";
 // Allows what at least one scope names. Immutable and thread-safe.
 class ScopePolicy final : public auth::AccessPolicy {
  public:
-  // Fails with ErrorCode::invalid if a scope is malformed or a limit is exceeded.
+  // Fails with ErrorCode::invalid if a scope is malformed or can match no repository, or if a limit is exceeded.
   static Result<void> check(const std::vector<std::string>& scopes);
   // Returns null if there are no scopes. A scope that this version does not know allows nothing.
   static std::shared_ptr<const ScopePolicy> of_stored(const std::vector<std::string>& scopes);

@@ -24,6 +24,7 @@
 namespace hansa::namespaces {
 
 class SpaceReport;
+class StoredRestrictions;
 
 // What the handlers need from the configuration. It is immutable, and a reload replaces it as a whole.
 struct Configured {
@@ -41,6 +42,7 @@ struct Configured {
 struct Ports {
   catalog::Catalog& catalog;
   Directory& directory;
+  StoredRestrictions& restrictions;
   const RobotUsage& robot_usage;
   io::Random& random;
   auth::Audit audit;

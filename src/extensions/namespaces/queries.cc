@@ -10,6 +10,7 @@
 #include "extensions/accounts/times.h"
 #include "extensions/namespaces/retention_preview.h"
 #include "extensions/namespaces/space/report.h"
+#include "extensions/namespaces/stored_restrictions.h"
 #include "host/config/units.h"
 
 namespace hansa::namespaces {
@@ -206,17 +207,18 @@ Answer show_retention(const Request& request) {
   HANSA_CO_TRY(Edit proposal, parse_proposed_retention(request.body));
   HANSA_CO_TRY(const auto permit, co_await ports.previews.take(max_preview_wait));
   HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
-  const auto compile = [&]() -> Result<maintenance::Retention> {
+  const auto compile = [&]() -> Result<Restrictions> {
     HANSA_TRY(const Namespace record, ports.catalog.read(require_namespace, request.name, ""));
     const Json wanted = proposal.retention.value_or(record.retention);
-    HANSA_TRY(const Restrictions compiled,
-              ports.configured()->compile(request.name, restrictions_document({}, wanted, {})));
+    HANSA_TRY(Restrictions compiled, ports.configured()->compile(request.name, restrictions_document({}, wanted, {})));
     if (wanted != record.retention && compiled.objection) return *compiled.objection;
-    return compiled.retention;
+    return compiled;
   };
-  const auto retention = co_await io::blocking(io::Pool::query, compile);
-  Result<Json> answer = retention ? Result<Json>(Json()) : Result<Json>(retention.error());
-  if (retention) answer = co_await preview_retention(ports.catalog, ports.maintenance, request.name, *retention);
+  const auto proposed = co_await io::blocking(io::Pool::query, compile);
+  Result<Json> answer = proposed ? Result<Json>(Json()) : Result<Json>(proposed.error());
+  if (proposed)
+    answer = co_await preview_retention(ports.catalog, ports.maintenance, request.name, proposed->retention);
+  if (answer && !proposed->warnings.empty()) (*answer)["warnings"] = proposed->warnings;
   HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.await_stable());
   co_return answer;
 }
@@ -256,6 +258,8 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   if (record.public_suspended || std::ranges::any_of(record.members, &Member::is_suspended)) {
     json["warnings"].push_back("a restore has suspended roles or public access; see `hansa suspended list` on a node");
   }
+  for (const std::string& warning : request.ports.restrictions.warnings_of(record.name))
+    json["warnings"].push_back(warning);
   if (request.ports.history == nullptr) return json;
   HANSA_TRY(const auto warnings, request.ports.history->warnings_of(view, record.name));
   for (const std::string& warning : warnings) json["warnings"].push_back(warning);

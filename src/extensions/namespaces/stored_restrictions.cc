@@ -64,4 +64,10 @@ Result<maintenance::RepositoryRetention> StoredRestrictions::retention_of(const 
   return retention;
 }
 
+std::vector<std::string> StoredRestrictions::warnings_of(const std::string& name) {
+  const auto found = read(name, "");
+  if (!found) return {found.error().message};
+  return (*found)->restrictions ? (*found)->restrictions->warnings : std::vector<std::string>();
+}
+
 }  // namespace hansa::namespaces

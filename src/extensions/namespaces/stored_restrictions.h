@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/lru.h"
 #include "catalog/catalog.h"
@@ -38,6 +39,8 @@ class StoredRestrictions final : public policy::NamespaceSettings {
   Result<std::shared_ptr<const policy::Settings>> in_view(const oci::RepositoryName& repository) override;
   Result<std::shared_ptr<const policy::Settings>> for_pull(const oci::RepositoryName& repository) override;
   Result<maintenance::RepositoryRetention> retention_of(const oci::RepositoryName& repository);
+  // Returns Restrictions::warnings of a namespace, or the reason why this node cannot read its restrictions.
+  std::vector<std::string> warnings_of(const std::string& name);
 
  private:
   struct Compiled {

@@ -125,7 +125,7 @@ class BuildCaches(ht.TestCase):
         self.assertCountEqual([(one['Tag'], one['Kind'], int(one['Size']) > 100) for one in found],
                               [(tag, 'cache', True) for tag in ('c1', 'c2', 'c3')])
 
-    def test_apply_and_verify_warn_about_kinds_that_a_policy_removes_without_naming_them(self):
+    def test_every_way_to_set_a_policy_warns_about_kinds_that_it_removes_without_naming_them(self):
         self.start()
         file, checked = self.directory / 'teams.json', self.directory / 'checked.json'
         releases, images = {'patterns': ['^v']}, {'kinds': ['image', 'chart'], 'mostRecentlyPushedCount': 20}
@@ -137,5 +137,9 @@ class BuildCaches(ht.TestCase):
             storage = self.node.config['storage'] | {'retention': {'policies': policies}}
             checked.write_text(json.dumps(self.node.config | {'storage': storage}))
             verified = ht.run(ht.BINARY, 'verify', checked)
-            for output in (self.hansa('apply', '--confirm', '-f', file), verified.stdout + verified.stderr):
+            for output in (verified.stdout + verified.stderr,
+                           self.hansa('namespaces', 'preview-retention', 'web', '--file', file),
+                           str(nt.create_namespace(self.url, 'n' + os.urandom(4).hex(), retention=policies)),
+                           str(nt.ok(self.url, 'PATCH', WEB, {'retention': policies})),
+                           self.hansa('namespaces', 'show', 'web'), self.hansa('apply', '--confirm', '-f', file)):
                 self.assertEqual('add the entry {kinds: [cache, other]}' in output, warns, (entries, output))

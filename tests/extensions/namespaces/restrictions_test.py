@@ -231,6 +231,13 @@ class OneNode(ht.TestCase):
                 self.assertEqual((response.status, b'can match no' in response.body),
                                  (400, True) if pattern in impossible else (200, False), (pattern, response.body))
 
+    def test_a_scope_that_can_match_nothing_is_refused(self):
+        self.start(http={'auth': {'localUsers': True, 'apikey': True}})
+        for pattern in ('team/a,team/b', 'Team/**', 'team/app:v1', 'team/', '.*', 'localhost:5000/team/app'):
+            scopes = ['metrics', 'repository:team/**:pull', f'repository:{pattern}:pull']
+            response = nt.call(self.url, 'POST', '/zot/auth/apikey', {'label': 'ci', 'scopes': scopes}, ROOT)
+            self.assertEqual((response.status, b'can match no' in response.body), (400, True), response.body)
+
     def test_verify_warns_about_each_pattern_of_the_file_that_can_match_nothing(self):
         readers = {'anonymousPolicy': ['read']}
         file = self.directory / 'checked.json'

@@ -100,6 +100,8 @@ export interface RetentionPreview {
   enforced: boolean;
   /** Why the pulls at a paired site are unknown, if they are. */
   pullsUnknown?: string;
+  /** About kinds of artifact that a policy removes without naming them. */
+  warnings?: string[];
 }
 
 export interface Decision {

@@ -146,6 +146,7 @@ Result<void> preview_namespace_retention(Call& call) {
     print_line(fmt::format("tags to remove: {}{}; tags to keep: {}", json_number(preview, "removed"),
                            json_flag(preview, "truncated") ? " (not all are listed)" : "",
                            json_number(preview, "kept")));
+    print_namespace_warnings(preview);
     if (!json_flag(preview, "enforced")) {
       print_line("warning: nothing is removed while storage.gc is false or storage.retention.dryRun is true");
     }

@@ -90,6 +90,7 @@ class NamespaceService final : public Extension {
         space_(host, *node::part_of<RestrictionsPart>(host.node).restrictions),
         ports_{.catalog = host.node.catalog(),
                .directory = directory_,
+               .restrictions = *node::part_of<RestrictionsPart>(host.node).restrictions,
                .robot_usage = robot_usage_,
                .random = host.random,
                .audit = host.audit,

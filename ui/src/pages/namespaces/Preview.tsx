@@ -4,7 +4,7 @@ import { Notice } from '../../components/states';
 import { counted, numberText, shortDigest } from '../../lib/format';
 
 export function Preview({ preview }: { preview: RetentionPreview }) {
-  const { tags, removed, kept, truncated, enforced, pullsUnknown } = preview;
+  const { tags, removed, kept, truncated, enforced, pullsUnknown, warnings = [] } = preview;
   return (
     <section class="preview" aria-label="Preview">
       <p role="status">
@@ -12,6 +12,11 @@ export function Preview({ preview }: { preview: RetentionPreview }) {
         kept.
         {truncated && ` Only ${numberText(tags.length)} are listed.`}
       </p>
+      {warnings.map((warning) => (
+        <Notice key={warning} tone="warn">
+          {warning}
+        </Notice>
+      ))}
       {!enforced && (
         <Notice tone="warn">
           Garbage collection is off or in a dry run on this registry. Nothing is removed until an administrator changes
