@@ -130,6 +130,9 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
               "Client connections refused because a limit was reached");
   set_counter("hansa_connections_refused_per_client_total", now.connections_refused_clients,
               "Client connections refused because an address reached its per-client limit");
+  set_counter("hansa_peer_calls_total", now.peer_calls, "Calls to other members");
+  set_counter("hansa_peer_connections_total", now.peer_connections,
+              "Connections opened for calls to other members; a steady load opens none");
   set_gauge("hansa_clock_error_seconds", now.clock_error,
             "Distance of the system clock from those of the other members, or 0 if they agree");
   set_gauge("hansa_members", now.members, "Members of the cluster; 1 on a single node");

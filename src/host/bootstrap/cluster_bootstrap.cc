@@ -440,6 +440,9 @@ io::Task<Result<std::string>> ClusterBootstrap::handle_join(std::string text, st
 }
 
 void ClusterBootstrap::add_numbers(metrics::NodeNumbers& numbers) const {
+  const http::Client::Counters calls = peers_->counters();
+  numbers.peer_connections = calls.connected;
+  numbers.peer_calls = calls.connected + calls.reused;
   if (!etcd_) return;
   if (const auto count = etcd_->voter_count()) {
     numbers.voters = {.wanted = count->wanted, .present = count->present, .responding = count->responding};

@@ -35,6 +35,10 @@ inline constexpr std::size_t max_join_bytes = 64 * 1024;  // Maximum size of a j
 // The maximum number of idle connections per event loop. Heartbeats visit the members in turn, so a pool smaller than
 // the cluster would never have the right connection, and each ping would cost a TLS handshake.
 inline constexpr std::size_t max_idle_peer_connections = 512;
+// A pool smaller than the number of concurrent calls would close and open connections with every burst.
+inline constexpr std::size_t max_idle_connections_per_peer = 64;
+// An answer up to this size is read to its end even if the caller has left, because that is cheaper than a handshake.
+inline constexpr std::size_t max_abandoned_answer_bytes = 64 * 1024;
 
 struct PeerTls {
   std::string ca;  // Paths of PEM files. See net/pki/cluster_directory.h.
@@ -50,7 +54,9 @@ struct PeerOptions {
   std::optional<PeerTls> tls;  // If absent, peers use plain HTTP and rely on the MACs alone.
   std::string identity_suffix = ".node.hansa";
   bool identity_is_host = false;  // Verifies certificates against the peer's host instead of its node id.
-  http::ClientLimits limits = {.max_idle = max_idle_peer_connections};
+  http::ClientLimits limits = {.max_idle_per_target = max_idle_connections_per_peer,
+                               .max_idle = max_idle_peer_connections,
+                               .abandoned_body_bytes = max_abandoned_answer_bytes};
   io::Traffic* traffic = nullptr;        // Optional counter of body bytes. Must outlive HttpPeers.
   std::size_t replay_capacity = 65'536;  // The capacity of the ReplayGuard.
 };
@@ -82,6 +88,7 @@ class HttpPeers final : public io::PeerNetwork {
   std::optional<http::TlsFiles> server_tls() const;
   // Reloads the TLS files for outgoing calls. The listener must be reloaded separately.
   Result<void> reload_tls() { return client_->reload_tls(); }
+  http::Client::Counters counters() const { return client_->counters(); }  // Of the outgoing calls.
 
  private:
   HttpPeers(io::Random& random, PeerOptions options, Resolver resolver);

@@ -56,18 +56,23 @@ class EmptySource final : public io::ByteSource {
 class ResponseBodySource final : public io::ByteSource {
  public:
   ResponseBodySource(ConnectionPtr connection, BodyFraming framing, bool keep)
-      : connection_(std::move(connection)), body_(connection_->channel, framing), keep_(keep) {}
+      : connection_(std::move(connection)), keep_(keep) {
+    connection_->body.emplace(connection_->channel, framing);
+  }
   ~ResponseBodySource() override {
     if (connection_ == nullptr) return;
     io::Executor& executor = connection_->loop->executor;
-    if (executor.on_this_thread()) return;
-    executor.post([connection = std::move(connection_)] {});
+    auto release = [connection = std::move(connection_), keep = keep_]() mutable {
+      const auto loop = connection->loop;
+      if (keep) loop->abandon(std::move(connection));
+    };
+    executor.on_this_thread() ? release() : executor.post(std::move(release));
   }
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
     if (connection_ == nullptr) co_return std::size_t{0};
-    auto bytes = co_await body_.read(out);
-    if (bytes && body_.finished()) {
+    auto bytes = co_await connection_->body->read(out);
+    if (bytes && connection_->body->finished()) {
       const auto loop = connection_->loop;
       if (keep_) {
         loop->keep(std::move(connection_));
@@ -80,7 +85,6 @@ class ResponseBodySource final : public io::ByteSource {
 
  private:
   ConnectionPtr connection_;
-  IncomingBody body_;
   bool keep_;
 };
 
@@ -175,20 +179,14 @@ io::Task<Result<ResponseHead>> Exchange::final_head() {
 ClientResponse Exchange::finish(ResponseHead head) {
   ClientResponse response{
       .status = head.status, .headers = std::move(head.headers), .content_length = head.content_length, .body = {}};
-  const bool body = may_have_body(head, request_.method == Method::head);
-  const bool until_close = body && !head.chunked && !head.content_length;
-  const bool keep = fully_sent_ && head.keep_alive && !until_close;
-  if (!body || (!head.chunked && head.content_length == std::uint64_t{0})) {
+  const BodyFraming framing = framing_of(head, request_.method == Method::head);
+  const bool keep = fully_sent_ && head.keep_alive && !framing.until_close;
+  if (!framing.chunked && !framing.until_close && framing.length == 0) {
     const auto loop = connection_->loop;
     if (keep) loop->keep(std::move(connection_));
     response.body = std::make_shared<EmptySource>();
     return response;
   }
-  const BodyFraming framing{.what = "the response body",
-                            .length = head.content_length.value_or(0),
-                            .chunked = head.chunked,
-                            .until_close = until_close,
-                            .expects_continue = false};
   response.body = std::make_shared<ResponseBodySource>(std::move(connection_), framing, keep);
   return response;
 }
@@ -204,6 +202,11 @@ io::Task<Result<ClientResponse>> Exchange::run(std::string head) {
   if (body_follows) body = co_await send_body();
   if (!body) co_return source_failed_ ? std::move(body).error() : no_response(std::move(body).error());
   auto received = co_await final_head();
+  const bool only_waited = fully_sent_ && (request_.body == nullptr || body_begun_) && request_.method != Method::head;
+  if (!received && received.error().code == ErrorCode::cancelled && only_waited) {
+    const auto loop = connection_->loop;
+    loop->abandon(std::move(connection_));
+  }
   if (!received) co_return source_failed_ ? std::move(received).error() : no_response(std::move(received).error());
   co_return finish(std::move(*received));
 }

@@ -33,6 +33,10 @@ struct ClientLimits {
   io::Duration response_timeout = std::chrono::seconds(60);  // From the last request byte to the response head.
   io::Duration transfer_timeout = std::chrono::seconds(60);  // Maximum time without progress on a body.
   io::Duration idle_timeout = std::chrono::seconds(60);      // How long a connection stays in the pool.
+  // If a caller cancels a request that was sent completely, or drops its response, the connection still returns to the
+  // pool, provided that the response ends within a second and its body has at most this many bytes. With 0, the
+  // connection is closed at once, so that the server can stop its work.
+  std::size_t abandoned_body_bytes = 0;
 };
 
 struct ClientOptions {

@@ -6,9 +6,16 @@
 
 #include "base/mutex.h"
 #include "net/http/client/client.h"
+#include "net/http/protocol/response_head.h"
+#include "net/http/transport/body.h"
 #include "net/http/transport/channel.h"
 
 namespace hansa::http {
+
+inline constexpr io::Duration max_abandoned_response_wait = std::chrono::seconds(1);
+
+// Returns the framing of a response's body. `to_head` is true if the request was HEAD.
+BodyFraming framing_of(const ResponseHead& head, bool to_head);
 
 // State that all loops of a client share. Thread-safe.
 struct ClientShared {
@@ -29,7 +36,8 @@ struct ClientConnection {
   ClientConnection(std::shared_ptr<ClientLoop> l, int descriptor);
   const std::shared_ptr<ClientLoop> loop;
   Channel channel;
-  std::string target;  // The key in the pool. If empty, the connection is never pooled.
+  std::optional<IncomingBody> body;  // Of the current response, once its head has arrived.
+  std::string target;                // The key in the pool. If empty, the connection is never pooled.
   std::uint64_t generation = 0;
   Tick idle_until = 0;
   bool used = false;  // True if it has carried an earlier request.
@@ -46,11 +54,16 @@ class ClientLoop final : public LoopContext {
   ConnectionPtr take(const std::string& target);
   // Adds the connection to the pool, or closes it if it cannot be pooled. REQUIRES: its last response was fully read.
   void keep(ConnectionPtr connection);
+  // Like keep(), once the rest of the response has arrived. See ClientLimits::abandoned_body_bytes.
+  // REQUIRES: the request was sent completely and was not HEAD.
+  void abandon(ConnectionPtr connection);
   void close();  // Closes all idle connections and disables pooling.
 
  private:
   void close_expired();
-  std::list<ConnectionPtr> idle_;  // Most recently used first.
+  void collect_abandoned();
+  std::list<ConnectionPtr> abandoned_;  // Each is closed after its idle_until.
+  std::list<ConnectionPtr> idle_;       // Most recently used first.
   bool closed_ = false;
 };
 

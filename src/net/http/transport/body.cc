@@ -68,6 +68,7 @@ Result<Step> IncomingBody::try_read(Bytes out, std::size_t& got) {
     const Step step = take_data(out.subspan(got, std::min<std::uint64_t>(left, out.size() - got)));
     if (step.kind != Step::Kind::moved) return step;
     got += step.bytes;
+    received_ += step.bytes;
     progress_ += step.bytes;
     channel_.loop.count_received(step.bytes);
     if (chunked_) {
@@ -123,6 +124,18 @@ io::Task<Result<std::size_t>> IncomingBody::read(Bytes out) {
     broken_ = wake != Wake::ready;
     if (broken_) co_return wait_error(wake);
   }
+}
+
+bool IncomingBody::discard_arrived(std::size_t limit) {
+  std::vector<std::byte> buffer(drain_buffer_bytes);
+  while (!broken_ && !finished()) {
+    if (received_ > limit) return false;
+    std::size_t got = 0;
+    const auto step = try_read(buffer, got);
+    if (step && step->would_block()) break;
+    broken_ = !step || step->kind != Step::Kind::moved;
+  }
+  return !broken_;
 }
 
 io::Task<bool> IncomingBody::drain(std::size_t limit) {

@@ -30,6 +30,9 @@ class IncomingBody final : public io::ByteSource {
   bool worth_draining(std::size_t limit) const;
   // Discards up to about `limit` bytes, for at most Limits::header_timeout in total. Returns true if the body ended.
   io::Task<bool> drain(std::size_t limit);
+  // Discards the bytes that have arrived, without waiting. Returns false if the body has failed, or if it is longer
+  // than `limit` bytes together with the part that was read before.
+  bool discard_arrived(std::size_t limit);
 
  private:
   // Reads what is available without waiting into `out`, starting at `got`, and advances `got`.
@@ -47,6 +50,7 @@ class IncomingBody final : public io::ByteSource {
   bool broken_ = false;
   std::uint64_t left_;
   std::size_t min_progress_;
+  std::uint64_t received_ = 0;
   std::uint64_t progress_ = 0;  // Bytes received since the timeout was last restarted.
   Tick waited_ = 0;             // Ticks spent waiting since the timeout was last restarted.
   Tick last_ = no_deadline;     // The overall deadline, set by drain().
