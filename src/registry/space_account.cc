@@ -69,7 +69,9 @@ std::string remedy_for(const SpaceAccount& account, SpacePart part) {
     case SpacePart::kept:
       return "an administrator releases them with `hansa history purge" +
              namespace_option(keeping.empty() ? "NAME" : keeping) + "`";
-    case SpacePart::mirrored: return "an administrator lowers maxSize in extensions.sync.registries";
+    case SpacePart::mirrored:
+      return "copies that were fetched on demand go by themselves when a disk is short; to keep fewer, an "
+             "administrator sets maxSize or syncs less in extensions.sync.registries";
     case SpacePart::unattached: return "delete them with `hansa space prune --blobs" + where + "`";
     case SpacePart::uploads: return "try again when they have ended or have been idle for a minute";
     case SpacePart::waiting: return "`hansa gc` or the periodic collection removes them after storage.gcDelay";

@@ -37,6 +37,7 @@ constexpr RecordKind record_kinds[] = {
     // What a target shares with this registry. A restored one must not claim to have replaced any of it.
     {"push-mirror/", InBackup::omitted, LeaseScope::none},
     // Deleted content.
+    {"eviction/", InBackup::omitted, LeaseScope::none},
     {"expired/", InBackup::omitted, LeaseScope::repository},
     // The metadata store and its members. Of the layout, only the number of replicas applies to other members.
     {"layout", InBackup::settings, LeaseScope::none, KeyKind::layout},

@@ -15,6 +15,11 @@
 #include "registry/maintenance/stats/counters.h"
 #include "registry/service.h"
 
+namespace hansa::registry {
+class EvictedFiles;
+class SpaceRequests;
+}  // namespace hansa::registry
+
 namespace hansa::node {
 
 // Part is what an extension runs inside a node, because it answers peers or depends on the order of the node's start.
@@ -47,6 +52,8 @@ struct Components {
   std::optional<registry::ClusterDependencies> cluster;  // Absent without other nodes.
   const std::vector<std::unique_ptr<Part>>& parts;
   maintenance::Options maintenance;
+  registry::SpaceRequests* space = nullptr;  // Null on a bucket, like the next one.
+  registry::EvictedFiles* evicted_files = nullptr;
 };
 
 // REQUIRES: the node has a part of type T.

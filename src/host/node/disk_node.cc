@@ -5,9 +5,11 @@
 #include "base/io/wait.h"
 #include "catalog/plan/format_plan.h"
 #include "catalog/records/member_records.h"
+#include "cluster/placement/placement_service.h"
 #include "host/node/health_checks.h"
 #include "host/node/view_exchange.h"
 #include "registry/plane/local_disk.h"
+#include "store/blob/disk/write_space.h"
 
 namespace hansa::node {
 namespace {
@@ -191,6 +193,20 @@ std::uint64_t DiskNode::headroom() const {
   return cluster_ && options_.cluster->voters ? managed_etcd_headroom : blob::disk::DiskStoreOptions().headroom;
 }
 
+Result<registry::DiskLevel> DiskNode::disk_level() const {
+  HANSA_TRY(const io::DiskSpace space, ports_.disk.space(options_.root));
+  const blob::disk::Headroom kept(ports_.disk, options_.root, headroom(),
+                                  defragmentation_space(options_, etcd_store_.get()));
+  const std::uint64_t reserved = kept.reserved(space.total);
+  std::uint64_t min_free = cluster::effective_min_free(space, options_.cluster ? options_.cluster->min_free_space : 0);
+  if (cluster_)
+    min_free += min_free / 4;  // A member that was full counts as full up to here (cluster::is_disk_full()).
+  return registry::DiskLevel{.total = space.total,
+                             .available = space.available,
+                             .reserved = reserved,
+                             .min_free = std::max(min_free, reserved + blob::disk::write_margin)};
+}
+
 Result<void> DiskNode::open_blobs() {
   blob::disk::DiskStoreOptions options;
   options.root = options_.root;
@@ -207,7 +223,11 @@ Result<void> DiskNode::open_blobs() {
     ++corrupt_;
     if (cluster_) cluster_->note_lost(digest);
   };
-  if (cluster_) options.on_receipt = [this](const oci::Digest& digest) { cluster_->note_receipt(digest); };
+  options.on_receipt = [this](const oci::Digest& digest) {
+    if (evicted_files_) evicted_files_->note_receipt(digest);
+    if (cluster_) cluster_->note_receipt(digest);
+  };
+  options.request_space = std::bind_front(&registry::SpaceRequests::request, &space_);
   HANSA_TRY(blobs_,
             blob::disk::DiskBlobStore::open(ports_.disk, ports_.clock, ports_.random, ports_.log, std::move(options)));
   std::optional<registry::ClusterDependencies> cluster;
@@ -220,6 +240,9 @@ Result<void> DiskNode::open_blobs() {
   }
   HANSA_RETURN_IF_ERROR(open_read_leases(identity_.node, identity_.next, cluster));
   open_registry(identity_.node, identity_.next, std::move(cluster));
+  components_->space = &space_;
+  components_->evicted_files = &evicted_files_.emplace(registry::EvictedFiles::Dependencies{
+      *catalog_, *blobs_, static_cast<registry::LocalDisk&>(*plane_), [this] { return may_delete_blobs(); }});
   return {};
 }
 

@@ -10,6 +10,8 @@
 #include "host/node/identity.h"
 #include "host/node/node_base.h"
 #include "host/node/view_fetch.h"
+#include "registry/plane/evicted_files.h"
+#include "registry/plane/space_requests.h"
 #include "store/blob/disk/disk_store.h"
 #include "store/meta/sqlite/store.h"
 
@@ -70,6 +72,7 @@ class DiskNode final : public NodeBase {
   void start_health_checks();
   io::Task<void> note_filled();
   std::uint64_t headroom() const;
+  Result<registry::DiskLevel> disk_level() const;
   catalog::NodeRecord self() const;
 
   // Declared in order of construction, so that they are destroyed in reverse.
@@ -84,7 +87,9 @@ class DiskNode final : public NodeBase {
   std::unique_ptr<meta::Lease> alive_;             // Single node only.
   std::unique_ptr<ClusterRuntime> cluster_;        // Cluster member only.
   std::atomic<std::uint64_t> corrupt_ = 0;
+  registry::SpaceRequests space_{ports_.clock, [this] { return disk_level(); }};
   std::unique_ptr<blob::disk::DiskBlobStore> blobs_;
+  std::optional<registry::EvictedFiles> evicted_files_;
   std::unique_ptr<TrafficWatch> traffic_;  // Single node only. Null without Ports::traffic.
   std::atomic<bool> check_files_ = false;  // The catalog did not recognize this disk, so its blobs must be verified.
 };

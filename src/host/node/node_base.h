@@ -121,11 +121,11 @@ class NodeBase : public Node {
   std::unique_ptr<cluster::HealthMonitor> health_;  // Null without Options::check_health. It lasts beyond stop().
   io::TaskScope scope_;
   std::atomic<bool> running_ = false;  // From the end of open() until stop().
+  std::optional<Components> components_;
 
  private:
   std::unique_ptr<cluster::SpeedMonitor> speed_;  // Null without peers or Options::measure_speed.
   registry::Hooks hooks_;
-  std::optional<Components> components_;
   std::vector<std::unique_ptr<Part>> parts_;
 };
 

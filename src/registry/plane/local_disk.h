@@ -126,6 +126,7 @@ class LocalDisk : public BlobPlane {
   // Fails with ErrorCode::unavailable if the receipts expire repeatedly or the blob is collected before the commit.
   io::Task<Result<void>> commit(StoredBlob stored, PlannerFactory make_planner, catalog::Weight weight) override;
   io::Task<Result<StoredBlob>> renew(StoredBlob stored) override;
+  bool is_committing(const oci::Digest& digest) const;  // Returns true while a commit() of this content runs.
 
  protected:
   UploadBuffers& buffers() { return buffers_; }
@@ -136,10 +137,15 @@ class LocalDisk : public BlobPlane {
   virtual io::Task<Result<std::vector<catalog::ReplicaReceipt>>> collect_receipts(StoredBlob stored);
 
  private:
+  io::Task<Result<void>> commit_with_renewals(StoredBlob stored, const PlannerFactory& make_planner,
+                                              catalog::Weight weight);
+
   catalog::Catalog& catalog_;
   blob::BlobStore& blobs_;
   UploadBuffers buffers_;
   DiskFetchStore fetches_;
+  mutable Mutex mutex_;
+  std::multiset<oci::Digest> committing_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::registry

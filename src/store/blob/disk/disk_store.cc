@@ -200,14 +200,14 @@ io::Task<Result<std::shared_ptr<StagedBlob>>> Store::create_staged(std::string i
   auto work = [this, &id, algorithm]() -> Result<std::shared_ptr<StagedBlob>> {
     if (!is_staging_id(id)) return invalid_staging_id(id);
     HANSA_TRY(auto file, disk_.open(paths_.staged(id), io::OpenMode::create_new));
-    return std::make_shared<DiskStaged>(id, paths_.staged(id), std::move(file), algorithm, headroom_, background_);
+    return std::make_shared<DiskStaged>(id, paths_.staged(id), std::move(file), algorithm, space_, background_);
   };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
 }
 
 io::Task<Result<std::shared_ptr<StagedBlob>>> Store::reserve_staged(std::string id, oci::Algorithm algorithm) {
   if (!is_staging_id(id)) co_return invalid_staging_id(id);
-  auto staged = std::make_shared<DiskStaged>(id, paths_.staged(id), nullptr, algorithm, headroom_, background_);
+  auto staged = std::make_shared<DiskStaged>(id, paths_.staged(id), nullptr, algorithm, space_, background_);
   staged->make_file_later(disk_);
   co_return std::shared_ptr<StagedBlob>(std::move(staged));
 }
@@ -220,7 +220,7 @@ io::Task<Result<std::shared_ptr<StagedBlob>>> Store::reopen_staged(std::string i
       return make_error(ErrorCode::not_found, Subject::upload, "no such upload");
     }
     if (!file) return file.error();
-    return std::make_shared<DiskStaged>(id, paths_.staged(id), std::move(*file), algorithm, headroom_, background_);
+    return std::make_shared<DiskStaged>(id, paths_.staged(id), std::move(*file), algorithm, space_, background_);
   };
   HANSA_CO_TRY(auto staged, co_await io::blocking(io::Pool::disk, std::move(open)));
   auto rehash = [&staged] { return staged->rehash_piece(); };
@@ -269,8 +269,7 @@ io::Task<Result<std::vector<std::string>>> Store::list_staged() {
 }
 
 io::Task<Result<void>> Store::check_space(std::uint64_t more) {
-  auto work = [this, more] { return headroom_.check(more); };
-  co_return co_await io::blocking(io::Pool::disk, std::move(work));
+  return space_.require(more, max_space_wait);
 }
 
 // ---- making durable ---------------------------------------------------------------------------------------------
@@ -297,6 +296,7 @@ io::Task<Result<DurabilityReceipt>> Store::finish_with(std::shared_ptr<StagedBlo
   if (!file.has_digest(expected.algorithm())) {
     co_return co_await BlobStore::finish_with(std::move(staged), std::move(last), std::move(expected));
   }
+  if (space_.is_tight()) co_await space_.request_margin();
   auto work = [this, &file, &last, &expected]() -> Result<DurabilityReceipt> {
     HANSA_RETURN_IF_ERROR(file.append_now(as_bytes(last)));
     HANSA_RETURN_IF_ERROR(check_digest(file.digest(), expected));
@@ -314,6 +314,7 @@ io::Task<Result<oci::Digest>> Store::digest_of(DiskStaged& staged, oci::Algorith
 }
 
 io::Task<Result<DurabilityReceipt>> Store::put(oci::Digest digest, std::string content) {
+  if (space_.is_tight()) co_await space_.request_margin();
   auto work = [this, &digest, &content] { return put_now(digest, content); };
   co_return co_await io::blocking(io::Pool::sync, std::move(work));
 }
@@ -326,7 +327,7 @@ Result<DurabilityReceipt> Store::put_now(const oci::Digest& digest, const std::s
   }
   const std::string id = std::string(put_prefix) + random_.hex(16);
   HANSA_TRY(auto file, disk_.open(paths_.staged(id), io::OpenMode::create_new));
-  DiskStaged staged(id, paths_.staged(id), std::move(file), digest.algorithm(), headroom_, background_);
+  DiskStaged staged(id, paths_.staged(id), std::move(file), digest.algorithm(), space_, background_);
   auto done = staged.append_now(as_bytes(content));
   Result<DurabilityReceipt> receipt = done ? install(staged, digest) : Result<DurabilityReceipt>(done.error());
   if (!receipt) {

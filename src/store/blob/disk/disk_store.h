@@ -27,6 +27,9 @@
 
 namespace hansa::blob::disk {
 
+// Asks that `bytes` become free for blobs, and waits at most `limit` for the attempt.
+using RequestSpace = std::function<io::Task<void>(std::uint64_t bytes, io::Duration limit)>;
+
 struct DiskStoreOptions {
   std::string root;  // Absolute path of an existing directory.
   std::string node;  // Node and disk ids for receipts.
@@ -42,6 +45,7 @@ struct DiskStoreOptions {
   std::uint64_t headroom = 32 * MiB;
   // Optional. Returns how many more bytes must stay free at present. Must be thread-safe and cheap.
   std::function<std::uint64_t()> further_headroom = nullptr;
+  RequestSpace request_space = nullptr;  // Optional. Must be thread-safe.
   // Maximum number of corrupt files kept for inspection; further ones are deleted. Zero keeps all, since they may be
   // the only replicas.
   std::size_t max_quarantined = 0;

@@ -11,11 +11,15 @@ constexpr std::uint64_t max_reserve_divisor = 4;  // Reserve at most a quarter o
 
 }  // namespace
 
+std::uint64_t Headroom::reserved(std::uint64_t total) const {
+  return std::min(bytes_ + (further_ ? further_() : 0), total / max_reserve_divisor);
+}
+
 Result<void> Headroom::check(std::uint64_t more) const {
   if (bytes_ == 0 && more == 0) return {};
   const auto space = disk_.space(path_);
   if (!space) return {};
-  const std::uint64_t kept = std::min(bytes_ + (further_ ? further_() : 0), space->total / max_reserve_divisor);
+  const std::uint64_t kept = reserved(space->total);
   if (space->available >= kept && space->available - kept >= more) return {};
   std::string message =
       fmt::format("the disk of {} has {} bytes free; {} are reserved for metadata", path_, space->available, kept);

@@ -22,6 +22,8 @@ class Headroom {
   // Fails with ErrorCode::out_of_space unless the reserve plus `more` bytes are free. Succeeds if the free space is
   // unknown, since a write to a full disk fails anyway.
   Result<void> check(std::uint64_t more = 0) const;
+  // Returns the bytes that are reserved on a disk of `total` bytes.
+  std::uint64_t reserved(std::uint64_t total) const;
 
  private:
   io::Disk& disk_;

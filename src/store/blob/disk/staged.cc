@@ -28,6 +28,7 @@ DiskStaged::~DiskStaged() {
 }
 
 io::Task<Result<void>> DiskStaged::append(ConstBytes data) {
+  if (space_.is_tight()) co_await space_.request_margin();
   const std::uint64_t steps = size_ / device_flush_step;
   auto work = [this, data] { return append_now(data); };
   auto append =
@@ -60,8 +61,7 @@ io::Task<Result<void>> DiskStaged::hash_while_writing(ConstBytes data) {
 }
 
 io::Task<Result<void>> DiskStaged::check_space(std::uint64_t more) {
-  auto work = [this, more] { return headroom_.check(more); };
-  co_return co_await io::blocking(io::Pool::disk, std::move(work));
+  return space_.require(more, max_fetch_space_wait);
 }
 
 io::Task<Result<std::size_t>> DiskStagedReader::read(std::uint64_t offset, Bytes out) {
@@ -99,7 +99,7 @@ Result<void> DiskStaged::append_now(ConstBytes data) {
 Result<void> DiskStaged::write_now(ConstBytes data) {
   HANSA_RETURN_IF_ERROR(settle());
   if (data.empty()) return {};
-  HANSA_RETURN_IF_ERROR(headroom_.check());
+  HANSA_RETURN_IF_ERROR(space_.check_write());
   if (auto written = file_->write(size_, data); !written) {
     // Free the space now. If that fails too, settle() tries again before the next operation.
     has_tail_ = !file_->truncate(size_).has_value();

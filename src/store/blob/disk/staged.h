@@ -6,8 +6,8 @@
 
 #include "base/io/disk.h"
 #include "store/blob/disk/background_io.h"
-#include "store/blob/disk/headroom.h"
 #include "store/blob/disk/sidecar.h"
+#include "store/blob/disk/write_space.h"
 #include "store/blob/store.h"
 
 namespace hansa::blob::disk {
@@ -15,12 +15,12 @@ namespace hansa::blob::disk {
 class DiskStaged final : public StagedBlob {
  public:
   DiskStaged(std::string id, std::string path, std::unique_ptr<io::File> file, oci::Algorithm algorithm,
-             const Headroom& headroom, BackgroundIo& background)
+             WriteSpace& space, BackgroundIo& background)
       : id_(std::move(id)),
         path_(std::move(path)),
         file_(std::move(file)),
         hasher_(algorithm),
-        headroom_(headroom),
+        space_(space),
         background_(background) {}
   ~DiskStaged() override;
   DiskStaged(const DiskStaged&) = delete;
@@ -64,7 +64,7 @@ class DiskStaged final : public StagedBlob {
   std::unique_ptr<io::File> file_;
   oci::Hasher hasher_;
   ChunkSummer summer_;
-  const Headroom& headroom_;
+  WriteSpace& space_;
   BackgroundIo& background_;
   std::uint64_t size_ = 0;
   std::uint64_t flushed_ = 0;  // Writeback has been started up to this offset.

@@ -17,10 +17,10 @@
 #include "base/mutex.h"
 #include "store/blob/disk/blob_paths.h"
 #include "store/blob/disk/disk_store.h"
-#include "store/blob/disk/headroom.h"
 #include "store/blob/disk/open_blob.h"
 #include "store/blob/disk/recent_receipts.h"
 #include "store/blob/disk/staged.h"
+#include "store/blob/disk/write_space.h"
 
 namespace hansa::blob::disk {
 
@@ -36,7 +36,7 @@ class Store final : public DiskBlobStore {
         log_(log),
         options_(std::move(options)),
         paths_(options_.root),
-        headroom_(disk, options_.root, options_.headroom, options_.further_headroom),
+        space_({disk, options_.root, options_.headroom, options_.further_headroom}, options_.request_space),
         background_(disk, paths_.staging()),
         open_blobs_(options_.open_blobs, options_.chunk_memory),
         unchecked_(options_.unchecked),
@@ -165,7 +165,7 @@ class Store final : public DiskBlobStore {
   Logger& log_;
   DiskStoreOptions options_;
   BlobPaths paths_;
-  Headroom headroom_;
+  WriteSpace space_;
   BackgroundIo background_;
   OpenBlobs open_blobs_;
   std::atomic<bool> unchecked_;
