@@ -12,8 +12,9 @@ bench() {
   if [[ ${1:-} =~ ^(policy|soak)$ ]]; then conda_program trivy trivy "$TRIVY_PACKAGE"; fi
   if [ "${1:-}" = search ] && [ -z "${ZOT_SEARCH_BIN:-}" ]; then zot && export ZOT_SEARCH_BIN=$CLIENTS/zot-search; fi
   if [ "${1:-}" = large-push ] && [ ! -x "$CLIENTS/zb" ]; then zot && export ZOT_BIN=${ZOT_BIN:-$CLIENTS/zot}; fi
-  if [[ ${1:-} =~ ^(mirror|auth|namespaces|scale|growth|cluster.*)$ ]]; then need "a cluster" etcd-server iproute2 curl; fi
-  if [[ ${1:-} =~ ^(s3|mirror|scale|growth)$ ]]; then install_seaweedfs; fi
+  if [[ ${1:-} =~ ^(mirror|large-layer|auth|namespaces|scale|growth|cluster.*)$ ]]; then need "a cluster" etcd-server iproute2 curl; fi
+  if [[ ${1:-} =~ ^(s3|mirror|large-layer|scale|growth)$ ]]; then install_seaweedfs; fi
+  if [ "${1:-}" = large-layer ]; then need "the proxy" haproxy; fi
   if [ "${1:-}" = etcd-size ]; then
     need "etcd 3.4" etcd-server curl && need_go "etcd $ETCD_VERSION" && etcd_clients
     set -- "$1" --etcd /usr/bin/etcd "$CLIENTS/etcd" "${@:2}"
