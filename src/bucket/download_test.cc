@@ -2,6 +2,7 @@
 #include "bucket/read_plan.h"
 #include "bucket/testing/fixture.h"
 #include "bucket/verify.h"
+#include "store/blob/cache/cache.h"
 
 namespace hansa::bucket::testing::download_test {
 namespace {
@@ -317,6 +318,23 @@ TEST_F(BucketDownload, CacheEvictsTheLeastRecentlyUsedBlob) {
     EXPECT_EQ(disk.list("/cache/blobs")->size(), 2U);
     EXPECT_EQ(storage->stats().cache_evictions, 1U);
   }
+}
+
+TEST_F(BucketDownload, LargeFileRemovesWhatItEvictsOnlyAsItIsWritten) {
+  blob::Cache cache({disk, clock, random, log}, "/full", {.max_bytes = 25 * MiB});
+  run(cache.load());
+  for (const char filler : {'a', 'b', 'c'}) {
+    const std::string old(8 * MiB, filler);
+    run(cache.put(digest_of(old), io::share_bytes(old), blob::disk::ChunkSums(old.size() / blob::chunk_size)));
+  }
+  blob::Cache::NewFile file(cache);
+  ASSERT_TRUE(file.reserve(24 * MiB));
+  ASSERT_TRUE(file.write(0, as_bytes(std::string(blob::max_eviction_lag, 'n'))));
+  EXPECT_EQ(disk.list("/full/blobs")->size(), 3U);
+  ASSERT_TRUE(file.write(blob::max_eviction_lag, as_bytes(std::string("n"))));
+  EXPECT_EQ(disk.list("/full/blobs")->size(), 2U);
+  file.remove();
+  EXPECT_EQ(disk.list("/full/blobs")->size(), 0U);
 }
 
 TEST_F(BucketDownload, CacheShrinksToKeepDiskSpaceFree) {

@@ -75,6 +75,63 @@ TEST_F(ClusterRelay, LostPeerIsReplacedWhileBodyArrives) {
   EXPECT_EQ(fixture.asked("blob.put"), 0);
 }
 
+TEST_F(ClusterRelay, PeerThatStartsLateCatchesUpBeforeTheLastByte) {
+  const auto session = begin("n1");
+  io::MemorySource first{as_bytes(large)};
+  ASSERT_TRUE(append("n1", session, first));
+  Member& next = fixture[relay_peer() == "n2" ? "n3" : "n2"];
+  fixture[relay_peer()].stop();
+  fixture.network.set_rate(io::NodeId("n1"), 4 * MiB);
+  const std::string rest(16 * MiB, 'r');
+  std::uint64_t relayed = 0;
+  InterruptibleBody body(rest, rest.size(), [&] {
+    if (const auto file = next.disk.info("/data/staging/" + session)) relayed = file->size;
+  });
+  ASSERT_TRUE(append("n1", session, body));
+  EXPECT_GT(relayed, large.size() + rest.size() - 6 * MiB);
+}
+
+TEST_F(ClusterRelay, RelayBeginsWhenAPeerReturnsDuringTheBody) {
+  for (const std::string id : {"n2", "n3"}) fixture[id].executor.pause(4s);
+  fixture.shared.world.run_for(3s);
+  fixture["n1"].disk.set_delay(500ms, 500ms);
+  ASSERT_TRUE(fixture["n1"].push_blob("team/app", std::string(12 * MiB, 'p')));
+  EXPECT_EQ(fixture.asked("relay.finish"), 1);
+  EXPECT_EQ(fixture.asked("blob.put"), 0);
+}
+
+TEST_F(ClusterRelay, PeerThatHasMuchOfAnUploadIsKeptThroughAStall) {
+  const auto session = begin("n1");
+  const std::string text(cluster::RelayOptions().max_abandoned_bytes + 1, 's');
+  io::MemorySource first{as_bytes(text)};
+  ASSERT_TRUE(append("n1", session, first));
+  InterruptibleBody body(large, 1'000'000, [this] { fixture[relay_peer()].executor.pause(7s); });
+  ASSERT_TRUE(append("n1", session, body));
+  EXPECT_EQ(fixture.asked("relay.append"), 2);
+}
+
+TEST_F(ClusterRelay, SecondCopyOfALargeUploadIsFinishedAfterItsClientLeaves) {
+  const std::string text(17 * MiB, 'c');
+  Member& owner = fixture["n1"];
+  const auto session = begin("n1");
+  io::MemorySource source{as_bytes(text)};
+  ASSERT_TRUE(append("n1", session, source));
+  fixture[relay_peer()].stop();
+  fixture.network.set_rate(io::NodeId("n1"), MiB);
+  io::MemorySource empty{ConstBytes{}};
+  auto put = owner.registry->finish_upload(owner.alice(), repository, session, std::nullopt, empty, digest(text));
+  EXPECT_TRUE(owner.run(io::with_deadline(5s, std::move(put))));
+  EXPECT_TRUE(fixture.shared.now().link(repository, digest(text)).value());
+}
+
+TEST_F(ClusterRelay, ForwardedEmptyPutWaitsForALongCommit) {
+  const auto session = begin("n1");
+  io::MemorySource source{as_bytes(large)};
+  ASSERT_TRUE(append("n1", session, source));
+  fixture["n1"].disk.set_sync_delay(8s);
+  EXPECT_TRUE(finish("n2", session, large));
+}
+
 TEST_F(ClusterRelay, ShortBodyIsReplicatedAtCommit) {
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", "short"));
   EXPECT_EQ(fixture.asked("relay.append") + fixture.asked("relay.finish"), 0);

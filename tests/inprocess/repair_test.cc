@@ -261,23 +261,36 @@ TEST_F(ClusterStream, LastBytesAreWithheldOnDigestMismatch) {
   EXPECT_FALSE(fixture[lacking].has_file(digest(large)));
 }
 
-TEST_F(ClusterStream, RangeThatEndsEarlyWaitsForWholeBlob) {
+TEST_F(ClusterStream, RangeComesFromAReplicaWhileTheBlobIsFetched) {
   Member& member = fixture[lacks(large)];
-  BlobPull part;
-  part.length = 1000;
-  auto got = member.get_blob("team/app", digest(large), part);
-  ASSERT_TRUE(got);
-  EXPECT_FALSE(got->reader->is_partial()) << "the range would be served before the digest is verified";
-  BlobPull rest;
-  rest.offset = 3'999'000;
-  const std::string more = large + "more";
-  Member& second = fixture[lacks(more)];
-  auto end = second.get_blob("team/app", digest(more), rest);
-  ASSERT_TRUE(end);
-  std::string bytes(1004, '\0');
-  ASSERT_TRUE(
-      second.run(end->reader->read(3'999'000, Bytes(reinterpret_cast<std::byte*>(bytes.data()), bytes.size()))));
-  EXPECT_TRUE(second.has_file(digest(more))) << "the last bytes must wait for the digest check";
+  member.disk.set_sync_delay(10s);
+  for (const std::size_t offset : {std::size_t{0}, large.size() - 1000}) {
+    BlobPull part;
+    part.offset = offset;
+    part.length = 1000;
+    auto got = member.get_blob("team/app", digest(large), part);
+    ASSERT_TRUE(got);
+    std::string bytes(1000, '\0');
+    ASSERT_TRUE(member.run(got->reader->read(offset, std::as_writable_bytes(std::span(bytes)))));
+    EXPECT_EQ(bytes, large.substr(offset, 1000));
+    EXPECT_EQ(member.replication->fetcher().fetched_blobs(), 0U);
+  }
+  EXPECT_EQ(member.remote->received_bytes(), 2000U);
+  EXPECT_TRUE(fixture.shared.world.run_until([&] { return member.has_file(digest(large)); }, 5min));
+}
+
+TEST_F(ClusterStream, PullDoesNotQueueBehindTheFetchesOfOtherBlobs) {
+  Member& member = fixture[lacks(large)];
+  std::vector<std::string> others;
+  for (std::size_t i = 0; i < cluster::ReplicationOptions().max_fetches; ++i) {
+    others.push_back(std::string(MiB, 'o') + std::to_string(i));
+    ASSERT_EQ(&fixture[lacks(others.back())], &member);
+  }
+  member.disk.set_sync_delay(1min);
+  for (const std::string& other : others) ASSERT_TRUE(member.get_blob("team/app", digest(other), {}));
+  EXPECT_TRUE(member.pull_blob("team/app", digest(large)) == large);
+  EXPECT_EQ(member.replication->fetcher().fetched_blobs(), 0U);
+  member.disk.set_sync_delay({});
 }
 
 TEST_F(ClusterStream, FetchContinuesAfterClientDisconnects) {

@@ -94,6 +94,32 @@ class HungStore(Case):
         self.assert_serves(node, path, content)
 
 
+class LargeBlobs(Case):
+    def test_a_range_does_not_wait_for_the_copy(self):
+        self.start_store()
+        node, (path, content) = self.start_node(), self.push(17 * cache.MIB)
+        for _ in range(2):
+            self.assertEqual(node.request('GET', path, headers={'Range': 'bytes=-1000'}).body, content[-1000:])
+            ht.wait_for(lambda: node.has(ht.sha256(content)), cache.SECONDS, 'the node has a copy')
+        self.assertIn(self.sent() - len(content), (1000, 2000), 'the store node serves ranges until the copy is complete')
+
+    def test_a_pull_whose_owner_dies_does_not_wait_for_a_new_owner_to_catch_up(self):
+        self.start_store()
+        path, content = self.push(96 * cache.MIB)  # More than the sockets buffer.
+        owner, *others = self.owner_first(self.start_site(3), path, content)
+        pulls = []
+        for node in others:
+            connection = node.connect()
+            self.addCleanup(connection.close)
+            connection.request('GET', path)
+            response = connection.getresponse()
+            pulls.append((response.read(17 * cache.MIB), response))
+        owner.stop(signal.SIGKILL)
+        for start, response in pulls:
+            self.assertTrue(start + response.read() == content)
+        self.assertEqual([node.files() for node in others], [[], []])
+
+
 class Content(Case):
     def setUp(self):
         super().setUp()
