@@ -3,16 +3,35 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/mutant.h"
 #include "base/strings.h"
+#include "extensions/history/requests.h"
+#include "extensions/namespaces/records.h"
 #include "extensions/sites/state/grants.h"
 
 namespace hansa::sites {
 namespace {
 
 constexpr std::size_t max_detail_bytes = 16 * KiB;
+
+// Writes the times of an item's value, which are Unix milliseconds, in the form of RFC 3339.
+Json with_readable_times(Json value) {
+  constexpr std::array<std::string_view, 8> times = {"pushed",    "created",     "deleted",   "expires",
+                                                     "secretSet", "passwordSet", "confirmed", "unboundSince"};
+  if (!value.is_object()) return value;
+  for (const auto& field : value.items()) {
+    Json& one = field.value();
+    if (one.is_number_integer() && std::ranges::count(times, field.key()) > 0) {
+      one = one == 0 ? std::string("never") : history::format_instant(one.get<std::int64_t>());
+    } else {
+      one = with_readable_times(std::move(one));
+    }
+  }
+  return value;
+}
 
 // Of a list, it shows only the items that the other list lacks.
 std::string shown_beside(const Json& value, const Json& other) {
@@ -64,7 +83,8 @@ Result<std::vector<std::string>> parts_of(catalog::Snapshot& view, const Item& i
 Result<Difference> read_difference(catalog::Snapshot& view, const Self& self, const Source& source, const Item& other) {
   HANSA_TRY(const Item own, read_item(view, other.key, hash_of(other.value)));
   const std::string& site = source.link.site.name;
-  Difference difference{site, label_of(own.key), describe_values(own.value, other.value, site)};
+  Difference difference{site, label_of(own.key),
+                        describe_values(with_readable_times(own.value), with_readable_times(other.value), site)};
   const std::string user = json_string(own.value.is_null() ? other.value : own.value, "user");
   if (own.kind() == Shared::revocation) difference.item = "sessions and tokens";
   if (!user.empty()) difference.item += " of " + user;
@@ -72,6 +92,9 @@ Result<Difference> read_difference(catalog::Snapshot& view, const Self& self, co
   difference.unsent = unsent_kind(own, other, self.term.base.term == self.led_term ? self.term.base.revision : 0);
   if (difference.unsent == unsent_image) {
     HANSA_TRY(difference.parts, parts_of(view, own));
+    const std::string key = namespaces::keys::name_space(namespace_in(own.key));
+    HANSA_TRY(const auto space, catalog::find_record<namespaces::Namespace>(view, key));
+    if (space) difference.visibility = auth::to_string(std::max(space->visibility(), space->suspended_visibility()));
   } else if (!difference.unsent.empty() && own.value.is_null()) {
     difference.detail = "deleted here, or never received";
   } else if (!difference.unsent.empty() && other.changed_in_term) {

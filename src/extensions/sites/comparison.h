@@ -26,6 +26,7 @@ struct Difference {
   std::string unsent = {};  // Empty unless this site may have made the change, and the other one never got it.
   // For an unsent image, all that its export needs, as REPOSITORY:TAG and REPOSITORY@DIGEST.
   std::vector<std::string> parts = {};
+  std::string visibility = {};  // For an unsent image in a namespace: "private", "internal" or "public".
 };
 
 // Returns Difference::unsent. A tag or a manifest counts as sent only if the other site shows that it has had it.
@@ -47,6 +48,7 @@ void for_fields(Is<Difference> auto& difference, auto field) {
   field("detail", difference.detail);
   field.sparse("unsent", difference.unsent);
   field.sparse("parts", difference.parts);
+  field.sparse("visibility", difference.visibility);
 }
 
 }  // namespace hansa::sites

@@ -20,6 +20,19 @@ std::string directory_for(std::string_view part) {
   return clashes == 0 ? "images" : fmt::format("images-{}", clashes + 1);
 }
 
+// With these annotations, `hansa import` refuses an image whose namespace is absent or more visible at the target.
+auto namespace_annotations(const std::vector<Difference>& differences) {
+  decltype(exporter::ExportOptions::annotations) annotations;
+  for (const Difference& one : differences) {
+    if (one.visibility.empty() || one.parts.empty()) continue;
+    const std::string& part = one.parts.front();
+    annotations[part.substr(0, part.find_first_of(":@"))] = {
+        {"dev.hansa.namespace", part.substr(0, part.find_first_of("/:@"))},
+        {"dev.hansa.namespace.visibility", one.visibility}};
+  }
+  return annotations;
+}
+
 }  // namespace
 
 io::Task<Result<UnsentExport>> export_unsent(exporter::ExportPorts ports, std::string directory,
@@ -52,6 +65,7 @@ io::Task<Result<UnsentExport>> export_unsent(exporter::ExportPorts ports, std::s
       return parts.contains(name.text() + (reference.contains(':') ? "@" : ":") + reference);
     };
     exporter::ExportOptions options{out.directories.emplace_back(directory + "/" + below), {}, selects};
+    options.annotations = namespace_annotations(differences);
     HANSA_CO_TRY(const auto report, co_await exporter::export_layouts(ports, std::move(options)));
     out.damaged.insert(out.damaged.end(), report.problems.begin(), report.problems.end());
   }

@@ -231,6 +231,7 @@ io::Task<Result<ExportReport>> export_layouts(ExportPorts ports, ExportOptions o
   HANSA_CO_TRY(const backup::Stream snapshot, co_await ports.source.open_snapshot());
   HANSA_CO_TRY(Inventory inventory, co_await read_inventory(*snapshot, std::move(options.patterns)));
   if (options.selects) keep_selected(options, inventory);
+  for (auto& [name, repository] : inventory) repository.annotations = options.annotations[name.text()];
   ports.progress.begin("exporting", total_bytes(inventory));
   const auto storage = backup::make_directory_storage(ports.disk, ports.random, options.directory);
   ExportReport report;

@@ -126,6 +126,7 @@ std::string format_layout_index(const ListedRepository& repository, const std::s
     const ListedManifest& manifest = repository.manifests.at(digest);
     nlohmann::json row = {{"mediaType", manifest.media_type}, {"digest", digest.text()}, {"size", manifest.size}};
     if (!manifest.artifact_type.empty()) row["artifactType"] = manifest.artifact_type;
+    if (!repository.annotations.empty()) row["annotations"] = repository.annotations;
     if (manifest.tags.empty()) rows.push_back(row);
     for (const std::string& tag : manifest.tags) {
       row["annotations"]["org.opencontainers.image.ref.name"] = tag;

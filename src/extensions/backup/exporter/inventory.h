@@ -25,6 +25,7 @@ struct ListedManifest {
 struct ListedRepository {
   std::map<oci::Digest, ListedManifest> manifests;  // Never empty.
   std::map<oci::Digest, std::uint64_t> sizes;       // Of all blobs and manifests, in bytes.
+  std::map<std::string, std::string> annotations;   // For each entry of index.json.
 };
 
 using Inventory = std::map<oci::RepositoryName, ListedRepository>;
