@@ -117,6 +117,8 @@ Result<void> Application::start_extensions() {
   add_process_metrics(metrics_->registry());
   endpoints_.emplace(metrics_->registry(), &node_->registry(),
                      std::bind_front(&node::Node::cluster_status, node_.get()), api::distribution::routes());
+  const auto join_url = [this] { return cluster_ ? cluster_->join_url() : node::not_in_a_cluster(); };
+  std::ranges::move(admin::node_routes(*node_, join_url), std::back_inserter(endpoints_->routes));
   for (const auto& [type, extension] : extensions_) HANSA_RETURN_IF_ERROR(extension->start(config_, *endpoints_));
   return {};
 }
@@ -248,8 +250,6 @@ std::string Application::unready_reason() const {
 
 std::vector<api::Route> Application::all_routes(const api::Options& options) {
   std::vector<api::Route> routes = std::move(endpoints_->routes);
-  const auto join_url = [this] { return cluster_ ? cluster_->join_url() : node::not_in_a_cluster(); };
-  std::ranges::move(admin::node_routes(*node_, join_url), std::back_inserter(routes));
   // This route is local, because the fingerprint of a password would allow guessing it.
   routes.push_back(api::json_route({.pattern = admin::fixed_keys_path, .need = api::Need::local},
                                    std::bind_front(answer_with, Json(config_.key_values.fixed))));
@@ -261,13 +261,17 @@ std::vector<api::Route> Application::all_routes(const api::Options& options) {
 }
 
 void Application::serve_api() {
+  const auto unready_or_closed = [this] {
+    const std::string reason = unready_reason();
+    return reason.empty() ? endpoints_->closed_reason() : reason;
+  };
   api::Services services{.registry = *endpoints_->registry,
                          .authenticator = *logins_,
                          .metrics = *metrics_,
                          .log = log_.batched(),
                          .clock = clock_,
                          .live = {},
-                         .unready_reason = [this] { return unready_reason(); },
+                         .unready_reason = unready_or_closed,
                          .started = [this] { return ready_.load(); },
                          .options = {.allow_origin = config_.http.allow_origin,
                                      .metrics_path = config_.metrics_path,
@@ -336,6 +340,7 @@ void Application::ensure_admin_socket() {
 
 metrics::NodeNumbers Application::numbers() {
   metrics::NodeNumbers out = node_numbers(*node_);
+  out.ready = out.ready && endpoints_->closed_reason().empty();
   out.certificate_expiries = certificates_.all();
   if (cluster_) cluster_->add_numbers(out);
   const cluster::ClockVerdict clocks = clock_.verdict();

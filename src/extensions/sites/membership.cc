@@ -134,13 +134,17 @@ bool admits_everyone(const Ports& ports) {
   return ports.files()["http.auth"] == "none";
 }
 
-// The joining site has already replaced its key, so a registry that still accepts the former one is another.
 io::Task<Result<void>> check_address(const Ports& ports, const Pairing& own, const Member& member) {
   const Link joining = link_between(ports, own, member);
   if (const auto reached = co_await io::with_deadline(max_ping_time, joining.call("ping")); !reached) {
     co_return refusal(fmt::format("the primary cannot reach the joining site at {}; check --url and --ca: {}",
                                   member.url, reached.error().message));
   }
+  co_return {};
+}
+
+// The joining site has already replaced its key, so a registry that still accepts the former one is another.
+io::Task<Result<void>> check_name_is_free(const Ports& ports, const Pairing& own, const Member& member) {
   if (own.find(member.name) == nullptr) co_return {};
   const Link former = link_between(ports, own, *own.find(member.name));
   if (!co_await io::with_deadline(max_ping_time, former.call("ping"))) co_return {};
@@ -202,7 +206,8 @@ io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Me
   };
   HANSA_CO_RETURN_IF_ERROR(co_await change_pairing(ports.catalog, begin));
   const Link primary{&ports, offer.primary, offer.authorization};
-  Json request = {{"member", json_of(own)}, {"open", admits_everyone(ports)}};
+  const bool was_ready = former.group.id.empty() || serves_clients(former.self.role);
+  Json request = {{"member", json_of(own)}, {"open", admits_everyone(ports)}, {"ready", was_ready}};
   const auto admitted = co_await primary.ask<SiteState>("join", std::move(request));
   if (admitted) {
     HANSA_CO_RETURN_IF_ERROR(co_await announce_namespaces(ports.catalog));
@@ -242,18 +247,26 @@ io::Task<Result<void>> admit_site(const Ports& ports, std::string authorization,
   HANSA_CO_TRY(const Pairing own, ports.catalog.read(require_pairing));
   Pairing trial = own;
   HANSA_CO_RETURN_IF_ERROR(admit(trial));
-  HANSA_CO_RETURN_IF_ERROR(co_await check_address(ports, own, member));
+  // No load balancer passes a request to a site that is not ready. The status reports a wrong URL of such a site later.
+  if (json_flag(request, "ready")) HANSA_CO_RETURN_IF_ERROR(co_await check_address(ports, own, member));
+  HANSA_CO_RETURN_IF_ERROR(co_await check_name_is_free(ports, own, member));
   HANSA_CO_RETURN_IF_ERROR(co_await change_pairing(ports.catalog, admit));
   ports.log.info("paired a site", {{"peer", member.name}, {"url", member.url}});
   co_return {};
 }
 
-io::Task<Result<void>> unpair_site(const Ports& ports, std::string site) {
+io::Task<Result<void>> unpair_site(const Ports& ports, std::string site, bool force) {
   co_return co_await change_pairing(ports.catalog, [&](Pairing& pairing) -> Result<void> {
     if (pairing.group.id.empty()) return refusal("this site is not paired");
     if (site == pairing.name()) {
       if (pairing.self.role == Role::primary && pairing.group.members.size() > 1)
         return refusal("this site is the primary of others; promote one of them, or unpair them first");
+      const bool was_restored = pairing.self.secret.empty();  // The restore has asked which access stays valid.
+      if (!serves_clients(pairing.self.role) && !was_restored && !force) {
+        return refusal(
+            "this site would admit the users, robots and keys that the primary has revoked; first make it a standby "
+            "with `hansa sites rejoin` and `hansa sites wait`, or add --force and repeat those revocations here");
+      }
       pairing = {};
       return {};
     }

@@ -29,7 +29,8 @@ std::string invited_site(const Pairing& pairing, std::string_view authorization,
 // Answers the request "join" at the primary, and uses the invitation up.
 io::Task<Result<void>> admit_site(const Ports& ports, std::string authorization, Json request);
 
-// At the primary, ends the credential of another site. With its own name, a site leaves and keeps what it has.
-io::Task<Result<void>> unpair_site(const Ports& ports, std::string site);
+// At the primary, ends the credential of another site. With its own name, a site leaves and keeps what it has. A
+// fenced or joining site lacks revocations, and leaves only with `force`, unless a restore has fenced it.
+io::Task<Result<void>> unpair_site(const Ports& ports, std::string site, bool force);
 
 }  // namespace hansa::sites

@@ -34,6 +34,7 @@ io::Task<Result<void>> poll_until(const Ports& ports, io::Duration timeout, api:
 
 // `primary` is the state of the primary at the start of the wait.
 std::string missing_at(const SiteState& standby, const SiteState& primary) {
+  if (!standby.loss.empty()) return standby.loss;
   const Progress& progress = standby.progress;
   if (standby.role == Role::standby && progress.error.empty() && progress.copied.term == primary.term.id &&
       progress.copied.revision >= primary.revision) {
@@ -102,8 +103,11 @@ io::Task<Result<Json>> compare_sites(Site& site, api::Progress& progress) {
     HANSA_CO_TRY(const SiteState other, co_await site.ask(link.site.name));
     for (const std::string& key : differing_files(site.ports().files(), other.files))
       report({link.site.name, "setting " + key, "the files differ"});
+    if (!other.loss.empty()) report({link.site.name, "lost blobs", other.loss});
     co_return co_await compare_with(own, {link, lists_unsent ? own.self.term.id : ""}, &progress, report);
   };
+  HANSA_CO_TRY(const SiteState state, site.state());
+  if (!state.loss.empty()) report({own.name(), "lost blobs", state.loss});
   std::vector<std::string> errors;
   if (links.empty()) errors.emplace_back("no other site is paired");
   for (const Link& link : links) {

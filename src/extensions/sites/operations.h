@@ -16,7 +16,8 @@ namespace hansa::sites {
 inline constexpr io::Duration max_catch_up_time = std::chrono::minutes(10);  // Before a switch stops the writes.
 inline constexpr io::Duration max_switch_pause = std::chrono::seconds(30);   // After it, the switch is cancelled.
 
-// Waits until this standby, or every standby of this primary, has all changes from before the call.
+// Waits until this standby, or every standby of this primary, has all changes from before the call, and has
+// no lost blob.
 io::Task<Result<Json>> await_copies(Site& site, io::Duration timeout, api::Progress& progress);
 // Compares this site with its primary, or without one with all others. Each Difference is an item of `progress`.
 io::Task<Result<Json>> compare_sites(Site& site, api::Progress& progress);

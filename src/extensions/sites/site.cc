@@ -10,6 +10,7 @@
 #include "catalog/jobs/feed_consumer.h"
 #include "catalog/jobs/parallel.h"
 #include "extensions/sites/copy/follower.h"
+#include "extensions/sites/membership.h"
 
 namespace hansa::sites {
 namespace {
@@ -25,7 +26,10 @@ Json describe_state(const SiteState& state) {
 }
 
 std::string problem_with(const SiteState& own, const std::string& site, const Result<SiteState>& other) {
-  if (!other) return fmt::format("failed to reach {}: {}", site, other.error().message);
+  if (!other) {
+    return fmt::format("failed to reach {}: {}; if it is running, it may be fenced, so run `hansa sites status` there",
+                       site, other.error().message);
+  }
   if (other->term.epoch == own.term.epoch && other->term.id != own.term.id) {
     return fmt::format(
         "both {} and {} were promoted, and neither copies the other; run `hansa sites promote --force` "
@@ -128,10 +132,25 @@ Result<SiteState> Site::state() const {
   if (!pairing) return SiteState();
   SiteState own = state_of(*pairing, ports_.now_ms());
   own.files = ports_.files();
-  if (const std::string loss = repair_.problem(); own.problem.empty() && !loss.empty())
-    own.problem = pairing->name() + " " + loss;
   HANSA_TRY(own.revision, view.mod_of(meta::head_key));
   return own;
+}
+
+std::string Site::closed_reason() const {
+  if (serves_clients(role_) || stays_ready_) return {};
+  const auto pairing = ports_.catalog.read(read_pairing);
+  if (!pairing) return "cannot read the role of its site";
+  if (!*pairing || serves_clients((*pairing)->self.role)) return {};
+  return fmt::format("is at a {} site, which serves only its administrators; see `hansa sites status`",
+                     to_string((*pairing)->self.role));
+}
+
+// A join fences the site before the primary checks the site's URL, and a load balancer must still pass that request.
+io::Task<Result<void>> Site::join(std::string invitation, Member own, bool replace) {
+  stays_ready_ = closed_reason().empty();
+  const Result<void> joined = co_await join_sites(ports_, std::move(invitation), std::move(own), replace);
+  stays_ready_ = false;
+  co_return joined;
 }
 
 io::Task<Result<void>> Site::receive(SiteState other) {

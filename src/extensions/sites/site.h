@@ -28,13 +28,16 @@ class Site {
   // before this object is destroyed.
   io::Task<Result<void>> start(io::TaskScope& tasks);
 
-  // These four may be called on any thread. The role lags the view briefly, and is Role::primary without a pairing.
+  // These five may be called on any thread. The role lags the view briefly, and is Role::primary without a pairing.
   const Ports& ports() const { return ports_; }
   Links& links() { return links_; }
   Role role() const { return role_; }
-  Json last_status() const;  // It is about state_interval old. Before the first one, it has only "healthy".
+  Json last_status() const;           // It is about state_interval old. Before the first one, it has only "healthy".
+  std::string closed_reason() const;  // See server::Endpoints::closed_reason.
 
   Result<SiteState> state() const;  // It is empty without a pairing.
+  // Calls join_sites(). A node that was ready stays so until the call returns.
+  io::Task<Result<void>> join(std::string invitation, Member own, bool replace);
   // Takes what another site has said about itself. See learn().
   io::Task<Result<void>> receive(SiteState other);
   // Exchanges states with one site, and returns that site's.
@@ -51,6 +54,7 @@ class Site {
   Links links_{ports_};
   BlobRepair repair_{ports_, links_};
   std::atomic<Role> role_ = Role::fenced;
+  std::atomic<bool> stays_ready_ = false;
   bool has_periodic_work_ = false;
   mutable Mutex mutex_;
   Json status_ HANSA_GUARDED_BY(mutex_);

@@ -15,7 +15,7 @@ using HttpAnswer = io::Task<Result<http::Response>>;
 
 // guard_changes() refuses every commit, but too late for an upload, and for a route that reports failures item by item.
 bool is_refused_early(const api::Route& route) {
-  for (const char* last : {"/restores", "/apply", "/user-imports"}) {
+  for (const char* last : {"/restores", "/apply", "/user-imports", "/gc/undo"}) {
     if (route.pattern.ends_with(last)) return true;
   }
   return route.need == api::Need::push || route.need == api::Need::remove;
@@ -67,16 +67,17 @@ api::JsonAnswer post_join(Site& site, api::AdminCall& call) {
   const Member own = own_address(call);
   const bool replace = call.body.flag("replace");
   HANSA_CO_RETURN_IF_ERROR(call.finish());
-  HANSA_CO_RETURN_IF_ERROR(co_await join_sites(site.ports(), invitation, own, replace));
+  HANSA_CO_RETURN_IF_ERROR(co_await site.join(invitation, own, replace));
   call.audit("site_joined", own.url);
   co_return co_await site.status();
 }
 
 api::JsonAnswer post_unpairing(Site& site, api::AdminCall& call) {
   const auto name = call.body.required<std::string>("site");
+  const bool force = call.body.flag("force");
   HANSA_CO_RETURN_IF_ERROR(call.finish());
-  HANSA_CO_RETURN_IF_ERROR(co_await unpair_site(site.ports(), name));
-  call.audit("site_unpaired", name);
+  HANSA_CO_RETURN_IF_ERROR(co_await unpair_site(site.ports(), name, force));
+  call.audit("site_unpaired", name, force ? "force" : "");
   co_return co_await site.status();
 }
 

@@ -1,14 +1,17 @@
 // BlobRepair fetches the blobs that this site has lost from any other site. Copying compares only records, so it never
 // notices that a file is corrupt or missing. Each node repairs what its own scrubs and reads have found.
 //
-// Thread safety: call run() from one task. problem() may be called from any thread. The arguments must outlive it.
+// One of these nodes holds a lease and stores its count as Progress::lost_blobs, so that all nodes report the loss. If
+// that node stops, the next holder searches again.
+//
+// Thread safety: call run() from one task. The arguments must outlive it.
 #pragma once
 
-#include <atomic>
-#include <set>
+#include <map>
 #include <string>
 #include <utility>
 
+#include "catalog/jobs/task_leader.h"
 #include "extensions/sites/links.h"
 
 namespace hansa::sites {
@@ -21,21 +24,21 @@ class BlobRepair {
 
   // Looks for lost blobs if Ports::damage has changed, and fetches them. Fails if one remains lost.
   io::Task<Result<void>> run();
-  // Returns the end of a sentence that begins with the site's name, or empty text if no blob is known to be lost.
-  std::string problem() const;
 
  private:
-  using Blobs = std::set<std::pair<oci::RepositoryName, oci::Digest>>;
+  static constexpr const char* task = "lost-blobs";
+  using Blobs = std::map<std::pair<oci::RepositoryName, oci::Digest>, std::string>;  // With the key of a manifest.
   static Result<Blobs> read_pushed_blobs(catalog::RecordScan& manifests, catalog::Snapshot& view);
   io::Task<Result<void>> find_lost();
-  io::Task<Result<void>> fetch(oci::RepositoryName name, oci::Digest digest);
+  io::Task<Result<void>> fetch(oci::RepositoryName name, oci::Digest digest, std::string manifest);
+  io::Task<void> store_count();
 
   const Ports& ports_;
   Links& links_;
   Damage seen_;
   bool must_search_ = false;
   Blobs lost_;
-  std::atomic<std::size_t> lost_count_ = 0;
+  jobs::TaskLeader reporter_{ports_.store, ports_.catalog, task};
 };
 
 }  // namespace hansa::sites

@@ -99,11 +99,12 @@ struct Self : catalog::RecordBase {
 // What changes with each round of copying. It is apart from Self, which every write at a primary compares.
 struct Progress : catalog::RecordBase {
   static const catalog::Codec<Progress> codec;
-  Serials sent;                // At a primary. The others are those of a standby.
+  Serials sent;                // At a primary. The next four are those of a standby.
   std::uint64_t received = 0;  // See Serials.
   CopyPoint copied;
   std::uint64_t pending = 0;  // Changes that are known and not yet stored.
   std::string error;
+  std::uint64_t lost_blobs = 0;  // In any role. See BlobRepair.
 };
 
 struct Pairing {
@@ -160,6 +161,7 @@ void for_fields(Is<Progress> auto& progress, auto field) {
   field("copied", progress.copied);
   field.sparse("pending", progress.pending);
   field.sparse("error", progress.error);
+  field.sparse("lostBlobs", progress.lost_blobs);
 }
 
 }  // namespace hansa::sites

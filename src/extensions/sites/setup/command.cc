@@ -175,9 +175,7 @@ Result<void> rejoin_the_sites(OfflineReport& out) {
   }
   for (const std::string& image : exported.damaged) out.add("gave up " + image);
   for (const std::string& layouts : exported.directories) {
-    out.add(layouts +
-            " has the only copy of its images; create their namespaces at the primary, and then run "
-            "`hansa import` there");
+    out.add(layouts + " has the only copy of its images; copy it to the running primary, and run `hansa import` there");
   }
   HANSA_TRY(const Json status, run_site_operation(out.call, "/rejoin", {{"exported", exported.fingerprint}}));
   out.add("this site is becoming a copy of " + json_string(status, "primary") + "; see `hansa sites wait`");
@@ -224,10 +222,10 @@ void add_sites_command(Commands& commands) {
              flag("--allow-missing", "Give up the unsent images whose data this site has lost")})
       .local("it exports images, and then replaces all that the site has", with_report(rejoin_the_sites));
   command.verb("unpair", "End the credential of another site, or leave with the name of this one")
-      .with({argument("SITE", "Name of the site").field("site")})
-      .details(
-          "A site that leaves keeps its copy, and can change it from then on. A fenced site then serves all\n"
-          "its users again, including those whom the primary has revoked.")
+      .with({argument("SITE", "Name of the site").field("site"),
+             flag("--force", "Let a fenced or joining site leave, which then admits those whom the primary has revoked")
+                 .field("force")})
+      .details("A site that leaves keeps its copy, and can change it from then on.")
       .local("it lets a standby take changes", [](Call& call) {
         return call.show(sites_request("/unpair", call.fields()), "unpaired " + call.text("SITE"));
       });

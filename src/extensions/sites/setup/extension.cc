@@ -72,6 +72,17 @@ sites::Damage damage_of(node::Node& node) {
   return {status.corrupt_blobs + status.missing_blobs + status.repair.unobtainable, status.since_scrub};
 }
 
+// Returns the status of a cluster (cluster/status/status.h) whose members all refuse clients for this reason.
+std::string as_closed(const std::string& text, const std::string& reason) {
+  Json status = parse_json(text);
+  status["health"] = "down";
+  status["degraded"].push_back("this node " + reason);
+  for (Json& member : status["members"]) {
+    if (json_flag(member, "ready")) member.update({{"ready", false}, {"unready_reason", reason}});
+  }
+  return format_json(status);
+}
+
 class SitesExtension final : public Extension {
  public:
   explicit SitesExtension(Host& host)
@@ -97,6 +108,8 @@ class SitesExtension final : public Extension {
     sites::guard_routes(site_, endpoints.routes);
     sites::add_admin_routes(site_, endpoints.routes);
     sites::add_site_routes(site_, pulls_, endpoints.routes);
+    endpoints.closed_reason = [this] { return site_.closed_reason(); };
+    inner_status_ = std::exchange(endpoints.status, [this] { return cluster_status(); });
     endpoints.metrics.before_scrape(
         [this, &registry = endpoints.metrics] { export_site_status(registry, site_.last_status()); });
     static_cast<PairedSitePulls&>(*host_.node.components().maintenance.site_pulls).exchange = &pulls_;
@@ -107,6 +120,12 @@ class SitesExtension final : public Extension {
   void stop() override { close_and_wait(tasks_.executor(), tasks_); }
 
  private:
+  io::Task<Result<std::string>> cluster_status() const {
+    HANSA_CO_TRY(const std::string text, co_await inner_status_());
+    const std::string reason = site_.closed_reason();
+    co_return reason.empty() ? text : as_closed(text, reason);
+  }
+
   io::HttpClient& http_client() {
     std::call_once(has_client_, [this] { http_ = http::curl::make_client(host_.loops); });
     return *http_;
@@ -118,6 +137,7 @@ class SitesExtension final : public Extension {
   }
 
   Host& host_;
+  std::function<io::Task<Result<std::string>>()> inner_status_;
   std::once_flag has_client_;
   std::unique_ptr<io::HttpClient> http_;  // Null until another site is called.
   sites::Files next_files_;               // From prepare_logins() to commit_logins().

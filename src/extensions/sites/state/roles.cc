@@ -20,6 +20,10 @@ void take_members(Group& own, const Group& other) {
   own.version = other.version;
 }
 
+void reset_progress(Progress& progress) {
+  progress.lost_blobs = std::exchange(progress, {}).lost_blobs;
+}
+
 void enter_term(Pairing& own, Term term, Role role) {
   Self& self = own.self;
   self.term = std::move(term);
@@ -29,7 +33,7 @@ void enter_term(Pairing& own, Term term, Role role) {
   if (role != Role::primary) return;
   self.timeline = self.term.timeline;
   self.led_term = self.term.id;
-  own.progress = {};
+  reset_progress(own.progress);
   own.progress.sent = self.term.serials;
 }
 
@@ -56,7 +60,14 @@ SiteState state_of(const Pairing& pairing, std::int64_t now_ms) {
   // A clock that was set back must not make an old copy look new.
   if (!copied.term.empty()) state.copy_age_seconds = std::abs(now_ms - copied.time_ms) / 1000;
   if (self.role == Role::primary) state.copy_age_seconds = 0;
+  if (pairing.progress.lost_blobs > 0) {
+    state.loss = fmt::format(
+        "{} has lost {} blobs, which it tries to fetch from the other sites; if this lasts, its log says why, and "
+        "which image to push again or delete",
+        pairing.name(), pairing.progress.lost_blobs);
+  }
   state.problem = problem_of(pairing, state.copy_age_seconds);
+  if (state.problem.empty()) state.problem = state.loss;
   return state;
 }
 
@@ -113,7 +124,7 @@ void adopt_timeline(Pairing& own) {
   if (own.self.role == Role::fenced) own.self.role = Role::joining;
   own.self.timeline = own.self.term.timeline;
   own.self.led_term.clear();
-  own.progress = {};
+  reset_progress(own.progress);
 }
 
 Error refusal_of_changes(const Pairing& pairing) {

@@ -23,12 +23,16 @@ struct SiteState {
   meta::Revision revision = 0;                        // Of its last commit.
   std::optional<std::int64_t> copy_age_seconds = {};  // Unset without a complete copy.
   std::string problem = {};
+  std::string loss = {};  // Describes the blobs that the site has lost, or is empty.
   Files files = {};
 };
 
 // Leaves `revision` and `files` to the caller.
 SiteState state_of(const Pairing& pairing, std::int64_t now_ms);
 std::string_view to_string(Role role);
+constexpr bool serves_clients(Role role) {
+  return role == Role::standby || role == Role::primary;
+}
 
 // Adopts a higher epoch and newer members. That may fence the site, or complete a planned switch to it.
 void learn(Pairing& own, const SiteState& other);
@@ -55,6 +59,7 @@ void for_fields(Is<SiteState> auto& state, auto field) {
   field("revision", state.revision);
   field("copyAgeSeconds", state.copy_age_seconds);
   field("problem", state.problem);
+  field("loss", state.loss);
   field("files", state.files);
 }
 
