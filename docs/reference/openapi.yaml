@@ -1624,7 +1624,8 @@ paths:
       summary: Compares this site with its primary, or a primary with all others. It changes nothing.
       description: |
         Each item is a difference with `site`, `item` and `detail`. At a fenced site, `unsent` is `image`, `revocation` or
-        `change` for what the site never sent, and an image has `parts`. The result has `equal`, `count` and `errors`.
+        `change` for what the site never sent, and an image has `parts` and the `visibility` of its namespace.
+        The result has `equal`, `count` and `errors`.
       requestBody:
         content:
           application/json:
@@ -1714,6 +1715,7 @@ paths:
               required: [site]
               properties:
                 site: {type: string}
+                force: {type: boolean, description: Lets a fenced or joining site leave.}
       responses:
         '200': {$ref: '#/components/responses/Sites'}
         default: {$ref: '#/components/responses/Error'}

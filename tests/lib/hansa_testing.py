@@ -132,6 +132,7 @@ class Server:
 
     `program` selects another registry that accepts the same command line and configuration.
     """
+    ready_path = '/readyz'
 
     def __init__(self, directory, tls=None, users=None, port=None, root=None, config=None, ready=True, run_as=None,
                  program=BINARY):
@@ -176,7 +177,7 @@ class Server:
             if self.process.poll() is not None:
                 raise AssertionError(f'hansa exited with status {self.process.returncode}:\n{self.log()}')
             try:
-                if self.request('GET', '/readyz').status == 200:
+                if self.request('GET', self.ready_path).status == 200:
                     return
             except OSError:
                 pass

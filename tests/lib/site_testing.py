@@ -70,7 +70,8 @@ def site_of(name, server):
 def start_site(case, name, config=None, **options):
     """Starts a single node with local users, but without a user. It stops at the end of the test `case`."""
     server = ht.Server(case.directory / name, config=settings(config), **options)
-    return site_of(name, case.enterContext(server))
+    case.enterContext(server).ready_path = '/startupz'  # A site that restarts may be fenced, and is then never ready.
+    return site_of(name, server)
 
 
 def command(site, *words, code=0):

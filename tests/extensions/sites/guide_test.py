@@ -49,7 +49,8 @@ def with_tls(node_class, certificates):
         def is_ready(self):
             assert self.child.poll() is None, self.log_tail()
             with contextlib.suppress(*ct.NO_ANSWER):
-                return self.client.request('GET', '/readyz').status == 200
+                answer = self.client.request('GET', '/readyz')
+                return answer.status == 200 or b'fenced site' in answer.body
 
         def members(self):
             status = ht.run(ht.BINARY, 'cluster', 'status', '--json', self.config, check=False).stdout
@@ -62,6 +63,7 @@ class Address:
 
     def __init__(self, directory, certificates):
         self.client, self.process = ht.Server(directory, certificates), None
+        self.client.ready_path = '/startupz'
         self.host, self.url = self.client.name, f'https://{self.client.name}'
 
     def point_at(self, nodes):

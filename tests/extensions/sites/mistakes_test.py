@@ -1,4 +1,7 @@
 """Tests mistakes that are easy to make while following the guide to a second site."""
+import contextlib
+import sqlite3
+
 import pytest
 
 import hansa_testing as ht
@@ -59,6 +62,24 @@ class Mistakes(ht.TestCase):
         st.await_problem(west, 'is not accepted')
         st.command(west, 'unpair', 'west')
         nt.create_root(west.config_file)
+
+    def test_the_pairing_of_an_earlier_format_is_refused(self):
+        server = self.server()
+        server.stop()
+        with contextlib.closing(sqlite3.connect(server.root / 'hansa.db')) as database, database:
+            database.execute("INSERT INTO kv VALUES ('site/group', ?, 1, 1, 1, 0)", [b'{}'])
+        self.assertRaisesRegex(AssertionError, '(?s)exited with status 1.*an earlier build has paired', server.start)
+
+    def test_a_fenced_site_is_healthy_nowhere_and_leaves_only_by_force(self):
+        east, west = (st.start_site(self, name, {'extensions': {'metrics': {'enable': True}}}) for name in ('east', 'west'))
+        nt.create_root(west.config_file)
+        st.command(west, 'join', st.invite(east, 'west'), '--url', west.url, '--replace')
+        self.assertRegex(west.hansa('cluster', 'status', code=None), '(?s)^down.*fenced site')
+        self.assertEqual(west.server.request('GET', '/readyz').status, 503)
+        self.assertIn(b'hansa_ready 0', lt.request('GET', west.url + '/metrics', nt.ROOT).body)
+        self.assertIn('that the primary has revoked', st.command(west, 'unpair', 'west', code=1))
+        st.command(west, 'unpair', 'west', '--force')
+        self.assertEqual(west.server.request('GET', '/readyz').status, 200)
 
     @pytest.mark.nightly
     def test_both_certificates_are_verified(self):

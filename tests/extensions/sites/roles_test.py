@@ -44,10 +44,26 @@ class Losses(st.Sites, ht.TestCase):
         with east.link.failing(without_blobs):
             east.hansa('scrub', code=1), west.hansa('scrub', code=1)
             st.await_problem(east, 'west has lost 3 blobs')
+            west.server.stop(signal.SIGKILL), west.server.start()
+            for site in (east, west):
+                self.assertIn('west has lost', st.command(site, 'compare', code=1))
+                self.assertIn('west has lost', st.command(site, 'wait', '--timeout', '1s', code=1))
         for site, digest in ((west, missing), (west, corrupt), (east, at_primary)):
             ht.wait_for((site.server.root / bk.file_of(digest)).exists, st.SECONDS, 'the blob has returned')
         ht.wait_for(lambda: st.status(east)['healthy'], st.SECONDS, 'the sites are healthy')
         east.hansa('scrub'), west.hansa('scrub')
+
+    @pytest.mark.nightly
+    def test_the_delete_of_an_image_that_all_sites_have_lost_allows_a_switch_again(self):
+        east, west = self.paired()
+        digest = east.push('1')
+        st.settle(west)
+        for site in (east, west):
+            config_of(site, '1')[1].unlink()
+        west.hansa('scrub', code=1)
+        ht.wait_for(lambda: f'of the manifest {APP}@{digest}' in west.server.log(), st.SECONDS, 'the log names the image')
+        east.ok('DELETE', f'/v2/{APP}/manifests/{digest}')
+        st.command(west, 'promote')
 
     def test_a_standby_with_a_revocation_that_the_new_primary_lacks_is_fenced(self):
         east, west, north = self.paired(('east', 'west', 'north'))
@@ -76,10 +92,8 @@ class Losses(st.Sites, ht.TestCase):
         self.assertRegex(st.command(east, 'rejoin', self.directory / 'first', code=1), f'(?s){APP}:damaged.*--allow-missing')
         self.assertTrue((self.directory / 'first/changes.txt').exists())
         said = st.command(east, 'rejoin', '--allow-missing', self.directory / 'second')
-        west.server.stop()
         for layouts in re.findall(r'(\S+) has the only copy', said):
             west.hansa('import', layouts)
-        west.server.start()
         self.assertEqual([west.value('1', name) for name in names], pushed)
 
 
@@ -116,6 +130,7 @@ class Roles(st.Sites, ht.TestCase):
         self.assertIn('is not empty', st.command(east, 'rejoin', self.directory, code=1))
         st.command(east, 'rejoin', saved := self.directory / 'unsent')
         listed = [tuple(line.split(': ')[:2]) for line in (saved / 'changes.txt').read_text().splitlines()]
+        self.assertRegex((saved / 'changes.txt').read_text(), r'v2: .*pushed "\d{4}-\d\d-\d\dT')
         self.assertEqual(set(listed[:5]), {('revocation', item) for item in (
             'user eve', 'robot web/ci', 'namespace pay', f'tag {APP}:b', f'manifest {APP}@{deleted_here}')})
         self.assertEqual(set(listed[5:]), {('change', 'robot pay/ci')} | {('image', item) for item in (
@@ -124,9 +139,12 @@ class Roles(st.Sites, ht.TestCase):
         st.command(west, 'compare')
         self.assertEqual((east.value('v2'), east.value(only, 'pay/app'), east.admits(EVE)), (rebuilt, None, [True]))
 
-        west.server.stop()
+        # The image of a private namespace arrives neither in a public one nor outside of any.
+        for remedy in (('delete', 'pay', '--confirm'), ('create', 'pay')):
+            self.assertRegex(west.hansa('import', saved / 'images', code=1), 'pay/app.*namespace')
+            self.assertIsNone(west.value(only, 'pay/app'))
+            west.hansa('namespaces', *remedy)
         self.assertIn(f'{APP}:v2 already exists', west.hansa('import', saved / 'images', code=1))
-        west.server.start()
         st.command(east, 'promote')
         self.assertEqual([east.value('1', 'pay/app'), *map(east.value, ('v2', untagged, deleted_there))], [only, rebuilt, untagged, None])
 
@@ -169,7 +187,7 @@ class Roles(st.Sites, ht.TestCase):
         st.command(west, 'promote', '--force')
         for site in (east, north):
             self.assertEqual(site.tags(), {site.name})
-            self.assertIn('the only copy of 2', st.command(site, 'rejoin', self.directory / f'of-{site.name}'))
+            self.assertIn('has the only copy', st.command(site, 'rejoin', self.directory / f'of-{site.name}'))
         st.settle(west)
         self.assertEqual(east.tags() | north.tags(), {'west'})
 

@@ -38,6 +38,7 @@ class Standby(st.Sites, ht.TestCase):
                 ('POST', '/v2/_hansa/deletions', {'repository': APP}), ('POST', '/v2/_hansa/restores', {'repository': APP, 'tag': '1'}),
                 ('POST', '/v2/_hansa/purges', {'repository': APP, 'all': True}), ('POST', nt.NAMESPACES, {'name': 'new'}),
                 ('POST', '/v2/_hansa/apply', {}), ('POST', '/v2/_hansa/admin/user-imports', {}),
+                ('POST', '/v2/_hansa/admin/gc/undo', None),
                 ('PATCH', WEB, {'description': 'new'}), ('DELETE', USERS + '/eve', None), ('POST', '/zot/auth/apikey', {}),
                 ('DELETE', f'/v2/_hansa/admin/apikeys?id={key["uuid"]}', None)):
             response = west.call(method, path, body)
@@ -102,6 +103,18 @@ class Standby(st.Sites, ht.TestCase):
             west.call('POST', '/v2/_hansa/restores', {'repository': APP, 'tag': tag})
         st.settle(west)
         self.assertEqual((east.tags(), east.value('wrong')), ({'wrong'}, wrong))
+
+    def test_moves_that_arrive_together_are_one_entry_of_the_history_and_all_their_images_arrive(self):
+        east, west = self.paired()
+        first = east.push('latest')
+        st.settle(west)
+        with self.cut():
+            skipped = east.push('latest')
+            east.push('latest', credential=EVE)
+        st.command(west, 'promote')
+        self.assertIn('eve', west.hansa('history', 'log', '--tag', 'latest'))
+        west.ok('POST', '/v2/_hansa/restores', {'repository': APP, 'tag': 'latest'})
+        self.assertEqual((west.value('latest'), west.value(skipped)), (first, skipped))
 
     def test_a_damaged_layer_is_refused_and_a_broken_transfer_continues(self):
         east, west = self.paired()

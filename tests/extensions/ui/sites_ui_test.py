@@ -37,3 +37,6 @@ class Sites(ht.TestCase):
         st.command(east, 'promote', '--force')
         west.server.start()
         browse(east, 'two promotions')
+
+        st.command(west, 'promote', '--force')
+        browse(east, 'a fenced site')

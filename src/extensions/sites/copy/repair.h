@@ -2,7 +2,7 @@
 // notices that a file is corrupt or missing. Each node repairs what its own scrubs and reads have found.
 //
 // One of these nodes holds a lease and stores its count as Progress::lost_blobs, so that all nodes report the loss. If
-// that node stops, the next holder searches again.
+// that node stops, another takes the lease and searches again.
 //
 // Thread safety: call run() from one task. The arguments must outlive it.
 #pragma once
