@@ -6,10 +6,11 @@
 #include <archive_entry.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "base/strings.h"
 
 namespace hansa::tar {
 namespace {
@@ -23,10 +24,17 @@ int filter_of(Compression compression) {
   return compression == Compression::gzip ? ARCHIVE_FILTER_GZIP : ARCHIVE_FILTER_ZSTD;
 }
 
-std::string link_of(::archive_entry* header, const std::filesystem::path& path) {
-  if (const char* hard = ::archive_entry_hardlink(header)) return std::filesystem::path(hard).lexically_normal();
-  const char* const symbolic = ::archive_entry_symlink(header);
-  return symbolic != nullptr ? (path.parent_path() / symbolic).lexically_normal().string() : "";
+// The target of a symbolic link is relative to the link's directory, and that of a hard link to the root.
+std::string link_of(::archive_entry* header, const std::string& path) {
+  std::string target;
+  if (const char* symbolic = ::archive_entry_symlink(header)) target = path + "/../" + symbolic;
+  if (const char* hard = ::archive_entry_hardlink(header)) target = hard;
+  std::vector<std::string> parts;
+  for (const std::string_view part : strings::split(target, '/')) {
+    if (part == ".." && !parts.empty()) parts.pop_back();
+    if (part != ".." && part != "." && !part.empty()) parts.emplace_back(part);
+  }
+  return strings::join(parts, "/");
 }
 
 }  // namespace
