@@ -27,8 +27,8 @@ Result<void> check_not_member(io::Disk& disk, const config::Config& config) {
   if (!directory && !config.cluster.etcd) return server::check_never_member(disk, config.storage.root);
   return make_error(
       ErrorCode::unsupported,
-      "this command needs a running server on a cluster member: start hansa serve. The server imports the OCI layouts "
-      "in its data directory and handles hansa scrub. To add images from elsewhere, push them (skopeo sync)");
+      "this command needs a running server on a cluster member: start hansa serve. The server then handles hansa "
+      "scrub, and hansa import of an archive or a directory");
 }
 
 Result<void> check_checkpoint_name(const std::string& wanted, const std::vector<std::string>& names) {

@@ -42,8 +42,8 @@ Result<oci::Digest> digest_in_path(std::string text) {
 // Presents one repository after the other as an OCI layout.
 class DistributionLayouts final : public RegistryWriter {
  public:
-  DistributionLayouts(SourceTree& source, registry::Registry& registry, bool overwrite)
-      : RegistryWriter(registry, overwrite), source_(source) {}
+  DistributionLayouts(const ImportPorts& ports, bool overwrite)
+      : RegistryWriter(ports, overwrite), source_(ports.source) {}
 
   // Receives the entries that are skipped.
   void report_to(std::vector<std::string>& problems) { problems_ = &problems; }
@@ -66,9 +66,7 @@ class DistributionLayouts final : public RegistryWriter {
   using TagLinks = std::map<std::string, SourceTree::File>;  // By the name of the tag.
   io::Task<Result<TagLinks>> list_links(std::string directory);
   io::Task<Result<oci::Digest>> resolve_tag(std::string name, std::string link);
-  io::Task<Result<void>> transfer_blob(registry::Registry& registry, OciLayout layout, oci::Digest digest) override {
-    return source_.import_blob(registry, std::move(layout.repository), digest, data_path(digest));
-  }
+  std::string blob_path(const OciLayout&, const oci::Digest& digest) const override { return data_path(digest); }
 
   SourceTree& source_;
   std::vector<std::string>* problems_ = nullptr;
@@ -119,7 +117,7 @@ io::Task<Result<std::string>> DistributionLayouts::read_index(OciLayout layout) 
       continue;
     }
     pushed_[*digest] = std::max(pushed_[*digest], link.modified);
-    rows.push_back({{"digest", digest->text()}, {"annotations", {{"org.opencontainers.image.ref.name", name}}}});
+    rows.push_back({{"digest", digest->text()}, {"annotations", {{name_annotation, name}}}});
   }
   for (const auto& [digest, time] : pushed_) rows.push_back({{"digest", digest.text()}});
   co_return Json{{"manifests", std::move(rows)}}.dump();
@@ -164,10 +162,10 @@ bool is_distribution_root(const std::string& directory) {
   return std::filesystem::is_directory(directory + "/" + std::string(repositories_directory), ignored);
 }
 
-io::Task<Result<ImportReport>> import_distribution(SourceTree& source, registry::Registry& registry,
-                                                   DistributionOptions options, Logger& log) {
-  DistributionLayouts access(source, registry, options.overwrite);
-  Importer importer(access, log);
+io::Task<Result<ImportReport>> import_distribution(ImportPorts ports, DistributionOptions options) {
+  SourceTree& source = ports.source;
+  DistributionLayouts access(ports, options.overwrite);
+  Importer importer(access, ports.log);
   std::vector<std::string>& problems = importer.report().problems;
   access.report_to(problems);
   HANSA_CO_TRY(const auto names, co_await list_distribution_repositories(source, problems));

@@ -10,8 +10,7 @@
 
 #include <string>
 
-#include "base/log.h"
-#include "extensions/migrate/importer/source_tree.h"
+#include "extensions/migrate/importer/registry_writer.h"
 #include "extensions/migrate/layout/importer.h"
 
 namespace hansa::importer {
@@ -25,9 +24,8 @@ struct DistributionOptions {
 // Returns true if `directory` is the rootdirectory of docker-registry. Blocks.
 bool is_distribution_root(const std::string& directory);
 
-// `source` is the rootdirectory. Fails if it cannot be listed or has no repositories. Damaged and dangling entries are
-// problems of the report, and the import continues without them. The references must outlive the task.
-io::Task<Result<ImportReport>> import_distribution(SourceTree& source, registry::Registry& registry,
-                                                   DistributionOptions options, Logger& log);
+// The source is the rootdirectory. Fails if it cannot be listed or has no repositories. Damaged and dangling entries
+// are problems of the report, and the import continues without them.
+io::Task<Result<ImportReport>> import_distribution(ImportPorts ports, DistributionOptions options);
 
 }  // namespace hansa::importer

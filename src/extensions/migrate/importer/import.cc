@@ -13,10 +13,11 @@
 #include <set>
 #include <sstream>
 
-#include "base/io/asio/event_loops.h"
 #include "base/io/asio/posix_disk.h"
 #include "base/io/asio/user_name.h"
-#include "extensions/migrate/importer/disk_layouts.h"
+#include "base/io/wait.h"
+#include "extensions/migrate/importer/tree_layouts.h"
+#include "host/server/main_thread.h"
 #include "net/pki/files.h"
 
 namespace hansa::importer {
@@ -28,6 +29,13 @@ bool is_layout(const fs::path& directory) {
   std::error_code ignored;
   return fs::is_regular_file(directory / "oci-layout", ignored) &&
          fs::is_regular_file(directory / "index.json", ignored);
+}
+
+// Returns true for a docker-archive at the top of the source, and for a "dir" of skopeo at any depth.
+bool is_other_bundle(const fs::path& source, const fs::path& directory) {
+  std::error_code ignored;
+  return fs::is_regular_file(directory / "manifest.json", ignored) &&
+         (directory == source || fs::is_regular_file(directory / "version", ignored));
 }
 
 void report_unreadable(const fs::path& directory, const std::error_code& error, ImportReport& report) {
@@ -56,7 +64,7 @@ void check_symlink(const fs::path& source, const fs::path& link, std::size_t dep
 // them.
 void find_layouts(const fs::path& source, const fs::path& directory, std::size_t depth, std::vector<fs::path>& out,
                   ImportReport& report) {
-  if (is_layout(directory)) out.push_back(directory);
+  if (is_layout(directory) || is_other_bundle(source, directory)) out.push_back(directory);
   if (depth == 0) {
     report.problems.push_back(directory.string() + ": directories are nested too deeply; skipped");
     return;
@@ -71,7 +79,8 @@ void find_layouts(const fs::path& source, const fs::path& directory, std::size_t
     (entry->is_symlink(ignored) ? linked : below).push_back(entry->path());
   }
   // Ignore unreadable directories that cannot be repositories, such as lost+found.
-  if (error && (directory == source || oci::RepositoryName::parse(directory.lexically_relative(source).string()))) {
+  const std::string relative = directory.lexically_relative(source).string();
+  if (error && (directory == source || oci::RepositoryName::parse(relative.substr(0, relative.find_first_of(":@"))))) {
     report_unreadable(directory, error, report);
   }
   std::ranges::sort(below);
@@ -101,20 +110,11 @@ void check_symlink(const fs::path& source, const fs::path& link, std::size_t dep
 std::vector<fs::path> layouts_of(const ImportOptions& options, ImportReport& report) {
   std::vector<fs::path> found;
   find_layouts(options.source, options.source, max_layout_depth, found, report);
+  if (options.in_place || is_zot_root(options.source)) std::erase_if(found, std::not_fn(is_layout));
   for (const std::string& directory : options.excluded) {
     std::erase_if(found, [&](const fs::path& layout) { return layout.string().starts_with(directory + "/"); });
   }
   return found;
-}
-
-io::Task<void> run_importer(Importer* importer, std::vector<OciLayout> layouts) {
-  co_await importer->run(std::move(layouts));
-}
-
-std::string repository_name(const fs::path& layout, const ImportOptions& options) {
-  const fs::path source(options.source);
-  if (layout != source) return layout.lexically_relative(source).string();
-  return options.repository.empty() ? source.filename().string() : options.repository;
 }
 
 // Returns the first blob file that this user cannot link, with the reason, or an empty string. This check runs before
@@ -134,29 +134,9 @@ std::string find_inaccessible_file(const std::vector<fs::path>& layouts, const s
   return {};
 }
 
-// Returns whether zot has used `root`. Its database files show this even if its directories are unreadable.
-bool is_zot_root(const std::string& root) {
-  std::error_code ignored;
-  return fs::exists(fs::path(root) / "cache.db", ignored) || fs::exists(fs::path(root) / "meta.db", ignored);
-}
-
 bool is_registry_storage(const fs::path& layout, const std::string& source) {
   std::error_code ignored;
   return is_zot_root(source) || fs::is_directory(layout / ".uploads", ignored);
-}
-
-// Fails with advice if `source` is an export in a form that the importer does not read.
-Result<void> require_readable_format(const std::string& source) {
-  std::error_code ignored;
-  if (!fs::is_directory(source, ignored)) {
-    return make_error(ErrorCode::not_found, Subject::file,
-                      source + ": the directory or archive to import does not exist");
-  }
-  if (is_layout(source) || is_zot_root(source) || !fs::is_regular_file(source + "/manifest.json", ignored)) return {};
-  return make_error(ErrorCode::unsupported, Subject::file,
-                    source +
-                        ": this is a docker-archive or a skopeo dir, not an OCI layout; export the image with "
-                        "`podman save --format oci-dir`, or convert it with `skopeo copy SOURCE oci:DIR:TAG`");
 }
 
 // Fails if zot is running on `root`, because later pushes to it would be lost. zot locks its databases while it runs.
@@ -224,7 +204,91 @@ Error inaccessible_error(const std::string& source, const ImportReport& report) 
                         "originals are kept");
 }
 
+// Returns the directories with a layout or a bundle, as TreeLayouts takes them.
+io::Task<Result<std::set<std::string>>> directories_to_import(SourceTree& tree, const ImportOptions& options,
+                                                              ImportReport& report) {
+  std::set<std::string> directories;
+  if (tree.file_on_disk("").empty()) {
+    const SourceTree::Visit visit = [&directories](const SourceTree::File& file) {
+      const std::size_t start = file.path.rfind('/') + 1;
+      const std::string name = file.path.substr(start);
+      if (name == "oci-layout" || name == "manifest.json") directories.insert(file.path.substr(0, start));
+    };
+    HANSA_CO_RETURN_IF_ERROR(co_await tree.list("", visit));
+  } else {
+    const auto found = co_await io::blocking(io::Pool::disk, [&] { return layouts_of(options, report); });
+    for (const fs::path& path : found) {
+      directories.insert(path == options.source ? "" : path.lexically_relative(options.source).string() + "/");
+    }
+  }
+  if (directories.size() > 1 && !directories.contains("") && !options.name.empty()) {
+    co_return make_error(ErrorCode::invalid, options.source + " has several layouts, but --name names one repository");
+  }
+  if (!directories.empty() || !report.problems.empty() || options.may_be_empty) co_return directories;
+  co_return make_error(ErrorCode::not_found,
+                       options.source + ": no image found (oci-layout and index.json, or manifest.json)");
+}
+
+// Returns the name that a layout has by its place: its path below the source or below the root of an export.
+io::Task<std::string> label_of(SourceTree& tree, const ImportOptions& options, std::string directory) {
+  if (directory.empty()) {
+    const std::string file = options.source == "-" ? "" : fs::path(options.source).filename().string();
+    co_return tree.file_on_disk("").empty() ? file.substr(0, std::min(file.find(".tar"), file.find(".tgz"))) : file;
+  }
+  directory.pop_back();
+  for (std::size_t end = 0; !options.in_place && (end = directory.find('/', end) + 1) > 0;) {
+    const bool is_export = co_await tree.has(directory.substr(0, end) + ".hansa-export");
+    if (is_export) co_return directory.substr(end);
+  }
+  co_return directory;
+}
+
+// Adds a layout in the storage of a registry. `before` has those that were imported earlier. Blocks.
+void add_stored_layout(TreeLayouts& layouts, const std::string& directory, const Naming& naming,
+                       const ImportOptions& options, const std::set<std::string>& before, ImportReport& report) {
+  const std::string path = layouts.location_of(directory);
+  const auto name = oci::RepositoryName::parse(naming.name.empty() ? naming.fallback : naming.name);
+  // Importing an unchanged layout again would undo later deletes and tag moves.
+  if (before.contains(path) && !changed_since_import(options.source, path)) {
+    report.complete.push_back(path);
+    ++report.unchanged;
+  } else if (!name) {
+    report.problems.push_back(path + ": " + name.error().message);
+  } else if (options.serves && !options.serves(*name)) {
+    report.problems.push_back(path + ": storage.subPaths assigns " + name->text() +
+                              " to another directory, so zot did not serve it from here");
+  } else {
+    layouts.add_repository(directory, *name, is_registry_storage(path, options.source));
+  }
+}
+
+io::Task<Result<ImportReport>> import_tree(ImportPorts ports, ImportOptions options, std::set<std::string> before) {
+  TreeLayouts layouts(ports, options.overwrite);
+  Importer importer(layouts, ports.log);
+  ImportReport& report = importer.report();
+  HANSA_CO_TRY(const auto directories, co_await directories_to_import(ports.source, options, report));
+  for (const std::string& directory : directories) {
+    Naming naming{.name = directory.empty() || directories.size() == 1 ? options.name : "",
+                  .keep_host = options.keep_host};
+    naming.fallback = co_await label_of(ports.source, options, directory);
+    const bool is_bundle = co_await io::blocking(io::Pool::disk, [&] {
+      if (!options.in_place && !is_registry_storage(layouts.location_of(directory), options.source)) return true;
+      add_stored_layout(layouts, directory, naming, options, before, report);
+      return false;
+    });
+    if (!is_bundle) continue;
+    std::ranges::move(co_await layouts.add_bundle(directory, naming), std::back_inserter(report.problems));
+  }
+  co_await importer.run(layouts.layouts());
+  co_return std::move(report);
+}
+
 }  // namespace
+
+bool is_zot_root(const std::string& root) {
+  std::error_code ignored;
+  return fs::exists(fs::path(root) / "cache.db", ignored) || fs::exists(fs::path(root) / "meta.db", ignored);
+}
 
 bool changed_since_import(const std::string& root, const std::string& layout) {
   std::error_code error;
@@ -234,38 +298,13 @@ bool changed_since_import(const std::string& root, const std::string& layout) {
   return !error && changed > imported;
 }
 
-Result<ImportReport> import_layouts(registry::Registry& registry, io::Executor& executor, const ImportOptions& options,
-                                    Logger& log) {
-  if (!options.in_place) HANSA_RETURN_IF_ERROR(require_readable_format(options.source));
+Result<ImportReport> import_layouts(const ImportPorts& ports, io::Executor& executor, const ImportOptions& options) {
   HANSA_RETURN_IF_ERROR(require_idle(options.source));
-  DiskLayouts access(registry, options);
-  Importer importer(access, log);
-  const std::vector<fs::path> found = layouts_of(options, importer.report());
-  std::vector<OciLayout> layouts;
-  // Skip unchanged layouts, because importing them again would undo later deletes and tag moves.
   const std::set<std::string> before = options.in_place ? imported_layouts(options.source) : std::set<std::string>();
-  for (const auto& path : found) {
-    if (before.contains(path.string()) && !changed_since_import(options.source, path.string())) {
-      importer.report().complete.push_back(path.string());
-      ++importer.report().unchanged;
-      continue;
-    }
-    const auto name = oci::RepositoryName::parse(repository_name(path, options));
-    if (name && options.serves && !options.serves(*name)) {
-      importer.report().problems.push_back(path.string() + ": storage.subPaths assigns " + name->text() +
-                                           " to another directory, so zot did not serve it from here");
-    } else if (name) {
-      layouts.push_back(
-          {.path = path.string(), .repository = *name, .from_registry = is_registry_storage(path, options.source)});
-    } else {
-      importer.report().problems.push_back(path.string() + ": " + name.error().message);
-    }
-  }
-  io::asio::run_until_stopped(executor, run_importer(&importer, std::move(layouts)), options.stop);
-  return std::move(importer.report());
+  return server::wait_for_result(executor, import_tree(ports, options, before), options.stop);
 }
 
-Result<void> import_at_start(registry::Registry& registry, io::Executor& executor, const ImportOptions& options,
+Result<void> import_at_start(Destination& destination, io::Executor& executor, const ImportOptions& options,
                              Logger& log) {
   const fs::path marker = fs::path(options.source) / import_marker;
   std::error_code ignored;
@@ -298,7 +337,9 @@ Result<void> import_at_start(registry::Registry& registry, io::Executor& executo
   in_place.in_place = true;
   HANSA_TRY(const bool was_empty, begin_import(options.source, options.in_use));
   in_place.overwrite = was_empty && !options.shared;
-  HANSA_TRY(const auto report, import_layouts(registry, executor, in_place, log));
+  const auto tree = make_directory_tree(options.source);
+  ImportProgress unread;
+  HANSA_TRY(const auto report, import_layouts({*tree, destination, unread, log}, executor, in_place));
   if (report.stopped) {
     return make_error(ErrorCode::cancelled, Subject::file,
                       options.source + ": stopped before all OCI layouts were imported; the next start continues");

@@ -1,9 +1,8 @@
-// Imports OCI image layouts into a registry: either a single layout, or all layouts at any depth of a zot root
-// directory.
+// Imports the OCI layouts and bundles (bundle.h) at any depth of a directory or an archive. A layout in the storage of
+// a registry is one repository, and the images of a bundle get the repositories that their names state.
 //
-// Blobs are hard-linked, so nothing is copied and the originals are unchanged. Every blob is verified against its
-// digest, and metadata is written through the same code as for a push. Symbolic links, pipes and devices in place of a
-// layout's files are rejected.
+// The originals are unchanged. Every blob is verified against its digest, and metadata is written through the same code
+// as for a push. In a directory, symbolic links, pipes and devices in place of a layout's files are rejected.
 //
 // The import includes tags (org.opencontainers.image.ref.name), untagged manifests, nested and sparse indexes, and
 // referrers. If a layout cannot be imported completely, it is reported and the import continues with the others. A
@@ -19,8 +18,8 @@
 #include "base/log.h"
 #include "base/oci/import_marker.h"
 #include "base/result.h"
+#include "extensions/migrate/importer/registry_writer.h"
 #include "extensions/migrate/layout/importer.h"
-#include "registry/registry.h"
 
 namespace hansa::importer {
 
@@ -30,9 +29,10 @@ inline constexpr std::string_view import_begun = ".importing";
 inline constexpr std::string_view complete_layout_prefix = "taken whole: ";
 
 struct ImportOptions {
-  std::string source;      // Absolute path.
-  std::string repository;  // For a layout at `source` itself. Empty means the directory's name.
-  bool copy = false;       // Copy blobs instead of linking them, as needed across file systems.
+  std::string source;         // Absolute path, or "-" for standard input.
+  std::string name = {};      // See Naming. It concerns the only layout, or else the one at `source` itself.
+  bool keep_host = false;     // See Naming.
+  bool may_be_empty = false;  // A source without a layout is no error.
   // Replace tags that point to another image. Otherwise they are kept and reported as problems.
   bool overwrite = false;
   bool in_place =
@@ -42,17 +42,16 @@ struct ImportOptions {
   bool shared = false;
   // Optional, and polled a few times per second. Returning true stops the import and keeps what has been imported.
   std::function<bool()> stop = nullptr;
-  bool copy_across_file_systems = false;   // Copy the blobs that the file system cannot link.
+  Transfer transfer = Transfer::link;      // For a node in this process.
   std::vector<std::string> excluded = {};  // Directories below `source` that have an import of their own.
   // Optional. Returns false for a repository that storage.subPaths assigns to another directory. It is reported.
   std::function<bool(const oci::RepositoryName&)> serves = nullptr;
 };
 
 // Runs the import on `executor` and blocks the caller, which must not be one of its threads. Fails only if the import
-// cannot start, for example with ErrorCode::conflict if another registry still uses the source. In a data directory
-// that was imported earlier, it imports only the layouts that have changed.
-Result<ImportReport> import_layouts(registry::Registry& registry, io::Executor& executor, const ImportOptions& options,
-                                    Logger& log);
+// cannot start, for example with ErrorCode::not_found without a layout, or conflict if zot still uses the source. In a
+// data directory that was imported earlier, it imports only the layouts that have changed.
+Result<ImportReport> import_layouts(const ImportPorts& ports, io::Executor& executor, const ImportOptions& options);
 
 // Imports the layouts in a data directory on its first use, which migrates a zot root directory. Logs all problems. On
 // later starts it only logs the layouts that have changed since.
@@ -62,8 +61,11 @@ Result<ImportReport> import_layouts(registry::Registry& registry, io::Executor& 
 //   never brings back a deleted image (P8).
 // - ErrorCode::denied if this user cannot read or link all files. Starting anyway would look like data loss.
 // - ErrorCode::cancelled if it was stopped. The next start continues.
-Result<void> import_at_start(registry::Registry& registry, io::Executor& executor, const ImportOptions& options,
+Result<void> import_at_start(Destination& destination, io::Executor& executor, const ImportOptions& options,
                              Logger& log);
+
+// Returns whether zot has used `root`. Its database files show this even if its directories are unreadable.
+bool is_zot_root(const std::string& root);
 
 // Returns whether the layout's index.json was modified after `root` was imported.
 bool changed_since_import(const std::string& root, const std::string& layout);

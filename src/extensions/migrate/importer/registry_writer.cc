@@ -1,37 +1,89 @@
 #include "extensions/migrate/importer/registry_writer.h"
 
+#include <fmt/core.h>
+
+#include <algorithm>
 #include <utility>
 
-#include "catalog/plan/plan_adoption.h"
+#include "catalog/jobs/parallel.h"
 
 namespace hansa::importer {
+namespace {
+
+// Counts each byte of a blob once, however often it is sent.
+struct BlobProgress {
+  ImportProgress& all;
+  std::uint64_t furthest = 0;
+
+  void reach(std::uint64_t offset) {
+    if (offset > furthest) all.advance(offset - std::exchange(furthest, offset));
+  }
+};
+
+class CountedSource final : public io::ByteSource {
+ public:
+  CountedSource(const SourceFile& file, std::uint64_t offset, std::shared_ptr<BlobProgress> progress)
+      : source_(file.from(offset)), offset_(offset), progress_(std::move(progress)) {}
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    HANSA_CO_TRY(const std::size_t count, co_await source_->read(out));
+    progress_->reach(offset_ += count);
+    co_return count;
+  }
+
+ private:
+  const std::shared_ptr<io::ByteSource> source_;
+  std::uint64_t offset_;
+  const std::shared_ptr<BlobProgress> progress_;
+};
+
+io::Task<Result<SourceFile>> open_counted(SourceTree& tree, std::string path, std::shared_ptr<BlobProgress> progress) {
+  HANSA_CO_TRY(const SourceFile file, co_await tree.open(std::move(path)));
+  const auto from = [=](std::uint64_t offset) { return std::make_shared<CountedSource>(file, offset, progress); };
+  co_return SourceFile{file.size, from};
+}
+
+}  // namespace
+
+void RegistryWriter::begin(const OciLayout& layout, std::size_t number, std::size_t count) {
+  step_ = fmt::format("repository {} of {}, {}", number, count, layout.repository.text());
+  ports_.progress.begin(step_);
+}
 
 io::Task<Result<void>> RegistryWriter::import_blobs(OciLayout layout, std::vector<oci::Descriptor> blobs,
                                                     std::size_t& added) {
-  for (const oci::Descriptor& blob : blobs) {
-    const auto present = co_await registry_.head_blob(access_, layout.repository, blob.digest);
-    if (present) continue;
-    // Repositories often share layers, so try to mount an existing blob first.
-    HANSA_CO_TRY(const bool mounted,
-                 co_await registry_.mount_blob(access_, layout.repository, blob.digest, std::nullopt));
-    if (mounted) continue;
-    HANSA_CO_RETURN_IF_ERROR(co_await transfer_blob(registry_, layout, blob.digest));
-    ++added;
-  }
+  std::ranges::sort(blobs, {}, &oci::Descriptor::digest);
+  blobs.erase(std::ranges::unique(blobs, {}, &oci::Descriptor::digest).begin(), blobs.end());
+  std::uint64_t bytes = 0;
+  for (const oci::Descriptor& blob : blobs) bytes += blob.size;
+  ports_.progress.begin(step_, bytes);
+  jobs::Step step = [&](std::size_t i) { return import_blob(layout, blobs[i], added); };
+  co_return co_await jobs::run_parallel(blobs.size(), ports_.destination.max_concurrent_blobs(), std::move(step));
+}
+
+io::Task<Result<void>> RegistryWriter::import_blob(const OciLayout& layout, const oci::Descriptor& blob,
+                                                   std::size_t& added) {
+  const std::string path = blob_path(layout, blob.digest);
+  const auto progress = std::make_shared<BlobProgress>(ports_.progress);
+  const SourceBlob source{blob.digest, ports_.source.file_on_disk(path),
+                          [&] { return open_counted(ports_.source, path, progress); }};
+  auto is_new = co_await ports_.destination.put_blob(layout.repository, source);
+  if (!is_new) co_return std::move(is_new).error().with_context("the blob " + ports_.source.location(path));
+  progress->reach(blob.size);
+  if (*is_new) ++added;
   co_return {};
 }
 
-// The HEAD request renews the manifest (H6).
 io::Task<Result<void>> RegistryWriter::confirm_manifest(oci::RepositoryName repository, oci::Digest digest) {
-  HANSA_CO_RETURN_IF_ERROR(co_await registry_.head_manifest(access_, std::move(repository), digest));
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.destination.resolve(repository, digest));
   co_return {};
 }
 
 io::Task<Result<std::optional<oci::Digest>>> RegistryWriter::fixed_target(oci::RepositoryName repository,
                                                                           oci::Tag tag) {
   if (overwrite_) co_return std::optional<oci::Digest>();
-  const auto there = co_await registry_.head_manifest(access_, std::move(repository), std::move(tag));
-  if (there) co_return std::optional(there->digest);
+  const auto there = co_await ports_.destination.resolve(repository, std::move(tag));
+  if (there) co_return std::optional(*there);
   if (there.error().code != ErrorCode::not_found) co_return there.error();
   co_return std::optional<oci::Digest>();
 }
@@ -39,18 +91,8 @@ io::Task<Result<std::optional<oci::Digest>>> RegistryWriter::fixed_target(oci::R
 io::Task<Result<void>> RegistryWriter::put_manifest(oci::RepositoryName repository, oci::Digest digest,
                                                     std::string media_type, std::string body,
                                                     std::vector<oci::Tag> tags) {
-  registry::ManifestPush push{.reference = digest,
-                              .tags = std::move(tags),
-                              .media_type = std::move(media_type),
-                              .body = std::move(body),
-                              .if_match = {},
-                              .if_none_match = false,
-                              .check_sizes = false};
-  // The user marks the tags as imported, so that a mirror may refresh them.
-  auth::Access importer({.user = std::string(catalog::adoption_user), .groups = {}}, auth::allow_everything());
-  HANSA_CO_RETURN_IF_ERROR(
-      co_await registry_.put_manifest(std::move(importer), std::move(repository), std::move(push)));
-  co_return {};
+  SourceManifest manifest{digest, std::move(media_type), std::move(body), std::move(tags), overwrite_};
+  co_return co_await ports_.destination.put_manifest(repository, std::move(manifest));
 }
 
 }  // namespace hansa::importer

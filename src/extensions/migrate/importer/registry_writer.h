@@ -1,36 +1,49 @@
-// RegistryWriter is the half of a LayoutAccess that writes into the registry, with the same code as a push. A derived
-// class reads the source.
+// RegistryWriter is the half of a LayoutAccess that copies from a tree of files to a destination. A derived class knows
+// where the tree has each part of a layout.
 #pragma once
 
 #include <string>
 
+#include "base/log.h"
+#include "extensions/migrate/importer/destination.h"
+#include "extensions/migrate/importer/progress.h"
+#include "extensions/migrate/importer/source_tree.h"
 #include "extensions/migrate/layout/layout_index.h"
-#include "registry/auth/access.h"
-#include "registry/registry.h"
 
 namespace hansa::importer {
 
+// The references must outlive the import.
+struct ImportPorts {
+  SourceTree& source;
+  Destination& destination;
+  ImportProgress& progress;
+  Logger& log;
+};
+
 class RegistryWriter : public LayoutAccess {
  public:
-  // `registry` must outlive this object. See ImportOptions for `overwrite`.
-  RegistryWriter(registry::Registry& registry, bool overwrite)
-      : registry_(registry), overwrite_(overwrite), access_({}, auth::allow_everything()) {}
+  // See ImportOptions for `overwrite`.
+  RegistryWriter(const ImportPorts& ports, bool overwrite) : ports_(ports), overwrite_(overwrite) {}
 
+  void begin(const OciLayout& layout, std::size_t number, std::size_t count) final;
   io::Task<Result<void>> import_blobs(OciLayout layout, std::vector<oci::Descriptor> blobs,
                                       std::size_t& added) override;
   io::Task<Result<void>> confirm_manifest(oci::RepositoryName repository, oci::Digest digest) final;
   io::Task<Result<std::optional<oci::Digest>>> fixed_target(oci::RepositoryName repository, oci::Tag tag) final;
-  std::size_t max_tags_per_put() const final { return registry::max_tags_per_push; }
+  std::size_t max_tags_per_put() const final { return ports_.destination.max_tags_per_put(); }
   io::Task<Result<void>> put_manifest(oci::RepositoryName repository, oci::Digest digest, std::string media_type,
                                       std::string body, std::vector<oci::Tag> tags) final;
+  io::Task<Result<std::string>> visibility_of(std::string name_space) final {
+    return ports_.destination.visibility_of(std::move(name_space));
+  }
 
  private:
-  // Transfers a blob that no repository of the registry has.
-  virtual io::Task<Result<void>> transfer_blob(registry::Registry& registry, OciLayout layout, oci::Digest digest) = 0;
+  virtual std::string blob_path(const OciLayout& layout, const oci::Digest& digest) const = 0;
+  io::Task<Result<void>> import_blob(const OciLayout& layout, const oci::Descriptor& blob, std::size_t& added);
 
-  registry::Registry& registry_;
+  const ImportPorts ports_;
   const bool overwrite_;
-  const auth::Access access_;
+  std::string step_;  // Names the current layout in the progress.
 };
 
 }  // namespace hansa::importer

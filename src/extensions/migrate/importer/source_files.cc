@@ -1,110 +1,77 @@
 #include "extensions/migrate/importer/source_files.h"
 
-#include <fmt/core.h>
-
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
-#include <filesystem>
-#include <fstream>
 #include <system_error>
 #include <utility>
 
-#include "base/io/byte_source.h"
 #include "base/io/wait.h"
 
 namespace hansa::importer {
 namespace {
 
-// Checks that `path` is a regular file that can be opened with `mode`. A file to be linked needs O_RDWR, because the
-// registry must own its files. Symbolic links are rejected because their target may change or vanish, and pipes and
-// devices because they may never end.
-Result<void> require_plain_file(const std::string& path, int mode) {
-  std::error_code ignored;
-  const auto type = std::filesystem::symlink_status(path, ignored).type();
-  using enum std::filesystem::file_type;
-  if (type != regular && type != not_found && type != none) {
-    return make_error(ErrorCode::invalid, Subject::file,
-                      path + ": not a regular file; copy the layout with its links resolved (cp -rL)");
-  }
-  const int file = ::open(path.c_str(), mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-  if (file >= 0) {
-    ::close(file);
-    return {};
-  }
-  const int reason = errno;
-  const bool rights = reason == EACCES || reason == EPERM || reason == EROFS;
-  return make_error(rights ? ErrorCode::denied : ErrorCode::not_found, Subject::file,
-                    path + (mode == O_RDWR ? ": cannot be read and written: " : ": cannot be read: ") +
-                        std::generic_category().message(reason));
-}
+using ReadAt = decltype(SourceFile::read_at);
 
-Result<std::string> read_whole(const std::string& path, std::size_t limit) {
-  HANSA_RETURN_IF_ERROR(require_plain_file(path, O_RDONLY));
-  std::ifstream stream(path, std::ios::binary);
-  if (!stream.is_open()) return make_error(ErrorCode::not_found, Subject::file, path + ": cannot be read");
-  std::string text(limit + 1, '\0');
-  stream.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (stream.bad()) return make_error(ErrorCode::io, Subject::file, path + ": cannot be read");
-  text.resize(static_cast<std::size_t>(stream.gcount()));
-  if (text.size() > limit) {
-    return make_error(ErrorCode::too_large, Subject::file, fmt::format("{}: larger than {} bytes", path, limit));
-  }
-  text.shrink_to_fit();
-  return text;
-}
-
-// Reads a file as the body of an upload.
 class FileSource final : public io::ByteSource {
  public:
-  explicit FileSource(std::string path) : path_(std::move(path)), stream_(path_, std::ios::binary) {}
+  FileSource(ReadAt read_at, std::uint64_t offset) : read_at_(std::move(read_at)), offset_(offset) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
-    auto work = [this, out]() -> Result<std::size_t> {
-      if (!stream_.is_open()) return make_error(ErrorCode::io, Subject::file, path_ + ": cannot be read");
-      stream_.read(reinterpret_cast<char*>(out.data()), static_cast<std::streamsize>(out.size()));
-      if (stream_.bad()) return make_error(ErrorCode::io, Subject::file, path_ + ": cannot be read");
-      return static_cast<std::size_t>(stream_.gcount());
-    };
-    co_return co_await io::blocking(io::Pool::disk, std::move(work));
+    HANSA_CO_TRY(const auto count, co_await io::blocking(io::Pool::disk, [&] { return read_at_(offset_, out); }));
+    offset_ += count;
+    co_return count;
   }
 
  private:
-  const std::string path_;
-  std::ifstream stream_;
+  const ReadAt read_at_;
+  std::uint64_t offset_;
 };
 
 }  // namespace
 
-io::Task<Result<std::string>> read_source_file(std::string path, std::size_t limit) {
-  return io::blocking(io::Pool::disk, [path = std::move(path), limit] { return read_whole(path, limit); });
+Result<SharedStream> own_descriptor(int descriptor, const char* mode, const std::string& name) {
+  std::FILE* const stream = descriptor < 0 ? nullptr : ::fdopen(descriptor, mode);
+  if (stream == nullptr) return errno_error(errno, name);
+  return SharedStream(stream, [](std::FILE* open) { std::fclose(open); });
 }
 
-io::Task<Result<void>> import_source_file(registry::Registry& registry, oci::RepositoryName repository,
-                                          oci::Digest digest, std::string path, Transfer transfer) {
-  const auth::Access access({}, auth::allow_everything());
-  auto check_file = [transfer, &path] {
-    return require_plain_file(path, transfer == Transfer::copy ? O_RDONLY : O_RDWR);
+SourceFile part_of(SharedStream stream, std::uint64_t start, std::uint64_t size, std::string name) {
+  const ReadAt read_at = [=](std::uint64_t offset, Bytes out) -> Result<std::size_t> {
+    const std::size_t wanted = std::min<std::uint64_t>(out.size(), size - std::min(offset, size));
+    for (std::size_t done = 0; done < wanted;) {
+      const ssize_t count =
+          ::pread(::fileno(stream.get()), &out[done], wanted - done, static_cast<off_t>(start + offset + done));
+      if (count < 0) return errno_error(errno, name);
+      if (count == 0) return make_error(ErrorCode::io, Subject::file, name + ": became shorter during the import");
+      done += static_cast<std::size_t>(count);
+    }
+    return wanted;
   };
-  Result<void> imported = co_await io::blocking(io::Pool::disk, std::move(check_file));
-  bool copy = imported && transfer == Transfer::copy;
-  if (imported && !copy) {
-    imported = co_await registry.adopt_blob(access, repository, digest, path);
-    copy = !imported && imported.error().code == ErrorCode::unsupported && transfer == Transfer::link_or_copy;
+  return {size, [read_at](std::uint64_t offset) { return std::make_shared<FileSource>(read_at, offset); }, read_at};
+}
+
+// The target of a symbolic link may change or vanish, and pipes and devices may never end.
+Result<SourceFile> open_source_file(const std::string& path, int mode) {
+  struct stat status{};
+  if (::lstat(path.c_str(), &status) == 0 && !S_ISREG(status.st_mode)) {
+    return make_error(ErrorCode::invalid, Subject::file,
+                      path + ": not a regular file; copy the layout with its links resolved (cp -rL)");
   }
-  if (copy) {
-    FileSource source(path);
-    imported = co_await registry.push_blob(access, std::move(repository), digest, source);
+  const int descriptor = ::open(path.c_str(), mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+  if (descriptor >= 0) {
+    HANSA_TRY(SharedStream stream, own_descriptor(descriptor, "r", path));
+    return part_of(std::move(stream), 0, static_cast<std::uint64_t>(status.st_size), path);
   }
-  if (imported) co_return imported;
-  Error error = std::move(imported).error();
-  // The file belongs to another user, is on another file system, or the file system has no hard links.
-  if (transfer != Transfer::copy && (error.code == ErrorCode::denied || error.code == ErrorCode::unsupported)) {
-    error.code = ErrorCode::denied;
-    error.message += "; with --copy the file only needs to be readable";
-  }
-  co_return std::move(error).with_context("the blob " + path);
+  const int reason = errno;
+  ErrorCode code = reason == ENOENT || reason == ENOTDIR ? ErrorCode::not_found : ErrorCode::io;
+  if (reason == EACCES || reason == EPERM || reason == EROFS) code = ErrorCode::denied;
+  return make_error(code, Subject::file,
+                    path + (mode == O_RDWR ? ": cannot be read and written: " : ": cannot be read: ") +
+                        std::generic_category().message(reason));
 }
 
 io::Task<Result<std::string>> verified_manifest(std::string body, oci::Digest digest, std::string path) {

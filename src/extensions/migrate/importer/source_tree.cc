@@ -1,31 +1,29 @@
 #include "extensions/migrate/importer/source_tree.h"
 
+#include <fcntl.h>
+#include <fmt/core.h>
+
 #include <filesystem>
 #include <system_error>
 #include <utility>
 
 #include "base/io/wait.h"
-#include "extensions/migrate/importer/source_files.h"
 
 namespace hansa::importer {
 namespace {
 
 class DirectoryTree final : public SourceTree {
  public:
-  DirectoryTree(std::string root, bool copy) : root_(std::move(root) + "/"), copy_(copy) {}
+  explicit DirectoryTree(std::string root) : root_(std::move(root) + "/") {}
 
   std::string location(const std::string& path) const override { return root_ + path; }
   io::Task<Result<void>> list(std::string directory, Visit visit) override {
     co_return co_await io::blocking(io::Pool::disk, [&] { return walk(location(directory), visit); });
   }
-  io::Task<Result<std::string>> read(std::string path, std::size_t limit) override {
-    return read_source_file(location(path), limit);
+  io::Task<Result<SourceFile>> open(std::string path) override {
+    return io::blocking(io::Pool::disk, [file = location(path)] { return open_source_file(file, O_RDONLY); });
   }
-  io::Task<Result<void>> import_blob(registry::Registry& registry, oci::RepositoryName repository, oci::Digest digest,
-                                     std::string path) override {
-    return import_source_file(registry, std::move(repository), digest, location(path),
-                              copy_ ? Transfer::copy : Transfer::link);
-  }
+  std::string file_on_disk(const std::string& path) const override { return location(path); }
 
  private:
   Result<void> walk(const std::string& directory, const Visit& visit) const {
@@ -48,7 +46,28 @@ class DirectoryTree final : public SourceTree {
   }
 
   const std::string root_;
-  const bool copy_;
+};
+
+// Sends its request at the first read.
+class ObjectSource final : public io::ByteSource {
+ public:
+  ObjectSource(object_store::ObjectStore& store, std::string key, object_store::ByteRange range)
+      : store_(store), key_(std::move(key)), range_(range) {}
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    if (range_.length == 0) co_return std::size_t{0};
+    if (!bytes_) {
+      HANSA_CO_TRY(auto object, co_await store_.get(key_, range_));
+      bytes_ = std::move(object.bytes);
+    }
+    co_return co_await bytes_->read(out);
+  }
+
+ private:
+  object_store::ObjectStore& store_;
+  const std::string key_;
+  const object_store::ByteRange range_;
+  std::shared_ptr<io::ByteSource> bytes_;
 };
 
 class BucketTree final : public SourceTree {
@@ -68,13 +87,12 @@ class BucketTree final : public SourceTree {
   io::Task<Result<std::string>> read(std::string path, std::size_t limit) override {
     return object_store::read_object(store_, std::move(path), limit);
   }
-  io::Task<Result<void>> import_blob(registry::Registry& registry, oci::RepositoryName repository, oci::Digest digest,
-                                     std::string path) override {
-    HANSA_CO_TRY(const auto object, co_await store_.get(path, std::nullopt));
-    auth::Access importer({}, auth::allow_everything());
-    auto pushed = co_await registry.push_blob(std::move(importer), std::move(repository), digest, *object.bytes);
-    if (!pushed) co_return std::move(pushed).error().with_context("the blob " + location(path));
-    co_return pushed;
+  io::Task<Result<SourceFile>> open(std::string path) override {
+    HANSA_CO_TRY(const auto object, co_await store_.head(path));
+    const auto from = [this, path, size = object.size](std::uint64_t offset) {
+      return std::make_shared<ObjectSource>(store_, path, object_store::ByteRange{offset, size - offset});
+    };
+    co_return SourceFile{object.size, from};
   }
 
  private:
@@ -83,8 +101,20 @@ class BucketTree final : public SourceTree {
 
 }  // namespace
 
-std::unique_ptr<SourceTree> make_directory_tree(std::string root, bool copy) {
-  return std::make_unique<DirectoryTree>(std::move(root), copy);
+io::Task<Result<std::string>> SourceTree::read(std::string path, std::size_t limit) {
+  HANSA_CO_TRY(const SourceFile file, co_await open(path));
+  if (file.size <= limit) co_return co_await io::read_to_end(file.from(0), limit);
+  co_return make_error(ErrorCode::too_large, Subject::file,
+                       fmt::format("{}: larger than {} bytes", location(path), limit));
+}
+
+io::Task<bool> SourceTree::has(std::string path) {
+  const auto file = co_await open(std::move(path));
+  co_return file || file.error().code != ErrorCode::not_found;
+}
+
+std::unique_ptr<SourceTree> make_directory_tree(std::string root) {
+  return std::make_unique<DirectoryTree>(std::move(root));
 }
 
 std::unique_ptr<SourceTree> make_bucket_tree(object_store::ObjectStore& store) {

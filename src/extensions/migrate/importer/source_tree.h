@@ -1,7 +1,7 @@
-// SourceTree reads a tree of files that lies in a directory or in a bucket, and never changes it. Paths are relative to
-// its root.
+// SourceTree reads a tree of files that lies in a directory, an archive or a bucket, and never changes it. Paths are
+// relative to its root.
 //
-// Thread safety: use it from one coroutine at a time.
+// Thread safety: use it on one executor.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +10,7 @@
 #include <memory>
 #include <string>
 
-#include "registry/registry.h"
+#include "extensions/migrate/importer/source_files.h"
 #include "store/object_store/object_store.h"
 
 namespace hansa::importer {
@@ -29,14 +29,16 @@ class SourceTree {
   // Visits all files at any depth of `directory`, which ends with '/' and need not exist. `visit` may run on a pool.
   virtual io::Task<Result<void>> list(std::string directory, Visit visit) = 0;
   // Fails with ErrorCode::too_large if the file has more than `limit` bytes.
-  virtual io::Task<Result<std::string>> read(std::string path, std::size_t limit) = 0;
-  // Verifies the file and adds it to the repository.
-  virtual io::Task<Result<void>> import_blob(registry::Registry& registry, oci::RepositoryName repository,
-                                             oci::Digest digest, std::string path) = 0;
+  virtual io::Task<Result<std::string>> read(std::string path, std::size_t limit);
+  // Fails with ErrorCode::not_found if there is no such file.
+  virtual io::Task<Result<SourceFile>> open(std::string path) = 0;
+  // Also returns true for a path that cannot be examined, so that the attempt to read it reports the reason.
+  io::Task<bool> has(std::string path);
+  // Returns the path for a hard link, or an empty string if the tree is no directory.
+  virtual std::string file_on_disk(const std::string& /*path*/) const { return {}; }
 };
 
-// Imports blobs as hard links unless `copy` is set.
-std::unique_ptr<SourceTree> make_directory_tree(std::string root, bool copy);
+std::unique_ptr<SourceTree> make_directory_tree(std::string root);
 // `store` must outlive the result.
 std::unique_ptr<SourceTree> make_bucket_tree(object_store::ObjectStore& store);
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/oci/import_tag.h"
+#include "base/strings.h"
 
 namespace hansa::importer {
 namespace {
@@ -23,18 +24,27 @@ std::string with_tags(const std::vector<oci::Tag>& tags) {
   return text.empty() ? text : text + ")";
 }
 
+// Names an entry of a layout in a problem.
+std::string entry_title(const OciLayout& layout, const oci::Digest& digest, const std::vector<oci::Tag>& tags) {
+  if (!layout.planned) return layout.path + ": the manifest " + digest.text() + with_tags(tags);
+  std::string names;
+  for (const auto& tag : tags) strings::append_item(names, ", ", layout.repository.text() + ":" + tag.text());
+  return names.empty() ? layout.repository.text() + "@" + digest.text() : names;
+}
+
 }  // namespace
 
 io::Task<void> Importer::run(std::vector<OciLayout> layouts) {
   const io::TaskContext& context = co_await io::current_context();
-  for (const OciLayout& layout : layouts) {
+  for (std::size_t number = 0; const OciLayout& layout : layouts) {
+    access_.begin(layout, ++number, layouts.size());
     progress_ = {};
     const std::size_t problems = report_.problems.size();
     auto imported = co_await import_layout(layout);
     report_.stopped = context.cancelled();
     if (report_.stopped) co_return;
     if (imported) {
-      ++report_.repositories;
+      if (!layout.planned || !progress_.manifests.empty()) ++report_.repositories;
       if (report_.problems.size() == problems) report_.complete.push_back(layout.path);
       log_.info("imported a repository", {{"repository", layout.repository.text()}, {"path", layout.path}});
     } else {
@@ -49,36 +59,61 @@ void Importer::report_problem(const std::string& what, const Error& error) {
   if (error.code == ErrorCode::denied && report_.inaccessible.empty()) report_.inaccessible = report_.problems.back();
 }
 
-io::Task<Result<void>> Importer::import_layout(OciLayout layout) {
+io::Task<Result<LayoutIndex>> Importer::index_of(OciLayout layout) {
+  if (layout.planned) co_return *layout.planned;
   HANSA_CO_TRY(const std::string text, co_await access_.read_index(layout));
-  auto index = parse_layout_index(text);
-  if (!index) co_return std::move(index).error().with_context("index.json");
-  for (const auto& problem : index->problems) report_.problems.push_back(layout.path + "/index.json: " + problem);
+  co_return parse_layout_index(text);
+}
+
+io::Task<void> Importer::check_namespaces(OciLayout layout, const LayoutIndex& index) {
+  if (index.homes.empty()) co_return;
+  const std::string& name = layout.repository.text();
+  const auto visibility = co_await access_.visibility_of(name.substr(0, name.find('/')));
+  for (const auto& [digest, home] : index.homes) {
+    const Result<void> safe =
+        visibility ? check_home_namespace(home, layout.repository, *visibility) : visibility.error();
+    if (!safe) progress_.withheld.emplace(digest, safe.error());
+  }
+}
+
+io::Task<Result<void>> Importer::import_layout(OciLayout layout) {
+  HANSA_CO_TRY(const LayoutIndex index, co_await index_of(layout));
+  for (const auto& problem : index.problems) report_.problems.push_back(layout.path + "/index.json: " + problem);
+  co_await check_namespaces(layout, index);
   const io::TaskContext& context = co_await io::current_context();
-  const LayoutAccess::Entries entries = access_.in_order_of_push(*index, layout);
+  const LayoutAccess::Entries entries = access_.in_order_of_push(index, layout);
+  const bool may_prepare = progress_.withheld.empty();  // A preparation may store the entries.
   for (std::size_t next = 0, prepared = 0; next < entries.size(); ++next) {
-    if (next == prepared) prepared += co_await access_.prepare(layout, std::span(entries).subspan(next));
+    if (may_prepare && next == prepared) prepared += co_await access_.prepare(layout, std::span(entries).subspan(next));
     if (context.cancelled()) break;
     const auto& [digest, entry] = entries[next];
     auto imported = co_await import_manifest(layout, digest, entry.media_type, entry.tags, max_layout_depth);
     if (imported) continue;
-    report_problem(layout.path + ": the manifest " + digest.text() + with_tags(entry.tags), imported.error());
+    report_problem(entry_title(layout, digest, entry.tags), imported.error());
     // After a transient problem the import is repeated, and then finds the proper names.
     if (!is_transient(imported.error().code)) progress_.failed = true;
   }
-  co_await tag_unnamed(layout, *index);
+  if (!layout.planned) co_await tag_unnamed(layout, index);
+  for (const auto& [digest, entry] : entries) {
+    if (!layout.planned || !progress_.manifests.contains(digest) || is_kept(digest)) continue;
+    report_.untagged.push_back(entry_title(layout, digest, {}));
+  }
   co_return {};
 }
 
-bool Importer::needs_import_tag(const OciLayout& layout, const LayoutIndex& index, const oci::Digest& digest) const {
+bool Importer::is_kept(const oci::Digest& digest) const {
   const ImportedManifest& manifest = progress_.manifests.at(digest);
-  if (manifest.tagged) return false;
+  return manifest.tagged || progress_.children.contains(digest) ||
+         (manifest.subject && progress_.manifests.contains(*manifest.subject));
+}
+
+bool Importer::needs_import_tag(const OciLayout& layout, const LayoutIndex& index, const oci::Digest& digest) const {
+  if (progress_.manifests.at(digest).tagged) return false;
   const auto entry = index.entries.find(digest);
   if (entry != index.entries.end() && entry->second.named) return true;
-  if (progress_.children.contains(digest)) return false;
-  if (manifest.subject && progress_.manifests.contains(*manifest.subject)) return false;
+  if (is_kept(digest)) return false;
   // It may be a child or a referrer of a manifest that could not be imported.
-  return !layout.from_registry || progress_.failed || !index.problems.empty();
+  return !(layout.from_registry || index.in_push_order) || progress_.failed || !index.problems.empty();
 }
 
 io::Task<void> Importer::tag_unnamed(OciLayout layout, const LayoutIndex& index) {
@@ -93,7 +128,7 @@ io::Task<void> Importer::tag_unnamed(OciLayout layout, const LayoutIndex& index)
     const std::vector<oci::Tag> tags{oci::import_tag(digest)};
     auto tagged = co_await import_manifest(layout, digest, media_type, tags, max_layout_depth);
     if (!tagged) {
-      report_problem(layout.path + ": the manifest " + digest.text() + with_tags(tags), tagged.error());
+      report_problem(entry_title(layout, digest, tags), tagged.error());
     } else if (progress_.manifests.at(digest).tagged) {
       report_.import_tags.push_back(layout.repository.text() + ":" + tags.front().text());
     }
@@ -104,12 +139,13 @@ io::Task<Result<void>> Importer::import_manifest(OciLayout layout, oci::Digest d
                                                  std::vector<oci::Tag> tags, std::size_t depth) {
   if (depth == 0) co_return make_error(ErrorCode::invalid, Subject::manifest, "indexes are nested too deeply");
   if (progress_.manifests.contains(digest) && tags.empty()) co_return {};
+  if (progress_.withheld.contains(digest)) co_return progress_.withheld.at(digest);
   HANSA_CO_TRY(std::string body, co_await access_.read_manifest(layout, digest));
   if (media_type.empty()) media_type = guess_media_type(body);
   HANSA_CO_TRY(auto manifest, oci::parse_manifest(media_type, as_bytes(body)));
   HANSA_CO_RETURN_IF_ERROR(co_await import_references(layout, manifest, depth));
   HANSA_CO_TRY(tags, co_await free_tags(layout.repository, digest, std::move(tags)));
-  HANSA_CO_RETURN_IF_ERROR(co_await put(layout.repository, digest, media_type, std::move(body), tags));
+  HANSA_CO_RETURN_IF_ERROR(co_await put(layout, digest, media_type, std::move(body), tags));
   for (const auto& child : manifest.children) progress_.children.insert(child.digest);
   const auto [imported, is_new] = progress_.manifests.try_emplace(digest);
   imported->second.media_type = std::move(media_type);
@@ -125,6 +161,11 @@ io::Task<Result<void>> Importer::import_references(OciLayout layout, oci::Manife
   HANSA_CO_RETURN_IF_ERROR(co_await import_blobs(layout, manifest.blobs));
   for (const auto& child : manifest.children) {
     HANSA_CO_RETURN_IF_ERROR(co_await import_child(layout, child, depth - 1));
+  }
+  const auto is_skipped = [this](const oci::Descriptor& child) { return progress_.skipped.contains(child.digest); };
+  const bool is_exported_image = layout.planned && !layout.planned->in_push_order && depth == max_layout_depth;
+  if (is_exported_image && !manifest.children.empty() && std::ranges::all_of(manifest.children, is_skipped)) {
+    co_return make_error(ErrorCode::not_found, "the source has none of its platforms; export it again");
   }
   HANSA_CO_RETURN_IF_ERROR(co_await confirm_children(layout, manifest.children, depth - 1));
   // A non-distributable layer need not be in the layout. Import it if it is.
@@ -144,7 +185,7 @@ io::Task<Result<void>> Importer::import_child(OciLayout layout, oci::Descriptor 
     ++report_.absent_children;
   } else {
     auto imported = co_await import_manifest(layout, child.digest, child.media_type, {}, depth);
-    if (imported || is_transient(imported.error().code)) co_return imported;
+    if (imported || layout.planned || is_transient(imported.error().code)) co_return imported;
     report_problem(layout.path + ": the manifest " + child.digest.text() + " of an index", imported.error());
     progress_.failed = true;
   }
@@ -190,17 +231,35 @@ io::Task<Result<std::vector<oci::Tag>>> Importer::free_tags(oci::RepositoryName 
   co_return free;
 }
 
-io::Task<Result<void>> Importer::put(oci::RepositoryName repository, oci::Digest digest, std::string media_type,
-                                     std::string body, std::vector<oci::Tag> tags) {
+io::Task<Result<void>> Importer::put(OciLayout layout, oci::Digest digest, std::string media_type, std::string body,
+                                     std::vector<oci::Tag> tags) {
+  std::vector<std::pair<std::string, Error>> refusals;
+  bool is_stored = false;
   std::size_t done = 0;
   do {
     const std::size_t count = std::min(tags.size() - done, access_.max_tags_per_put());
     const auto first = tags.begin() + static_cast<std::ptrdiff_t>(done);
-    std::vector<oci::Tag> some(first, first + static_cast<std::ptrdiff_t>(count));
-    HANSA_CO_RETURN_IF_ERROR(co_await access_.put_manifest(repository, digest, media_type, body, std::move(some)));
+    const std::vector<oci::Tag> some(first, first + static_cast<std::ptrdiff_t>(count));
     done += count;
+    const auto stored = co_await access_.put_manifest(layout.repository, digest, media_type, body, some);
+    if (!stored) {
+      refusals.emplace_back(entry_title(layout, digest, some), stored.error());
+      continue;
+    }
+    is_stored = true;
     report_.tags += count;
+    if (!layout.planned) continue;
+    for (const oci::Tag& tag : some) {
+      const std::string name = entry_title(layout, digest, {tag});
+      if (tag == oci::import_tag(digest)) {
+        report_.import_tags.push_back(name);
+      } else {
+        report_.names.push_back(name + "@" + digest.text());
+      }
+    }
   } while (done < tags.size());
+  if (!is_stored) co_return refusals.front().second;
+  for (const auto& [title, error] : refusals) report_problem(title, error);
   co_return {};
 }
 

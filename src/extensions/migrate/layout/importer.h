@@ -26,6 +26,8 @@ struct ImportReport {
   std::size_t blobs = 0;
   std::size_t absent_children = 0;       // Manifests that an index lists and its layout does not contain.
   std::vector<std::string> import_tags;  // As "repository:tag".
+  std::vector<std::string> names;        // The other tags from bundles, as "repository:tag@digest".
+  std::vector<std::string> untagged;     // The images from bundles that got no tag, as "repository@digest".
   std::vector<std::string> complete;     // Directories of the layouts that were imported without problems.
   std::vector<std::string> problems;     // Each message names its file.
   // How many of the problems a retry may resolve (full disk, outage, file permissions).
@@ -54,12 +56,18 @@ class Importer {
   struct LayoutProgress {  // What has been imported from the current layout.
     std::set<oci::Digest> blobs;
     std::map<oci::Digest, ImportedManifest> manifests;
-    std::set<oci::Digest> children;  // Those that an imported index lists.
-    std::set<oci::Digest> skipped;   // Manifests that are absent, or whose failure has been reported.
-    bool failed = false;             // A manifest could not be imported.
+    std::set<oci::Digest> children;         // Those that an imported index lists.
+    std::set<oci::Digest> skipped;          // Manifests that are absent, or whose failure has been reported.
+    std::map<oci::Digest, Error> withheld;  // Manifests whose namespace would not protect them.
+    bool failed = false;                    // A manifest could not be imported.
   };
 
   io::Task<Result<void>> import_layout(OciLayout layout);
+  io::Task<Result<LayoutIndex>> index_of(OciLayout layout);
+  // Fills LayoutProgress::withheld.
+  io::Task<void> check_namespaces(OciLayout layout, const LayoutIndex& index);
+  // Returns true if a tag, an index or a subject of the current layout keeps the imported manifest.
+  bool is_kept(const oci::Digest& digest) const;
   // Gives an import tag to each imported manifest that garbage collection would otherwise take against the user's wish.
   io::Task<void> tag_unnamed(OciLayout layout, const LayoutIndex& index);
   bool needs_import_tag(const OciLayout& layout, const LayoutIndex& index, const oci::Digest& digest) const;
@@ -67,13 +75,14 @@ class Importer {
   io::Task<Result<void>> import_manifest(OciLayout layout, oci::Digest digest, std::string media_type,
                                          std::vector<oci::Tag> tags, std::size_t depth);
   io::Task<Result<void>> import_references(OciLayout layout, oci::Manifest manifest, std::size_t depth);
-  // Fails only if a retry may succeed. An index is imported without the children that are absent or damaged.
+  // An index is imported without the children that are absent. Outside a bundle, that also holds for damaged ones.
   io::Task<Result<void>> import_child(OciLayout layout, oci::Descriptor child, std::size_t depth);
   // Imports those children again that garbage collection has removed during a long import.
   io::Task<Result<void>> confirm_children(OciLayout layout, std::vector<oci::Descriptor> children, std::size_t depth);
   io::Task<Result<void>> import_blobs(OciLayout layout, std::vector<oci::Descriptor> blobs);
-  io::Task<Result<void>> put(oci::RepositoryName repository, oci::Digest digest, std::string media_type,
-                             std::string body, std::vector<oci::Tag> tags);
+  // Fails if nothing was stored. Otherwise it reports the tags that were refused.
+  io::Task<Result<void>> put(OciLayout layout, oci::Digest digest, std::string media_type, std::string body,
+                             std::vector<oci::Tag> tags);
   // Returns `tags` without those that already point to another image.
   io::Task<Result<std::vector<oci::Tag>>> free_tags(oci::RepositoryName repository, oci::Digest digest,
                                                     std::vector<oci::Tag> tags);

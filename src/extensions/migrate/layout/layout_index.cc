@@ -1,6 +1,7 @@
 #include "extensions/migrate/layout/layout_index.h"
 
-#include "base/json.h"
+#include <fmt/core.h>
+
 #include "base/oci/import_tag.h"
 
 namespace hansa::importer {
@@ -9,11 +10,50 @@ namespace {
 // Returns the name of an entry, or an empty string.
 std::string name_of(const Json& row) {
   const Json& annotations = json_member(row, "annotations");
-  const std::string name = json_string(annotations, "org.opencontainers.image.ref.name");
-  return name.empty() ? json_string(annotations, "io.containerd.image.name") : name;
+  const std::string name = json_string(annotations, name_annotation);
+  return name.empty() ? json_string(annotations, containerd_name_annotation) : name;
+}
+
+// Returns a number that grows with the users who can read a namespace.
+int audience_of(std::string_view visibility) {
+  return visibility == "public" ? 2 : visibility == "internal" ? 1 : 0;
 }
 
 }  // namespace
+
+std::optional<HomeNamespace> home_namespace_in(const Json& annotations) {
+  const auto name = find_json_string(annotations, "dev.hansa.namespace");
+  if (!name) return std::nullopt;
+  return HomeNamespace{*name, json_string(annotations, "dev.hansa.namespace.visibility")};
+}
+
+Result<void> check_home_namespace(const HomeNamespace& home, const oci::RepositoryName& repository,
+                                  std::string_view visibility) {
+  const std::string former = audience_of(home.visibility) == 0 ? "private" : home.visibility;
+  const auto refused = [&](const std::string& reason) {
+    return make_error(ErrorCode::precondition,
+                      fmt::format("it belongs to the {} namespace {}, which {}", former, home.name, reason));
+  };
+  if (!(repository.text() + "/").starts_with(home.name + "/")) {
+    return refused("does not contain this repository; import the whole export, or use --name " + home.name + "/NAME");
+  }
+  if (visibility.empty()) {
+    return refused("does not exist here or is hidden from you; first run: hansa namespaces create " + home.name);
+  }
+  if (audience_of(visibility) <= audience_of(former)) return {};
+  return refused(fmt::format("is {} here; first run: hansa namespaces update {} --{}", visibility, home.name, former));
+}
+
+Result<Json> parse_index_file(std::string_view text) {
+  Json json = parse_json(text);
+  if (!json.is_object()) return make_error(ErrorCode::invalid, Subject::file, "index.json: is not a JSON object");
+  if (const Json& rows = json_member(json, "manifests"); rows.is_null() || rows.is_array()) return json;
+  return make_error(ErrorCode::invalid, Subject::file, "index.json: \"manifests\" is not an array");
+}
+
+bool is_hansa_export(const Json& index) {
+  return json_member(index, "annotations").contains(oci::push_order_annotation);
+}
 
 Result<std::optional<oci::Tag>> tag_in_name(std::string_view name) {
   constexpr auto none = std::string_view::npos;
@@ -35,15 +75,11 @@ Result<std::optional<oci::Tag>> tag_in_name(std::string_view name) {
 }
 
 Result<LayoutIndex> parse_layout_index(std::string_view text) {
-  const auto json = parse_json(text);
-  if (!json.is_object()) return make_error(ErrorCode::invalid, Subject::file, "is not a JSON object");
+  HANSA_TRY(const Json json, parse_index_file(text));
   LayoutIndex index;
-  index.in_push_order = json_member(json, "annotations").contains(oci::push_order_annotation);
-  const auto rows = json.find("manifests");
-  if (rows == json.end() || rows->is_null()) return index;
-  if (!rows->is_array()) return make_error(ErrorCode::invalid, Subject::file, "\"manifests\" is not an array");
+  index.in_push_order = is_hansa_export(json);
   std::map<oci::Tag, oci::Digest> taken;
-  for (const auto& row : *rows) {
+  for (const auto& row : json_member(json, "manifests")) {
     const auto digest = row.is_object()
                             ? oci::Digest::parse(json_string(row, "digest"))
                             : Result<oci::Digest>(make_error(ErrorCode::invalid, "the entry is not an object"));
@@ -53,6 +89,7 @@ Result<LayoutIndex> parse_layout_index(std::string_view text) {
     }
     LayoutEntry& entry = index.entries.try_emplace(*digest, LayoutEntry{.row = index.entries.size()}).first->second;
     entry.media_type = json_string(row, "mediaType");
+    if (const auto home = home_namespace_in(json_member(row, "annotations"))) index.homes.emplace(*digest, *home);
     const std::string name = name_of(row);
     if (name.empty()) continue;
     entry.named = true;

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -11,12 +12,29 @@
 #include <vector>
 
 #include "base/io/task.h"
+#include "base/json.h"
 #include "base/oci/digest.h"
 #include "base/oci/manifest.h"
 #include "base/oci/name.h"
 #include "base/result.h"
 
 namespace hansa::importer {
+
+inline constexpr const char* name_annotation = "org.opencontainers.image.ref.name";
+inline constexpr const char* containerd_name_annotation = "io.containerd.image.name";
+
+// The namespace that has protected a manifest at the registry which exported it.
+struct HomeNamespace {
+  std::string name;
+  std::string visibility;  // "private", "internal" or "public". Anything else counts as "private".
+};
+
+// Reads the annotations of an entry of index.json.
+std::optional<HomeNamespace> home_namespace_in(const Json& annotations);
+// Fails with ErrorCode::precondition and the remedy if more users could read the manifest in `repository` than before.
+// `visibility` is that of the namespace at the destination, or empty if it does not exist.
+Result<void> check_home_namespace(const HomeNamespace& home, const oci::RepositoryName& repository,
+                                  std::string_view visibility);
 
 // All entries of an index.json that have the same digest.
 struct LayoutEntry {
@@ -29,8 +47,14 @@ struct LayoutEntry {
 struct LayoutIndex {
   std::map<oci::Digest, LayoutEntry> entries;
   std::vector<std::string> problems;
-  bool in_push_order = false;  // It has oci::push_order_annotation.
+  std::map<oci::Digest, HomeNamespace> homes;
+  bool in_push_order = false;  // See is_hansa_export().
 };
+
+// Returns an object whose "manifests" is a list or null. Fails with ErrorCode::invalid.
+Result<Json> parse_index_file(std::string_view text);
+// Hansa lists all manifests of a repository in the order of their pushes, also those that wait for garbage collection.
+bool is_hansa_export(const Json& index);
 
 // Returns the tag in `name`, which is a tag or a full image name such as "registry.example/app:1.0". A full name
 // without tag and digest means "latest". Returns nullopt if the name has only a digest. Fails if the tag is invalid.
@@ -50,10 +74,13 @@ struct OciLayout {
   // True for the storage of a registry, which leaves untagged manifests to garbage collection. In an export, a manifest
   // without a name is there because the user wants it.
   bool from_registry = false;
+  // For a bundle (bundle_plan.h), this replaces index.json. A bundle can be imported again, so the import adds no tag
+  // of its own after a problem, and leaves an index out if one of its children fails.
+  std::shared_ptr<const LayoutIndex> planned = nullptr;
 };
 
 // LayoutAccess reads OCI image layouts and writes their content into the registry. It is implemented for directories
-// (extensions/migrate/importer/disk_layouts.h) and for zot's bucket (extensions/migrate/adoption/bucket_layouts.h).
+// (extensions/migrate/importer/tree_layouts.h) and for zot's bucket (extensions/migrate/adoption/bucket_layouts.h).
 //
 // Thread safety: use it from one coroutine at a time.
 class LayoutAccess {
@@ -62,6 +89,8 @@ class LayoutAccess {
   using SomeEntries = std::span<const Entries::value_type>;
   virtual ~LayoutAccess() = default;
 
+  // Announces the layout that is imported next. `number` counts from 1.
+  virtual void begin(const OciLayout&, std::size_t /*number*/, std::size_t /*count*/) {}
   virtual io::Task<Result<std::string>> read_index(OciLayout layout) = 0;
   // Sorts the entries by push order, because retention ranks manifests from the same GC tick by the order of their
   // records.
@@ -81,6 +110,8 @@ class LayoutAccess {
   virtual io::Task<Result<void>> confirm_manifest(oci::RepositoryName repository, oci::Digest digest) = 0;
   // Returns the manifest of the tag if the tag exists and the import may not move it.
   virtual io::Task<Result<std::optional<oci::Digest>>> fixed_target(oci::RepositoryName repository, oci::Tag tag) = 0;
+  // Returns "private", "internal" or "public", or an empty string if the registry has no such namespace.
+  virtual io::Task<Result<std::string>> visibility_of(std::string name_space) = 0;
   virtual std::size_t max_tags_per_put() const = 0;
   virtual io::Task<Result<void>> put_manifest(oci::RepositoryName repository, oci::Digest digest,
                                               std::string media_type, std::string body, std::vector<oci::Tag> tags) = 0;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include <fmt/core.h>
+#include <unistd.h>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -9,8 +10,10 @@
 #include <utility>
 
 #include "base/io/asio/posix_disk.h"
+#include "base/io/wait.h"
 #include "base/log.h"
 #include "base/result.h"
+#include "base/size_text.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/migrate/importer/archive.h"
 #include "extensions/migrate/importer/distribution.h"
@@ -22,6 +25,7 @@
 #include "extensions/migrate/zot/user_data.h"
 #include "host/cli/offline_node.h"
 #include "host/cli/offline_report.h"
+#include "host/cli/progress_bar.h"
 #include "host/config/config.h"
 #include "host/config/storage.h"
 #include "host/config/store_url.h"
@@ -33,48 +37,107 @@ namespace hansa::cli {
 namespace {
 
 constexpr const char* import_help =
-    R"(Stop both the source and the destination registry first. Blobs are verified and hard-linked,
-and the originals are not changed.
+    R"(SOURCE may be what ctr images export, docker save, podman save, skopeo or hansa export has written,
+also compressed with gzip or zstd. Each image gets its own name without the host. The command
+names whatever it leaves out, and then exits with 1. See docs/how-to/deliver-images-across-an-air-gap.md.
 
-If the destination is on a bucket, its nodes may keep running and blobs are uploaded. With only the
-configuration file, the command adopts what zot has changed in that bucket since the first start.
+A running registry receives the images as pushes. If the server of CONFIG is stopped, the command
+writes its storage directly, and hard-links the blobs of a directory.
+
+SOURCE may also be the storage of a stopped zot or docker-registry, which is not changed. With only
+the configuration file, the command adopts what zot has changed in the bucket since the first start.
 See docs/how-to/migrate-from-zot.md and docs/how-to/migrate-from-docker-registry.md.
 
 Examples:
+  hansa import bundle.tar --registry registry.example.com
+  hansa import bundle.tar.zst config.json --keep-host --overwrite
+  docker save team/app:1.0 | hansa import -
+  hansa import ./image --root /var/lib/hansa --name team/app:1.0
   hansa import /var/lib/zot config.json
-  hansa import ./image --root /var/lib/hansa --name team/app
-  hansa import export.tar config.json --name team/app
   hansa import --remove-originals config.json
   hansa import /var/lib/registry config.json --copy                   From docker-registry's disk
   hansa import 's3://images/registry?region=eu-west-1' config.json    From docker-registry's bucket)";
 
-// Returns true if `source` is a bucket, or a directory in which docker-registry has stored repositories.
-bool names_docker_registry(const std::string& source) {
+bool names_a_bucket(const std::string& source) {
   std::error_code ignored;
-  return std::filesystem::is_directory(source, ignored) ? importer::is_distribution_root(source)
-                                                        : config::names_a_store(source);
+  return !std::filesystem::is_directory(source, ignored) && config::names_a_store(source);
 }
 
-// `offline` must have started. `copy` concerns only a directory, whose blobs are otherwise hard-linked.
-Result<importer::ImportReport> import_docker_registry(OfflineNode& offline, const std::string& source, bool copy,
-                                                      importer::DistributionOptions options) {
-  const node::Ports& ports = offline.ports();
-  const auto run = [&](importer::SourceTree& tree) -> Result<importer::ImportReport> {
-    HANSA_TRY(auto report,
-              run_interruptible(offline.executor(),
-                                importer::import_distribution(tree, offline.node().registry(), options, ports.log)));
-    if (report.stopped) return make_error(ErrorCode::cancelled, "interrupted; run the command again to continue");
-    return report;
-  };
-  if (importer::is_distribution_root(source)) {
-    return run(*importer::make_directory_tree(std::filesystem::absolute(source).string(), copy));
-  }
-  HANSA_TRY(const object_store::Settings settings, config::read_store_argument(source));
-  const auto client = http::curl::make_client(offline.loops());
-  const auto driver = server::system_driver_ports(*client, ports.disk, ports.clock, ports.random, ports.log);
-  HANSA_TRY(const auto bucket, server::open_object_store(driver, settings));
-  return run(*importer::make_bucket_tree(*bucket));
+// Returns true if `source` is a bucket, or a directory in which docker-registry has stored repositories.
+bool names_docker_registry(const std::string& source) {
+  return names_a_bucket(source) || importer::is_distribution_root(source);
 }
+
+// Runs the import of one source, and shows its progress.
+class SourceImport {
+ public:
+  // `spare_directory` takes the temporary copy of an archive if /var/tmp cannot, as in a container. It may be empty.
+  SourceImport(OfflineReport& out, importer::Destination& destination, io::Executor& executor,
+               std::string spare_directory)
+      : out_(out), destination_(destination), executor_(executor), spare_directory_(std::move(spare_directory)) {}
+
+  Result<importer::ImportReport> from_disk(importer::ImportOptions options) {
+    std::error_code ignored;
+    if (std::filesystem::is_directory(options.source, ignored)) {
+      return from_tree(*importer::make_directory_tree(options.source), options);
+    }
+    auto read = [&] { return importer::open_archive(options.source, temporary_directory(), progress_); };
+    HANSA_TRY(const auto archive, server::wait_for_result(executor_, io::blocking(io::Pool::disk, read),
+                                                          showing_progress([] { return false; })));
+    return from_tree(*archive, std::move(options));
+  }
+
+  Result<importer::ImportReport> from_bucket(OfflineNode& offline, importer::ImportOptions options) {
+    HANSA_TRY(const object_store::Settings settings, config::read_store_argument(out_.call.text("SOURCE")));
+    const node::Ports& ports = offline.ports();
+    const auto client = http::curl::make_client(offline.loops());
+    const auto driver = server::system_driver_ports(*client, ports.disk, ports.clock, ports.random, ports.log);
+    HANSA_TRY(const auto bucket, server::open_object_store(driver, settings));
+    return from_tree(*importer::make_bucket_tree(*bucket), std::move(options));
+  }
+
+ private:
+  Result<importer::ImportReport> from_tree(importer::SourceTree& tree, importer::ImportOptions options) {
+    const importer::ImportPorts ports{tree, destination_, progress_, out_.log};
+    const importer::DistributionOptions of_docker_registry{options.overwrite, out_.call.has("--collect-untagged")};
+    progress_.begin("listing the images");
+    Result<importer::ImportReport> report;
+    with_stop_signals([&](const auto& stop) {
+      options.stop = showing_progress(stop);
+      report = names_docker_registry(out_.call.text("SOURCE"))
+                   ? server::wait_for_result(executor_, import_distribution(ports, of_docker_registry), options.stop)
+                   : import_layouts(ports, executor_, options);
+    });
+    bar_.clear();
+    const bool stopped = report ? report->stopped : report.error().code == ErrorCode::cancelled;
+    if (stopped) return make_error(ErrorCode::cancelled, "interrupted; run the command again to continue");
+    return report;
+  }
+
+  // Returns a function for the main thread to poll while it waits.
+  std::function<bool()> showing_progress(std::function<bool()> stop) {
+    return [this, stop] {
+      const auto [text, done, total] = progress_.current();
+      const std::string bytes = size_text(done) + (total > 0 ? " of " + size_text(total) : "");
+      const double fraction = total > 0 ? static_cast<double>(done) / static_cast<double>(total) : 0;
+      bar_.show(fraction, done + total > 0 ? bytes + ": " + text : text);
+      return stop();
+    };
+  }
+
+  // /tmp is often in memory.
+  std::string temporary_directory() const {
+    if (std::string chosen = environment_value("TMPDIR"); !chosen.empty()) return chosen;
+    return spare_directory_.empty() || ::access("/var/tmp", W_OK) == 0 ? "/var/tmp" : spare_directory_;
+  }
+
+  OfflineReport& out_;
+  importer::Destination& destination_;
+  io::Executor& executor_;
+  const std::string spare_directory_;
+  importer::ImportProgress progress_;
+  ProgressBar bar_;
+};
 
 // Imports from `source`/meta.db and prints a summary. Fails if the file is missing or a user's data was skipped.
 Result<void> import_users(OfflineReport& out, OfflineNode& offline, const config::Config& config,
@@ -108,7 +171,7 @@ Result<void> remove_originals(OfflineReport& out, const config::Storage& storage
     std::error_code ignored;
     return !std::filesystem::exists(std::filesystem::path(one.source) / import_marker, ignored);
   });
-  if (imports.empty()) imports.push_back({.source = root, .repository = {}});  // Its error says that there is none.
+  if (imports.empty()) imports.push_back({.source = root});  // Its error says that there is none.
   for (const importer::ImportOptions& one : imports) {
     const auto removed = importer::remove_originals(*io::asio::posix_disk(), one.source, root);
     if (!removed) {
@@ -124,7 +187,7 @@ Result<void> remove_originals(OfflineReport& out, const config::Storage& storage
 
 bool names_a_configuration(const Call& call) {
   const std::string extension = std::filesystem::path(call.text("SOURCE")).extension();
-  return !call.has("CONFIG") && !call.has("--root") &&
+  return !call.has("CONFIG") && !call.has("--root") && !call.has("--registry") &&
          (extension == ".json" || extension == ".yaml" || extension == ".yml");
 }
 
@@ -143,23 +206,25 @@ Result<void> work_on_originals(OfflineReport& out, server::AdoptionWork work) {
   return {};
 }
 
-// Returns the options for `source`, which may be one of the configuration's own directories.
-importer::ImportOptions import_options(const config::Storage& storage, const std::string& source, const Call& call) {
-  importer::ImportOptions options{.source = source, .repository = {}};
-  if (!storage.bucket) {
-    const auto own = server::in_place_imports(storage);
-    if (const auto found = std::ranges::find(own, source, &importer::ImportOptions::source); found != own.end()) {
-      options = *found;
-    }
-  }
-  options.repository = call.text("--name");
-  options.copy = call.has("--copy") || storage.bucket.has_value();
+// `own` has the options for the configuration's own directories, of which the source may be one.
+importer::ImportOptions import_options(const Call& call, const std::vector<importer::ImportOptions>& own = {}) {
+  std::string source = call.text("SOURCE");
+  if (source != "-") source = absolute_path(source);
+  while (source.size() > 1 && source.ends_with('/')) source.pop_back();
+  const auto found = std::ranges::find(own, source, &importer::ImportOptions::source);
+  importer::ImportOptions options = found != own.end() ? *found : importer::ImportOptions{.source = source};
+  options.name = call.text("--name");
+  options.keep_host = call.has("--keep-host");
+  options.may_be_empty = options.may_be_empty || call.has("--users");
   options.overwrite = call.has("--overwrite");
+  if (call.has("--copy")) options.transfer = importer::Transfer::copy;
   return options;
 }
 
 void report_import(OfflineReport& out, const importer::ImportReport& report) {
   for (const auto& problem : report.problems) print_note("hansa: not imported: " + problem);
+  for (const auto& name : report.names) out.add("imported " + name);
+  for (const auto& name : report.untagged) out.add("imported without a tag, so garbage collection applies: " + name);
   for (const auto& tag : report.import_tags) out.add("tagged an image without a usable name as " + tag);
   if (report.absent_children > 0) {
     out.add(fmt::format("{} manifests that indexes list are not in the source", report.absent_children));
@@ -170,44 +235,52 @@ void report_import(OfflineReport& out, const importer::ImportReport& report) {
            {"manifests", report.manifests},
            {"tags", report.tags},
            {"blobs", report.blobs},
+           {"images", report.names},
            {"problems", report.problems}});
+  if (report.unchanged > 0)
+    out.add(fmt::format("{} layouts were imported earlier and are unchanged", report.unchanged));
   if (!report.problems.empty()) out.call.set_exit_code(command_failed);
 }
 
-// Imports a directory with OCI layouts, or an archive of one. `offline` must have started.
-Result<void> import_oci_layouts(OfflineReport& out, OfflineNode& offline, const config::Config& config) {
-  std::string source = absolute_path(out.call.text("SOURCE"));
-  while (source.size() > 1 && source.ends_with('/')) source.pop_back();
-  importer::ImportOptions options = import_options(config.storage, source, out.call);
-  const bool in_place = options.in_place;
-  std::optional<importer::UnpackedArchive> archive;
-  if (std::error_code ignored; std::filesystem::is_regular_file(source, ignored)) {
-    print_note("hansa: unpacking " + source);
-    HANSA_RETURN_IF_ERROR(archive.emplace(offline.directory()).unpack(source));
-    const std::string name = std::filesystem::path(source).filename();
-    if (options.repository.empty()) options.repository = name.substr(0, name.find(".tar"));
-    options.source = archive->directory();
-  }
-  if (in_place) {
-    HANSA_TRY(const bool first, importer::begin_import(source, offline.node().status().repositories > 0));
+// A key is a credential, so a directory that someone else prepared must not bring one along unasked.
+void mention_users(OfflineReport& out, const importer::ImportOptions& options) {
+  std::error_code ignored;
+  if (options.in_place || !std::filesystem::exists(options.source + "/meta.db", ignored)) return;
+  out.add("zot's API keys, stars and bookmarks were not imported; add --users to import them");
+}
+
+Result<void> import_into_server(OfflineReport& out, const std::string& spare_directory) {
+  HANSA_TRY(Client* const client, out.call.client());
+  HANSA_RETURN_IF_ERROR(client->send({.path = "/v2/"}));  // A wrong login should fail before an archive is read.
+  const auto random = io::asio::real_random();
+  HANSA_TRY(const auto server, importer::make_remote_destination(*client, *random));
+  const importer::ImportOptions options = import_options(out.call);
+  SourceImport source(out, *server, client->executor(), spare_directory);
+  HANSA_TRY(const auto report, source.from_disk(options));
+  report_import(out, report);
+  mention_users(out, options);
+  return {};
+}
+
+Result<void> import_into_storage(OfflineReport& out, const config::Config& config, importer::ImportOptions options) {
+  OfflineNode offline(config, out.log);
+  HANSA_RETURN_IF_ERROR(start_offline(offline, config));
+  node::Node& node = offline.node();
+  if (options.in_place) {
+    HANSA_TRY(const bool first, importer::begin_import(options.source, node.status().repositories > 0));
     options.overwrite = options.overwrite || first;
   }
+  const auto storage = importer::make_local_destination(
+      node.registry(), node.catalog(), config.storage.bucket ? importer::Transfer::copy : options.transfer);
+  SourceImport source(out, *storage, offline.executor(), offline.directory());
   HANSA_TRY(const auto report,
-            importer::import_layouts(offline.node().registry(), offline.executor(), options, out.log));
-  if (in_place && report.transient_problems == 0) HANSA_RETURN_IF_ERROR(importer::write_import_marker(source, report));
+            names_a_bucket(out.call.text("SOURCE")) ? source.from_bucket(offline, options) : source.from_disk(options));
+  if (options.in_place && report.transient_problems == 0) {
+    HANSA_RETURN_IF_ERROR(importer::write_import_marker(options.source, report));
+  }
   report_import(out, report);
-  // A key is a credential, so a directory that someone else prepared must not bring one along unasked.
-  if (out.call.has("--users")) {
-    HANSA_RETURN_IF_ERROR(import_users(out, offline, config, source));
-  } else if (std::error_code ignored; !in_place && std::filesystem::exists(source + "/meta.db", ignored)) {
-    out.add("zot's API keys, stars and bookmarks were not imported; add --users to import them");
-  }
-  if (report.unchanged > 0) {
-    out.add(fmt::format("{} layouts were imported earlier and are unchanged", report.unchanged));
-  } else if (report.repositories == 0 && report.problems.empty() && !out.call.has("--users")) {
-    return make_error(ErrorCode::not_found,
-                      source + ": no OCI layout found (a directory with oci-layout and index.json)");
-  }
+  if (out.call.has("--users")) return import_users(out, offline, config, options.source);
+  mention_users(out, options);
   return {};
 }
 
@@ -221,32 +294,42 @@ Result<void> run_image_import(OfflineReport& out) {
         ErrorCode::invalid,
         "--users and --name apply only to OCI layouts, and --collect-untagged only to the storage of docker-registry");
   }
+  const bool needs_storage = call.has("--users") || names_a_bucket(call.text("SOURCE"));
+  HANSA_TRY(const std::string registry, call.selected_registry());
+  if (!registry.empty()) {
+    if (!needs_storage) return import_into_server(out, "");
+    return make_error(ErrorCode::invalid, "--users and a source in a bucket need the configuration file of a node");
+  }
   HANSA_TRY(const auto config, call.config());
-  OfflineNode offline(config, out.log);
-  HANSA_RETURN_IF_ERROR(start_offline(offline, config));
-  if (!from_docker_registry) return import_oci_layouts(out, offline, config);
-  const bool copy = call.has("--copy") || config.storage.bucket;
-  const importer::DistributionOptions options{.overwrite = call.has("--overwrite"),
-                                              .collect_untagged = call.has("--collect-untagged")};
-  HANSA_TRY(const auto report, import_docker_registry(offline, call.text("SOURCE"), copy, options));
-  report_import(out, report);
-  return {};
+  const bool on_bucket = config.storage.bucket.has_value();
+  const auto options = on_bucket || from_docker_registry
+                           ? import_options(call)
+                           : import_options(call, server::in_place_imports(config.storage));
+  // A bucket can be written beside its nodes, which spares a migration the rules for new pushes.
+  const bool migrates_to_bucket = on_bucket && (from_docker_registry || importer::is_zot_root(options.source));
+  if (needs_storage || options.in_place || migrates_to_bucket) return import_into_storage(out, config, options);
+  const auto client = out.call.client();
+  if (!client && is_not_running(client.error())) return import_into_storage(out, config, options);
+  return import_into_server(out, server::node_directory(config));
 }
 
 }  // namespace
 
 void add_import_command(Commands& commands) {
-  commands.add(Topic::backup, "import", "Import OCI image layouts, or the storage of zot or docker-registry")
-      .with({argument("SOURCE", "Directory with OCI layouts at any depth, an archive, or the root of docker-registry"),
-             text_option("--name", "REPOSITORY", "Repository for a single layout (default: its directory name)"),
+  commands
+      .add(Topic::backup, "import", "Import archives of images, OCI layouts, or the storage of zot or docker-registry")
+      .with({argument("SOURCE", "An archive, - for standard input, a directory, or the bucket of docker-registry"),
+             text_option("--name", "REPOSITORY[:TAG]", "Use this name instead of those in the source"),
+             flag("--keep-host", "Keep the host of each name, as in docker.io/library/alpine").excludes("--name"),
              flag("--copy", "Copy blobs instead of linking them, as needed across file systems"),
              flag("--overwrite", "Replace existing tags that point to a different image"),
              flag("--collect-untagged", "Leave the untagged images of docker-registry to garbage collection"),
              flag("--users", "Also import API keys, stars and bookmarks from zot's meta.db"),
              flag("--remove-originals", "Delete what only zot needs; the only argument is the configuration file")
-                 .excludes("CONFIG")})
+                 .excludes("CONFIG")
+                 .excludes("--registry")})
       .details(import_help)
-      .local("it writes the storage of the registry directly", with_report(run_image_import));
+      .anywhere(with_report(run_image_import));
 }
 
 }  // namespace hansa::cli

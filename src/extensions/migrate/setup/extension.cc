@@ -124,8 +124,8 @@ Result<void> Migration::import_layouts(const config::Storage& storage) {
     // A cluster member does not interrupt the import. Clients could change the imported images through other members,
     // and the next start would import them again.
     options.stop = [this, shared] { return host_.should_abort_start() && !shared; };
-    HANSA_RETURN_IF_ERROR(
-        importer::import_at_start(host_.node.registry(), host_.loops.executor(0), options, host_.log));
+    const auto node = importer::make_local_destination(host_.node.registry(), host_.node.catalog(), options.transfer);
+    HANSA_RETURN_IF_ERROR(importer::import_at_start(*node, host_.loops.executor(0), options, host_.log));
   }
   return {};
 }

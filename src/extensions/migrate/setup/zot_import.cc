@@ -167,8 +167,8 @@ std::vector<importer::ImportOptions> in_place_imports(const config::Storage& sto
   }
   std::vector<importer::ImportOptions> imports;
   for (const std::string& directory : directories) {
-    importer::ImportOptions options{.source = directory, .repository = {}, .in_place = true};
-    options.copy_across_file_systems = directory != storage.root;
+    importer::ImportOptions options{.source = directory, .may_be_empty = true, .in_place = true};
+    if (directory != storage.root) options.transfer = importer::Transfer::link_or_copy;
     for (const std::string& other : directories) {
       if (other.starts_with(directory + "/")) options.excluded.push_back(other);
     }

@@ -1,0 +1,62 @@
+// Destination is the registry into which an import writes: a node in this process, or a running server (ADR 108).
+//
+// Thread safety: use it on one executor. Await each task before its reference parameters end.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/io/random.h"
+#include "catalog/catalog.h"
+#include "extensions/migrate/importer/source_files.h"
+#include "host/cli/client.h"
+#include "registry/registry.h"
+
+namespace hansa::importer {
+
+struct SourceBlob {
+  oci::Digest digest;
+  std::string file;  // The path of a file that has only this blob, or empty.
+  std::function<io::Task<Result<SourceFile>>()> open;
+};
+
+struct SourceManifest {
+  oci::Digest digest;
+  std::string media_type;
+  std::string body;
+  std::vector<oci::Tag> tags;  // At most Destination::max_tags_per_put().
+  bool overwrite = false;      // If false, a server does not move a tag that a client has pushed meanwhile.
+};
+
+class Destination {
+ public:
+  virtual ~Destination() = default;
+  // Makes the blob present in the repository, and verifies it. Returns false if the registry had its bytes already.
+  virtual io::Task<Result<bool>> put_blob(const oci::RepositoryName& repository, const SourceBlob& blob) = 0;
+  virtual std::size_t max_concurrent_blobs() const = 0;
+  virtual io::Task<Result<void>> put_manifest(const oci::RepositoryName& repository, SourceManifest manifest) = 0;
+  virtual std::size_t max_tags_per_put() const = 0;
+  // Returns the digest of a manifest, and renews it (H6). Fails with ErrorCode::not_found unless it is known to exist.
+  virtual io::Task<Result<oci::Digest>> resolve(const oci::RepositoryName& repository, oci::Reference reference) = 0;
+  // See LayoutAccess::visibility_of().
+  virtual io::Task<Result<std::string>> visibility_of(std::string name_space) = 0;
+};
+
+enum class Transfer : std::uint8_t {
+  link,  // As a hard link, if the blob is a file of its own.
+  copy,
+  link_or_copy,  // As a copy if the file is on another file system.
+};
+
+// Writes with the same code as a push, and with all rights. The references must outlive the result.
+std::unique_ptr<Destination> make_local_destination(registry::Registry& registry, catalog::Catalog& catalog,
+                                                    Transfer transfer);
+// Pushes like any client, so that rights, quotas and policies apply, and retries after faults. Use the result on the
+// executor of `client`. The references must outlive the result.
+Result<std::unique_ptr<Destination>> make_remote_destination(cli::Client& client, io::Random& random);
+
+}  // namespace hansa::importer

@@ -1,0 +1,40 @@
+// ImportProgress holds the current step of an import, which the command reads several times a second.
+//
+// Thread safety: may be used from any thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "base/mutex.h"
+
+namespace hansa::importer {
+
+class ImportProgress {
+ public:
+  struct Step {
+    std::string text = {};
+    std::uint64_t done = 0;   // In bytes.
+    std::uint64_t total = 0;  // In bytes, or 0 if it is unknown.
+  };
+
+  void begin(std::string text, std::uint64_t total = 0) {
+    const MutexLock lock(mutex_);
+    step_ = {.text = std::move(text), .total = total};
+  }
+  void advance(std::uint64_t bytes) {
+    const MutexLock lock(mutex_);
+    step_.done += bytes;
+  }
+  Step current() const {
+    const MutexLock lock(mutex_);
+    return step_;
+  }
+
+ private:
+  mutable Mutex mutex_;
+  Step step_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace hansa::importer

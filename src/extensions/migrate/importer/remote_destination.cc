@@ -1,0 +1,154 @@
+#include <chrono>
+#include <map>
+#include <utility>
+
+#include "base/io/http_retry.h"
+#include "extensions/migrate/importer/destination.h"
+#include "extensions/namespaces/api/routes.h"
+#include "host/cli/responses.h"
+#include "net/cloud/exchange.h"
+#include "net/upstream/remote/blob_uploader.h"
+#include "net/upstream/remote/documents.h"
+
+namespace hansa::importer {
+namespace {
+
+namespace remote = upstream::remote;
+
+constexpr std::size_t concurrent_import_uploads = 4;
+// The pauses add up to about a minute, which covers the restart of a server or of a proxy.
+constexpr io::RetryPolicy import_retries{.attempts = 30, .max_delay = std::chrono::seconds(5)};
+constexpr io::Duration max_lookup_silence = std::chrono::minutes(1);
+// A proxy that buffers a layer is silent while it passes the layer on.
+constexpr io::Duration max_upload_silence = std::chrono::minutes(15);
+
+io::HttpExchange exchange_for(const remote::Request& request, const cloud::Url& url) {
+  io::HttpExchange exchange;
+  exchange.method = request.method;
+  exchange.url = url.text();
+  exchange.headers = request.headers;
+  exchange.headers.emplace_back("User-Agent", "hansa-import");  // "hansa" would count as a push mirror.
+  exchange.idle_timeout = request.open_upload ? max_upload_silence : max_lookup_silence;
+  if (request.open_upload) {
+    exchange.body = request.open_upload();
+    exchange.body_size = request.upload_size;
+  } else if (!request.body.empty()) {
+    cloud::set_body(exchange, io::share_bytes(request.body));
+  }
+  return exchange;
+}
+
+// BlobUploader answers ErrorCode::too_large with smaller requests, which help only against the 413 of a proxy.
+Error refusal_of_push(int status, const Json& body) {
+  const Json& errors = json_member(body, "errors");
+  const bool from_registry = errors.is_array() && !errors.empty();
+  Error error = cli::refusal_of(status, from_registry ? errors.front() : Json());
+  if (status == 413) error.code = from_registry ? ErrorCode::denied : ErrorCode::too_large;
+  if (status == 416) error.code = ErrorCode::range;
+  if (status == 507) error.code = ErrorCode::out_of_space;
+  if (status == 412) error.message = "the tag already exists and was not changed; --overwrite would replace it";
+  return error;
+}
+
+class RemoteDestination final : public Destination {
+ public:
+  RemoteDestination(cli::Client& client, io::Random& random, const remote::Address& address)
+      : client_(client),
+        random_(random),
+        root_(address.root),
+        uploader_(std::bind_front(&RemoteDestination::send, this), address) {}
+
+  std::size_t max_concurrent_blobs() const override { return concurrent_import_uploads; }
+  // Each tag has its own condition, and may be refused on its own.
+  std::size_t max_tags_per_put() const override { return 1; }
+
+  io::Task<Result<bool>> put_blob(const oci::RepositoryName& repository, const SourceBlob& blob) override {
+    const auto present = co_await send_once(remote::push_request("HEAD", repository, "blobs/" + blob.digest.text()));
+    bool was_there = present.has_value();
+    if (!was_there) {
+      HANSA_CO_TRY(const SourceFile file, co_await blob.open());
+      remote::BlobUpload upload{.digest = blob.digest, .size = file.size};
+      upload.prepare = [&file](std::uint64_t) -> io::Task<Result<remote::BlobUpload::Open>> { co_return file.from; };
+      if (io::is_transient(present.error().code)) upload.mount_from = repository;  // It may have the blob after all.
+      if (stored_in_.contains(blob.digest)) upload.mount_from = stored_in_.at(blob.digest);
+      HANSA_CO_TRY(was_there,
+                   co_await io::with_retries({}, random_, [&] { return uploader_.put(repository, upload); }));
+    }
+    stored_in_.insert_or_assign(blob.digest, repository);
+    co_return !was_there;
+  }
+
+  io::Task<Result<void>> put_manifest(const oci::RepositoryName& repository, SourceManifest manifest) override {
+    const oci::Reference reference = manifest.tags.empty() ? oci::Reference(manifest.digest) : manifest.tags.front();
+    // A registry computes SHA-256 for a manifest that is pushed by its tag.
+    const bool by_digest = manifest.digest.algorithm() != oci::Algorithm::sha256;
+    remote::Request request = remote::push_request(
+        "PUT", repository, "manifests/" + (by_digest ? manifest.digest.text() : oci::to_string(reference)));
+    request.headers = {{"Content-Type", manifest.media_type}};
+    request.body = std::move(manifest.body);
+    if (!manifest.tags.empty() && by_digest) request.query = "?tag=" + oci::to_string(reference);
+    if (!manifest.tags.empty() && !by_digest && !manifest.overwrite) request.headers.emplace_back("If-None-Match", "*");
+    const auto reply = co_await send(std::move(request));
+    if (reply) co_return remote::check_created(*reply, manifest.digest);
+    // An earlier import, or an attempt whose answer was lost, may have done the same.
+    const auto there = co_await resolve(repository, reference);
+    co_return there && *there == manifest.digest ? Result<void>() : reply.error();
+  }
+
+  // A lookup may fail where a push works: for a user who may only push, or in a mirror that cannot reach its upstream.
+  io::Task<Result<oci::Digest>> resolve(const oci::RepositoryName& repository, oci::Reference reference) override {
+    remote::Request request = remote::push_request("HEAD", repository, "manifests/" + oci::to_string(reference));
+    if (std::holds_alternative<oci::Tag>(reference)) {
+      request.headers.emplace_back(upstream::via_header, "import");  // The registry then counts no pull.
+    }
+    const auto reply = co_await io::with_retries({}, random_, [&] { return send_once(request); });
+    if (const auto digest = reply ? remote::stated_digest(reply->headers) : std::nullopt) co_return *digest;
+    co_return make_error(ErrorCode::not_found, Subject::manifest, "the registry does not show the manifest");
+  }
+
+  io::Task<Result<std::string>> visibility_of(std::string name_space) override {
+    const cli::Request request{.path = namespaces::namespace_path, .names = {name_space}};
+    const auto body = co_await io::with_retries({}, random_, [&] { return client_.open(request); });
+    if (!body) co_return body.error().code == ErrorCode::not_found ? Result<std::string>("") : body.error();
+    HANSA_CO_TRY(const std::string text, co_await io::read_to_end(*body, cli::max_answer_bytes));
+    co_return json_string(parse_json(text), "visibility");
+  }
+
+ private:
+  io::Task<Result<remote::Reply>> send_once(remote::Request request) {
+    remote::Reply reply;
+    reply.url = {root_.origin, root_.path + request.repository + "/" + request.resource, request.query};
+    if (request.page) reply.url = request.page->url;
+    HANSA_CO_TRY(io::HttpAnswer answer, co_await client_.exchange([&] { return exchange_for(request, reply.url); }));
+    const auto body = co_await io::read_to_end(answer.body, cloud::max_response_bytes);
+    if (!cloud::is_success(answer.status)) co_return refusal_of_push(answer.status, parse_json(body.value_or("")));
+    reply.status = answer.status;
+    reply.headers = std::move(answer.headers);
+    co_return reply;
+  }
+
+  // Does not repeat an upload, because the session may have kept a part of it.
+  io::Task<Result<remote::Reply>> send(remote::Request request) {
+    if (request.open_upload) co_return co_await send_once(std::move(request));
+    const io::RetryPolicy policy = is_down_ ? io::RetryPolicy{.attempts = 1} : import_retries;
+    auto reply = co_await io::with_retries(policy, random_, [&] { return send_once(request); });
+    is_down_ = !reply && io::is_transient(reply.error().code);
+    co_return reply;
+  }
+
+  cli::Client& client_;
+  io::Random& random_;
+  const cloud::Url root_;
+  remote::BlobUploader uploader_;
+  std::map<oci::Digest, oci::RepositoryName> stored_in_;  // A repository from which the blob can be mounted.
+  bool is_down_ = false;  // Retries have not helped, so the remaining images do not wait again.
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Destination>> make_remote_destination(cli::Client& client, io::Random& random) {
+  HANSA_TRY(const remote::Address address, remote::Address::parse(client.url() + "/v2"));
+  return std::make_unique<RemoteDestination>(client, random, address);
+}
+
+}  // namespace hansa::importer
