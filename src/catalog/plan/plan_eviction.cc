@@ -1,5 +1,6 @@
 #include "catalog/plan/plan_eviction.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -81,10 +82,16 @@ Result<std::optional<DeletedCopy>> find_deleted_copy(Snapshot& view, const oci::
   if (!tombstone || tombstone->record.manifest.upstream.empty()) return std::optional<DeletedCopy>();
   HANSA_TRY(const bool kept, History(view).keeps_tombstone(name, digest));
   HANSA_TRY(const auto references, view.references(name, digest));
-  if (kept || !references) return std::optional<DeletedCopy>();
+  if (!references) return std::optional<DeletedCopy>();
+  if (kept) {
+    constexpr std::size_t max_entries = 10'000;
+    HANSA_TRY(const auto entries, History(view).oldest_keeping(name.text(), max_entries));
+    const auto by_others = [](const EntryRow& entry) { return entry.action != cause::mirror; };
+    if (entries.size() == max_entries || std::ranges::any_of(entries, by_others)) return std::optional<DeletedCopy>();
+  }
   const std::set<oci::Digest> blobs(references->blobs.begin(), references->blobs.end());
-  return std::optional(
-      DeletedCopy{name, digest, tombstone->record.manifest.upstream, tombstone->mod, {blobs.begin(), blobs.end()}});
+  return std::optional(DeletedCopy{
+      name, digest, tombstone->record.manifest.upstream, tombstone->mod, {blobs.begin(), blobs.end()}, kept});
 }
 
 Result<std::vector<DeletedCopy>> list_deleted_copies(Snapshot& view, std::string& cursor, std::size_t scan) {

@@ -35,8 +35,9 @@ struct DeletedCopy {
   std::string upstream;
   Revision mod = 0;
   std::vector<oci::Digest> blobs;
+  bool in_history = false;  // The history keeps it, because the mirror has moved or removed its tag.
 };
-// Returns nullopt if there is no such tombstone, or if the history keeps it.
+// Returns nullopt if there is no such tombstone, or if the history may keep it for a client's change.
 Result<std::optional<DeletedCopy>> find_deleted_copy(Snapshot& view, const oci::RepositoryName& name,
                                                      const oci::Digest& digest);
 // Examines the next `scan` tombstones of the registry. `cursor` is empty before the first page and after the last.

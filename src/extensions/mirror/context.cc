@@ -54,6 +54,11 @@ std::map<std::string, Counters> Context::counters() const {
   return counters_;
 }
 
+bool is_permanent(const Error& error) {
+  return error.code == ErrorCode::unsupported || error.code == ErrorCode::too_large ||
+         (error.code == ErrorCode::invalid && error.subject == Subject::request);
+}
+
 std::string joined(const upstream::Via& via) {
   std::string text;
   for (const std::string& id : via) text += " " + id;

@@ -55,6 +55,15 @@ class Context {
   std::map<std::string, Counters> counters_ HANSA_GUARDED_BY(mutex_);
 };
 
+// Returns true if an upstream has given an answer that cannot be used, and would give the same again. Wrong bytes do
+// not count, because they may have been damaged on the way.
+bool is_permanent(const Error& error);
+
+// Returns true if the local store is full or has failed.
+inline bool is_store_failure(const Error& error) {
+  return error.code == ErrorCode::out_of_space || error.code == ErrorCode::io;
+}
+
 // Returns the ids as one string, for use in keys.
 std::string joined(const upstream::Via& via);
 

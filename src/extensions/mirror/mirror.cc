@@ -19,6 +19,7 @@ class AssembledMirror final : public Mirror {
   void set_upstreams(Upstreams upstreams) override { context_.set_upstreams(std::move(upstreams)); }
   std::shared_ptr<const Upstreams> upstreams() const override { return context_.upstreams(); }
   upstream::Via via() const override { return {context_.id}; }
+  std::int64_t last_pull(const oci::Digest& manifest) override { return manifest_pulls_.last_pull(manifest); }
   void serve(cluster::PeerDispatch& dispatch) override { blobs_.serve(dispatch); }
   std::map<std::string, Counters> counters() const override { return context_.counters(); }
 

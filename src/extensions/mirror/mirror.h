@@ -24,6 +24,10 @@
 #include "registry/hooks.h"
 #include "registry/service.h"
 
+namespace hansa::registry {
+class SpaceRequests;
+}
+
 namespace hansa::mirror {
 
 // Everything here must outlive the mirror.
@@ -39,7 +43,8 @@ struct Ports {
   // Returns true if the current access policy lets anonymous callers read the repository. The blobs of such a
   // repository are not downloaded again for another one. Null stands for false. Must be thread-safe.
   std::function<bool(const oci::RepositoryName&)> is_public = nullptr;
-  const registry::Hooks* hooks = nullptr;  // May be null.
+  const registry::Hooks* hooks = nullptr;    // May be null.
+  registry::SpaceRequests* space = nullptr;  // Null unless the blobs are on disks.
 };
 
 struct Options {
@@ -55,6 +60,7 @@ struct Counters {
   std::uint64_t manifest_misses = 0;
   std::uint64_t blob_hits = 0;
   std::uint64_t blob_misses = 0;
+  std::uint64_t passed_blobs = 0;   // Served without a local copy, because they did not fit.
   std::uint64_t fetched_bytes = 0;  // Received from the upstream.
   std::uint64_t saved_bytes = 0;    // Requested by clients and served without a download of their own.
   std::uint64_t failures = 0;       // Requests that the upstream did not answer usably.
@@ -79,6 +85,8 @@ class Mirror : public Copier {
   // the first request. Close the scope while the plane still works, and before the mirror is destroyed.
   virtual void start(io::TaskScope& scope) = 0;
 
+  // Returns when this process last served the mirrored manifest, in Unix milliseconds, or 0 if it does not remember.
+  virtual std::int64_t last_pull(const oci::Digest& manifest) = 0;
   virtual std::map<std::string, Counters> counters() const = 0;  // By upstream::Client::name().
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/io/wait.h"
+#include "store/blob/fetch/resuming_body.h"
 
 namespace hansa::cache {
 namespace {
@@ -25,49 +26,10 @@ io::Duration suspension_after(ErrorCode failure) {
   return failure == ErrorCode::timeout ? hung_peer_suspension : peer_suspension;
 }
 
-// Joins the transfers of an origin into one stream.
-class ResumingBody final : public io::ByteSource {
- public:
-  explicit ResumingBody(std::unique_ptr<blob::BlobOrigin> origin) : origin_(std::move(origin)) {}
-
-  // Returns the size of the blob.
-  io::Task<Result<std::uint64_t>> connect() {
-    while (true) {
-      auto transfer = co_await origin_->open(status());
-      if (transfer) {
-        body_ = std::move(transfer->body);
-        co_return transfer->size;
-      }
-      HANSA_CO_RETURN_IF_ERROR(co_await recover(std::move(transfer).error()));
-    }
-  }
-
-  io::Task<Result<std::size_t>> read(Bytes out) override {
-    while (true) {
-      auto count = co_await io::with_deadline(transfer_stall_timeout, body_->read(out));
-      if (count) {
-        offset_ += *count;
-        co_return count;
-      }
-      HANSA_CO_RETURN_IF_ERROR(co_await recover(std::move(count).error()));
-      HANSA_CO_RETURN_IF_ERROR(co_await connect());
-    }
-  }
-
-  io::Task<Result<void>> recover(Error error) { return origin_->recover(std::move(error), status()); }
-
- private:
-  blob::FetchStatus status() const { return {.offset = offset_, .distance = 0, .is_urgent = nullptr}; }
-
-  const std::unique_ptr<blob::BlobOrigin> origin_;
-  std::shared_ptr<io::ByteSource> body_;
-  std::uint64_t offset_ = 0;
-};
-
 // Tells the origin about wrong bytes, so that the client's next attempt gets another source.
 class ReportingReader final : public blob::BlobReader {
  public:
-  ReportingReader(const oci::Digest& digest, std::uint64_t size, std::shared_ptr<ResumingBody> body,
+  ReportingReader(const oci::Digest& digest, std::uint64_t size, std::shared_ptr<blob::ResumingBody> body,
                   ResourceBudget::Handle reservation)
       : body_(std::move(body)), reader_(digest, size, body_, pass_through_timeout, std::move(reservation)) {}
 
@@ -86,7 +48,7 @@ class ReportingReader final : public blob::BlobReader {
   }
 
  private:
-  const std::shared_ptr<ResumingBody> body_;
+  const std::shared_ptr<blob::ResumingBody> body_;
   blob::PassThroughReader reader_;
 };
 
@@ -145,7 +107,7 @@ io::Task<Result<void>> BlobSource::recover(Error error, blob::FetchStatus status
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> pass_through(std::unique_ptr<blob::BlobOrigin> origin,
                                                                  oci::Digest digest,
                                                                  ResourceBudget::Handle reservation) {
-  const auto body = std::make_shared<ResumingBody>(std::move(origin));
+  const auto body = std::make_shared<blob::ResumingBody>(std::move(origin), transfer_stall_timeout);
   HANSA_CO_TRY(const std::uint64_t size, co_await body->connect());
   co_return std::make_shared<ReportingReader>(digest, size, body, std::move(reservation));
 }

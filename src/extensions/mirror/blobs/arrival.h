@@ -4,6 +4,7 @@
 // Thread safety: all methods are thread-safe. A waiter resumes on its own executor.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -12,6 +13,7 @@
 
 #include "base/io/wakeup.h"
 #include "base/mutex.h"
+#include "extensions/mirror/blobs/download_window.h"
 #include "store/blob/fetch/partial_blob.h"
 
 namespace hansa::mirror {
@@ -22,13 +24,17 @@ class Arrival {
   enum class Stage : std::uint8_t {
     starting,
     arriving,  // `partial` can be read.
+    passing,   // The local store has failed. Clients need not wait for a second attempt to store the blob.
     verified,  // The local store has the whole blob.
     ended,     // The repository contains the blob, unless `error` is set.
   };
   struct State {
     Stage stage = Stage::starting;
     std::shared_ptr<blob::PartialBlob> partial;
-    bool verified = false;  // That stage was not skipped.
+    bool verified = false;                   // That stage was not skipped.
+    bool store_failed = false;               // Stage::passing was not skipped.
+    std::optional<std::uint64_t> size;       // With `store_failed`, if it is known.
+    std::shared_ptr<DownloadWindow> window;  // Set if this node downloads the blob straight to a bucket.
     std::optional<Error> error;
   };
 
@@ -44,6 +50,14 @@ class Arrival {
     const MutexLock guard(mutex_);
     state_.partial = std::move(partial);
     advance(Stage::arriving);
+  }
+  void set_passing(std::optional<std::uint64_t> size, std::shared_ptr<DownloadWindow> window) {
+    const MutexLock guard(mutex_);
+    state_.partial = nullptr;
+    state_.store_failed = true;
+    state_.size = size;
+    state_.window = std::move(window);
+    advance(Stage::passing);
   }
   void set_verified() {
     const MutexLock guard(mutex_);
@@ -68,7 +82,7 @@ class Arrival {
 
  private:
   void advance(Stage stage) HANSA_REQUIRES(mutex_) {
-    state_.stage = stage;
+    state_.stage = std::max(state_.stage, stage);
     advanced_.notify();
   }
 

@@ -4,6 +4,8 @@
 #include <optional>
 
 #include "catalog/internal_repository.h"
+#include "catalog/plan/plan_eviction.h"
+#include "registry/plane/space_requests.h"
 #include "store/blob/fetch/transfer.h"
 #include "store/blob/store.h"
 
@@ -14,7 +16,9 @@ constexpr std::size_t max_downloads = 256;  // Per upstream and pool. Each has a
 // A node holds its permit while it waits for an earlier member, which needs a permit too. To rule out a cycle, the
 // owner, its successor and the other members take theirs from separate pools.
 constexpr std::size_t download_pools = 3;
-constexpr io::Duration download_stall_timeout = std::chrono::seconds(45);
+// The space for a larger blob is checked before the upstream is asked.
+constexpr std::uint64_t max_unchecked_size = 1 * MiB;
+constexpr io::Duration max_capacity_wait = std::chrono::milliseconds(500);
 constexpr std::size_t staged_id_bytes = 16;
 
 // Returns the mount that would give the repository a stored copy to which it may be entitled.
@@ -71,14 +75,35 @@ class CachedOrigin final : public blob::BlobOrigin {
   const std::shared_ptr<blob::BlobReader> reader_;
 };
 
+// Copies what is read from `body`, which begins at `offset`, into a window.
+class WindowedBody final : public io::ByteSource {
+ public:
+  WindowedBody(std::shared_ptr<io::ByteSource> body, std::uint64_t offset, DownloadWindow& window)
+      : body_(std::move(body)), offset_(offset), window_(window) {}
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    HANSA_CO_TRY(const std::size_t count,
+                 co_await body_->read(out.first(std::min(out.size(), blob::transfer_buffer_size))));
+    HANSA_CO_RETURN_IF_ERROR(co_await window_.write(offset_, out.first(count)));
+    offset_ += count;
+    co_return count;
+  }
+
+ private:
+  const std::shared_ptr<io::ByteSource> body_;
+  std::uint64_t offset_;
+  DownloadWindow& window_;
+};
+
 io::Task<Result<registry::StoredBlob>> fill_staged(registry::BlobPlane& plane, registry::StagedContent& staged,
-                                                   const oci::Digest& digest, blob::BlobOrigin& origin) {
+                                                   const oci::Digest& digest, blob::BlobOrigin& origin,
+                                                   DownloadWindow* window) {
   const auto status = [&staged] { return blob::FetchStatus{.offset = staged.size(), .is_urgent = nullptr}; };
   while (true) {
     auto transfer = co_await origin.open(status());
     Result<void> appended = transfer ? Result<void>{} : transfer.error();
     if (transfer && transfer->body) {
-      const auto body = std::move(transfer->body);
+      auto body = std::move(transfer->body);
+      if (window != nullptr) body = std::make_shared<WindowedBody>(std::move(body), staged.size(), *window);
       appended = co_await staged.append(*body, {});
     }
     if (appended) break;
@@ -101,7 +126,7 @@ std::unique_ptr<UpstreamOrigin> BlobLoader::make_origin(const Attempt& attempt, 
   const std::pair pool(attempt.request.target.name(), std::min(owners.size(), download_pools - 1));
   io::Semaphore& permits =
       downloads_.try_emplace(pool, "downloading blobs from an upstream", max_downloads).first->second;
-  return std::make_unique<UpstreamOrigin>(UpstreamOrigin::Dependencies{context_, owners_, permits}, attempt.request,
+  return std::make_unique<UpstreamOrigin>(UpstreamOrigin::Dependencies{context_, owners_, &permits}, attempt.request,
                                           std::move(owners), std::move(urgent), attempt.report);
 }
 
@@ -113,18 +138,59 @@ io::Task<Result<void>> BlobLoader::load(BlobRequest request, std::shared_ptr<Arr
       request.digest, request.target.client().identity() + (request.separate ? joined(request.target.source.via) : "")};
   const bool just_arrived = unlinked_.contains(key) && (co_await confirm_at_upstream(request)).has_value();
   if (!just_arrived) {
-    const auto downloaded = co_await download(attempt, key, true);
-    const bool cache_failed = !downloaded && !context_.ports.plane.traits().keeps_fetched &&
-                              downloaded.error().code != ErrorCode::cancelled &&
-                              blob::is_local_error(downloaded.error().code);
-    if (cache_failed) co_return co_await load_past_cache(attempt);
+    auto downloaded = co_await download_if_it_fits(attempt, key);
+    if (!downloaded && is_store_failure(downloaded.error())) {
+      if (!context_.ports.plane.traits().keeps_fetched) co_return co_await load_past_cache(attempt);
+      downloaded = co_await download_after_eviction(attempt, key);
+    }
     if (!downloaded) co_return downloaded;
   }
   arrival->set_verified();
   ++unlinked_[key];
   const auto linked = co_await link_downloaded(attempt);
   if (--unlinked_[key] == 0) unlinked_.erase(key);
+  if (!linked && linked.error().code == ErrorCode::out_of_space && context_.ports.space != nullptr) {
+    // No peer has taken a replica. The file would otherwise occupy this disk until the next garbage collection.
+    const catalog::Planner plan = [&request](const catalog::Planning& planning) {
+      return catalog::plan_end_receipts(planning, {&request.digest, 1});
+    };
+    HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.submit(plan));
+  }
   co_return linked;
+}
+
+io::Task<Result<void>> BlobLoader::check_local_space(const BlobRequest& request, const blob::FetchKey& key) {
+  const std::uint64_t size = request.size.value_or(0);
+  if (size <= max_unchecked_size || fetcher_.in_flight().find_partial(key).blob) co_return {};
+  registry::SpaceRequests* const space = context_.ports.space;
+  // A running download cannot be evicted, so those that run together leave a third of the space to pushes.
+  if (space != nullptr && arriving_bytes_ > size &&
+      !co_await space->could_hold(arriving_bytes_ / 2 * 3, max_capacity_wait)) {
+    co_return make_error(ErrorCode::out_of_space, Subject::blob, "other downloads occupy the disk");
+  }
+  blob::FetchStore& local = context_.ports.plane.fetch_store();
+  const auto id = local.new_staged_id();
+  HANSA_CO_TRY(auto probe, co_await local.create_staged(*id, request.digest.algorithm()));
+  const auto fits = co_await probe->check_space(size);
+  co_await local.discard(std::move(probe), *id);
+  co_return fits;
+}
+
+io::Task<Result<void>> BlobLoader::download_if_it_fits(const Attempt& attempt, const blob::FetchKey& key) {
+  const std::uint64_t size = attempt.request.size.value_or(0);
+  arriving_bytes_ += size;
+  auto done = co_await check_local_space(attempt.request, key);
+  if (done) done = co_await download(attempt, key, true);
+  arriving_bytes_ -= size;
+  co_return done;
+}
+
+// Clients get the blob from the upstream meanwhile, so this may wait as long as a push does.
+io::Task<Result<void>> BlobLoader::download_after_eviction(const Attempt& attempt, const blob::FetchKey& key) {
+  attempt.arrival->set_passing(attempt.size(), nullptr);
+  HANSA_CO_TRY(const auto turn, co_await second_attempts_.take(attempt.request.target.upstream->settings.sync_timeout));
+  HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.plane.check_space(attempt.size().value_or(0)));
+  co_return co_await download(attempt, key, true);
 }
 
 io::Task<Result<bool>> BlobLoader::reuse_stored(const BlobRequest& request) {
@@ -168,8 +234,9 @@ io::Task<Result<void>> BlobLoader::download(const Attempt& attempt, blob::FetchK
     HANSA_CO_RETURN_IF_ERROR(co_await fetcher_.join(fetch, blob::WaitUntil::finished));
   }
   if (first->partial->is_verified()) co_return {};
+  // The origin reports all failures but those of the local store.
   co_return attempt.report->error.value_or(
-      make_error(ErrorCode::unavailable, Subject::blob,
+      make_error(*led ? ErrorCode::io : ErrorCode::unavailable, Subject::blob,
                  "the download of " + key.digest.text() + " from " + attempt.request.target.name() + " failed"));
 }
 
@@ -186,28 +253,36 @@ io::Task<Result<void>> BlobLoader::link_downloaded(const Attempt& attempt) {
   }
   if (!plane.traits().keeps_fetched) {
     CachedOrigin origin(*std::move(reader));
-    co_return co_await store_from(request, origin);
+    co_return co_await store_from(request, origin, nullptr);
   }
   registry::StoredBlob local{.digest = request.digest, .size = (*reader)->size(), .where = {}};
   HANSA_CO_TRY(auto stored, co_await plane.renew(std::move(local)));
   co_return co_await plane.link(request.target.local, std::move(stored), request.target.client().identity());
 }
 
-// The blob goes straight to the bucket, and clients read it from there afterwards.
+// The blob goes straight to the bucket, and clients follow the download of the member that owns it.
 io::Task<Result<void>> BlobLoader::load_past_cache(const Attempt& attempt) {
-  HANSA_CO_TRY(const bool elsewhere, co_await owners_.store(attempt.request));
-  if (elsewhere) co_return {};
+  if (!owners_.before_self(attempt.request.digest).empty()) {
+    attempt.arrival->set_passing(attempt.size(), nullptr);
+    HANSA_CO_TRY(const bool elsewhere, co_await owners_.store(attempt.request));
+    if (elsewhere) co_return {};
+  }
+  const auto window = std::make_shared<DownloadWindow>();
+  attempt.arrival->set_passing(attempt.size(), window);
   const auto origin = make_origin(attempt, {});
   HANSA_CO_TRY(const auto permit, co_await origin->admit());
-  co_return co_await store_from(attempt.request, *origin);
+  const auto stored = co_await store_from(attempt.request, *origin, window.get());
+  window->close();
+  co_return stored;
 }
 
-io::Task<Result<void>> BlobLoader::store_from(const BlobRequest& request, blob::BlobOrigin& origin) {
+io::Task<Result<void>> BlobLoader::store_from(const BlobRequest& request, blob::BlobOrigin& origin,
+                                              DownloadWindow* window) {
   registry::BlobPlane& plane = context_.ports.plane;
   const MirroredRepository& target = request.target;
   const std::string id = "mirror-" + context_.ports.random.hex(staged_id_bytes);
   HANSA_CO_TRY(const auto staged, co_await plane.stage(id, target.local, request.digest.algorithm()));
-  auto stored = co_await fill_staged(plane, *staged, request.digest, origin);
+  auto stored = co_await fill_staged(plane, *staged, request.digest, origin, window);
   Result<void> linked = stored ? Result<void>{} : stored.error();
   if (stored) linked = co_await plane.link(target.local, *std::move(stored), target.client().identity());
   if (!linked) HANSA_CO_RETURN_IF_ERROR(co_await plane.discard_staged(id));

@@ -32,20 +32,26 @@ class BlobLoader {
     BlobRequest request;
     std::shared_ptr<Arrival> arrival;
     std::shared_ptr<OriginReport> report = std::make_shared<OriginReport>();
+    std::optional<std::uint64_t> size() const { return request.size ? request.size : report->size; }
   };
 
   io::Task<Result<bool>> reuse_stored(const BlobRequest& request);
+  io::Task<Result<void>> check_local_space(const BlobRequest& request, const blob::FetchKey& key);
+  io::Task<Result<void>> download_if_it_fits(const Attempt& attempt, const blob::FetchKey& key);
+  io::Task<Result<void>> download_after_eviction(const Attempt& attempt, const blob::FetchKey& key);
   io::Task<Result<void>> download(const Attempt& attempt, blob::FetchKey key, bool may_follow);
   io::Task<Result<void>> link_downloaded(const Attempt& attempt);
   io::Task<Result<void>> load_past_cache(const Attempt& attempt);
-  // Stages the bytes of `origin` through the plane and links them.
-  io::Task<Result<void>> store_from(const BlobRequest& request, blob::BlobOrigin& origin);
+  // Stages the bytes of `origin` through the plane and links them. They also go to `window` unless it is null.
+  io::Task<Result<void>> store_from(const BlobRequest& request, blob::BlobOrigin& origin, DownloadWindow* window);
   std::unique_ptr<UpstreamOrigin> make_origin(const Attempt& attempt, std::vector<io::NodeId> owners);
 
   Context& context_;
   const Owners& owners_;
   blob::Fetcher fetcher_;
   std::map<std::pair<std::string, std::size_t>, io::Semaphore> downloads_;  // By upstream name and pool.
+  std::uint64_t arriving_bytes_ = 0;  // The declared sizes of the first attempts that are running.
+  io::Semaphore second_attempts_{"downloading a blob to a short disk", 1};
   std::map<blob::FetchKey, int> unlinked_;  // Verified downloads whose link is being committed, with their number.
 };
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "registry/auth/access.h"
+#include "registry/plane/space_requests.h"
 #include "store/blob/fetch/transfer.h"
 #include "store/blob/store.h"
 
@@ -16,6 +17,12 @@ constexpr io::Duration loop_suspicion = std::chrono::seconds(15);
 // A peer gets an answer after this time at the latest, so that its connection does not time out.
 constexpr io::Duration peer_poll_interval = std::chrono::seconds(25);
 constexpr io::Duration failure_memory = std::chrono::hours(1);
+
+// Only the withheld end of a blob protects a client from wrong bytes, so other ranges wait for the digest.
+bool reads_to_end(const registry::BlobPull& pull, std::uint64_t size) {
+  return pull.suffix == 0 && (pull.length == std::numeric_limits<std::uint64_t>::max() ||
+                              (pull.offset < size && pull.length >= size - pull.offset));
+}
 
 std::string arrival_key(const BlobRequest& request) {
   const MirroredRepository& target = request.target;
@@ -50,6 +57,7 @@ bool MirroredBlobs::is_running(const BlobRequest& request) const {
 
 io::Task<void> MirroredBlobs::load(BlobRequest request, std::shared_ptr<Arrival> arrival) {
   const Result<void> result = co_await loader_.load(request, arrival);
+  if (context_.ports.space != nullptr) context_.ports.space->note_change();
   if (!result && request.target.upstream->settings.forward_ranges) failures_.add(arrival_key(request), failure_memory);
   const MutexLock guard(mutex_);
   arrivals_.erase(arrival_key(request));
@@ -69,27 +77,39 @@ io::Task<Result<std::shared_ptr<Arrival>>> MirroredBlobs::begin(BlobRequest requ
   co_return arrival;
 }
 
-io::Task<Result<MirroredBlobs::Opened>> MirroredBlobs::open(BlobRequest request, bool to_end) {
+io::Task<Result<MirroredBlobs::Opened>> MirroredBlobs::open(BlobRequest request, registry::BlobPull pull) {
   blob::FetchStore& local = context_.ports.plane.fetch_store();
   HANSA_CO_TRY(const auto arrival, co_await begin(request));
   Arrival::State state = arrival->state();
   const bool downloading = state.partial != nullptr || state.verified;
   Opened opened{.reader = nullptr, .shared = arrival->claimed.exchange(true) || !downloading};
-  // The caller took the end from the declared size, but may have joined a download of another size.
+  bool to_end = reads_to_end(pull, request.size.value_or(0));
+  // The download may be that of a manifest which declares another size.
   if (state.partial && request.size && *request.size != state.partial->size()) to_end = false;
   // If all of a blob would be withheld, waiting costs nothing and lets a failure become a status code.
-  if (to_end && state.stage == Arrival::Stage::arriving && state.partial->size() > blob::withheld_tail) {
+  if (to_end && state.partial && state.stage < Arrival::Stage::verified &&
+      state.partial->size() > blob::withheld_tail) {
     if (auto staged = co_await local.read_staged(state.partial->staged_id())) {
-      opened.reader = std::make_shared<blob::PartialBlobReader>(state.partial, *std::move(staged));
+      opened.reader = passed_.follow(request, arrival, state.partial, *std::move(staged));
       co_return opened;
     }
   }
-  HANSA_CO_TRY(state, co_await arrival->wait(Arrival::Stage::verified));
+  // Without a file, a later offset takes as long to reach as a second attempt to store the blob, which lasts.
+  const bool whole = to_end && pull.offset == 0 && pull.further.empty();
+  HANSA_CO_TRY(state, co_await arrival->wait(whole ? Arrival::Stage::passing : Arrival::Stage::verified));
   if (state.verified) opened.reader = (co_await local.open(request.digest)).value_or(nullptr);
   if (opened.reader) co_return opened;
-  HANSA_CO_TRY(state, co_await arrival->wait(Arrival::Stage::ended));
-  if (state.error) co_return *state.error;
-  co_return opened;
+  if (!whole || state.stage == Arrival::Stage::ended) {
+    HANSA_CO_TRY(state, co_await arrival->wait(Arrival::Stage::ended));
+    if (!state.error) co_return opened;
+    if (!is_store_failure(*state.error)) co_return *state.error;
+  }
+  if (!request.size) request.size = state.size;
+  const bool owner_downloads = !state.window && !state.error && !context_.ports.plane.traits().keeps_fetched;
+  auto from = owner_downloads ? owners_.before_self(request.digest) : std::vector<io::NodeId>();
+  auto start = state.window ? state.window->follow() : nullptr;
+  HANSA_CO_TRY(auto reader, co_await passed_.open(request, pull, std::move(start), std::move(from)));
+  co_return Opened{.reader = std::move(reader)};
 }
 
 io::Task<Result<void>> MirroredBlobs::store(BlobRequest request) {
@@ -143,10 +163,10 @@ io::Task<Result<io::PeerResponse>> MirroredBlobs::work_for_peer(OwnerRequest req
     HANSA_CO_RETURN_IF_ERROR(co_await store(wanted));
     co_return io::PeerResponse{.result = "{}", .body = nullptr};
   }
-  HANSA_CO_TRY(auto opened, co_await open(wanted, true));
+  registry::BlobPull pull;
+  pull.offset = request.offset;
+  HANSA_CO_TRY(auto opened, co_await open(wanted, pull));
   if (!opened.reader) {
-    registry::BlobPull pull;
-    pull.offset = request.offset;
     const auth::Access member({}, auth::allow_everything());
     HANSA_CO_TRY(auto stored,
                  co_await context_.ports.registry.get_blob(member, wanted.target.local, wanted.digest, pull));

@@ -1,8 +1,8 @@
 // MirroredBlobs lets all clients, peers and background jobs that need a blob in a repository share one BlobLoader call,
 // which continues if they are cancelled. It checks no permissions.
 //
-// The methods fail with ErrorCode::not_found or denied if the upstream says so, with ErrorCode::unavailable for other
-// failures of the upstream, and with the errors of a push.
+// The methods fail with ErrorCode::not_found or denied if the upstream says so, with ErrorCode::unsupported if its
+// answer is_permanent(), with ErrorCode::unavailable for other failures of the upstream, and with the errors of a push.
 //
 // Thread safety: may be used from any executor.
 #pragma once
@@ -14,6 +14,7 @@
 #include <string>
 
 #include "extensions/mirror/blobs/blob_loader.h"
+#include "extensions/mirror/blobs/passed_blobs.h"
 #include "extensions/mirror/recent_checks.h"
 
 namespace hansa::mirror {
@@ -32,9 +33,13 @@ class MirroredBlobs {
   // Makes later requests of peers fail, so that they turn to the next member. Call it when the scope is cancelled.
   void stop_serving() { stopped_ = true; }
 
-  // If the caller reads `to_end`, returns when the first bytes have arrived, and the reader withholds the last ones
-  // until the digest has matched (H11). Otherwise returns when it has matched.
-  io::Task<Result<Opened>> open(BlobRequest request, bool to_end);
+  // If `pull` reads to the end, returns when the first bytes have arrived, and the reader withholds the last ones until
+  // the digest has matched (H11). Otherwise returns when it has matched, or when the blob turns out not to fit.
+  io::Task<Result<Opened>> open(BlobRequest request, registry::BlobPull pull);
+  // Serves the blob from the upstream without storing it.
+  io::Task<PassedBlobs::Opened> pass_on(BlobRequest request, registry::BlobPull pull) {
+    return passed_.open(std::move(request), std::move(pull));
+  }
   // Returns when the repository contains the blob. The bytes need not pass through this node.
   io::Task<Result<void>> store(BlobRequest request);
   // Starts to fetch the blob in the background, unless that is under way. Returns true if its digest has matched
@@ -55,6 +60,7 @@ class MirroredBlobs {
   Context& context_;
   const Owners& owners_;
   BlobLoader loader_;
+  PassedBlobs passed_{context_, owners_};
   RecentChecks failures_;
   std::atomic<bool> stopped_ = false;
   mutable Mutex mutex_;

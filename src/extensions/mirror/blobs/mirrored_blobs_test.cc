@@ -242,7 +242,7 @@ TEST(MirroredBlobsOnABucket, ABlobLargerThanTheCacheIsServedFromTheBucket) {
   }
   EXPECT_EQ(fixture.hub->sent_bytes, 3 * (layer.size() + 1));
   fixture.hub->repositories["app"].blobs[digest(layer)] = layer_of(1 * MiB, 'b');
-  EXPECT_EQ(fixture.pull_blob("app", layer), "unavailable");
+  EXPECT_LT(fixture.pull_blob("app", layer).size(), layer.size()) << "wrong bytes are never complete";
   EXPECT_FALSE(fixture.contains("app", layer));
 }
 

@@ -63,6 +63,7 @@ std::string encode_owner_request(const BlobRequest& request, std::uint64_t offse
 
 Error decode_owner_error(const Json& json) {
   ErrorCode code = json_flag(json, "denied") ? ErrorCode::denied : ErrorCode::unavailable;
+  if (json_flag(json, "permanent")) code = ErrorCode::unsupported;
   if (json_flag(json, "missing")) code = ErrorCode::not_found;
   return make_error(code, Subject::blob, json_string(json, "error"));
 }
@@ -101,6 +102,7 @@ std::string encode_owner_wait() {
 std::string encode_owner_error(const Error& error) {
   return format_json({{"error", error.message},
                       {"missing", error.code == ErrorCode::not_found},
+                      {"permanent", is_permanent(error)},
                       {"denied", error.code == ErrorCode::denied}});
 }
 

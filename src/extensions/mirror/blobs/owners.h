@@ -6,7 +6,8 @@
 // The peer verbs take {identity, local, remote, digest, size?, via, background, separate, offset}:
 //   mirror.blob    -> {size} + the bytes from `offset` on, while they arrive
 //   mirror.store   -> {}, when the repository contains the blob
-// Either may answer {wait}, which asks the caller to repeat the call, or {error, missing, denied} after a failure.
+// Either may answer {wait}, which asks the caller to repeat the call, or {error, missing, denied, permanent} after a
+// failure.
 //
 // Thread safety: all methods are thread-safe.
 #pragma once

@@ -58,14 +58,14 @@ UpstreamOrigin::UpstreamOrigin(Dependencies deps, BlobRequest request, std::vect
       deadline_(deps.context.ports.clock.monotonic() + request_.target.upstream->settings.sync_timeout) {}
 
 io::Task<Result<io::Semaphore::Permit>> UpstreamOrigin::admit() {
-  return deps_.downloads.take(download_queue_timeout);
+  return deps_.downloads->take(download_queue_timeout);
 }
 
 Result<void> UpstreamOrigin::accept_size(std::uint64_t size) {
   if (request_.size.value_or(size) != size) {
     return make_error(ErrorCode::invalid, fmt::format("it has {} bytes, not the expected {}", size, *request_.size));
   }
-  request_.size = size;
+  report_->size = request_.size = size;
   began_ = true;
   return {};
 }
@@ -127,7 +127,7 @@ io::Task<Result<blob::Transfer>> UpstreamOrigin::open_upstream(std::uint64_t off
 
 Error UpstreamOrigin::give_up(Error error) {
   if (!final_ && error.code != ErrorCode::not_found && error.code != ErrorCode::denied) {
-    error = make_error(ErrorCode::unavailable, Subject::blob,
+    error = make_error(is_permanent(error) ? ErrorCode::unsupported : ErrorCode::unavailable, Subject::blob,
                        "cannot fetch blob " + request_.digest.text() + " from the upstream " + request_.target.name() +
                            ": " + error.message);
   }
@@ -138,8 +138,8 @@ Error UpstreamOrigin::give_up(Error error) {
 
 io::Task<Result<void>> UpstreamOrigin::recover(Error error, blob::FetchStatus status) {
   if (error.code == ErrorCode::cancelled) co_return error;
-  const bool definite = final_ || error.code == ErrorCode::invalid || error.code == ErrorCode::not_found ||
-                        error.code == ErrorCode::denied;
+  const bool definite = final_ || is_permanent(error) || error.code == ErrorCode::invalid ||
+                        error.code == ErrorCode::not_found || error.code == ErrorCode::denied;
   // The upstream's client has already repeated a request that got no answer.
   if (definite || !began_ || deps_.context.ports.clock.monotonic() > deadline_) co_return give_up(std::move(error));
   if (status.offset > std::exchange(reached_, status.offset)) failures_ = 0;

@@ -15,10 +15,13 @@
 
 namespace hansa::mirror {
 
+inline constexpr io::Duration download_stall_timeout = std::chrono::seconds(45);
+
 // What an origin tells the caller that created it.
 struct OriginReport {
-  bool from_owner = false;     // The latest transfer came from another member.
-  std::optional<Error> error;  // The latest failure.
+  bool from_owner = false;            // The latest transfer came from another member.
+  std::optional<Error> error;         // The latest failure.
+  std::optional<std::uint64_t> size;  // Set once a transfer has begun.
 };
 
 class UpstreamOrigin final : public blob::BlobOrigin {
@@ -26,7 +29,7 @@ class UpstreamOrigin final : public blob::BlobOrigin {
   struct Dependencies {
     Context& context;
     const Owners& owners;
-    io::Semaphore& downloads;
+    io::Semaphore* downloads;  // May be null if admit() is not called.
   };
   // `urgent` becomes true when a client is waiting.
   UpstreamOrigin(Dependencies deps, BlobRequest request, std::vector<io::NodeId> owners,

@@ -9,11 +9,21 @@
 #include "catalog/query/reachability.h"
 #include "registry/hooks.h"
 #include "registry/manifest_loader.h"
+#include "registry/plane/space_requests.h"
 
 namespace hansa::mirror {
 namespace {
 
 constexpr std::size_t parallel_blobs = 3;  // Per manifest.
+
+constexpr io::Duration max_image_space_wait = std::chrono::seconds(30);
+
+std::uint64_t bytes_of_blobs(const oci::Manifest& manifest) {
+  std::set<oci::Digest> seen;
+  std::uint64_t bytes = 0;
+  for (const oci::Descriptor& blob : manifest.blobs) bytes += seen.insert(blob.digest).second ? blob.size : 0;
+  return bytes;
+}
 
 // The state of the tasks that fetch the blobs of one manifest, all on one executor.
 struct BlobBatch {
@@ -60,7 +70,10 @@ io::Task<Result<Document>> parse_document(oci::Digest digest, std::string media_
     if (oci::Digest::compute(digest.algorithm(), as_bytes(*document.body)) != digest) {
       return make_error(ErrorCode::invalid, Subject::manifest, "the manifest does not match " + digest.text());
     }
-    return oci::parse_manifest(media_type, as_bytes(*document.body));
+    auto parsed = oci::parse_manifest(media_type, as_bytes(*document.body));
+    if (!parsed && parsed.error().code == ErrorCode::invalid)
+      parsed.error().subject = Subject::request;  // See is_permanent().
+    return parsed;
   };
   HANSA_CO_TRY(auto manifest, co_await registry::offload_if_large(document.body->size(), std::move(parse)));
   document.manifest = std::make_shared<const oci::Manifest>(std::move(manifest));
@@ -184,6 +197,13 @@ io::Task<Result<void>> MirroredManifests::copy(MirroredRepository target, Docume
 }
 
 io::Task<Result<void>> MirroredManifests::complete(MirroredRepository target, Document document) {
+  HANSA_CO_TRY(const auto missing, missing_blobs(target, document));
+  // Otherwise each attempt would evict the whole cache, and then the first layers of this image.
+  registry::SpaceRequests* const space = context_.ports.space;
+  if (space != nullptr && !missing.empty() &&
+      !co_await space->could_hold(bytes_of_blobs(*document.manifest), max_image_space_wait)) {
+    co_return make_error(ErrorCode::out_of_space, Subject::manifest, "the image does not fit on the disk");
+  }
   HANSA_CO_RETURN_IF_ERROR(co_await fetch_blobs(target, document, nullptr));
   co_return co_await store(target, document, std::nullopt, true);
 }

@@ -9,6 +9,7 @@
 
 #include "catalog/plan/plan_mirror.h"
 #include "extensions/mirror/blobs/forwarded_ranges.h"
+#include "extensions/mirror/on_demand/confirmation.h"
 #include "store/blob/fetch/transfer.h"
 
 namespace hansa::mirror {
@@ -104,9 +105,11 @@ io::Task<std::shared_ptr<blob::BlobReader>> forward_ranges(Context& context, Mir
   co_return std::move(reader).value_or(nullptr);
 }
 
-Result<bool> was_mirrored(Context& context, const oci::RepositoryName& repository, const oci::Digest& digest) {
+// Also returns true for a mirrored blob that was deleted, or that has returned since.
+Result<bool> was_evicted(Context& context, const oci::RepositoryName& repository, const oci::Digest& digest) {
   HANSA_TRY(const auto link, context.ports.catalog.read(&catalog::Snapshot::link, repository, digest));
-  return link && !link->record.upstream.empty();
+  HANSA_TRY(const auto record, context.ports.catalog.read(&catalog::Snapshot::mod_of, catalog::keys::evicted(digest)));
+  return record != 0 || (link && link->record.gone && !link->record.upstream.empty());
 }
 
 }  // namespace
@@ -128,6 +131,16 @@ void BlobPulls::note_use(const oci::RepositoryName& repository, const oci::Diges
 }
 
 io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route route, oci::Digest digest) {
+  HANSA_CO_TRY(auto found, co_await find(who, route, digest));
+  if (found.stale) co_return found;
+  HANSA_CO_TRY(const bool confirmed, co_await confirm_for_push(context_, who, route, digest));
+  HANSA_CO_TRY(const bool evicted, was_evicted(context_, route.local, digest));
+  if (!confirmed || !evicted) co_return found;
+  who.set_barrier(std::nullopt);
+  co_return co_await find(who, route, digest);
+}
+
+io::Task<Result<registry::BlobHead>> BlobPulls::find(auth::Access who, const Route& route, oci::Digest digest) {
   registry::Registry& registry = context_.ports.registry;
   const auto stored = co_await registry.head_blob(who, route.local, digest);
   if (stored || stored.error().code != ErrorCode::not_found) co_return stored;
@@ -146,7 +159,13 @@ io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route rou
       if (may_forward(sources, request) && !blobs_.has_failed_recently(request)) {
         if (const auto size = co_await forward_head(blobs_, request)) co_return sources.head(digest, *size);
       }
-      if (!sources.awaited || co_await blobs_.store(request)) break;
+      if (!sources.awaited) break;
+      const auto fetched = co_await blobs_.store(request);
+      if (fetched) break;
+      if (fetched.error().code != ErrorCode::out_of_space) continue;
+      // A pull must go on. An upload would not fit either, and the push of a manifest that needs the blob is refused.
+      const auto size = co_await request.target.client().head_blob(request.target.source, digest);
+      if (size) co_return sources.head(digest, *size);
     }
     co_return co_await registry.head_blob(who, route.local, digest);
   }
@@ -166,7 +185,7 @@ io::Task<Result<registry::BlobContent>> BlobPulls::get(auth::Access who, Route r
                                                        registry::BlobPull pull) {
   auto stored = co_await context_.ports.registry.get_blob(who, route.local, digest, pull);
   who.set_barrier(std::nullopt);  // Another node may fetch the blob from now on.
-  if (stored && !route.targets.empty()) {
+  if (stored && !route.targets.empty() && pull.ticket.empty()) {
     context_.count(route.targets.front().name(), &Counters::blob_hits);
     context_.count(route.targets.front().name(), &Counters::saved_bytes, requested_bytes(pull, stored->head.size));
     // Any other media type comes from a manifest.
@@ -174,6 +193,8 @@ io::Task<Result<registry::BlobContent>> BlobPulls::get(auth::Access who, Route r
   }
   if (stored) co_return stored;
   const Error& error = stored.error();
+  // A ticket is valid only for a stored blob, which may have been evicted since the redirect.
+  if (!pull.ticket.empty() && !was_evicted(context_, route.local, digest).value_or(false)) co_return stored;
   if (error.code == ErrorCode::not_found) co_return co_await get_missing(who, route, digest, pull);
   if (error.subject != Subject::blob || (error.code != ErrorCode::unavailable && error.code != ErrorCode::corrupt)) {
     co_return stored;
@@ -196,8 +217,9 @@ io::Task<Result<registry::ManifestPushed>> BlobPulls::put_manifest(auth::Access 
     HANSA_CO_TRY(const auto digest, oci::Digest::parse(details->at("digest")));
     HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
     if (sources.present) continue;  // It has just arrived.
-    HANSA_CO_TRY(const bool evicted, was_mirrored(context_, route.local, digest));
-    if (!sources.awaited && !evicted) co_return pushed;
+    HANSA_CO_TRY(const bool evicted, was_evicted(context_, route.local, digest));
+    const bool forwarded = std::ranges::any_of(sources.requests, std::bind_front(may_forward, std::cref(sources)));
+    if (!(sources.awaited && forwarded) && !evicted) co_return pushed;
     const auto stored = co_await store_from_any(blobs_, sources, blob_text(route, digest));
     if (!stored) co_return stored.error().code == ErrorCode::not_found ? pushed.error() : stored.error();
   }
@@ -208,15 +230,16 @@ io::Task<Result<registry::BlobContent>> BlobPulls::get_missing(const auth::Acces
                                                                const registry::BlobPull& pull) {
   HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
   Failures failures;
-  for (const BlobRequest& request : sources.requests) {
-    // Only the withheld end of a blob protects a client from wrong bytes, so other ranges wait for the digest.
-    const std::uint64_t size = request.size.value_or(0);
-    const bool to_end = pull.length == std::numeric_limits<std::uint64_t>::max() ||
-                        (pull.offset < size && pull.length >= size - pull.offset);
+  for (BlobRequest request : sources.requests) {
+    if (!request.size && needs_pull_hook(context_, route, request.size)) {  // A large blob need not wait for the hook.
+      if (const auto size = co_await request.target.client().head_blob(request.target.source, digest))
+        request.size = *size;
+    }
     Result<MirroredBlobs::Opened> opened = MirroredBlobs::Opened{};
-    if (!needs_pull_hook(context_, route, request.size)) {
+    const bool is_checked = needs_pull_hook(context_, route, request.size);
+    if (!is_checked) {
       if (may_forward(sources, request)) opened->reader = co_await forward_ranges(context_, blobs_, request, pull);
-      if (!opened->reader) opened = co_await blobs_.open(request, to_end && pull.suffix == 0);
+      if (!opened->reader) opened = co_await blobs_.open(request, pull);
     } else if (const auto stored = co_await blobs_.store(request); !stored) {
       opened = stored.error();
     }
@@ -230,8 +253,13 @@ io::Task<Result<registry::BlobContent>> BlobPulls::get_missing(const auth::Acces
     registry::BlobContent content{.head = {}, .reader = opened->reader, .elsewhere = std::nullopt};
     if (content.reader) {
       content.head = sources.head(digest, content.reader->size());
+    } else if (auto stored = co_await context_.ports.registry.get_blob(who, route.local, digest, pull)) {
+      content = *std::move(stored);
     } else {
-      HANSA_CO_TRY(content, co_await context_.ports.registry.get_blob(who, route.local, digest, pull));
+      if (is_checked || !was_evicted(context_, route.local, digest).value_or(false)) co_return stored;
+      if (stored.error().code == ErrorCode::denied) co_return stored;
+      HANSA_CO_TRY(content.reader, co_await blobs_.pass_on(request, pull));
+      content.head = sources.head(digest, content.reader->size());
     }
     context_.count(request.target.name(), &Counters::blob_misses);
     if (opened->shared) {

@@ -26,10 +26,11 @@ class BlobPulls {
   io::Task<Result<registry::BlobContent>> get(auth::Access who, Route route, oci::Digest digest,
                                               registry::BlobPull pull);
   // Pushes a manifest, and waits for those of its blobs that are on their way from an upstream with forwardRanges,
-  // or that the size limit has evicted.
+  // or that were evicted.
   io::Task<Result<registry::ManifestPushed>> put_manifest(auth::Access who, Route route, registry::ManifestPush push);
 
  private:
+  io::Task<Result<registry::BlobHead>> find(auth::Access who, const Route& route, oci::Digest digest);
   io::Task<Result<registry::BlobContent>> get_missing(const auth::Access& who, const Route& route,
                                                       const oci::Digest& digest, const registry::BlobPull& pull);
   // Records in the background that a blob without a manifest is in use, for garbage collection and the size limit.

@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "base/memory_limit.h"
 #include "catalog/plan/plan_adoption.h"
 #include "extensions/mirror/images/image_copy.h"
 #include "registry/permissions.h"
@@ -14,10 +13,10 @@ namespace hansa::mirror {
 namespace {
 
 constexpr std::size_t max_merged_tags = 100'000;  // Per page, as in the registry.
-constexpr std::size_t max_listings = 64;
-constexpr std::size_t max_remembered_tags = 2 * upstream::max_listed_names;  // In all listings but the newest.
-constexpr io::Duration listing_lifetime = std::chrono::minutes(1);
-constexpr io::Duration max_list_wait = std::chrono::seconds(30);  // If there is local content to serve instead.
+// A later page comes from the last list if a request has used that list within this time.
+constexpr io::Duration paging_interval = std::chrono::minutes(1);
+constexpr io::Duration max_tags_wait = std::chrono::seconds(2);   // If there is an earlier list to serve instead.
+constexpr io::Duration max_list_wait = std::chrono::seconds(30);  // For referrers.
 
 // Adds the names of `remote` that belong on the page.
 void merge_page(registry::NameList& list, const std::vector<std::string>& remote, const registry::Page& page) {
@@ -62,17 +61,19 @@ io::Task<Result<registry::NameList>> Lists::tags(auth::Access who, Route route, 
   page.limit = std::min(page.limit.value_or(max_merged_tags), max_merged_tags);
   auto local = co_await local_tags(who, route, page);  // It checks the permission.
   if ((!local && local.error().code != ErrorCode::not_found) || route.background) co_return local;
-  std::optional<Listing> remote = page.after.empty() ? std::nullopt : remembered_tags(route);
-  if (!remote) {
+  std::shared_ptr<Listing> remote = listings_.find(route.key());
+  if (!remote || page.after.empty() || context_.ports.clock.monotonic() - remote->used_at.load() > paging_interval) {
     auto fetch = calls_.run(route.group(), "tags " + route.key(), [this, route] { return fetch_tags(route); });
-    const auto fetched = co_await (local ? io::with_deadline(max_list_wait, std::move(fetch)) : std::move(fetch));
-    if (!fetched && (!local || fetched.error().code == ErrorCode::cancelled)) co_return fetched.error();
-    if (fetched) remote = remembered_tags(route);
+    // The local tags are no substitute for a first list, because clients would take them for all tags.
+    const auto fetched = co_await (remote ? io::with_deadline(max_tags_wait, std::move(fetch)) : std::move(fetch));
+    remote = listings_.find(route.key());
+    if (!fetched && ((!local && !remote) || fetched.error().code == ErrorCode::cancelled)) co_return fetched.error();
     if (!remote && local) local->partial = fetched.has_value() || is_outage(fetched.error());
     if (!remote) co_return local;
   }
+  remote->used_at = context_.ports.clock.monotonic();
   registry::NameList list = std::move(local).value_or(registry::NameList{});
-  merge_page(list, *remote->names, page);
+  merge_page(list, remote->names, page);
   list.partial = remote->partial;
   co_return list;
 }
@@ -96,24 +97,18 @@ io::Task<Result<void>> Lists::fetch_tags(Route route) {
       if (!tag.text().starts_with(scoped_tag_prefix)) names.insert(tag.text());
     }
   }
-  if (!answered) co_return failures.for_client(Subject::repository, "the repository " + route.local.text());
-  Listing listing{route.key(), context_.ports.clock.monotonic(),
-                  std::make_shared<const std::vector<std::string>>(names.begin(), names.end()), partial};
-  const MutexLock guard(mutex_);
-  std::size_t kept = 0;
-  std::erase_if(listings_, [&](const Listing& old) {
-    return old.key == listing.key || (kept += old.names->size()) > cache_size_within_limit(max_remembered_tags);
-  });
-  listings_.push_front(std::move(listing));
-  if (listings_.size() > max_listings) listings_.pop_back();
+  const std::shared_ptr<Listing> previous = partial ? listings_.find(route.key()) : nullptr;
+  if (!answered && !previous) {
+    listings_.drop(route.key());
+    co_return failures.for_client(Subject::repository, "the repository " + route.local.text());
+  }
+  if (previous) names.insert(previous->names.begin(), previous->names.end());
+  const auto listing = std::make_shared<Listing>();
+  listing->names.assign(names.begin(), names.end());
+  listing->partial = partial;
+  listing->used_at = context_.ports.clock.monotonic();
+  listings_.put(route.key(), listing, names.size());
   co_return {};
-}
-
-std::optional<Lists::Listing> Lists::remembered_tags(const Route& route) {
-  const MutexLock guard(mutex_);
-  const auto found = std::ranges::find(listings_, route.key(), &Listing::key);
-  if (found == listings_.end() || context_.ports.clock.monotonic() - found->at > listing_lifetime) return std::nullopt;
-  return *found;
 }
 
 io::Task<Result<registry::ReferrerList>> Lists::referrers(auth::Access who, Route route, oci::Digest subject,

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "extensions/mirror/on_demand/confirmation.h"
 #include "registry/consistent_reader.h"
 #include "registry/hooks.h"
 #include "registry/permissions.h"
@@ -31,6 +32,25 @@ void ManifestPulls::count(const Route& route, const std::string& upstream, std::
 
 io::Task<Result<registry::ManifestContent>> ManifestPulls::find(Pull pull, oci::Reference reference) {
   HANSA_CO_RETURN_IF_ERROR(registry::require(pull.who, auth::Action::read, pull.route.local));
+  HANSA_CO_TRY(auto found, co_await by_reference(pull, reference));
+  last_pulls_.put(found.head.digest, std::make_shared<std::int64_t>(io::unix_ms(context_.ports.clock.wall())), 1);
+  co_return found;
+}
+
+std::int64_t ManifestPulls::last_pull(const oci::Digest& digest) {
+  const auto time = last_pulls_.find(digest);
+  return time ? *time : 0;
+}
+
+ManifestPulls::Found ManifestPulls::unstored(const Pull& pull, const oci::Reference& reference, const Error& failure) {
+  const registry::Hooks* hooks = context_.ports.hooks;
+  const bool is_checked = hooks != nullptr && hooks->pull_hook(pull.route.local) != nullptr;
+  if (failure.code != ErrorCode::out_of_space || is_checked) return failure;
+  if (const auto content = refresher_.unstored(pull.route, reference)) return *content;
+  return failure;
+}
+
+io::Task<ManifestPulls::Found> ManifestPulls::by_reference(const Pull& pull, const oci::Reference& reference) {
   const auto* tag = std::get_if<oci::Tag>(&reference);
   if (tag == nullptr) {
     const oci::Digest& digest = std::get<oci::Digest>(reference);
@@ -57,6 +77,10 @@ io::Task<ManifestPulls::Found> ManifestPulls::by_tag(const Pull& pull, const oci
     }
     // The answer always comes from the catalog, so a push that ended before this request wins over a shared check.
     Found found = co_await local_by_tag(pull, tag);
+    if (!refreshed) {
+      HANSA_CO_TRY(const LocalTag now, current_tag(context_, route, tag));
+      if (Found passed = unstored(pull, tag, refreshed.error()); passed && !now.state.pushed) co_return passed;
+    }
     if (found && !before.state.pushed) {
       const bool hit = found->head.digest == before.state.digest;
       count(route, before.state.upstream, hit ? &Counters::manifest_hits : &Counters::manifest_misses);
@@ -83,13 +107,19 @@ io::Task<ManifestPulls::Found> ManifestPulls::by_digest(const Pull& pull, const 
     refresher_.copy_in_background(pull.route, digest);
     co_return found;
   }
-  HANSA_CO_RETURN_IF_ERROR(co_await refresher_.refresh(pull.route, digest));
-  co_return co_await local_by_digest(pull, digest);
+  // On a short disk, the manifest may be evicted again before it is read.
+  for (int lookup = 0; lookup < max_lookups && is_absent(found); ++lookup) {
+    const auto refreshed = co_await refresher_.refresh(pull.route, digest);
+    if (!refreshed) co_return unstored(pull, digest, refreshed.error());
+    found = co_await local_by_digest(pull, digest);
+  }
+  co_return found;
 }
 
 io::Task<ManifestPulls::Found> ManifestPulls::complete_by_digest(const Pull& pull, const oci::Digest& digest) {
   Found found = co_await by_digest(pull, digest);
   if (!found) co_return found;
+  if (!found->head.stale) HANSA_CO_RETURN_IF_ERROR(co_await confirm_for_push(context_, pull.who, pull.route, digest));
   HANSA_CO_TRY(const auto complete,
                context_.ports.catalog.read(&catalog::Snapshot::manifest, pull.route.local, digest));
   if (complete) co_return found;
@@ -103,7 +133,14 @@ io::Task<ManifestPulls::Found> ManifestPulls::stored(const Pull& pull, oci::Refe
   registry::Registry& registry = context_.ports.registry;
   auth::Access who = pull.who;
   who.set_barrier(std::nullopt);  // The manifest may have been fetched since.
-  if (pull.with_body) co_return co_await registry.get_manifest(std::move(who), pull.route.local, std::move(reference));
+  if (pull.with_body) {
+    Found found = co_await registry.get_manifest(who, pull.route.local, reference);
+    if (found || found.error().code != ErrorCode::unavailable || found.error().subject == Subject::none)
+      co_return found;
+    // An eviction may have taken the file after the lookup.
+    const auto head = co_await registry.head_manifest(who, pull.route.local, reference);
+    co_return !head && head.error().code == ErrorCode::not_found ? head.error() : found.error();
+  }
   HANSA_CO_TRY(auto head, co_await registry.head_manifest(std::move(who), pull.route.local, std::move(reference)));
   co_return registry::ManifestContent{.head = std::move(head), .body = nullptr};
 }

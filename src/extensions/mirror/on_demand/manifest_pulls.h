@@ -19,10 +19,15 @@ class ManifestPulls {
 
   io::Task<Result<registry::ManifestContent>> find(Pull pull, oci::Reference reference);
   io::Task<Result<void>> remove(auth::Access who, oci::RepositoryName repository, oci::Reference reference);
+  std::int64_t last_pull(const oci::Digest& digest);  // Implements Mirror::last_pull().
 
  private:
   using Found = Result<registry::ManifestContent>;
 
+  io::Task<Found> by_reference(const Pull& pull, const oci::Reference& reference);
+  // Returns the upstream's manifest if `failure` of its refresh means only that it did not fit, and otherwise
+  // `failure`.
+  Found unstored(const Pull& pull, const oci::Reference& reference, const Error& failure);
   io::Task<Found> by_tag(const Pull& pull, const oci::Tag& tag);
   io::Task<Found> by_digest(const Pull& pull, const oci::Digest& digest);
   // Works like by_digest(), but waits for the blobs of an incomplete manifest, and finds nothing if they do not arrive.
@@ -37,6 +42,8 @@ class ManifestPulls {
 
   Context& context_;
   ManifestRefresher& refresher_;
+  // Repeated pulls are committed only hourly, and a small cache turns over sooner.
+  LruCache<oci::Digest, std::int64_t> last_pulls_{{.weight = max_recent_checks}};
 };
 
 }  // namespace hansa::mirror

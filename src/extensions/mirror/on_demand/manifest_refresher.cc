@@ -36,7 +36,10 @@ bool ends_search(const catalog::MirrorTag& tag, const MirroredRepository& failed
 // The client's request is not at fault if the upstream's content cannot be stored.
 Error as_storing_error(const MirroredRepository& target, Error error) {
   if (error.code == ErrorCode::cancelled || error.code == ErrorCode::out_of_space) return error;
-  return make_error(ErrorCode::unavailable, Subject::manifest,
+  // The checks of a push have rejected the manifest, or the upstream lacks or refuses one of its blobs.
+  const bool lasts =
+      is_permanent(error) || error.code == ErrorCode::invalid || (!is_outage(error) && error.subject == Subject::blob);
+  return make_error(lasts ? ErrorCode::invalid : ErrorCode::unavailable, Subject::manifest,
                     "cannot store a manifest of the upstream " + target.name() + ": " + error.message);
 }
 
@@ -48,6 +51,20 @@ Result<LocalTag> current_tag(Context& context, const Route& route, const oci::Ta
 
 bool ManifestRefresher::was_checked_recently(const Route& route, const oci::Tag& tag) const {
   return checks_.contains(refresh_key(route, tag));
+}
+
+std::shared_ptr<const registry::ManifestContent> ManifestRefresher::unstored(const Route& route,
+                                                                             const oci::Reference& reference) {
+  return unstored_.find(refresh_key(route, reference));
+}
+
+void ManifestRefresher::keep_if_unstored(const Result<void>& stored, const std::string& key,
+                                         const std::optional<Document>& document) {
+  if (stored || stored.error().code != ErrorCode::out_of_space) return;
+  if (!document) return unstored_.drop(key);
+  const registry::ManifestHead head{
+      .digest = document->digest, .media_type = document->manifest->media_type, .size = document->body->size()};
+  unstored_.put(key, std::make_shared<const registry::ManifestContent>(head, document->body), head.size);
 }
 
 io::Task<Result<void>> ManifestRefresher::refresh(Route route, oci::Reference reference) {
@@ -82,7 +99,8 @@ io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oc
     const UpstreamSettings& settings = target.upstream->settings;
     if (answer) {
       const oci::Digest digest = answer->digest;
-      const auto recorded = co_await record_tag(target, *std::move(answer), before);
+      const auto recorded = co_await record_tag(target, *answer, before);
+      keep_if_unstored(recorded, refresh_key(route, tag), answer->document);
       const bool needs_signatures =
           settings.follow_deletions || (settings.cache_signatures && digest != before.state.digest);
       if (recorded && needs_signatures && !oci::subject_of(tag.text(), digest)) signatures_.request(target, digest);
@@ -156,7 +174,8 @@ io::Task<Result<void>> ManifestRefresher::fetch_digest(Route route, oci::Digest 
     }
     if (document) {
       const bool is_attachment = document->manifest->subject.has_value();
-      const auto admitted = co_await admit(target, *std::move(document), std::nullopt);
+      const auto admitted = co_await admit(target, *document, std::nullopt);
+      keep_if_unstored(admitted, refresh_key(route, digest), *document);
       // The signature of an index covers its platforms.
       const auto is_child = [&] {
         auto view = context_.ports.catalog.snapshot();

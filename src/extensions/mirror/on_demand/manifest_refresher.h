@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/lru.h"
 #include "extensions/mirror/images/completer.h"
 #include "extensions/mirror/on_demand/route.h"
 #include "extensions/mirror/on_demand/signatures.h"
@@ -32,6 +33,8 @@ class ManifestRefresher {
   // Asks the upstreams in order, and records the manifest and its tag. A tag that a client has pushed is left alone.
   // Also succeeds if a client changed the tag in the meantime.
   io::Task<Result<void>> refresh(Route route, oci::Reference reference);
+  // Returns the manifest for which refresh() has failed with ErrorCode::out_of_space, or null.
+  std::shared_ptr<const registry::ManifestContent> unstored(const Route& route, const oci::Reference& reference);
   io::Task<Result<void>> complete(catalog::IncompleteId id) { return completer_.complete(std::move(id)); }
   // Queues a complete copy of the image, and does not wait for it.
   void copy_in_background(Route route, oci::Reference reference);
@@ -49,6 +52,7 @@ class ManifestRefresher {
   io::Task<Result<void>> record_tag(const MirroredRepository& target, Answer answer, const LocalTag& before);
   io::Task<Result<void>> fetch_digest(Route route, oci::Digest digest);
   io::Task<Result<void>> admit(const MirroredRepository& target, Document document, MirroredManifests::Claim claim);
+  void keep_if_unstored(const Result<void>& stored, const std::string& key, const std::optional<Document>& document);
   io::Task<void> copy(Route route, oci::Reference reference);
   io::Task<Result<void>> copy_attachments(MirroredRepository target, oci::Digest digest);
 
@@ -60,6 +64,8 @@ class ManifestRefresher {
   WorkQueue copies_;
   AttachmentRetries retries_;
   RecentChecks checks_;
+  LruCache<std::string, const registry::ManifestContent> unstored_{
+      {.weight = max_held_manifest_bytes, .entries = max_shared_calls}};
 };
 
 // Returns the local tag according to this node's view, without a barrier.

@@ -54,8 +54,7 @@ class MirroredRegistry final : public registry::Registry {
   }
   io::Task<Result<registry::BlobContent>> get_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                                    registry::BlobPull pull) override {
-    // A ticket is valid only for a stored blob.
-    auto route = pull.ticket.empty() ? route_of(who, repository) : std::nullopt;
+    auto route = route_of(who, repository);
     if (!route) return inner_.get_blob(std::move(who), std::move(repository), digest, std::move(pull));
     if (route->local != repository) pull.may_redirect = false;  // The URL would have the requested name.
     return blobs_.get(std::move(who), *std::move(route), digest, std::move(pull));
@@ -76,10 +75,7 @@ class MirroredRegistry final : public registry::Registry {
   io::Task<Result<registry::ManifestPushed>> put_manifest(auth::Access who, oci::RepositoryName repository,
                                                           registry::ManifestPush push) override {
     auto route = route_of(who, repository);
-    const auto may_lack_blobs = [](const MirroredRepository& target) {
-      return target.upstream->settings.forward_ranges || target.upstream->settings.max_bytes != 0;
-    };
-    if (route && route->local == repository && std::ranges::any_of(route->targets, may_lack_blobs)) {
+    if (route && route->local == repository) {
       return blobs_.put_manifest(std::move(who), *std::move(route), std::move(push));
     }
     return inner_.put_manifest(std::move(who), std::move(repository), std::move(push));

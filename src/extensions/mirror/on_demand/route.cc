@@ -144,12 +144,17 @@ bool is_outage(const Error& error) {
 }
 
 void Failures::add(const MirroredRepository& target, const Error& error) {
-  outage_ = outage_ || is_outage(error);
+  permanent_ = permanent_ || is_permanent(error);
+  outage_ = outage_ || (is_outage(error) && !is_permanent(error));
   details_ += (details_.empty() ? ": " : "; ") + (error.message.contains(target.name()) ? "" : target.name() + ": ") +
               error.message;
 }
 
 Error Failures::for_client(Subject subject, const std::string& what) const {
+  if (!outage_ && permanent_) {
+    return make_error(ErrorCode::invalid, subject == Subject::manifest ? subject : Subject::request,
+                      what + " cannot be mirrored" + details_);
+  }
   if (!outage_) return make_error(ErrorCode::not_found, subject, what + " was not found" + details_);
   return make_error(ErrorCode::unavailable, subject, what + " is not cached and cannot be fetched" + details_);
 }

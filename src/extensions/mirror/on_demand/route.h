@@ -57,13 +57,14 @@ bool is_outage(const Error& error);
 class Failures {
  public:
   void add(const MirroredRepository& target, const Error& error);
-  // Returns ErrorCode::unavailable if any failure is_outage(), and otherwise ErrorCode::not_found. A refusal is
-  // reported as not found, because public registries refuse unknown names, and because the client's own credentials are
-  // not at fault.
+  // Returns ErrorCode::unavailable if any failure may be temporary, ErrorCode::invalid if one is_permanent(), and
+  // otherwise ErrorCode::not_found. A refusal is reported as not found, because public registries refuse unknown names,
+  // and because the client's own credentials are not at fault.
   Error for_client(Subject subject, const std::string& what) const;
 
  private:
   bool outage_ = false;
+  bool permanent_ = false;
   std::string details_;
 };
 

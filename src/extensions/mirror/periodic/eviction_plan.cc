@@ -153,7 +153,7 @@ EvictionPlan choose_victims(const std::vector<Candidate>& candidates, std::uint6
   std::vector<std::size_t> lost_owners(candidates.size());
   for (const auto& [used_ms, mod, root] : images) {
     if (bytes.total() <= limit) break;
-    plan.victims.push_back({.index = root});
+    plan.victims.push_back({.index = root, .begins_image = true, .used_ms = used_ms});
     for (std::size_t at = plan.victims.size() - 1; at < plan.victims.size(); ++at) {
       const std::size_t i = plan.victims[at].index;
       const std::uint64_t before = bytes.total();
@@ -161,7 +161,7 @@ EvictionPlan choose_victims(const std::vector<Candidate>& candidates, std::uint6
       plan.victims[at].freed_bytes = before - bytes.total();
       for (const auto& edge : nodes[i].parts) {
         if (++lost_owners[edge.to] == nodes[edge.to].owners && !kept[edge.to])
-          plan.victims.push_back({.index = edge.to});
+          plan.victims.push_back({.index = edge.to, .used_ms = used_ms});
       }
     }
   }

@@ -23,6 +23,8 @@ struct Candidate {
 struct Victim {
   std::size_t index = 0;          // In the candidates.
   std::uint64_t freed_bytes = 0;  // What no other candidate needs once the earlier victims are gone.
+  bool begins_image = false;      // Otherwise it is a part of the previous victim that does.
+  std::int64_t used_ms = 0;       // Of the image.
 };
 
 struct EvictionPlan {

@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "catalog/plan/plan_eviction.h"
 #include "catalog/plan/plan_mirror.h"
 
 namespace hansa::mirror::periodic {
 namespace {
 
 constexpr std::string_view eviction_task = "evict";
-constexpr int pause_per_scan_time = 20;  // A large registry spends at most a twentieth of one thread on scans.
 constexpr io::Duration reload_check_interval = std::chrono::seconds(1);
 constexpr std::size_t repositories_per_page = 500;
 
@@ -35,24 +35,41 @@ io::Task<Result<meta::Revision>> latest_change(catalog::Catalog& catalog) {
   co_return latest;
 }
 
-// Adds to plan_evict() the checks for what may have arrived since the scan. The commit's conflict keys protect them.
 Result<catalog::Plan> plan_victim(const catalog::Planning& planning, const Candidate& victim,
                                   const catalog::TaskLeadership& task) {
   const catalog::MirroredManifest& manifest = victim.manifest;
-  HANSA_TRY(const auto tags, planning.view.tags_of(victim.repository, manifest.digest, manifest.tags.size() + 1));
-  HANSA_TRY(const bool referred, has_pushed_referrer(planning.view, victim.repository, manifest.digest));
-  if (referred || tags != manifest.tags) {
-    return make_error(ErrorCode::referenced, Subject::manifest, "its tags or referrers have changed");
-  }
   HANSA_TRY(const auto leadership, planning.view.get(task.key));
   if (!leadership || leadership->create != task.create) {
     return make_error(ErrorCode::precondition, "this node no longer leads the eviction");
   }
   if (victim.is_blob) return catalog::plan_evict_blob(planning, victim.repository, manifest.digest, manifest.mod, task);
-  return catalog::plan_evict(planning, victim.repository, manifest.digest, task);
+  return plan_evict_manifest(planning, victim, task);
 }
 
 }  // namespace
+
+Result<catalog::Plan> plan_evict_manifest(const catalog::Planning& planning, const Candidate& victim,
+                                          const std::optional<catalog::TaskLeadership>& task) {
+  const catalog::MirroredManifest& manifest = victim.manifest;
+  HANSA_TRY(catalog::Plan plan, catalog::plan_evict(planning, victim.repository, manifest.digest, task));
+  if (!plan.commit) return plan;
+  // The commit's conflict keys protect the first two checks.
+  HANSA_TRY(const auto tags, planning.view.tags_of(victim.repository, manifest.digest, manifest.tags.size() + 1));
+  HANSA_TRY(const bool referred, has_pushed_referrer(planning.view, victim.repository, manifest.digest));
+  HANSA_TRY(const bool confirmed, catalog::has_record(planning.view, catalog::keys::confirmed(manifest.digest)));
+  if (referred || confirmed || tags != manifest.tags) {
+    return make_error(ErrorCode::referenced, Subject::manifest, "a client has tagged, referenced or confirmed it");
+  }
+  plan.commit->compares.push_back({catalog::keys::confirmed(manifest.digest), 0, meta::Compare::Field::mod});
+  return plan;
+}
+
+void count_eviction(CounterTable& counters, const Candidate& victim, std::uint64_t bytes) {
+  counters.update(victim.manifest.upstream, [&](Counters& figures) {
+    if (!victim.is_blob) ++figures.evicted_manifests;
+    figures.evicted_bytes += bytes;
+  });
+}
 
 Evictor::Evictor(const Ports& ports, CounterTable& counters)
     : ports_(ports), counters_(counters), leader_(ports.store, ports.catalog, std::string(eviction_task)) {}
@@ -92,7 +109,7 @@ io::Task<Result<void>> Evictor::round() {
   Inventories inventories;
   HANSA_CO_TRY(const bool over, co_await measure(*upstreams, inventories));
   if (!over) {
-    settled_upstreams_ = upstreams;
+    settled_upstreams_ = warned_.empty() ? upstreams : nullptr;  // A pusher's HEAD expires without a change.
     settled_revision_ = revision;
     co_return {};
   }
@@ -112,7 +129,7 @@ io::Task<Result<void>> Evictor::round() {
 io::Task<Result<bool>> Evictor::measure(const Upstreams& upstreams, Inventories& inventories) {
   const io::MonotonicTime start = ports_.clock.monotonic();
   inventories.clear();
-  HANSA_CO_TRY(inventories, co_await take_inventory(ports_.catalog, upstreams));
+  HANSA_CO_TRY(inventories, co_await take_inventory(ports_.catalog, upstreams, ports_.last_pull));
   scan_time_ += ports_.clock.monotonic() - start;
   bool over = false;
   for (const auto& [name, inventory] : inventories) {
@@ -160,10 +177,7 @@ io::Task<Result<void>> Evictor::evict(const std::string& upstream, const Invento
     if (!done->changed) continue;
     ++manifests;
     bytes += victim.freed_bytes;
-    counters_.update(upstream, [&](Counters& counters) {
-      if (!candidate.is_blob) ++counters.evicted_manifests;
-      counters.evicted_bytes += victim.freed_bytes;
-    });
+    count_eviction(counters_, candidate, victim.freed_bytes);
   }
   if (manifests != 0) {
     ports_.log.info("evicted mirrored manifests", {{"upstream", upstream}, {"count", manifests}, {"bytes", bytes}});

@@ -18,6 +18,14 @@ namespace hansa::mirror::periodic {
 
 inline constexpr std::size_t max_evictions_per_round = 1000;  // Manifests per upstream. Each takes one commit.
 
+inline constexpr int pause_per_scan_time = 20;  // A large registry spends at most a twentieth of one thread on scans.
+
+// Adds to catalog::plan_evict() the checks for what may have arrived since the scan: tags, pushed referrers and a
+// pusher's HEAD.
+Result<catalog::Plan> plan_evict_manifest(const catalog::Planning& planning, const Candidate& victim,
+                                          const std::optional<catalog::TaskLeadership>& task);
+void count_eviction(CounterTable& counters, const Candidate& victim, std::uint64_t bytes);
+
 class Evictor {
  public:
   Evictor(const Ports& ports, CounterTable& counters);

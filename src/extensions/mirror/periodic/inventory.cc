@@ -8,6 +8,7 @@
 
 #include "base/io/wait.h"
 #include "base/oci/attachment.h"
+#include "catalog/plan/plan_eviction.h"
 #include "catalog/query/pulls.h"
 #include "extensions/mirror/copier.h"
 #include "extensions/mirror/periodic/rounds.h"
@@ -21,9 +22,12 @@ constexpr std::size_t links_per_page = 1000;
 constexpr std::size_t max_examined_referrers = 2 * upstream::max_listed_referrers;
 constexpr std::size_t max_referrer_bytes = 16 * MiB;
 
+enum class EvictionReason : std::uint8_t { size_limit, short_disk };
+
 class InventoryScan {
  public:
-  InventoryScan(catalog::Catalog& catalog, const Upstreams& upstreams) : catalog_(catalog), upstreams_(upstreams) {
+  InventoryScan(catalog::Catalog& catalog, const Upstreams& upstreams, LastPull last_pull, EvictionReason reason)
+      : catalog_(catalog), upstreams_(upstreams), last_pull_(std::move(last_pull)), reason_(reason) {
     for (const auto& upstream : upstreams) limits_[upstream->client->name()] += upstream->settings.max_bytes;
   }
 
@@ -61,7 +65,32 @@ class InventoryScan {
     return std::move(inventories_);
   }
 
+  Inventory finish_as_one() {
+    Inventory all;
+    for (auto& [name, one] : inventories_) std::ranges::move(one.candidates, std::back_inserter(all.candidates));
+    all.plan = choose_victims(all.candidates, 1);
+    return all;
+  }
+
  private:
+  // Returns true if a short disk must leave the candidate alone, whatever a size limit would do.
+  Result<bool> outlasts_shortage(catalog::Snapshot& view, const Candidate& candidate) const {
+    const catalog::MirroredManifest& content = candidate.manifest;
+    const bool on_demand = std::ranges::any_of(upstreams_, [&](const auto& upstream) {
+      return upstream->settings.on_demand && upstream->client->name() == content.upstream &&
+             upstream->rules.upstream_name(*repository_);
+    });
+    // Without a tag, nothing shows that periodic sync has not copied it.
+    const bool untagged = content.tags.empty() && !candidate.is_child && !content.subject;
+    if (!on_demand || (untagged && use_of(upstreams_, *repository_).synced)) return true;
+    // The mirror may not see the HEAD requests of such a repository.
+    HANSA_TRY(const bool local, catalog::has_only_pushed_manifests(view, *repository_));
+    if (local) return true;
+    // A pusher that has confirmed the top layer has confirmed the others too, so an eviction would free nothing.
+    return catalog::has_record(
+        view, catalog::keys::confirmed(content.blobs.empty() ? content.digest : content.blobs.back().digest));
+  }
+
   bool is_synced(const std::string& name, const oci::Tag& tag, const oci::Digest& target) const {
     return !oci::is_standard_attachment(tag, target) && std::ranges::any_of(upstreams_, [&](const auto& upstream) {
       return is_periodic(*upstream) && upstream->client->name() == name &&
@@ -82,12 +111,17 @@ class InventoryScan {
     Candidate candidate{.repository = *repository_, .manifest = {}, .used_ms = manifest.stored_ms};
     const auto pulled = pulls.find(catalog::pull_id(manifest.digest.text()));
     if (pulled != pulls.end()) candidate.used_ms = std::max(candidate.used_ms, pulled->second.last_ms);
+    if (last_pull_) candidate.used_ms = std::max(candidate.used_ms, last_pull_(manifest.digest));
+    HANSA_TRY(const bool confirmed, catalog::has_record(view, catalog::keys::confirmed(manifest.digest)));
     HANSA_TRY(candidate.is_child, view.is_child(*repository_, manifest.digest));
     HANSA_TRY(const bool referred, has_pushed_referrer(view, *repository_, manifest.digest));
     candidate.kept =
-        referred || manifest.has_pushed_tag ||
+        referred || confirmed || manifest.has_pushed_tag ||
         std::ranges::any_of(manifest.tags, [&](const oci::Tag& tag) { return is_synced(name, tag, manifest.digest); });
     candidate.manifest = std::move(manifest);
+    if (reason_ == EvictionReason::short_disk && !candidate.kept) {
+      HANSA_TRY(candidate.kept, outlasts_shortage(view, candidate));
+    }
     candidates.push_back(std::move(candidate));
     return {};
   }
@@ -114,6 +148,10 @@ class InventoryScan {
       candidate.manifest.digest = digest;
       candidate.manifest.size = link.record.size;
       candidate.manifest.mod = link.mod;
+      candidate.manifest.upstream = name;
+      if (reason_ == EvictionReason::short_disk) {  // An image that does not fit would wait for its blobs for a day.
+        HANSA_TRY(candidate.kept, outlasts_shortage(view, candidate));
+      }
       candidates.push_back(std::move(candidate));
     }
     return {};
@@ -122,6 +160,8 @@ class InventoryScan {
   catalog::Catalog& catalog_;
   const std::int64_t began_ms_ = io::unix_ms(catalog_.wall_time());
   const Upstreams& upstreams_;
+  const LastPull last_pull_;
+  const EvictionReason reason_;
   std::map<std::string, std::uint64_t> limits_;
   std::optional<catalog::PullCounts> pulls_;  // Of `repository_`.
   std::optional<oci::RepositoryName> repository_;
@@ -143,8 +183,17 @@ Result<bool> has_pushed_referrer(catalog::Snapshot& view, const oci::RepositoryN
   return page.more;
 }
 
-io::Task<Result<Inventories>> take_inventory(catalog::Catalog& catalog, const Upstreams& upstreams) {
-  InventoryScan scan(catalog, upstreams);
+io::Task<Result<Inventory>> list_cached_copies(catalog::Catalog& catalog, const Upstreams& upstreams,
+                                               LastPull last_pull) {
+  InventoryScan scan(catalog, upstreams, std::move(last_pull), EvictionReason::short_disk);
+  // Writers are waiting, so this must not queue behind a scrub.
+  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::metadata, [&scan] { return scan.step(); }));
+  co_return co_await io::blocking(io::Pool::metadata, [&scan] { return scan.finish_as_one(); });
+}
+
+io::Task<Result<Inventories>> take_inventory(catalog::Catalog& catalog, const Upstreams& upstreams,
+                                             LastPull last_pull) {
+  InventoryScan scan(catalog, upstreams, std::move(last_pull), EvictionReason::size_limit);
   auto step = [&scan] { return scan.step(); };
   HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::maintenance, std::move(step)));
   auto finish = [&scan] { return scan.finish(); };

@@ -8,6 +8,7 @@
 
 #include "catalog/catalog.h"
 #include "extensions/mirror/periodic/eviction_plan.h"
+#include "extensions/mirror/periodic/periodic.h"
 #include "extensions/mirror/settings.h"
 
 namespace hansa::mirror::periodic {
@@ -22,7 +23,11 @@ struct Inventory {
 using Inventories = std::map<std::string, Inventory>;  // By upstream::Client::name(), for every configured upstream.
 
 // Scans on a pool thread, with a short snapshot for each page. Upstreams with one name share the sum of their limits.
-io::Task<Result<Inventories>> take_inventory(catalog::Catalog& catalog, const Upstreams& upstreams);
+io::Task<Result<Inventories>> take_inventory(catalog::Catalog& catalog, const Upstreams& upstreams,
+                                             LastPull last_pull = nullptr);
+// Scans likewise for a short disk. The victims are all copies of all upstreams that can be fetched again on demand.
+io::Task<Result<Inventory>> list_cached_copies(catalog::Catalog& catalog, const Upstreams& upstreams,
+                                               LastPull last_pull);
 
 // Returns true if a client pushed a referrer of the manifest, which garbage collection would remove after it.
 Result<bool> has_pushed_referrer(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);

@@ -8,6 +8,7 @@
 #include "base/io/wait.h"
 #include "catalog/jobs/parallel.h"
 #include "extensions/mirror/periodic/counter_table.h"
+#include "extensions/mirror/periodic/disk_evictor.h"
 #include "extensions/mirror/periodic/evictor.h"
 #include "extensions/mirror/periodic/inventory.h"
 #include "extensions/mirror/periodic/repository_sync.h"
@@ -119,6 +120,10 @@ class PeriodicService final : public Periodic {
   void start(io::TaskScope& scope) override {
     scope.spawn("periodic sync", supervise());
     scope.spawn("mirror eviction", evictor_.run(options_.eviction_interval));
+    if (ports_.space == nullptr) return;
+    scope.spawn("disk eviction", disk_evictor_.run());
+    scope.spawn("eviction records", disk_evictor_.sweep_records());
+    scope.spawn("evictable bytes", disk_evictor_.report_evictable());
   }
 
   io::Task<Result<Tally>> run(std::string target, RunObserver observer) override {
@@ -209,6 +214,7 @@ class PeriodicService final : public Periodic {
   CounterTable counters_;
   // The rest is used only on the executor of start().
   Evictor evictor_{ports_, counters_};
+  DiskEvictor disk_evictor_{ports_, counters_};
   std::map<std::string, io::MonotonicTime> last_responses_;
   std::vector<std::string> peers_;
   std::map<std::string, Running> workers_;  // By round_key().

@@ -1,4 +1,4 @@
-// Periodic runs the background work of a mirror: periodic sync and the size limit. See docs/design/periodic-sync.md.
+// Periodic runs the background work of a mirror: periodic sync and eviction. See docs/design/periodic-sync.md.
 //
 //   auto periodic = make_periodic({.copier = *mirror, .upstreams = [&] { return mirror->upstreams(); }, ...});
 //   periodic->start(scope);
@@ -28,7 +28,14 @@
 #include "registry/service.h"
 #include "store/meta/store.h"
 
+namespace hansa::registry {
+class EvictedFiles;
+class SpaceRequests;
+}  // namespace hansa::registry
+
 namespace hansa::mirror::periodic {
+
+using LastPull = std::function<std::int64_t(const oci::Digest&)>;  // Mirror::last_pull(). May be null.
 
 // Returns the ids of the other members that currently respond.
 using Peers = std::function<std::vector<std::string>()>;
@@ -47,6 +54,9 @@ struct Ports {
   std::string node = {};                  // The id of this member. Unused on a single node.
   Peers peers = nullptr;                  // Null on a single node.
   maintenance::Options maintenance = {};  // Sync does not copy what its retention would remove.
+  LastPull last_pull = nullptr;
+  registry::SpaceRequests* space = nullptr;  // Null unless the blobs are on disks, like the next one.
+  registry::EvictedFiles* evicted_files = nullptr;
 };
 
 struct Options {
@@ -64,6 +74,8 @@ struct Counters {
   std::uint64_t last_round_failures = 0;
   std::uint64_t evicted_manifests = 0;
   std::uint64_t evicted_bytes = 0;
+  std::uint64_t evictable_bytes =
+      0;        // Of the whole cluster. Measured only while less than a quarter of the disk is free.
   Usage usage;  // Of the whole cluster, as of the latest check. Measured only while some upstream has a limit.
 };
 

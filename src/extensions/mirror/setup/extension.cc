@@ -87,10 +87,14 @@ void export_upstream(metrics::Registry& registry, const std::string& name, const
           upstream.pulls.fetched_bytes);
   counter("hansa_mirror_upstream_failures_total", "Operations that the upstream did not answer usably",
           upstream.pulls.failures);
-  counter("hansa_mirror_evicted_manifests_total", "Manifests evicted because of the size limit",
+  counter("hansa_mirror_evicted_manifests_total", "Manifests evicted because of the size limit or a short disk",
           upstream.periodic.evicted_manifests);
-  counter("hansa_mirror_evicted_bytes_total", "Bytes evicted because of the size limit",
+  counter("hansa_mirror_evicted_bytes_total", "Bytes evicted because of the size limit or a short disk",
           upstream.periodic.evicted_bytes);
+  counter("hansa_mirror_passed_blobs_total", "Blobs served without a local copy because they did not fit",
+          upstream.pulls.passed_blobs);
+  gauge("hansa_mirror_evictable_bytes", "Size of the copies that a short disk may evict; measured only below 25% free",
+        upstream.periodic.evictable_bytes);
   gauge("hansa_mirror_size_bytes", "Size of the cluster's mirrored content; measured only while there is a size limit",
         upstream.periodic.usage.bytes);
   gauge("hansa_mirror_size_limit_bytes", "Configured size limit; 0 means none", upstream.periodic.usage.limit);
@@ -139,7 +143,8 @@ MirrorPart::MirrorPart(node::Node& node, std::shared_ptr<Mirroring> configured)
                                 .cluster = parts.cluster,
                                 .pulls = &parts.pulls,
                                 .is_public = std::bind_front(&Mirroring::is_public, upstreams.get()),
-                                .hooks = &parts.hooks},
+                                .hooks = &parts.hooks,
+                                .space = parts.space},
                                {.secret = parts.lasting_secret});
   mirror->set_upstreams(upstreams->upstreams());
   periodic = mirror::periodic::make_periodic(
@@ -152,7 +157,10 @@ MirrorPart::MirrorPart(node::Node& node, std::shared_ptr<Mirroring> configured)
        .log = ports.log,
        .node = parts.id,
        .peers = parts.cluster ? mirror::periodic::responsive_peers(*parts.cluster) : nullptr,
-       .maintenance = parts.maintenance});
+       .maintenance = parts.maintenance,
+       .last_pull = std::bind_front(&mirror::Mirror::last_pull, mirror.get()),
+       .space = parts.space,
+       .evicted_files = parts.evicted_files});
   parts.hooks.set(mirror->signatures());
   mirror->start(scope);
 }

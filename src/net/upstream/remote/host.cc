@@ -105,7 +105,10 @@ struct Host::Exchange {
     if (code == ErrorCode::denied) {
       text += grant.has_login ? "; check the name and the credentials" : "; check the name, or configure credentials";
     }
-    return make_error(code, std::move(text));
+    // The other refusals concern the moment or the connection, and a file server's may mean an expired URL.
+    const bool lasts = code == ErrorCode::invalid && from_registry && status >= 400 && status != 409 && status != 412 &&
+                       status != 421 && status != 423 && status != 425 && status != 499;
+    return make_error(code, lasts ? Subject::request : Subject::none, std::move(text));
   }
 };
 

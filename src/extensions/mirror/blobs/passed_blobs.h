@@ -1,0 +1,46 @@
+// PassedBlobs serves the blobs that this node cannot store (ADR 107). Each reader hashes the whole blob, and withholds
+// the last bytes that its caller wants until the digest has matched (P4). It can only read forwards.
+//
+// Opening and reading fail with the errors of UpstreamOrigin, with ErrorCode::unavailable if the bytes are wrong, and
+// with ErrorCode::too_many beyond max_passed_blobs.
+//
+// Thread safety: may be used from any executor. A reader must be used on the executor that opened it.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/resource_budget.h"
+#include "extensions/mirror/blobs/arrival.h"
+#include "extensions/mirror/blobs/owners.h"
+
+namespace hansa::mirror {
+
+inline constexpr std::size_t max_passed_blobs = 512;  // Per node. Each has a buffer of up to 1 MiB.
+
+// Returns the offset after the last byte that `pull` reads, or nullopt if its ranges are not in ascending order.
+std::optional<std::uint64_t> end_of_pull(const registry::BlobPull& pull, std::uint64_t size);
+
+class PassedBlobs {
+ public:
+  using Opened = Result<std::shared_ptr<blob::BlobReader>>;
+  PassedBlobs(Context& context, const Owners& owners) : context_(context), owners_(owners) {}
+
+  // Returns when the first bytes have arrived. They come from `start`, which may be null, for as long as it has any,
+  // and then from the members in `from` or the upstream. Fails with ErrorCode::out_of_space without end_of_pull().
+  io::Task<Opened> open(BlobRequest request, registry::BlobPull pull, std::shared_ptr<io::ByteSource> start = nullptr,
+                        std::vector<io::NodeId> from = {});
+  // Returns a reader of a running download that continues from the upstream if the local store fails halfway.
+  std::shared_ptr<blob::BlobReader> follow(BlobRequest request, std::shared_ptr<Arrival> arrival,
+                                           std::shared_ptr<blob::PartialBlob> partial,
+                                           std::shared_ptr<blob::StagedReader> file);
+
+ private:
+  Context& context_;
+  const Owners& owners_;
+  ResourceBudget readers_{"blobs that are passed on without being stored", max_passed_blobs};
+};
+
+}  // namespace hansa::mirror
