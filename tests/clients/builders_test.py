@@ -64,6 +64,17 @@ class Builders(ht.TestCase):
     def hansa(self, line):
         return json.loads(ht.run(ht.BINARY, *line.split(), '--json', self.registry.config_file).stdout)
 
+    def check_import_of_docker_save(self, client):
+        (self.context / 'Dockerfile').write_text('FROM scratch\nCOPY second /second\n')  # Its layer is saved as a link.
+        built = ht.run(*client, 'build', '--quiet', '--tag', 'small:1', self.context).stdout
+        ht.run(*client, 'tag', self.image, 'vendor/api:1')
+        ht.run(*client, 'save', '--output', self.directory / 'saved.tar', 'small:1', 'vendor/api:1')
+        self.assertEqual(self.hansa(f'import {self.directory}/saved.tar')['tags'], 2)
+        ht.run(*client, 'rmi', 'small:1')
+        for name in ('vendor/api:1', 'library/small:1'):
+            ht.run(*client, 'pull', f'{self.registry.name}/{name}')
+        self.assertEqual(ht.run(*client, 'inspect', '--format={{.Id}}', f'{self.registry.name}/{name}').stdout, built)
+
     def become_standby(self):
         other = st.site_of('west', self.server('west'))
         st.pair(st.site_of('east', self.registry), other)
@@ -104,5 +115,6 @@ class Builders(ht.TestCase):
         push = self.recorded('docker-push', ht.run, *client, 'push', self.image)
         ht.run(*client, 'rmi', self.image)
         self.assertIn(push.digest, ht.run(*client, 'pull', self.image).stdout)
+        self.check_import_of_docker_save(client)
         self.become_standby()
         self.assertIn('use the primary west', ht.run(*client, 'push', self.image, check=False).stderr)

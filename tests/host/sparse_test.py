@@ -1,6 +1,7 @@
 """Tests sparse indexes, descriptor sizes, the names of imported images, and what garbage collection keeps of them."""
 import json
 
+import bundles
 import hansa_testing as ht
 
 REF = 'org.opencontainers.image.ref.name'
@@ -119,18 +120,18 @@ class Imports(Case):
         self.assertEqual(self.tags(server, 'app'), {'1.0': both})
         self.assertEqual(self.status(server, 'app', image()), 200)
 
-    def test_tags_are_taken_from_full_image_names(self):
-        digest = ht.sha256(b'')
-        names = {'registry.example/team/app:1.0': '1.0', 'localhost:5000/app:2': '2', 'app:3': '3', 'plain': 'plain',
-                 'localhost:5000/app': 'latest', f'example.com/app:4@{digest}': '4', f'5@{digest}': '5',
-                 f'example.com/app@{digest}': None, f'@{digest}': None, digest: None, None: None}
-        bodies = {name: image(annotations={'name': str(name)}) for name in names}
-        rows = [(body, name) for name, body in bodies.items()] + [(bodies['app:3'], 'same/image:3')]
+    def test_repositories_and_tags_are_taken_from_full_image_names(self):
+        names = {'registry.example/team/app:1.0': 'team/app:1.0', 'localhost:5000/web:2': 'web:2', 'web:3': 'web:3',
+                 'plain': 'app:plain', 'localhost:5000/web': 'web:latest', 'example.com/web:4@{}': 'web:4', '5@{}': 'app:5',
+                 'docker.io/alpine:3': 'library/alpine:3', 'example.com/web@{}': 'web:{}', '@{}': 'app:{}', '{}': 'app:{}',
+                 '': 'app:{}'}
+        bodies = {name: image(annotations={'name': name}) for name in names}
+        rows = [(body, name.format(ht.sha256(body))) for name, body in bodies.items()]
         done = self.run_import(write_layout(self.directory / 'app', rows))
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn(f'app:{import_tag(bodies[None])}', done.stdout)
-        self.assertEqual(self.tags(self.imported(), 'app'),
-                         {tag or import_tag(bodies[name]): bodies[name] for name, tag in names.items()})
+        self.assertIn(f'app:{import_tag(bodies[""])}', done.stdout)
+        self.assertEqual(bundles.contents(self.imported()),
+                         {names[name].format(import_tag(body)): ht.sha256(body) for name, body in bodies.items()})
 
     def test_images_that_cannot_get_their_name_are_tagged_and_survive_retention(self):
         old, first, second, invalid, taken, orphan, good = (image(annotations={'n': str(n)}) for n in range(7))

@@ -1,4 +1,5 @@
-"""The commands `images` and `repositories`."""
+"""The commands `images`, `repositories` and `import`."""
+import bundles
 from command_rows import Row
 
 
@@ -6,7 +7,14 @@ def push_build(site, name):
     site.push(name, '1')
 
 
+def write_bundle(site, name):
+    bundle = bundles.Bundle()
+    bundle.image(b'delivered', f'example.com/delivered/{name}:1')
+    bundle.write(site.directory / 'bundle.tar')
+
+
 ROWS = [
+    Row('import {directory}/bundle.tar', before=write_bundle, shows='imported delivered/', varies=[r'\d blobs', r'"blobs": ?\d']),
     Row('images tag {name}:1 stable', before=push_build, shows=':stable has'),
     Row('images promote {name}:1 prod/{name}', shows='promoted 1 manifest'),
     Row('images delete {name}:1 --confirm', code=1, shows='several tags'),

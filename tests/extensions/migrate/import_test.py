@@ -316,10 +316,10 @@ class Import(ht.TestCase):
             self.assertEqual(done.returncode, 1)
             self.assertIn(str(source), done.stderr)
 
-    def test_import_fails_while_the_server_is_running(self):
+    def test_import_of_users_fails_while_the_server_is_running(self):
         server = self.server()
         ht.make_layout(self.directory / 'layout', 'v1')
-        done = self.hansa('import', self.directory / 'layout', server.config_file)
+        done = self.hansa('import', '--users', self.directory / 'layout', server.config_file)
         self.assertEqual(done.returncode, 1)
         self.assertIn('stop the server', done.stderr)
 
