@@ -46,12 +46,19 @@ io::Task<ListedImages> walk_bundle(SourceTree& tree, Bundle& bundle) {
   co_return listed;
 }
 
+// `skopeo sync --scoped` writes HOST/PATH:TAG below a directory, whose name may precede the host in an archive.
+std::string name_in_label(const std::string& label) {
+  if (!label.contains(':')) return {};
+  if (label.contains('@') && !label.contains('/')) return "localhost/" + label;  // Otherwise it would read as a tag.
+  const std::size_t host = label.find_first_of(".:");
+  return host < label.rfind('/') ? label.substr(label.rfind('/', host) + 1) : label;
+}
+
 io::Task<Result<void>> add_skopeo_directory(SourceTree& tree, Bundle& bundle, std::string manifest, std::string label) {
   LayoutFiles& files = bundle.files;
   const oci::Digest root = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(manifest));
   files.paths.emplace(root, files.directory + "manifest.json");
-  if (label.contains('@') && !label.contains('/')) label.insert(0, "localhost/");  // Otherwise it reads as a tag.
-  bundle.add_entry(root, label.contains(':') ? label : "");
+  bundle.add_entry(root, name_in_label(label));
   const SourceTree::Visit visit = [&](const SourceTree::File& file) {
     const std::string name = file.path.substr(files.directory.size());
     if (name.contains('/')) return;
