@@ -118,6 +118,14 @@ test('members and robots are managed, and access is explained', async ({ page })
   await expect(main(page)).toContainText('There are no robots');
 });
 
+test('the preview warns of kinds that a policy removes without naming them', async ({ page }) => {
+  await changeElsewhere(page, { retention: [{ keepTags: [{ patterns: ['^v'] }, { kinds: ['image', 'chart'] }] }] });
+  await logIn(page, 'root', 'root-secret', '/namespaces/shop/retention');
+  await button(page, 'Edit policy 1').click();
+  await button(page, 'Show the preview').click();
+  await expect(page.getByRole('dialog')).toContainText('removes every tag of the kinds [cache, other]');
+});
+
 test('retention is saved after its preview, with the settings that the form does not show', async ({ page }) => {
   const hidden = { repositories: ['orders'], deleteReferrers: true, keepUntagged: { pulledWithin: '24h' } };
   const other = { repositories: ['cache/**'], keepTags: [{ pulledWithin: '90m' }] };

@@ -34,11 +34,15 @@ def check_slow_push(first, second):
     """One PATCH lasts until an abandoned push, which began later, has been collected."""
     amd64 = push_platform(first, 'app', b'amd64')
     first.push_blob('app', b'early')
+    unchanged, replaced = (push_platform(first, 'app', layer) for layer in (b'unchanged', b'replaced'))
+    assert put_index(first, 'app', unchanged, replaced).status == 201
+    second.expect(200, 'HEAD', f'/v2/app/manifests/{ht.sha256(unchanged)}')
+    first.expect(202, 'DELETE', '/v2/app/manifests/v1')
     abandoned = push_platform(first, 'idle', b'abandoned')
     layer, deadline = bytearray(), time.monotonic() + SECONDS
 
     def slow_link():
-        while has_blob(first, 'idle', b'abandoned'):
+        while has_blob(first, 'idle', b'abandoned') or has_blob(first, 'app', replaced):
             assert time.monotonic() < deadline, 'nothing is collected'
             layer.extend(b'x')
             yield b'x'
@@ -47,9 +51,9 @@ def check_slow_push(first, second):
     patched = second.expect(202, 'PATCH', bt.begin_upload(first, 'app'), slow_link(), ht.OCTETS)
     refused = put_index(first, 'idle', abandoned)
     bt.finish_upload(second, bt.path_of(patched), ht.sha256(layer))
-    assert put_index(first, 'app', amd64, push_platform(first, 'app', bytes(layer), has_layer=True)).status == 201
+    assert put_index(first, 'app', amd64, unchanged, push_platform(first, 'app', bytes(layer), has_layer=True)).status == 201
     second.expect(200, 'GET', f'/v2/app/manifests/{ht.sha256(amd64)}')
-    for blob in (b'amd64', b'early', layer):
+    for blob in (b'amd64', b'early', layer, unchanged, b'unchanged'):
         second.blob('app', ht.sha256(blob))
     assert refused.status == 400 and b'garbage collection has removed' in refused.body, refused.body
     assert put_index(first, 'idle', push_platform(first, 'idle', b'abandoned')).status == 201
@@ -79,6 +83,21 @@ class OneNode(ht.TestCase):
         push_platform(node, 'small', layer + b'new')
         bt.hansa(server, 'space', 'prune', '--untagged', '--namespace', 'large')
         self.assertIsNone(node.tag('large', ht.sha256(platform))[0])
+
+    def test_a_push_that_has_lost_a_platform_is_refused_also_after_the_tombstone_has_gone(self):
+        server = self.server(config={'storage': COLLECTION, 'extensions': {'history': {'enable': False}}})
+        node, numbers = bt.client(server), itertools.count()
+        platform = push_platform(node, 'app', b'amd64')
+        node.expect(202, 'DELETE', f'/v2/app/manifests/{ht.sha256(platform)}')
+
+        def is_forgotten_despite_uploads():
+            node.push_blob('app', b'%d' % next(numbers))
+            return bt.hansa(server, 'metadata', 'show', f'grave/app@{ht.sha256(platform)}', check=False).returncode
+
+        ht.wait_for(is_forgotten_despite_uploads, SECONDS, 'the removal of the tombstone')
+        self.assertEqual(put_index(node, 'app', platform).status, 400)
+        self.assertEqual(put_index(node, 'app', push_platform(node, 'app', b'amd64')).status, 201)
+        ht.wait_for(lambda: put_index(node, 'app', b'never pushed').status == 201, SECONDS, 'a sparse index after a pause')
 
 
 class OnDisks(ct.TestCase):

@@ -17,6 +17,7 @@ RELEASE, REBUILD = rp.load('buildkit-release'), rp.load('buildkit-rebuild')
 ATTESTATIONS = RELEASE.attestations + REBUILD.attestations
 PLATFORM = RELEASE.descriptor(RELEASE.platforms[0])
 REFERRERS_TAG = PLATFORM['digest'].replace(':', '-')
+ATTESTATION = 'application/vnd.docker.attestation.manifest.v1+json'
 WITHOUT_INDEX = slice(-1)
 IMMUTABLE = [{'immutableTags': ['^v']}]
 TRUST = {'extensions': {'trust': {'enable': True, 'cosign': True}}}
@@ -129,11 +130,31 @@ class Attestations(WithTeam):
         self.assertEqual(referrers(client, 'prod/app'), {*RELEASE.attestations, pm.digest(sbom)})
         self.assertEqual(nt.ok(self.url, 'GET', f'/v2/prod/app/manifests/{REFERRERS_TAG}')['manifests'], entries[:2])
 
-    def test_one_that_no_index_has_listed_follows_its_subject(self):
+    def test_one_that_no_index_has_listed_is_deleted_but_not_promoted_with_its_subject(self):
         client = self.start()
         RELEASE.replay(client, 'web/app', 'v1', WITHOUT_INDEX)
-        self.assertEqual(self.hansa(f'images promote web/app@{PLATFORM["digest"]} prod/app')['attachments'], 1)
+        self.assertEqual(self.hansa(f'images promote web/app@{PLATFORM["digest"]} prod/app')['attachments'], 0)
         self.assertEqual(self.hansa(f'images delete web/app@{PLATFORM["digest"]} --confirm')['manifests'], 2)
+
+    def test_those_of_an_aborted_build_can_be_removed_despite_an_immutable_tag(self):
+        client = self.start(rules=IMMUTABLE)
+        RELEASE.replay(client, 'web/app', 'v1')
+        REBUILD.replay(client, 'web/app', 'trial', WITHOUT_INDEX)
+        pm.delete(client, 'web/app', REBUILD.attestations[0])
+        self.command(f'images delete web/app@{REBUILD.attestations[1]} --confirm')
+        self.command(f'history purge web/app@{REBUILD.attestations[1]}')
+        self.assertEqual(referrers(client, 'web/app'), {*RELEASE.attestations})
+        self.assertEqual(present(client, 'web/app', RELEASE.manifests), RELEASE.manifests)
+
+    def test_an_index_takes_any_number_of_them_with_any_number_of_tags(self):
+        client = self.start()
+        RELEASE.replay(client, 'web/app', 'v1')
+        for count, tags in ((130, 1), (20, 90)):
+            index = pt.index_of(*(pm.push(client, 'web/app', None, subject=PLATFORM, artifactType=ATTESTATION) for _ in range(count)))
+            index['manifests'].append(PLATFORM)
+            pm.put(client, 'web/app', pm.digest(index) + '?' + '&'.join(f'tag=t{one}' for one in range(tags)), index)
+            self.command(f'images delete web/app@{pm.digest(index)} --confirm')
+            self.assertEqual(referrers(client, 'web/app'), {*RELEASE.attestations})
 
     def test_search_shows_those_of_each_build(self):
         server = self.server(config={'extensions': {'search': {'enable': True}}})

@@ -232,7 +232,7 @@ class OneNode(ht.TestCase):
                                  (400, True) if pattern in impossible else (200, False), (pattern, response.body))
 
     def test_a_scope_that_can_match_nothing_is_refused(self):
-        self.start(http={'auth': {'localUsers': True, 'apikey': True}})
+        self.start(http={'auth': {'apikey': True}})
         for pattern in ('team/a,team/b', 'Team/**', 'team/app:v1', 'team/', '.*', 'localhost:5000/team/app'):
             scopes = ['metrics', 'repository:team/**:pull', f'repository:{pattern}:pull']
             response = nt.call(self.url, 'POST', '/zot/auth/apikey', {'label': 'ci', 'scopes': scopes}, ROOT)

@@ -1,7 +1,7 @@
 // Tests what a running push keeps, on a complete node with a GC tick of 1 s and a grace period of 8 s.
 #include "catalog/running_pushes.h"
-#include "catalog/query/push_parts.h"
 
+#include "catalog/query/push_parts.h"
 #include "host/node/testing/fixture.h"
 
 namespace hansa::node::testing::running_pushes_test {
@@ -60,6 +60,20 @@ TEST_F(RunningPush, KeepsAReplacedImageOnlyIfAPusherHasConfirmedIt) {
   push_for(5);
   EXPECT_FALSE(has(replaced) || has("a"));
   EXPECT_TRUE(has(confirmed));
+}
+
+TEST_F(RunningPush, KeepsWhatItConfirmedBeforeTheTagMovedUpToTheCeiling) {
+  const std::string asked_for = fixture.push_image("app", "v1", {"a"});
+  ASSERT_TRUE(fixture.run(fixture.registry().head_manifest(fixture.alice(), name("app"), digest(asked_for))));
+  const std::string sent_again = fixture.push_image("app", "v1", {"b"});
+  fixture.push_image("app", "", {"b"});
+  fixture.push_image("app", "v1", {"c"});
+  fixture.crash();
+  fixture.start();
+  push_for(5);
+  EXPECT_TRUE(has(asked_for) && has(sent_again));
+  push_for(catalog::max_push_graces);
+  EXPECT_FALSE(has(asked_for) || has(sent_again));
 }
 
 TEST_F(RunningPush, MayUseALayerThatItConfirmedBeforeTheTagMoved) {
