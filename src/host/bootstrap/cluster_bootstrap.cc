@@ -462,8 +462,10 @@ Result<void> ClusterBootstrap::refresh() {
   }
   std::string now = fingerprints();
   if (now == loaded_) return {};
-  HANSA_RETURN_IF_ERROR(peers_->reload_tls());
-  HANSA_RETURN_IF_ERROR(listener_->reload_tls());
+  if (peers_->server_tls()) {  // An external etcd may have TLS although the members have none.
+    HANSA_RETURN_IF_ERROR(peers_->reload_tls());
+    HANSA_RETURN_IF_ERROR(listener_->reload_tls());
+  }
   ++issue_;
   if (etcd_) {
     etcd_->renew_channels();
