@@ -94,7 +94,10 @@ groups:
           summary: 'The history of {{ $labels.hansa_namespace }} uses more than 80% of a limit.'
           runbook_url: docs/how-to/runbook.md#hansahistorynearlimit
       - alert: HansaDiskLow
-        expr: hansa_disk_available_bytes / hansa_disk_total_bytes < 0.1
+        expr: |-
+          hansa_disk_available_bytes / hansa_disk_total_bytes < 0.1
+            unless (hansa_disk_available_bytes + sum without (upstream) (hansa_mirror_evictable_bytes))
+              / hansa_disk_total_bytes >= 0.1
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -104,6 +107,8 @@ groups:
         expr: |-
           predict_linear(hansa_disk_available_bytes[1h], 4 * 3600) < 0
             and hansa_disk_available_bytes / hansa_disk_total_bytes < 0.2
+            unless (hansa_disk_available_bytes + sum without (upstream) (hansa_mirror_evictable_bytes))
+              / hansa_disk_total_bytes >= 0.2
         for: 15m
         labels: {severity: critical}
         annotations:

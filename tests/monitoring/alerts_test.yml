@@ -241,6 +241,9 @@ tests:
     interval: 1m
     input_series:
       - {series: 'hansa_disk_available_bytes{job="hansa",instance="a"}', values: 11+0x90}
+      - {series: 'hansa_disk_available_bytes{job="hansa",instance="cache"}', values: 2+0x90}
+      - {series: 'hansa_mirror_evictable_bytes{job="hansa",instance="cache",upstream="docker.io"}', values: 80+0x90}
+      - {series: 'hansa_disk_total_bytes{job="hansa",instance="cache"}', values: 100+0x90}
       - {series: 'hansa_disk_total_bytes{job="hansa",instance="a"}', values: 100+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaDiskLow}

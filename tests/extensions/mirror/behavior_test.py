@@ -40,6 +40,41 @@ class OnDemand:
         self.assertEqual([self.downloads(blob) for blob in images['arm64'][1]], [0, 0, 0])
         mt.pull(self.two.url, self.repository, images['arm64'][0])
 
+    def test_tags_come_from_the_last_list_while_the_next_is_fetched(self):
+        for tag in 'v1', 'v2':
+            self.origin.push_image(self.repository, tag)
+        self.mirror.configure(self.entry())
+        mt.pull(self.one.url, self.repository, 'v1')
+
+        def tags():
+            response = self.one.expect(200, 'GET', f'/v2/{self.repository}/tags/list')
+            return json.loads(response.body)['tags'], 'Warning' in response.headers
+
+        self.assertEqual(tags(), (['v1', 'v2'], False))
+        self.origin.push_image(self.repository, 'v3')
+        pause = mt.HalfWay()
+        self.addCleanup(pause.release.set)
+        with self.proxy.failing(store_proxy.only(lambda request: '/tags/list' in request.path, pause)):
+            self.assertEqual(tags(), (['v1', 'v2'], False))
+        pause.release.set()
+        self.mirror.wait(lambda: tags() == (['v1', 'v2', 'v3'], False), 'the next list')
+        with self.proxy.failing(mt.respond(503)):
+            self.mirror.wait(lambda: tags() == (['v1', 'v2', 'v3'], True), 'the last list with a warning')
+
+    def test_a_permanent_error_of_the_upstream_is_final(self):
+        self.mirror.configure(self.entry())
+        manifest, blob = self.manifest_path('v1'), self.blob_path(ht.sha256(b'any'))
+        schema_1 = 'application/vnd.docker.distribution.manifest.v1+prettyjws'
+        for path, fault, reason in [
+                (manifest, mt.respond(200, b'{"schemaVersion":1,"fsLayers":[]}', Content_Type=schema_1), 'schema 2'),
+                (manifest, mt.respond(200, b'{"schemaVersion":2}', Content_Type=ht.OCI_MANIFEST), 'config'),
+                (manifest, mt.respond(200, b' ' * 5_000_000, Content_Type=ht.OCI_MANIFEST), 'cannot be mirrored'),
+                (manifest, mt.respond(400), 'HTTP 400'), (blob, mt.respond(451), 'HTTP 451'),
+                (f'/v2/{self.repository}/tags/list', mt.respond(405), 'HTTP 405')]:
+            with self.proxy.failing(fault):
+                for node in self.nodes:
+                    self.assertIn(reason, node.expect(400, 'GET', path).body.decode())
+
     def test_a_blob_is_streamed_before_it_has_arrived(self):
         # The server sends a blob in pieces of 512 KiB.
         _, (_, layer) = self.origin.push_image(self.repository, 'v1', layers=1, layer_size=4 * LAYER_SIZE)

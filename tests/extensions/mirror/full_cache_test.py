@@ -1,0 +1,220 @@
+"""A cache never runs full of what it can fetch again, and streams blobs of any size (ADR 107)."""
+import contextlib
+import http.client
+import os
+import shutil
+
+import pytest
+
+import cache_testing
+import cluster_testing as ct
+import generated_upstream
+import hansa_testing as ht
+import mirror_testing as mt
+import small_disks as sd
+
+MIB = sd.MIB
+APP = 'hub/app'
+
+
+class Cache(ht.TestCase):
+    """`kind` is as for mt.Deployment, or 'site' for a cache node in front of one node. `mib` is the space for blobs."""
+    kind, mib = 'single', 64
+
+    def start(self, config=None, **settings):
+        self.upstream = generated_upstream.Upstream(self)
+        entry = {'urls': [self.upstream.url], 'onDemand': True, 'content': [{'prefix': 'hub/**'}]} | settings
+        config = config or {}
+        ht.merge(config, mt.sync_config(entry))
+        small_cache = {'storage': {'cacheSize': f'{self.mib}MiB'}}
+        stack = self.enterContext(contextlib.ExitStack())
+        if self.kind == 'bucket':
+            self.urls = mt.Deployment(stack, self.directory / 'mirror', 'bucket', config | small_cache).urls
+        elif self.kind in ('disks', 'shares'):
+            ct.TestCase.setUpClass()
+            cluster = ct.TestCluster(self.directory / 'cluster')
+            cluster.tool.prepare(3, config | ({'cluster': {'replicas': 2}} if self.kind == 'shares' else {}))
+            # etcd's log takes 128 MiB, and a quarter of the disk is reserved.
+            self.disks = [sd.tmpfs(self, node.data, (self.mib + 160) * 4 // 3) for node in cluster.nodes]
+            self.addCleanup(cluster.stop)
+            cluster.tool.up()
+            self.urls, self.config_file = cluster.urls, cluster.nodes[0].config
+        else:
+            self.disks = [sd.tmpfs(self, self.directory / 'disk', self.mib)]
+            server = self.server(root=self.disks[0] / 'root', config=config)
+            self.urls, self.config_file = [f'http://127.0.0.1:{server.port}'], server.config_file
+        if self.kind == 'site':
+            credential = cache_testing.create(self.config_file, 'site')
+            self.urls = [stack.enter_context(cache_testing.CacheNode(self.directory / 'site', credential, small_cache)).url]
+        self.node = self.enterContext(contextlib.closing(ct.Node(self.urls[0], mt.SECONDS)))
+
+    def pull_new(self, tag, *layer_mib, number=0):
+        image = self.upstream.image(tag, *layer_mib, indexed=number % 3 == 2)
+        self.assertEqual(mt.pull(self.urls[number % len(self.urls)], APP, tag), image.digest)
+        return image
+
+    def turn_over(self, times=2, between=lambda: None):
+        for number in range(16 * times):
+            self.pull_new(os.urandom(4).hex(), self.mib // 16, number=number)
+            between()
+
+    def begin_download(self, url, digest):
+        connection = self.enterContext(contextlib.closing(ct.Node(url, 30).new_connection()))
+        connection.request('GET', f'/v2/{APP}/blobs/{digest}')
+        response = connection.getresponse()
+        self.assertEqual(response.status, 200)
+        return response
+
+    def serve_four_clients(self, images, layer_mib):
+        """Pushes go on meanwhile, also to the mirrored repository."""
+        pushed = {}
+
+        def work(client):
+            for number in range(client, images, 4):
+                if number % (images // 16 * 4) == 0:
+                    name = (APP if len(pushed) % 2 else 'own/app'), f'pushed{number}'
+                    pushed[name], _ = self.node.push_image(*name, layers=1, layer_size=self.mib * MIB // 64)
+                self.pull_new(f'v{number}', layer_mib, number=number)
+
+        mt.together(work, range(4))
+        for url in self.urls:
+            self.assertEqual({name: mt.pull(url, *name) for name in pushed}, pushed)
+
+    def stream_oversized_layer(self):
+        """Each node sends the start of the layer while the upstream holds back its second half."""
+        layer, = self.upstream.image('huge', 2 * self.mib).layers
+        with self.upstream.pausing():
+            self.node.tag(APP, 'huge')
+            responses = mt.together(lambda url: self.begin_download(url, layer), self.urls)
+            starts = {response: response.read(MIB) for response in responses}
+        self.assertEqual(set(mt.together(lambda response: ht.sha256(starts[response] + response.read()), responses)), {layer})
+        part = mt.get(self.urls[-1], f'/v2/{APP}/blobs/{layer}', {'Range': 'bytes=10-19'})
+        self.assertEqual((part.status, part.body), (206, starts[responses[0]][10:20]))
+        self.node.expect(200, 'HEAD', f'/v2/{APP}/blobs/{layer}')
+        return layer
+
+
+class AnyDeployment:
+    def test_more_than_fits_is_served_and_pushes_go_on(self):
+        self.start()
+        self.serve_four_clients(48, self.mib // 16)
+        digest, _ = self.node.push_image('own/app', 'large', layers=1, layer_size=self.mib * MIB // 2)
+        self.stream_oversized_layer()
+        self.assertEqual(mt.pull(self.urls[-1], 'own/app', 'large'), digest)
+
+
+class OneNode(AnyDeployment, Cache):
+    def test_the_least_recently_pulled_copies_go_and_an_oversized_image_evicts_nothing(self):
+        self.start()
+        hot, cold = self.pull_new('hot', 2), self.pull_new('cold', 2)
+        self.turn_over(between=lambda: mt.pull(self.node.url, APP, 'hot'))
+        self.stream_oversized_layer()
+        for tag in 'hot', 'cold':
+            mt.pull(self.node.url, APP, tag)
+        self.assertEqual([self.upstream.downloads[image.layers[0]] for image in (hot, cold)], [1, 2])
+
+    def test_an_upload_without_a_length_displaces_copies(self):
+        self.start(maxSize='1GiB')
+        self.turn_over()
+        data = os.urandom(34 * MIB)
+        self.node.expect(201, 'POST', f'/v2/own/app/blobs/uploads/?digest={ht.sha256(data)}', iter([data]), ht.OCTETS)
+
+    def test_former_images_of_a_tag_and_layers_of_an_incomplete_image_give_way(self):
+        self.start({'extensions': {'history': {'keepContentFor': '336h'}}})
+        for _ in range(20):
+            self.pull_new('latest', 4)
+        self.pull_new('many-layers', *[6] * 16)
+        self.node.push_blob('own/app', os.urandom(30 * MIB))
+
+    def test_what_a_pusher_has_confirmed_or_referenced_stays(self):
+        self.start()
+        base, child = self.pull_new('base', 2, 2), self.pull_new('child', 2)
+        self.node.expect(200, 'HEAD', f'/v2/{APP}/blobs/{base.layers[0]}')
+        self.node.expect(200, 'HEAD', f'/v2/{APP}/manifests/{child.digest}')
+        self.turn_over()
+        self.upstream.content.clear()
+        self.node.expect(404, 'GET', f'/v2/{APP}/blobs/{base.layers[1]}')
+        self.node.push_blob(APP, b'{}')
+        digest = self.node.push_manifest(APP, 'mine', ct.manifest_of(b'{}', []) | {'layers': base.manifest['layers'][:1]})
+        self.turn_over()
+        for kept in digest, child.digest:
+            mt.pull(self.node.url, APP, kept)
+
+    def test_periodically_synced_images_stay(self):
+        self.start(pollInterval='1h', content=[{'prefix': APP, 'tags': {'regex': '^release$'}}])
+        image = self.upstream.image('release', 4)
+        self.upstream.add('application/json', b'{"tags":["release"]}', tag='list')
+        ht.run(ht.BINARY, 'sync', 'run', f'{APP}:release', self.config_file)
+        self.upstream.content.clear()
+        self.turn_over()
+        self.assertEqual(mt.pull(self.node.url, APP, 'release'), image.digest)
+
+    def test_pulls_go_on_when_another_program_fills_the_disk(self):
+        self.start()
+        layer, = self.upstream.image('first', 16).layers
+        with self.upstream.pausing():
+            response = self.begin_download(self.node.url, layer)
+            start = response.read(7 * MIB)
+            with contextlib.suppress(OSError):
+                (self.disks[0] / 'other').write_bytes(bytes(shutil.disk_usage(self.disks[0]).free))
+        self.assertEqual(ht.sha256(start + response.read()), layer)
+        for number in range(30):
+            with contextlib.suppress(OSError):
+                (self.disks[0] / f'other{number}').write_bytes(bytes(shutil.disk_usage(self.disks[0]).free))
+            self.pull_new('latest', 1, number=number)
+
+    def test_wrong_bytes_that_are_passed_on_are_never_complete(self):
+        self.start()
+        layer, = self.upstream.image('huge', self.mib).layers
+        self.upstream.content[layer] = ht.OCI_LAYER, bytes(MIB), self.mib
+        for headers in {}, {'Range': f'bytes=0-{4 * MIB}'}, {'Range': f'bytes=0-{MIB},{2 * MIB}-{3 * MIB}'}:
+            with self.assertRaises((http.client.HTTPException, ConnectionError)):
+                mt.get(self.node.url, f'/v2/{APP}/blobs/{layer}', headers)
+        self.node.expect(507, 'GET', f'/v2/{APP}/blobs/{layer}', None, {'Range': f'bytes={MIB}-{MIB + 9},0-9'})
+
+
+@pytest.mark.slow
+class DiskCluster(AnyDeployment, Cache):
+    kind, mib = 'disks', 96
+
+
+@pytest.mark.nightly
+class ClusterWithShares(AnyDeployment, Cache):
+    kind, mib = 'shares', 96
+
+
+@pytest.mark.slow
+class Bucket(AnyDeployment, Cache):
+    kind, mib = 'bucket', 16
+
+
+class BehindACacheNode(AnyDeployment, Cache):
+    kind = 'site'
+
+
+@pytest.mark.nightly
+class ThreeGibibytes(Cache):
+    mib = 300
+
+    def serve(self, **settings):
+        self.start(**settings)
+        self.serve_four_clients(154, 20)
+        last = self.pull_new('last', 20)
+        mt.pull(self.node.url, APP, 'last')
+        self.assertEqual(self.upstream.downloads[last.layers[0]], 1, 'the cache still stores')
+        if self.kind != 'bucket':
+            ht.wait_for(lambda: cache_testing.status(self.config_file)['health'] == 'healthy', mt.SECONDS, 'healthy')
+
+    def test_without_a_size_limit(self):
+        self.serve()
+
+    def test_with_a_size_limit(self):
+        self.serve(maxSize='200MiB')
+
+
+class ThreeGibibytesOnDisks(ThreeGibibytes):
+    kind = 'disks'
+
+
+class ThreeGibibytesInShares(ThreeGibibytes):
+    kind = 'shares'
