@@ -1,6 +1,7 @@
 """A cache never runs full of what it can fetch again, and streams blobs of any size (ADR 107)."""
 import contextlib
 import http.client
+import json
 import os
 import shutil
 
@@ -162,6 +163,14 @@ class OneNode(AnyDeployment, Cache):
             with contextlib.suppress(OSError):
                 (self.disks[0] / f'other{number}').write_bytes(bytes(shutil.disk_usage(self.disks[0]).free))
             self.pull_new('latest', 1, number=number)
+
+    def test_a_large_manifest_does_not_wait_for_its_layers(self):
+        self.start()
+        manifest = self.upstream.image('model', 4).manifest | {'annotations': {'card': 'x' * 40_000}}
+        digest = self.upstream.add(ht.OCI_MANIFEST, json.dumps(manifest).encode(), tag='model')['digest']
+        with self.upstream.pausing():
+            self.assertEqual(self.node.tag(APP, 'model'), (digest, False))
+        mt.pull(self.node.url, APP, 'model')
 
     def test_wrong_bytes_that_are_passed_on_are_never_complete(self):
         self.start()

@@ -1,8 +1,10 @@
 // Streaming, sharing and the rules that decide which repository is entitled to a blob.
 #include <array>
 
+#include "catalog/plan/plan_eviction.h"
 #include "cluster/routing/choose.h"
 #include "extensions/mirror/testing/mirror_fixture.h"
+#include "registry/plane/evicted_files.h"
 
 namespace hansa::mirror::testing::mirrored_blobs_test {
 namespace {
@@ -224,6 +226,22 @@ TEST_P(MirroredBlobs, AnOwnerThatIsCutOffIsGivenUp) {
   }
   ASSERT_TRUE(eventually([this] { return clients[0].done(); }));
   EXPECT_TRUE(clients[0].bytes == layer) << clients[0].outcome;
+}
+
+TEST(EvictedFiles, AnEarlierReceiptCommitsNothingAndAReferencedFileStays) {
+  MirrorWorld fixture(Plane::local_disk);
+  auto& member = (*fixture.disks)[MirrorWorld::id_of(0)];
+  registry::LocalDisk& plane = *fixture.node(0).plane;
+  const auto stored = fixture.run(plane.put(name("app"), digest("late"), "late")).value();
+  ASSERT_TRUE(fixture.push_blob("app", "linked"));
+  const std::vector evicted{digest("late"), digest("linked")};
+  fixture.shared().must([&](const catalog::Planning& p) { return catalog::plan_end_receipts(p, evicted); });
+  registry::EvictedFiles files({*member.catalog, *member.blobs, plane, [] { return true; }});
+  ASSERT_TRUE(fixture.run(files.delete_all()));
+  EXPECT_EQ(code_of(fixture.run(plane.link(name("app"), stored))), "unavailable");
+  EXPECT_FALSE(fixture.contains("app", "late"));
+  EXPECT_EQ(fixture.pull_blob("app", "linked"), "linked");
+  EXPECT_TRUE(fixture.push_blob("app", "late"));
 }
 
 TEST(MirroredBlobsOnABucket, ABlobLargerThanTheCacheIsServedFromTheBucket) {

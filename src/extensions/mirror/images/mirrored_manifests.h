@@ -21,7 +21,7 @@ namespace hansa::mirror {
 
 // Per upstream, for fetched manifests that are too large for an incomplete record and so wait in memory.
 inline constexpr std::size_t max_held_manifest_bytes = 16 * MiB;
-// The most incomplete manifests (completer.h) in all repositories. A further manifest is served only once its blobs
+// The most incomplete manifests (completer.h) in all repositories. A further manifest is stored only once its blobs
 // have arrived. Concurrent commits may exceed the limit slightly.
 inline constexpr std::size_t max_incomplete_in_total = 1024;
 

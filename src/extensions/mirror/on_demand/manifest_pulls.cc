@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/io/stall_timeout.h"
 #include "extensions/mirror/on_demand/confirmation.h"
 #include "registry/consistent_reader.h"
 #include "registry/hooks.h"
@@ -15,6 +16,8 @@ namespace {
 
 // A cached tag is served if its check takes longer than this. The check continues.
 constexpr io::Duration max_check_wait = std::chrono::seconds(5);
+// A manifest without a record is served from memory if its blobs take longer than this.
+constexpr io::Duration max_store_wait = std::chrono::seconds(2);
 // How often a lookup is repeated because this node's view changed under it.
 constexpr int max_lookups = 3;
 
@@ -42,10 +45,19 @@ std::int64_t ManifestPulls::last_pull(const oci::Digest& digest) {
   return time ? *time : 0;
 }
 
+io::Task<Result<void>> ManifestPulls::refresh_uncached(const Pull& pull, oci::Reference reference) {
+  const Error slow = make_error(ErrorCode::timeout, "the manifest is not stored yet");
+  std::uint64_t checks = 0;
+  io::StallLimit limit = [] { return max_store_wait; };
+  io::ProgressCounter must_wait = [&] { return unstored(pull, reference, slow) ? checks : ++checks; };
+  co_return co_await io::with_stall_timeout(std::move(limit), std::move(must_wait),
+                                            refresher_.refresh(pull.route, reference));
+}
+
 ManifestPulls::Found ManifestPulls::unstored(const Pull& pull, const oci::Reference& reference, const Error& failure) {
   const registry::Hooks* hooks = context_.ports.hooks;
   const bool is_checked = hooks != nullptr && hooks->pull_hook(pull.route.local) != nullptr;
-  if (failure.code != ErrorCode::out_of_space || is_checked) return failure;
+  if ((failure.code != ErrorCode::out_of_space && failure.code != ErrorCode::timeout) || is_checked) return failure;
   if (const auto content = refresher_.unstored(pull.route, reference)) return *content;
   return failure;
 }
@@ -71,15 +83,17 @@ io::Task<ManifestPulls::Found> ManifestPulls::by_tag(const Pull& pull, const oci
     const bool trusted = before.state.pushed || (cached && refresher_.was_checked_recently(route, tag));
     Result<void> refreshed;
     if (!trusted && !route.background) {
-      auto refresh = refresher_.refresh(route, tag);
-      refreshed = co_await (cached ? io::with_deadline(max_check_wait, std::move(refresh)) : std::move(refresh));
+      refreshed = co_await (cached ? io::with_deadline(max_check_wait, refresher_.refresh(route, tag))
+                                   : refresh_uncached(pull, tag));
       if (!refreshed && refreshed.error().code == ErrorCode::cancelled) co_return refreshed.error();
     }
     // The answer always comes from the catalog, so a push that ended before this request wins over a shared check.
     Found found = co_await local_by_tag(pull, tag);
     if (!refreshed) {
       HANSA_CO_TRY(const LocalTag now, current_tag(context_, route, tag));
-      if (Found passed = unstored(pull, tag, refreshed.error()); passed && !now.state.pushed) co_return passed;
+      const bool is_current = found ? !found->head.stale : is_absent(found);  // Otherwise a push may be unknown here.
+      Found passed = unstored(pull, tag, refreshed.error());
+      if (passed && is_current && !now.state.pushed) co_return passed;
     }
     if (found && !before.state.pushed) {
       const bool hit = found->head.digest == before.state.digest;
@@ -89,7 +103,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::by_tag(const Pull& pull, const oci
       }
     }
     if (!is_absent(found)) co_return found;
-    if (!refreshed && !cached) co_return refreshed.error();
+    if (!refreshed && !cached && refreshed.error().code != ErrorCode::timeout) co_return refreshed.error();
     if (route.background) {
       count(route, {}, &Counters::manifest_misses);
       refresher_.copy_in_background(route, tag);
@@ -109,8 +123,11 @@ io::Task<ManifestPulls::Found> ManifestPulls::by_digest(const Pull& pull, const 
   }
   // On a short disk, the manifest may be evicted again before it is read.
   for (int lookup = 0; lookup < max_lookups && is_absent(found); ++lookup) {
-    const auto refreshed = co_await refresher_.refresh(pull.route, digest);
-    if (!refreshed) co_return unstored(pull, digest, refreshed.error());
+    const auto refreshed = co_await refresh_uncached(pull, digest);
+    if (!refreshed) {
+      Found passed = unstored(pull, digest, refreshed.error());
+      if (passed || refreshed.error().code != ErrorCode::timeout) co_return passed;
+    }
     found = co_await local_by_digest(pull, digest);
   }
   co_return found;
@@ -124,7 +141,8 @@ io::Task<ManifestPulls::Found> ManifestPulls::complete_by_digest(const Pull& pul
                context_.ports.catalog.read(&catalog::Snapshot::manifest, pull.route.local, digest));
   if (complete) co_return found;
   const catalog::IncompleteId id{pull.route.local, digest};
-  const auto completed = co_await refresher_.complete(id);
+  const bool has_record = refresher_.unstored(pull.route, digest) == nullptr;
+  const auto completed = co_await (has_record ? refresher_.complete(id) : refresher_.refresh(pull.route, digest));
   if (!completed && completed.error().code == ErrorCode::cancelled) co_return completed.error();
   co_return co_await stored(pull, digest);
 }

@@ -25,8 +25,9 @@ class ManifestPulls {
   using Found = Result<registry::ManifestContent>;
 
   io::Task<Found> by_reference(const Pull& pull, const oci::Reference& reference);
-  // Returns the upstream's manifest if `failure` of its refresh means only that it did not fit, and otherwise
-  // `failure`.
+  // Fails with ErrorCode::timeout as soon as unstored() can answer in place of a slow refresh, which continues.
+  io::Task<Result<void>> refresh_uncached(const Pull& pull, oci::Reference reference);
+  // Returns the upstream's manifest if `failure` means only that it is not stored, and otherwise `failure`.
   Found unstored(const Pull& pull, const oci::Reference& reference, const Error& failure);
   io::Task<Found> by_tag(const Pull& pull, const oci::Tag& tag);
   io::Task<Found> by_digest(const Pull& pull, const oci::Digest& digest);

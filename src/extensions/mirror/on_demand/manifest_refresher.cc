@@ -58,13 +58,19 @@ std::shared_ptr<const registry::ManifestContent> ManifestRefresher::unstored(con
   return unstored_.find(refresh_key(route, reference));
 }
 
-void ManifestRefresher::keep_if_unstored(const Result<void>& stored, const std::string& key,
-                                         const std::optional<Document>& document) {
-  if (stored || stored.error().code != ErrorCode::out_of_space) return;
-  if (!document) return unstored_.drop(key);
-  const registry::ManifestHead head{
-      .digest = document->digest, .media_type = document->manifest->media_type, .size = document->body->size()};
-  unstored_.put(key, std::make_shared<const registry::ManifestContent>(head, document->body), head.size);
+io::Task<Result<void>> ManifestRefresher::offer_until_stored(const MirroredRepository& target, std::string key,
+                                                             std::optional<Document> document,
+                                                             io::Task<Result<void>> store) {
+  unstored_.drop(key);
+  // With onlySigned, only the blobs of a recorded manifest are fetched.
+  if (document && !target.upstream->settings.only_signed) {
+    const registry::ManifestHead head{
+        .digest = document->digest, .media_type = document->manifest->media_type, .size = document->body->size()};
+    unstored_.put(key, std::make_shared<const registry::ManifestContent>(head, document->body), head.size);
+  }
+  const auto stored = co_await std::move(store);
+  if (stored || stored.error().code != ErrorCode::out_of_space) unstored_.drop(key);
+  co_return stored;
 }
 
 io::Task<Result<void>> ManifestRefresher::refresh(Route route, oci::Reference reference) {
@@ -99,8 +105,8 @@ io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oc
     const UpstreamSettings& settings = target.upstream->settings;
     if (answer) {
       const oci::Digest digest = answer->digest;
-      const auto recorded = co_await record_tag(target, *answer, before);
-      keep_if_unstored(recorded, refresh_key(route, tag), answer->document);
+      const auto recorded = co_await offer_until_stored(target, refresh_key(route, tag), answer->document,
+                                                        record_tag(target, *answer, before));
       const bool needs_signatures =
           settings.follow_deletions || (settings.cache_signatures && digest != before.state.digest);
       if (recorded && needs_signatures && !oci::subject_of(tag.text(), digest)) signatures_.request(target, digest);
@@ -174,8 +180,8 @@ io::Task<Result<void>> ManifestRefresher::fetch_digest(Route route, oci::Digest 
     }
     if (document) {
       const bool is_attachment = document->manifest->subject.has_value();
-      const auto admitted = co_await admit(target, *document, std::nullopt);
-      keep_if_unstored(admitted, refresh_key(route, digest), *document);
+      const auto admitted = co_await offer_until_stored(target, refresh_key(route, digest), *document,
+                                                        admit(target, *document, std::nullopt));
       // The signature of an index covers its platforms.
       const auto is_child = [&] {
         auto view = context_.ports.catalog.snapshot();

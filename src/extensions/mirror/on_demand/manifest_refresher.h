@@ -33,7 +33,7 @@ class ManifestRefresher {
   // Asks the upstreams in order, and records the manifest and its tag. A tag that a client has pushed is left alone.
   // Also succeeds if a client changed the tag in the meantime.
   io::Task<Result<void>> refresh(Route route, oci::Reference reference);
-  // Returns the manifest for which refresh() has failed with ErrorCode::out_of_space, or null.
+  // Returns the manifest that refresh() is still storing or has found no space for, or null.
   std::shared_ptr<const registry::ManifestContent> unstored(const Route& route, const oci::Reference& reference);
   io::Task<Result<void>> complete(catalog::IncompleteId id) { return completer_.complete(std::move(id)); }
   // Queues a complete copy of the image, and does not wait for it.
@@ -52,7 +52,8 @@ class ManifestRefresher {
   io::Task<Result<void>> record_tag(const MirroredRepository& target, Answer answer, const LocalTag& before);
   io::Task<Result<void>> fetch_digest(Route route, oci::Digest digest);
   io::Task<Result<void>> admit(const MirroredRepository& target, Document document, MirroredManifests::Claim claim);
-  void keep_if_unstored(const Result<void>& stored, const std::string& key, const std::optional<Document>& document);
+  io::Task<Result<void>> offer_until_stored(const MirroredRepository& target, std::string key,
+                                            std::optional<Document> document, io::Task<Result<void>> store);
   io::Task<void> copy(Route route, oci::Reference reference);
   io::Task<Result<void>> copy_attachments(MirroredRepository target, oci::Digest digest);
 
