@@ -140,6 +140,6 @@ class BuildCaches(ht.TestCase):
             for output in (verified.stdout + verified.stderr,
                            self.hansa('namespaces', 'preview-retention', 'web', '--file', file),
                            str(nt.create_namespace(self.url, 'n' + os.urandom(4).hex(), retention=policies)),
-                           str(nt.ok(self.url, 'PATCH', WEB, {'retention': policies})),
+                           str(nt.ok(self.url, 'PATCH', WEB, {'retention': policies, 'version': nt.ok(self.url, 'GET', WEB)['version']})),
                            self.hansa('namespaces', 'show', 'web'), self.hansa('apply', '--confirm', '-f', file)):
                 self.assertEqual('add the entry {kinds: [cache, other]}' in output, warns, (entries, output))

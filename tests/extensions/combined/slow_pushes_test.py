@@ -85,7 +85,7 @@ class OneNode(ht.TestCase):
         self.assertIsNone(node.tag('large', ht.sha256(platform))[0])
 
     def test_a_push_that_has_lost_a_platform_is_refused_also_after_the_tombstone_has_gone(self):
-        server = self.server(config={'storage': COLLECTION, 'extensions': {'history': {'enable': False}}})
+        server = self.server(config={'storage': COLLECTION})
         node, numbers = bt.client(server), itertools.count()
         platform = push_platform(node, 'app', b'amd64')
         node.expect(202, 'DELETE', f'/v2/app/manifests/{ht.sha256(platform)}')
