@@ -207,7 +207,9 @@ groups:
   - name: hansa-features
     rules:
       - alert: HansaUpstreamFailing
-        expr: sum by (namespace, job, upstream) (rate(hansa_mirror_upstream_failures_total[10m])) > 0
+        expr: |-
+          sum by (namespace, job, upstream) (rate(hansa_mirror_upstream_failures_total[10m])) > 0
+            or max by (namespace, job, upstream) (hansa_sync_last_round_failures) > 0
         for: 30m
         labels: {severity: warning}
         annotations:

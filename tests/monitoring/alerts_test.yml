@@ -509,6 +509,7 @@ tests:
   - name: HansaUpstreamFailing is silent
     interval: 1m
     input_series:
+      - {series: 'hansa_sync_last_round_failures{job="hansa",instance="a",upstream="u"}', values: 0+0x90}
       - {series: 'hansa_mirror_upstream_failures_total{job="hansa",instance="a",upstream="u"}', values: 4+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaUpstreamFailing}
