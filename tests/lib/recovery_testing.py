@@ -48,14 +48,15 @@ RECOVERY, OPERATION = Guide('recover-a-cluster.md'), Guide('operate-a-cluster.md
 class Ledger:
     """The acknowledged changes. `tags` maps a tag to (digest, blobs), or to None after a delete."""
 
-    def __init__(self):
+    def __init__(self, client=lambda url: ct.Node(url, 60.0)):
+        self.client = client
         self.tags, self.through, self.numbers = {}, {}, itertools.count()
 
     def push(self, url):
         """Pushes an image through one node. Every fifth one is deleted again."""
         number = next(self.numbers)
         tag = f'v{number}'
-        with contextlib.closing(ct.Node(url, 30.0)) as client:
+        with contextlib.closing(self.client(url)) as client:
             image = client.push_image(REPOSITORY, tag, layers=1)
             if number % 5 == 4:
                 client.expect(202, 'DELETE', f'/v2/{REPOSITORY}/manifests/{image[0]}')
@@ -94,7 +95,7 @@ class Ledger:
         self.tags = {tag: self.tags[tag] for tag in tags}
 
     def check(self, url):
-        with contextlib.closing(ct.Node(url, 60.0)) as client:
+        with contextlib.closing(self.client(url)) as client:
             for tag, image in self.tags.items():
                 assert client.tag(REPOSITORY, tag)[0] == (image and image[0]), f'{url} has lost the change of {tag}'
                 for blob in image[1] if image else []:
