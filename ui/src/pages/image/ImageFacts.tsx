@@ -21,10 +21,12 @@ export function ImageFacts({ target, variant }: { target: Target; variant: Varia
     counted(manifest.layers.length, kind === 'image' ? 'layer' : 'file'),
     manifest === target.manifest && config.platform,
   ];
+  // The lists and the platform picker show this size, which includes the manifest.
+  const listedSize = summary?.Manifests?.find(({ Digest }) => Digest === manifest.digest)?.Size;
   return (
     <dl class="tiles">
       <Tile name="Size" detail={parts.filter(Boolean).join(', ')}>
-        {sizeText(sum(manifest.layers.map(({ size }) => size)) + (manifest.config?.size ?? 0))}
+        {sizeText(listedSize ?? sum(manifest.layers.map(({ size }) => size)) + (manifest.config?.size ?? 0))}
       </Tile>
       {summary ? (
         <>
