@@ -1,9 +1,9 @@
 """Tests mistakes that are easy to make while following the guide to a second site."""
-import contextlib
-import sqlite3
+import base64
 
 import pytest
 
+import cluster_testing as ct
 import hansa_testing as ht
 import login_testing as lt
 import namespace_testing as nt
@@ -63,13 +63,6 @@ class Mistakes(ht.TestCase):
         st.command(west, 'unpair', 'west')
         nt.create_root(west.config_file)
 
-    def test_the_pairing_of_an_earlier_format_is_refused(self):
-        server = self.server()
-        server.stop()
-        with contextlib.closing(sqlite3.connect(server.root / 'hansa.db')) as database, database:
-            database.execute("INSERT INTO kv VALUES ('site/group', ?, 1, 1, 1, 0)", [b'{}'])
-        self.assertRaisesRegex(AssertionError, '(?s)exited with status 1.*an earlier build has paired', server.start)
-
     def test_a_fenced_site_is_healthy_nowhere_and_leaves_only_by_force(self):
         east, west = (st.start_site(self, name, {'extensions': {'metrics': {'enable': True}}}) for name in ('east', 'west'))
         nt.create_root(west.config_file)
@@ -91,3 +84,13 @@ class Mistakes(ht.TestCase):
         self.assertIn('certificate', st.command(west, 'join', invitation, '--url', west.url, code=1))
         st.command(west, 'join', invitation, '--url', west.url, '--ca', west.server.tls.ca)
         st.settle(east)
+
+
+@pytest.mark.nightly
+class EarlierFormat(ct.TestCase):
+    def test_a_pairing_of_several_writing_sites_is_refused(self):
+        cluster = self.cluster(kind=ct.DisposableCluster, nodes=1)
+        record = {'key': ct.PREFIX + b'site/group', 'value': b'{"f":1}'}
+        cluster.etcd_any('/v3/kv/put', {name: base64.b64encode(data).decode() for name, data in record.items()})
+        cluster.terminate(1)
+        self.assertRaisesRegex(ct.tool.ClusterError, '(?s)exited with status 1.*an earlier build has paired', cluster.start, 1)
