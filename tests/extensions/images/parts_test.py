@@ -144,7 +144,7 @@ class Attestations(WithTeam):
         self.command(f'images delete web/app@{REBUILD.attestations[1]} --confirm')
         self.command(f'history purge web/app@{REBUILD.attestations[1]}')
         self.assertEqual(referrers(client, 'web/app'), {*RELEASE.attestations})
-        self.assertEqual(present(client, 'web/app', RELEASE.manifests), RELEASE.manifests)
+        self.assertCountEqual(present(client, 'web/app', RELEASE.manifests), RELEASE.manifests)
 
     def test_an_index_takes_any_number_of_them_with_any_number_of_tags(self):
         client = self.start()
