@@ -169,6 +169,16 @@ class Refusals(Case):
             self.assertRegex(said, words)
         self.assert_has(server, {'web/app:v1': old, 'web/app:v2': new}, ROOT)
 
+    def test_a_user_who_may_only_push_can_repeat_an_import_but_moves_no_tag(self):
+        rights = {'repositories': {'**': {'defaultPolicy': ['create', 'update']}}}
+        server = self.server(users={'ann': 'ann-secret'}, config={'http': {'accessControl': rights}})
+        self.hansa('login', f'http://{server.name}', '-u', 'ann', stdin=b'ann-secret')
+        self.bundle.image(b'old', 'x.io/app:1')
+        self.deliver(), self.deliver()
+        self.bundle = bundles.Bundle()
+        self.bundle.image(b'new', 'x.io/app:1')
+        self.assertIn('--overwrite', self.deliver(code=1))
+
     def test_a_standby_names_its_primary(self):
         standby = self.server('west')
         st.pair(st.site_of('east', self.server('east')), st.site_of('west', standby))

@@ -46,8 +46,9 @@ Error refusal_of_push(int status, const Json& body) {
   if (status == 413) error.code = from_registry ? ErrorCode::denied : ErrorCode::too_large;
   if (status == 416) error.code = ErrorCode::range;
   if (status == 507) error.code = ErrorCode::out_of_space;
-  if (status == 412) error.message = "the tag already exists and was not changed; --overwrite would replace it";
-  return error;
+  if (status != 412) return error;
+  return make_error(ErrorCode::precondition,
+                    "the tag already exists and was not changed; --overwrite would replace it");
 }
 
 class RemoteDestination final : public Destination {
@@ -87,12 +88,19 @@ class RemoteDestination final : public Destination {
     request.headers = {{"Content-Type", manifest.media_type}};
     request.body = std::move(manifest.body);
     if (!manifest.tags.empty() && by_digest) request.query = "?tag=" + oci::to_string(reference);
-    if (!manifest.tags.empty() && !by_digest && !manifest.overwrite) request.headers.emplace_back("If-None-Match", "*");
-    const auto reply = co_await send(std::move(request));
-    if (reply) co_return remote::check_created(*reply, manifest.digest);
-    // An earlier import, or an attempt whose answer was lost, may have done the same.
-    const auto there = co_await resolve(repository, reference);
-    co_return there && *there == manifest.digest ? Result<void>() : reply.error();
+    const bool is_conditional = !manifest.tags.empty() && !by_digest && !manifest.overwrite;
+    if (is_conditional) request.headers.emplace_back("If-None-Match", "*");
+    auto reply = co_await send(request);
+    if (!reply) {
+      // An earlier import, or an attempt whose answer was lost, may have done the same.
+      const auto there = co_await resolve(repository, reference);
+      if (there && *there == manifest.digest) co_return {};
+      if (there || !is_conditional || reply.error().code != ErrorCode::precondition) co_return reply.error();
+      // The tag exists, but this user cannot read it.
+      request.headers.back() = {"If-Match", '"' + manifest.digest.text() + '"'};
+      reply = co_await send(request);
+    }
+    co_return reply ? remote::check_created(*reply, manifest.digest) : reply.error();
   }
 
   // A lookup may fail where a push works: for a user who may only push, or in a mirror that cannot reach its upstream.
