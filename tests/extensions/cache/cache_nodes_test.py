@@ -9,6 +9,8 @@ import signal
 import socket
 import threading
 
+import pytest
+
 import cache_testing as cache
 import hansa_testing as ht
 import mirror_testing as mt
@@ -103,6 +105,7 @@ class LargeBlobs(Case):
             ht.wait_for(lambda: node.has(ht.sha256(content)), cache.SECONDS, 'the node has a copy')
         self.assertIn(self.sent() - len(content), (1000, 2000), 'the store node serves ranges until the copy is complete')
 
+    @pytest.mark.nightly
     def test_a_pull_whose_owner_dies_does_not_wait_for_a_new_owner_to_catch_up(self):
         self.start_store()
         path, content = self.push(96 * cache.MIB)  # More than the sockets buffer.
