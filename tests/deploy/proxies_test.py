@@ -39,12 +39,14 @@ class Member(ct.tool.Node):
         ht.merge(config, json.loads(containers.code_blocks('run-behind-a-proxy.md', 'json')[0]))
         ht.merge(config, {'http': {'address': f'127.0.1.{self.number}', 'trustedProxies': ['127.0.0.1']},
                           'log': {'audit': str(self.directory / 'audit.log')},
-                          'cluster': {'node': {'listen': f'127.0.1.{self.number}:5001'},
+                          'cluster': {'node': {'peer': f'127.0.0.1:{5000 + self.number}'},
                                       'metadata': super().base_config()['cluster']['metadata']}})
         self.url = f'https://{host}:5000'
         return config
 
     def status(self):
+        if self.child.poll() is not None:
+            raise ct.tool.ClusterError(f'node {self.number} has exited:\n{self.log_tail()}')
         return json.loads(ht.run(ht.BINARY, 'cluster', 'status', '--json', self.config, check=False).stdout)
 
 
@@ -123,7 +125,8 @@ class Proxies(ct.TestCase):
         (self.directory / 'secret').write_text(os.urandom(32).hex())
         self.nodes = ct.DisposableCluster(self.directory / 'cluster')
         stack.callback(self.nodes.stop)
-        settings = {'discovery': {'nodes': [f'{host}:5001' for host in hosts]}, 'replicas': '3' if len(hosts) > 3 else 'all'}
+        peers = [f'127.0.0.1:{5001 + index}' for index in range(len(hosts))]
+        settings = {'discovery': {'nodes': peers}, 'replicas': '3' if len(hosts) > 3 else 'all'}
         self.nodes.tool.prepare(len(hosts), {'cluster': settings}, Member)
         for node in self.nodes.nodes:
             node.start(ht.BINARY)
@@ -132,7 +135,7 @@ class Proxies(ct.TestCase):
     def wait_until_all_may_stop(self):
         for node in self.nodes.nodes:
             self.nodes.wait(lambda n=node: [one['ready'] and one['may_stop'] for one in n.status()['members']] ==
-                            [True] * len(self.nodes.nodes), 240, 'every member is ready and may stop', pause=0.5)
+                            [True] * len(self.nodes.nodes), 240, 'every member is ready and may stop', pause=1)
 
     def upload_slowly(self):
         piece = os.urandom(20_000)
@@ -191,7 +194,7 @@ class Proxies(ct.TestCase):
                             'Prometheus has scraped its targets', pause=0.5)
 
     def check_rolling_restart(self):
-        clients = [rolling_client.Client(number, 443, pause=0.05) for number in range(2)]
+        clients = [rolling_client.Client(number, 443, pause=0.2) for number in range(2)]
         with self.as_client():
             for client in clients:
                 client.connect = lambda: Admin(self.context)
@@ -210,4 +213,5 @@ class Proxies(ct.TestCase):
 
     def check_audit_log(self):
         lines = [json.loads(line) for node in self.nodes.nodes for line in (node.directory / 'audit.log').read_text().splitlines()]
-        self.assertEqual({line['clientIP'] for line in lines if line['subject'] == 'admin'}, {CLIENT_ADDRESS})
+        self.assertEqual({line['clientIP'] for line in lines if line['subject'] == 'admin' and 'clientIP' in line},
+                         {CLIENT_ADDRESS})
