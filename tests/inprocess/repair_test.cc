@@ -280,12 +280,15 @@ TEST_F(ClusterStream, RangeComesFromAReplicaWhileTheBlobIsFetched) {
 }
 
 TEST_F(ClusterStream, PullDoesNotQueueBehindTheFetchesOfOtherBlobs) {
-  Member& member = fixture[lacks(large)];
+  Member& member = fixture["n3"];
+  member.disk.fail({.call = sim::Call::write, .code = ErrorCode::out_of_space, .permanent = true});
+  ASSERT_EQ(lacks(large), "n3");
   std::vector<std::string> others;
   for (std::size_t i = 0; i < cluster::ReplicationOptions().max_fetches; ++i) {
     others.push_back(std::string(MiB, 'o') + std::to_string(i));
-    ASSERT_EQ(&fixture[lacks(others.back())], &member);
+    ASSERT_EQ(lacks(others.back()), "n3");
   }
+  member.disk.clear_faults();
   member.disk.set_sync_delay(1min);
   for (const std::string& other : others) ASSERT_TRUE(member.get_blob("team/app", digest(other), {}));
   EXPECT_TRUE(member.pull_blob("team/app", digest(large)) == large);
