@@ -28,5 +28,17 @@ TEST(ProxiedUploads, WaitForTheirFirstByteUnlessManyAreOpen) {
   EXPECT_EQ(fixture.node->status().uploads, 0U);
 }
 
+TEST(ProxiedUploads, KeepTheEarlierPartsOfTheirPush) {
+  Fixture fixture;
+  auth::Access proxied = fixture.alice();
+  proxied.set_upload_hints({.through_proxy = true});
+  for (const char* repository : {"app", "abandoned"}) fixture.push_blob(repository, "first layer");
+  ASSERT_TRUE(fixture.run(fixture.registry().begin_upload(proxied, name("app"), oci::Algorithm::sha256)));
+  fixture.ticks(40);
+  fixture.collect();
+  EXPECT_NE(fixture.pull_blob("abandoned", digest("first layer")), "first layer");
+  EXPECT_EQ(fixture.pull_blob("app", digest("first layer")), "first layer");
+}
+
 }  // namespace
 }  // namespace hansa::node::testing::proxied_uploads_test

@@ -459,13 +459,18 @@ io::Task<Result<std::size_t>> UploadSessions::expire() {
   const blob::TickNumber now = deps_.catalog.newest_tick();
   HANSA_CO_TRY(const auto staged, co_await deps_.plane.list_staged());
   std::vector<std::shared_ptr<UploadSession>> expired;
+  std::vector<oci::RepositoryName> receiving_at_proxy;
   {
     const MutexLock guard(mutex_);
     forget_finished(now);
     for (const auto& [id, session] : sessions_) {
       if (mutant(Mutant::abandoned_upload_kept)) continue;
-      if (session->usage_.acquired || session->usage_.last_used + options_.idle_ticks > now) continue;
-      if (may_await_buffered_body(*session)) continue;
+      if (session->usage_.acquired) continue;
+      if (may_await_buffered_body(*session)) {
+        receiving_at_proxy.push_back(*session->usage_.repository);
+        continue;
+      }
+      if (session->usage_.last_used + options_.idle_ticks > now) continue;
       session->usage_.acquired = true;
       expired.push_back(session);
     }
@@ -486,6 +491,8 @@ io::Task<Result<std::size_t>> UploadSessions::expire() {
     }
     orphans_ = std::move(remaining);
   }
+  // Bytes may be arriving at the proxy, so the earlier parts of those pushes must not age (ADR 103).
+  for (const oci::RepositoryName& repository : receiving_at_proxy) deps_.pushes.note_arrival(repository);
   HANSA_CO_RETURN_IF_ERROR(co_await discard_sessions(expired));
   co_return expired.size();
 }
