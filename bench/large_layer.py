@@ -203,7 +203,8 @@ def measure(row, size):
 def misses(small, large):
     """Returns the names of the figures that have grown too much."""
     def waits(one):
-        return {'201': (one.to_201 or 0) - (one.completion or 0), 'first byte': one.first_byte, 'range': one.tail}
+        return {'201': (one.to_201 or 0) - (one.completion or 0), 'first byte': one.first_byte, 'range': one.tail,
+                'pause': one.pause}
     slower = [name for name, wait in waits(large).items() if wait > max(NEGLIGIBLE_SECONDS, MAX_RATIO * waits(small)[name])]
     return slower + ['memory'] * (large.memory > small.memory + MEMORY_NOISE)
 
@@ -222,8 +223,8 @@ node at once for the last {TAIL:,} bytes, and pulls the layer. A cold mirror get
 stored the layer. Three nodes share the bucket, which is on SeaweedFS. Times are single measurements in seconds, and
 memory is the highest private memory of any node.
 
-The target is that the waits for the 201 (without the S3 server's time), the first byte and the range stay within {MAX_RATIO}x
-of those for the smallest layer or below a second. Memory may differ by {MEMORY_NOISE // MIB} MiB.
+The target is that the waits for the 201 (without the S3 server's time), the first byte and the range, and the pause, stay
+within {MAX_RATIO}x of those for the smallest layer or below a second. Memory may differ by {MEMORY_NOISE // MIB} MiB.
 
 | Deployment | GiB | Last byte to 201 | S3 completes | First byte | Slowest range | Longest pause in the pull | Memory, MiB | Target |
 |---|---|---|---|---|---|---|---|---|

@@ -3,6 +3,7 @@
 #include "bucket/testing/fixture.h"
 #include "bucket/verify.h"
 #include "store/blob/cache/cache.h"
+#include "store/blob/fetch/transfer.h"
 
 namespace hansa::bucket::testing::download_test {
 namespace {
@@ -318,6 +319,19 @@ TEST_F(BucketDownload, CacheEvictsTheLeastRecentlyUsedBlob) {
     EXPECT_EQ(disk.list("/cache/blobs")->size(), 2U);
     EXPECT_EQ(storage->stats().cache_evictions, 1U);
   }
+}
+
+TEST_F(BucketDownload, FastClientDoesNotWaitForMostOfTheHashBeforeItsLastBytes) {
+  const Object large = stored(std::string(32 * MiB, 'l'));
+  store.wrap_body = [](auto body) { return body; };
+  disk.set_delay(std::chrono::milliseconds(10), std::chrono::milliseconds(10));
+  const auto reader = run(storage->open(large)).value();
+  std::vector<std::byte> buffer(2 * MiB);
+  std::uint64_t at = 0;
+  while (at < large.size - blob::withheld_tail) at += run(reader->read(at, buffer)).value();
+  const std::uint64_t before = disk.calls(sim::Call::read);
+  ASSERT_TRUE(run(reader->read(at, buffer)));
+  EXPECT_LE(disk.calls(sim::Call::read) - before, 8 * MiB / blob::transfer_buffer_size);
 }
 
 TEST_F(BucketDownload, LargeFileRemovesWhatItEvictsOnlyAsItIsWritten) {

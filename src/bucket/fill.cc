@@ -71,6 +71,13 @@ io::Task<Result<std::size_t>> Fill::read_when_written(std::uint64_t offset, Byte
   co_return error;
 }
 
+io::Task<Result<void>> Fill::await_hashed(std::uint64_t count) {
+  return progressed_.wait([this, count] {
+    mutex_.assume_held();
+    return outcome_ || hashed_ >= count;
+  });
+}
+
 io::Task<Result<void>> Fill::await_end() {
   HANSA_CO_RETURN_IF_ERROR(co_await progressed_.wait([this] {
     mutex_.assume_held();
@@ -202,6 +209,9 @@ io::Task<Result<void>> Fill::verify_and_install() {
     co_await io::blocking(io::Pool::disk, std::move(hash));
     if (hasher.size() % segment_size == 0 || hasher.size() == size()) {
       HANSA_CO_RETURN_IF_ERROR(check_read_back(hasher.size(), std::exchange(sum, 0)));
+      const MutexLock guard(mutex_);
+      hashed_ = hasher.size();
+      progressed_.notify();
     }
   }
   HANSA_CO_RETURN_IF_ERROR(hasher.check(digest));

@@ -25,6 +25,9 @@ inline constexpr std::size_t max_small_fills = 64;
 inline constexpr std::size_t max_streams_per_fill = 16;
 // Each fill has one stream of its own, and all fills share these. A stream needs about 0.6 MiB of memory.
 inline constexpr std::size_t max_shared_streams = 64;
+// Parallel requests can be faster than the hash. A reader of the whole blob may begin a read only so many bytes ahead
+// of the hash, because the reader would otherwise wait for all the difference before its last bytes.
+inline constexpr std::uint64_t max_lead_over_hash = 4 * MiB;
 
 // The methods fail like ObjectSource, with ErrorCode::invalid if the content does not match the digest, and with
 // ErrorCode::out_of_space or io if the cache fails.
@@ -37,6 +40,8 @@ class Fill final : public StreamingReader {
   void prefer(const std::vector<Span>& spans);
   // Waits for the byte at `offset`, and returns it with those after it that have arrived. They are NOT verified.
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override;
+  // Waits until the first `count` bytes are hashed, or the fill has ended.
+  io::Task<Result<void>> await_hashed(std::uint64_t count);
   // Waits until the blob has matched its digest and is in the cache.
   io::Task<Result<void>> await_end();
   bool has_failed() const;
@@ -78,6 +83,7 @@ class Fill final : public StreamingReader {
   std::deque<std::size_t> awaited_ HANSA_GUARDED_BY(mutex_);
   std::deque<std::size_t> preferred_ HANSA_GUARDED_BY(mutex_);
   std::size_t next_in_order_ HANSA_GUARDED_BY(mutex_) = 0;
+  std::uint64_t hashed_ HANSA_GUARDED_BY(mutex_) = 0;
   std::optional<Result<void>> outcome_ HANSA_GUARDED_BY(mutex_);
   std::optional<Result<Object>> replacement_ HANSA_GUARDED_BY(mutex_);
   io::Condition progressed_{mutex_, "more bytes of a blob"};

@@ -46,6 +46,7 @@ io::Task<Result<std::size_t>> RangeReader::read(std::uint64_t offset, Bytes out)
 
 io::Task<Result<std::size_t>> WholeFillReader::read(std::uint64_t offset, Bytes out) {
   const std::uint64_t tail = size() - std::min(size(), blob::withheld_tail);
+  if (offset > max_lead_over_hash) HANSA_CO_RETURN_IF_ERROR(co_await fill_->await_hashed(offset - max_lead_over_hash));
   if (offset < tail)
     co_return co_await fill_->read(offset, out.first(std::min<std::uint64_t>(out.size(), tail - offset)));
   HANSA_CO_RETURN_IF_ERROR(co_await fill_->await_end());
