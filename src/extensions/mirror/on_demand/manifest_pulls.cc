@@ -57,7 +57,7 @@ io::Task<Result<void>> ManifestPulls::refresh_uncached(const Pull& pull, oci::Re
 ManifestPulls::Found ManifestPulls::unstored(const Pull& pull, const oci::Reference& reference, const Error& failure) {
   const registry::Hooks* hooks = context_.ports.hooks;
   const bool is_checked = hooks != nullptr && hooks->pull_hook(pull.route.local) != nullptr;
-  if ((failure.code != ErrorCode::out_of_space && failure.code != ErrorCode::timeout) || is_checked) return failure;
+  if ((!may_be_full_disk(failure) && failure.code != ErrorCode::timeout) || is_checked) return failure;
   if (const auto content = refresher_.unstored(pull.route, reference)) return *content;
   return failure;
 }

@@ -35,7 +35,7 @@ bool ends_search(const catalog::MirrorTag& tag, const MirroredRepository& failed
 
 // The client's request is not at fault if the upstream's content cannot be stored.
 Error as_storing_error(const MirroredRepository& target, Error error) {
-  if (error.code == ErrorCode::cancelled || error.code == ErrorCode::out_of_space) return error;
+  if (error.code == ErrorCode::cancelled || may_be_full_disk(error)) return error;
   // The checks of a push have rejected the manifest, or the upstream lacks or refuses one of its blobs.
   const bool lasts =
       is_permanent(error) || error.code == ErrorCode::invalid || (!is_outage(error) && error.subject == Subject::blob);
@@ -69,7 +69,7 @@ io::Task<Result<void>> ManifestRefresher::offer_until_stored(const MirroredRepos
     unstored_.put(key, std::make_shared<const registry::ManifestContent>(head, document->body), head.size);
   }
   const auto stored = co_await std::move(store);
-  if (stored || stored.error().code != ErrorCode::out_of_space) unstored_.drop(key);
+  if (stored || !may_be_full_disk(stored.error())) unstored_.drop(key);
   co_return stored;
 }
 

@@ -69,6 +69,11 @@ class ManifestRefresher {
       {.weight = max_held_manifest_bytes, .entries = max_shared_calls}};
 };
 
+// Returns true for the errors of a commit on a full disk, on which SQLite may be unable to settle the outcome.
+inline bool may_be_full_disk(const Error& error) {
+  return is_store_failure(error) || error.code == ErrorCode::ambiguous;
+}
+
 // Returns the local tag according to this node's view, without a barrier.
 Result<LocalTag> current_tag(Context& context, const Route& route, const oci::Tag& tag);
 
