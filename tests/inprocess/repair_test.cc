@@ -276,7 +276,7 @@ TEST_F(ClusterStream, RangeComesFromAReplicaWhileTheBlobIsFetched) {
     EXPECT_EQ(member.replication->fetcher().fetched_blobs(), 0U);
   }
   EXPECT_EQ(member.remote->received_bytes(), 2000U);
-  EXPECT_TRUE(fixture.shared.world.run_until([&] { return member.has_file(digest(large)); }, 5min));
+  EXPECT_TRUE(fixture.shared.world.run_until([&, wanted = digest(large)] { return member.has_file(wanted); }, 5min));
 }
 
 TEST_F(ClusterStream, PullDoesNotQueueBehindTheFetchesOfOtherBlobs) {
@@ -305,7 +305,7 @@ TEST_F(ClusterStream, FetchContinuesAfterClientDisconnects) {
     fixture.shared.world.run_for(2ms);
     member.run(scope.close());
   }
-  EXPECT_TRUE(fixture.shared.world.run_until([&] { return member.has_file(digest(large)); }, 1min));
+  EXPECT_TRUE(fixture.shared.world.run_until([&, wanted = digest(large)] { return member.has_file(wanted); }, 1min));
 }
 
 TEST_F(ClusterStream, LostSourceIsReplacedDuringRead) {
