@@ -97,7 +97,7 @@ class DockerRegistryImport(ht.TestCase):
         self.assertIn('no repository found', self.run_import(url % 'wrong').stderr)
         done = self.run_import(url % '', '--collect-untagged')
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertEqual({request.method for request in proxy.requests}, {'GET'})
+        self.assertEqual({request.method for request in proxy.requests}, {'GET', 'HEAD'})
         server = self.imported()
         self.content.check_served(server)
         self.assertNotIn(import_tag(self.content.untagged), vc.tags_of(server, 'team/app'))

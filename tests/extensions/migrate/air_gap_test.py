@@ -279,10 +279,16 @@ class Transfers(Case):
 
 
 class Cluster(Case, ct.TestCase):
-    def test_a_cluster_takes_an_archive_through_a_balancer_and_through_a_member(self):
-        cluster = self.cluster(kind=ct.DisposableCluster)
+    def test_a_cluster_takes_an_archive_through_a_tls_proxy_and_through_a_member(self):
+        port, tls, pem = ht.free_port(), ht.Certificates(self.directory / 'tls'), self.directory / 'proxy.pem'
+        url = f'https://localhost:{port}/registry'
+        cluster = self.cluster(kind=ct.DisposableCluster, extra={'http': {'externalUrl': url}})
+        pem.write_text(tls.cert.read_text() + tls.key.read_text())
+        balancer = ct.Balancer(self.directory, cluster.urls)
+        bind = f'bind 127.0.0.1:{balancer.port}'
+        balancer.file.write_text(balancer.file.read_text().replace(bind, f'bind 127.0.0.1:{port} ssl crt {pem}\n  {bind}'))
         image = self.bundle.image(random.Random(1).randbytes(3 * MIB), 'x.io/app:1')
-        with ct.Balancer(self.directory, cluster.urls) as balancer:
-            self.deliver('--registry', f'http://127.0.0.1:{balancer.port}')
+        with balancer:
+            self.deliver('--registry', url, '--ca-file', tls.ca)
         self.deliver(cluster.nodes[1].config, '--keep-host')
-        self.assertEqual({node.tag(name, '1') for node in cluster.clients() for name in ('app', 'x.io/app')}, {image['digest']})
+        self.assertEqual({node.tag(name, '1')[0] for node in cluster.clients() for name in ('app', 'x.io/app')}, {image['digest']})
