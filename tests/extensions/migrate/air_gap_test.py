@@ -4,6 +4,7 @@ import hashlib
 import json
 import os
 import random
+import re
 import signal
 import subprocess
 import tarfile
@@ -14,6 +15,7 @@ import bundles
 import cluster_testing as ct
 import hansa_testing as ht
 import namespace_testing as nt
+import proxies
 import site_testing as st
 import store_proxy
 import tcp_link
@@ -278,17 +280,18 @@ class Transfers(Case):
         self.assertLess(usage.ru_maxrss * 1024, size / 8)  # The figure includes this process before the exec.
 
 
+class TlsOnlyToClients(proxies.HAProxy):
+    def adapted(self, name):
+        return re.sub(r' ssl ca-file \S+| verifyhost \S+', '', super().adapted(name)).replace('bind :', 'bind 127.0.0.1:')
+
+
 class Cluster(Case, ct.TestCase):
     def test_a_cluster_takes_an_archive_through_a_tls_proxy_and_through_a_member(self):
-        port, tls, pem = ht.free_port(), ht.Certificates(self.directory / 'tls'), self.directory / 'proxy.pem'
+        port, tls = ht.free_port(), ht.Certificates(self.directory / 'tls')
         url = f'https://localhost:{port}/registry'
         cluster = self.cluster(kind=ct.DisposableCluster, extra={'http': {'externalUrl': url}})
-        pem.write_text(tls.cert.read_text() + tls.key.read_text())
-        balancer = ct.Balancer(self.directory, cluster.urls)
-        bind = f'bind 127.0.0.1:{balancer.port}'
-        balancer.file.write_text(balancer.file.read_text().replace(bind, f'bind 127.0.0.1:{port} ssl crt {pem}\n  {bind}'))
         image = self.bundle.image(random.Random(1).randbytes(3 * MIB), 'x.io/app:1')
-        with balancer:
+        with TlsOnlyToClients(self.directory, cluster.urls, tls, port, health_checks=False):
             self.deliver('--registry', url, '--ca-file', tls.ca)
         self.deliver(cluster.nodes[1].config, '--keep-host')
         self.assertEqual({node.tag(name, '1')[0] for node in cluster.clients() for name in ('app', 'x.io/app')}, {image['digest']})
