@@ -182,7 +182,7 @@ class OneNode(AnyDeployment, Cache):
         self.node.expect(507, 'GET', f'/v2/{APP}/blobs/{layer}', None, {'Range': f'bytes={MIB}-{MIB + 9},0-9'})
 
 
-@pytest.mark.slow
+@pytest.mark.nightly
 class DiskCluster(AnyDeployment, Cache):
     kind, mib = 'disks', 96
 
