@@ -87,7 +87,7 @@ TEST_F(AuthorityTest, RenewalIsDueWithAThirdOfLifetimeLeft) {
   const auto info = inspect_certificate(issue("a1", {"alpha.example", "192.0.2.7"})).value();
   EXPECT_THAT(info.names, testing::ElementsAre("a1.node.hansa", "alpha.example", "192.0.2.7"));
   EXPECT_FALSE(renewal_due(info, now));
-  EXPECT_FALSE(renewal_due(info, now + certificate_lifetime * 2 / 3 - 2h));
+  EXPECT_FALSE(renewal_due(info, now + certificate_lifetime * 2 / 3 - clock_skew));
   EXPECT_TRUE(renewal_due(info, now + certificate_lifetime * 2 / 3 + 2h));
   EXPECT_TRUE(renewal_due(info, now + certificate_lifetime + 2h));
   EXPECT_TRUE(renewal_due(info, now - 48h));
