@@ -39,7 +39,10 @@ class BehindBalancer(st.Sites, ct.TestCase):
         replicators = [node for node in self.west.nodes if ct.has_blob(node, digest)]
         with self.east.link.failing(store_proxy.only(lambda request: request.path.endswith('/blob'), store_proxy.disconnect)):
             for node in replicators:
-                (node.data / bk.file_of(digest)).unlink()
+                file = node.data / bk.file_of(digest)
+                file.chmod(0o600)
+                file.write_bytes(b'')  # A member that has the file open would still give it to the others.
+                file.unlink()
             for node in replicators:
                 self.west.hansa('scrub', node.config, check=False)
             for site in (*self.members, self.east):
@@ -80,7 +83,6 @@ class BehindBalancer(st.Sites, ct.TestCase):
         self.assertEqual({ct.tool.get(url + '/readyz')[0] for url in self.west.urls}, {503})
         status = west.hansa('cluster', 'status', code=None)
         self.assertRegex(status, '(?s)^down.*fenced site')
-        print(status, st.command(east, 'status', code=1))
         st.command(west, 'join', st.invite(east, 'west'), '--url', west.url)  # As after a restore.
         st.command(west, 'rejoin', self.directory / 'unsent')
         st.settle(east)

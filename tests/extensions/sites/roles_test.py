@@ -60,7 +60,7 @@ class Losses(st.Sites, ht.TestCase):
         st.settle(west)
         for site in (east, west):
             config_of(site, '1')[1].unlink()
-        west.hansa('scrub', code=1)
+            site.hansa('scrub', code=1)
         ht.wait_for(lambda: f'of the manifest {APP}@{digest}' in west.server.log(), st.SECONDS, 'the log names the image')
         east.ok('DELETE', f'/v2/{APP}/manifests/{digest}')
         st.command(west, 'promote')
@@ -140,7 +140,7 @@ class Roles(st.Sites, ht.TestCase):
         self.assertEqual((east.value('v2'), east.value(only, 'pay/app'), east.admits(EVE)), (rebuilt, None, [True]))
 
         # The image of a private namespace arrives neither in a public one nor outside of any.
-        for remedy in (('delete', 'pay', '--confirm'), ('create', 'pay')):
+        for remedy in (('delete', 'pay', '--purge', '--confirm'), ('create', 'pay')):
             self.assertRegex(west.hansa('import', saved / 'images', code=1), 'pay/app.*namespace')
             self.assertIsNone(west.value(only, 'pay/app'))
             west.hansa('namespaces', *remedy)
