@@ -4,6 +4,7 @@ import { hasStatus, refusedField } from '../api/http';
 import { sentence } from '../lib/format';
 import type { Query } from '../lib/query';
 import { Icon, type IconName } from './Icon';
+import { WithCode } from './WithCode';
 
 export function Loading() {
   return (
@@ -50,7 +51,7 @@ const conflictText =
 export function ErrorNotice({ error }: { error: Error | undefined }) {
   if (!error) return null;
   const isConflict = hasStatus(error, 409) && refusedField(error) === 'version';
-  return <Notice tone="bad">{isConflict ? conflictText : sentence(error.message)}</Notice>;
+  return <Notice tone="bad">{isConflict ? conflictText : <WithCode text={sentence(error.message)} />}</Notice>;
 }
 
 /** Shows the data of a query through `children`, or that it is loading or has failed. */
@@ -61,7 +62,9 @@ export function Async<T>({ query, children }: { query: Query<T>; children: (data
   return (
     <div role="alert">
       <EmptyState icon={denied ? 'lock' : 'alert'} title={denied ? 'You may not see this' : 'This could not be loaded'}>
-        <p>{sentence(query.error.message)}</p>
+        <p>
+          <WithCode text={sentence(query.error.message)} />
+        </p>
         <button class="button" onClick={query.reload}>
           Try again
         </button>

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import type { ClusterStatus, Member } from '../../api/operations';
 import { Bar, Card, Table } from '../../components/display';
+import { WithCode } from '../../components/WithCode';
 import { counted, sizeText } from '../../lib/format';
 import { webUrl } from '../../lib/paths';
 import { contentOf, currentRate, hasFault, listedMembers, nameOf, rateText } from '../../model/cluster';
@@ -43,7 +44,9 @@ function StateCell({ status, member }: MemberProps) {
     <Cell
       name="state"
       tone={`dotted ${!member.alive || hasFault(member) ? 'bad' : state || unready || slow ? 'warn' : 'good'}`}
-      detail={(unready && member.unready_reason) || member.slow_reason || purpose}
+      detail={
+        (unready && member.unready_reason && <WithCode text={member.unready_reason} />) || member.slow_reason || purpose
+      }
     >
       {(member.alive ? 'alive' : 'dead') + state + unready + slow}
     </Cell>

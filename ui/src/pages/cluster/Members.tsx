@@ -4,6 +4,7 @@ import type { ClusterStatus } from '../../api/operations';
 import { Card } from '../../components/display';
 import { SpaceFacts } from '../../components/Space';
 import { Loading, Notice } from '../../components/states';
+import { WithCode } from '../../components/WithCode';
 import { durationText } from '../../lib/format';
 import { useInterval, useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
@@ -52,7 +53,11 @@ function Alarms({ status }: { status: ClusterStatus }) {
   const { degraded = [], drift = [] } = status;
   if (degraded.length + drift.length === 0) return null;
   const names = (ids: string[]) => ids.map((id) => nameOf(status, id)).join(', ');
-  const items = degraded.map((text) => <li key={text}>{text}</li>);
+  const items = degraded.map((text) => (
+    <li key={text}>
+      <WithCode text={text} />
+    </li>
+  ));
   return (
     <Notice tone={status.health === 'down' ? 'bad' : 'warn'}>
       <div id="alarms">
