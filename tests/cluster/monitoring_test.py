@@ -14,7 +14,7 @@ HEALTHY, DEGRADED, DOWN = 0, 3, 4  # exit codes of `hansa cluster status`
 SECONDS = 60
 # Every gauge is listed, so that a new count since startup cannot become a gauge unnoticed.
 GAUGES = {'zot_up', 'zot_info', 'process_resident_memory_bytes'} | {'hansa_' + name for name in '''
-    space_bytes space_metadata_bytes namespace_limit_ratio
+    space_bytes space_metadata_bytes namespace_limit_ratio clock_error_seconds
     info ready degraded down uploads repositories manifests seconds_since_scrub disk_total_bytes disk_available_bytes
     connections members members_alive missing_blobs missing_bytes watermark_exceptions under_replicated_blobs voters
     voters_responding voters_wanted metadata_reachable metadata_alarm metadata_size_bytes metadata_snapshot_age_seconds
