@@ -58,9 +58,10 @@ class Losses(st.Sites, ht.TestCase):
         east, west = self.paired()
         digest = east.push('1')
         st.settle(west)
-        for site in (east, west):
-            config_of(site, '1')[1].unlink()
-            site.hansa('scrub', code=1)
+        with self.cut():
+            for site in (east, west):
+                config_of(site, '1')[1].unlink()
+                site.hansa('scrub', code=1)
         ht.wait_for(lambda: f'of the manifest {APP}@{digest}' in west.server.log(), st.SECONDS, 'the log names the image')
         east.ok('DELETE', f'/v2/{APP}/manifests/{digest}')
         st.command(west, 'promote')
