@@ -87,8 +87,8 @@ Result<Plan> plan_rewrite_manifest(const Planning& planning, const oci::Reposito
   return repeatable(std::move(draft).plan());
 }
 
-// Returns true if a pusher who asks for the manifest may be about to list it. Clients ask for a top-level index in order
-// to pull or sign it, and a referrer stays with its subject anyway.
+// Returns true if a pusher who asks for the manifest may be about to list it. Clients ask for a top-level index in
+// order to pull or sign it, and a referrer stays with its subject anyway.
 Result<bool> may_become_child(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
                               const ManifestRecord& record) {
   if (!record.upstream.empty() || record.is_build_cache || record.owning_subject()) return false;

@@ -33,8 +33,8 @@ Result<std::vector<AttachedManifest>> attachments_of(Snapshot& view, const oci::
 Result<std::vector<oci::Digest>> subjects_of(Snapshot& view, const oci::RepositoryName& name,
                                              const oci::Digest& digest);
 
-// Returns the subject with which a copy takes the referrer, or nullopt. An attestation of BuildKit is copied only as the
-// child of an index, because any other one may describe a build that is unfinished or was aborted.
+// Returns the subject with which a copy takes the referrer, or nullopt. An attestation of BuildKit is copied only as
+// the child of an index, because any other one may describe a build that is unfinished or was aborted.
 Result<std::optional<oci::Digest>> subject_in_copies(Snapshot& view, const oci::RepositoryName& name,
                                                      const oci::Digest& referrer);
 
