@@ -248,7 +248,7 @@ class BehindRecorders(ct.tool.Node):
     def write_config(self):
         self.recorder_port = ct.tool.free_ports(1)[0]
         self.extra = json.loads(json.dumps(self.extra))
-        ct.tool.merge(self.extra, {'cluster': {'node': {'url': f'http://localhost:{self.recorder_port}'}}})
+        ct.tool.merge(self.extra, {'cluster': {'node': {'url': f'http://localhost:{self.recorder_port}'}, 'route': 'redirect'}})
         super().write_config()
 
 
