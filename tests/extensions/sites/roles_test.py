@@ -141,10 +141,14 @@ class Roles(st.Sites, ht.TestCase):
         self.assertEqual((east.value('v2'), east.value(only, 'pay/app'), east.admits(EVE)), (rebuilt, None, [True]))
 
         # The image of a private namespace arrives neither in a public one nor outside of any.
-        for remedy in (('delete', 'pay', '--purge', '--confirm'), ('create', 'pay')):
+        def assert_import_is_refused():
             self.assertRegex(west.hansa('import', saved / 'images', code=1), 'pay/app.*namespace')
             self.assertIsNone(west.value(only, 'pay/app'))
-            west.hansa('namespaces', *remedy)
+        assert_import_is_refused()
+        west.hansa('namespaces', 'delete', 'pay', '--purge', '--confirm')
+        assert_import_is_refused()
+        ht.wait_for(lambda: 'is deleted' not in west.hansa('namespaces', 'create', 'pay', code=None), st.SECONDS,
+                    'the purge has freed the name')
         self.assertIn(f'{APP}:v2 already exists', west.hansa('import', saved / 'images', code=1))
         st.command(east, 'promote')
         self.assertEqual([east.value('1', 'pay/app'), *map(east.value, ('v2', untagged, deleted_there))], [only, rebuilt, untagged, None])
