@@ -49,13 +49,16 @@ class Case(ht.TestCase):
 
     def await_collection(self, server, meanwhile=lambda: None):
         """Returns when garbage collection has had the chance to remove everything that was pushed before."""
-        server.push_blob('zz/garbage', b'{}')  # repositories are swept in order, so this one is the last
-        digest = server.push_manifest('zz/garbage', ht.sha256(image()), image())
-
-        def collected():
+        def collected(digest):
             meanwhile()
             return server.request('GET', f'/v2/zz/garbage/blobs/{digest}').status == 404  # this does not renew it
-        ht.wait_for(collected, 120, 'an untagged manifest is collected')
+
+        # Repositories are swept in order, so zz/garbage is the last. A tick can begin between two repositories, so the
+        # first marker may go one cycle earlier than other garbage of the same age.
+        for marker in (image(annotations={'marker': name}) for name in ('first', 'second')):
+            server.push_blob('zz/garbage', b'{}')
+            digest = server.push_manifest('zz/garbage', ht.sha256(marker), marker)
+            ht.wait_for(lambda: collected(digest), 120, 'an untagged manifest is collected')
 
     def run_import(self, source, *options):
         return ht.run(ht.BINARY, 'import', source, '--root', self.directory / 'root', '--copy', *options, check=False)
