@@ -12,6 +12,7 @@
 #include <optional>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "base/memory_limit.h"
 #include "base/mutex.h"
@@ -82,7 +83,8 @@ struct LruLimits {
   bool keep_oversized = false;  // An entry that alone exceeds `weight` evicts all others. Otherwise it is not kept.
 };
 
-// An evicted value stays alive while callers use it.
+// An evicted value stays alive while callers use it. No value is destroyed under the lock, because closing a large file
+// takes long.
 template <class Key, class T>
 class LruCache {
  public:
@@ -100,15 +102,17 @@ class LruCache {
   // Replaces any entry with the same key, and evicts the least recently used entries beyond the limits.
   void put(Key key, std::shared_ptr<T> value, std::uint64_t weight) {
     if (weight > limits_.weight && !limits_.keep_oversized) return drop(key);
+    std::vector<std::shared_ptr<T>> removed;
     const MutexLock guard(mutex_);
-    entries_.put(std::move(key), std::move(value), weight);
+    if (auto replaced = entries_.put(std::move(key), std::move(value), weight)) removed.push_back(*std::move(replaced));
     while (entries_.size() > limits_.entries || (entries_.weight() > limits_.weight && entries_.size() > 1)) {
-      entries_.take_oldest();
+      removed.push_back(entries_.take_oldest());
     }
   }
   void drop(const Key& key) {
+    std::optional<std::shared_ptr<T>> removed;
     const MutexLock guard(mutex_);
-    entries_.take(key);
+    removed = entries_.take(key);
   }
   std::uint64_t weight() const {
     const MutexLock guard(mutex_);

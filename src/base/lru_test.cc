@@ -31,6 +31,16 @@ TEST(LruCache, EvictsByWeightAndByCount) {
   EXPECT_EQ(cache.weight(), 10U);
 }
 
+// The destructor of each value would deadlock if it ran under the lock.
+TEST(LruCache, DestroysValuesWithoutItsLock) {
+  LruCache<int, int> cache({.weight = 1});
+  int destroyed = 0;
+  const auto destroy = [&cache](int* count) { *count += cache.find(0) == nullptr ? 1 : 0; };
+  for (const int key : {1, 1, 2}) cache.put(key, std::shared_ptr<int>(&destroyed, destroy), 1);
+  cache.drop(2);
+  EXPECT_EQ(destroyed, 3);
+}
+
 TEST(LruCache, KeepsAnOversizedEntryOnlyOnRequest) {
   for (const bool keep : {false, true}) {
     LruCache<int, int> cache({.weight = 10, .keep_oversized = keep});

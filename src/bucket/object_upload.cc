@@ -80,6 +80,8 @@ Error ObjectUpload::fail(Error error) {
 io::Task<Result<void>> ObjectUpload::append(io::ByteSource& body, std::optional<oci::Digest> final_digest) {
   if (auto failed = failure()) co_return *std::move(failed);
   if (final_digest) use_algorithm(final_digest->algorithm());
+  // A second copy could evict the first, as when a mirror stores a large blob that it has just cached.
+  if (final_digest && target_.cache.index().contains(*final_digest)) co_await copy_.discard();
   io::TaskScope hashing((co_await io::current_context()).executor());
   auto result = co_await receive(body, hashing);
   if (result && final_digest && sender_) result = co_await send_last_part(*final_digest, hashing);

@@ -115,6 +115,17 @@ TEST_F(BucketUpload, LargeUploadDoesNotEmptyTheCache) {
   EXPECT_TRUE(disk.list("/cache/tmp")->empty());
 }
 
+TEST_F(BucketUpload, UploadOfACachedBlobDoesNotEvictIt) {
+  options.cache.max_bytes = 8 * part;
+  restart();
+  const std::string large = content(7 * part + 1);
+  ASSERT_TRUE(run(storage->read(run(push(large)).value())));
+  ASSERT_TRUE(storage->is_cached(digest_of(large)));
+  const auto upload = begin();
+  ASSERT_TRUE(run(append(upload, large, digest_of(large))) && run(upload->finish(digest_of(large))));
+  EXPECT_TRUE(storage->is_cached(digest_of(large)));
+}
+
 TEST_F(BucketUpload, WrongDigestCreatesNoObjectAndTheUploadCanContinue) {
   for (const std::size_t size : {std::size_t{100}, 2 * part + 100}) {
     store.objects.clear();

@@ -9,6 +9,14 @@ namespace hansa::io::asio {
 // This concurrency hint lets Asio queue work from the loop's own thread without locking.
 constexpr int kThreadsPerContext = 1;
 
+namespace {
+thread_local Loop* running_loop = nullptr;
+}  // namespace
+
+Loop* Loop::of_this_thread() {
+  return running_loop;
+}
+
 Loop::Loop(Submit submit)
     : submit_(std::move(submit)), context_(kThreadsPerContext), guard_(boost::asio::make_work_guard(context_)) {}
 
@@ -53,7 +61,9 @@ bool Loop::on_this_thread() const {
 }
 
 void Loop::run() {
+  running_loop = this;
   context_.run();
+  running_loop = nullptr;
 }
 
 void Loop::stop_soon() {

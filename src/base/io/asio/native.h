@@ -29,6 +29,7 @@ class Loop final : public Executor {
   void run_blocking(Pool pool, Work work) override;
   bool on_this_thread() const override;
 
+  static Loop* of_this_thread();  // Returns null unless the calling thread is inside run().
   boost::asio::io_context& context() { return context_; }
   // Runs the loop on the calling thread until stop_soon() is called.
   void run();

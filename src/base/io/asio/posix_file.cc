@@ -7,11 +7,15 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "base/io/asio/native.h"
+
 namespace hansa::io::asio {
 namespace {
 
 // The maximum size of one pread or pwrite. The kernel's limit is just under 2 GiB.
 constexpr std::size_t kMaxTransfer = 1 * GiB;
+// Freeing the blocks and cached pages of a file of this size can take milliseconds.
+constexpr std::uint64_t kSlowToFree = 8 * MiB;
 
 // Repeats a system call while it fails with EINTR.
 template <class Call>
@@ -32,6 +36,14 @@ Descriptor::~Descriptor() {
 Error path_error(const char* what, const std::string& path) {
   const int code = errno;
   return errno_error(code, std::string(what) + " " + path);
+}
+
+// The last close of a removed file frees its blocks, which takes seconds for a layer of gigabytes. The last user is
+// often a response on an event loop, whose blob was evicted or collected during the download.
+PosixFile::~PosixFile() {
+  Loop* const loop = Loop::of_this_thread();
+  if (loop == nullptr || size().value_or(0) < kSlowToFree) return;
+  loop->run_blocking(Pool::disk, [fd = std::move(fd_)]() mutable { const Descriptor closed = std::move(fd); });
 }
 
 Result<std::size_t> PosixFile::read(std::uint64_t offset, Bytes out) {

@@ -29,6 +29,7 @@ Error path_error(const char* what, const std::string& path);
 class PosixFile final : public File {
  public:
   PosixFile(std::string path, Descriptor fd) : path_(std::move(path)), fd_(std::move(fd)) {}
+  ~PosixFile() override;  // Never blocks an event loop.
   Result<std::size_t> read(std::uint64_t offset, Bytes out) override;
   Result<void> write(std::uint64_t offset, ConstBytes data) override;
   Result<void> sync() override;
@@ -41,7 +42,7 @@ class PosixFile final : public File {
 
  private:
   const std::string path_;
-  const Descriptor fd_;
+  Descriptor fd_;
 };
 
 }  // namespace hansa::io::asio

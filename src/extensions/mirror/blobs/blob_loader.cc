@@ -104,7 +104,7 @@ io::Task<Result<registry::StoredBlob>> fill_staged(registry::BlobPlane& plane, r
     if (transfer && transfer->body) {
       auto body = std::move(transfer->body);
       if (window != nullptr) body = std::make_shared<WindowedBody>(std::move(body), staged.size(), *window);
-      appended = co_await staged.append(*body, {});
+      appended = co_await staged.append(*body, {.final_digest = digest});
     }
     if (appended) break;
     if (!staged.usable()) co_return appended.error();
