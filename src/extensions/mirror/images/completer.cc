@@ -38,7 +38,7 @@ io::Task<Result<void>> Completer::scan() {
       HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
       const auto stored = catalog::incomplete_manifest(view, id.repository, id.digest);
       // The attempt reports a record that cannot be read.
-      request(stored && *stored ? (*stored)->record.upstream : std::string(), id);
+      request(stored && *stored ? (*stored)->record.upstream : std::string(), id, Demand::none);
     }
     if (ids.size() < incomplete_page) co_return {};
     after = ids.back();
@@ -52,12 +52,12 @@ bool Completer::is_due(const std::string& key) {
   return entry == backoffs_.end() || entry->second.until <= context_.ports.clock.monotonic();
 }
 
-void Completer::request(const std::string& upstream, catalog::IncompleteId id) {
-  queue_.add(upstream, key_of(id), [this, id] { return attempt(id); });
+void Completer::request(const std::string& upstream, catalog::IncompleteId id, Demand demand) {
+  queue_.add(upstream, key_of(id), [this, id, demand] { return attempt(id, demand); });
 }
 
-io::Task<void> Completer::attempt(catalog::IncompleteId id) {
-  const auto done = co_await complete(id);
+io::Task<void> Completer::attempt(catalog::IncompleteId id, Demand demand) {
+  const auto done = co_await complete(id, demand);
   const MutexLock guard(mutex_);
   if (done || done.error().code == ErrorCode::precondition || done.error().code == ErrorCode::cancelled) {
     backoffs_.erase(key_of(id));
@@ -75,7 +75,7 @@ io::Task<void> Completer::attempt(catalog::IncompleteId id) {
       {{"repository", id.repository.text()}, {"digest", id.digest.text()}, {"error", done.error().message}});
 }
 
-io::Task<Result<void>> Completer::complete(catalog::IncompleteId id) {
+io::Task<Result<void>> Completer::complete(catalog::IncompleteId id, Demand demand) {
   HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.barrier());
   catalog::IncompleteManifest record;
   bool expired = false;
@@ -96,7 +96,7 @@ io::Task<Result<void>> Completer::complete(catalog::IncompleteId id) {
     if (!remote || upstream->client->name() != record.upstream) continue;
     const MirroredRepository target{
         upstream, id.repository, {.repository = *remote, .via = {context_.id}, .background = true}};
-    done = co_await io::with_deadline(upstream->settings.sync_timeout, manifests_.complete(target, document));
+    done = co_await io::with_deadline(upstream->settings.sync_timeout, manifests_.complete(target, document, demand));
     if (done || done.error().code == ErrorCode::precondition || done.error().code == ErrorCode::cancelled) break;
     // The checks of a push have rejected the manifest, and always will.
     if (done.error().code == ErrorCode::invalid) co_return co_await remove(id, done.error().message);

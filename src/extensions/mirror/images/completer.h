@@ -24,9 +24,9 @@ class Completer {
   // Scans the records until it is cancelled.
   io::Task<void> run();
   // Queues an attempt to complete the manifest, and does not wait for it.
-  void request(const std::string& upstream, catalog::IncompleteId id);
+  void request(const std::string& upstream, catalog::IncompleteId id, Demand demand = Demand::pull);
   // Makes one attempt without waiting in the queue. Only the catalog tells whether the manifest is stored afterwards.
-  io::Task<Result<void>> complete(catalog::IncompleteId id);
+  io::Task<Result<void>> complete(catalog::IncompleteId id, Demand demand = Demand::pull);
 
  private:
   struct Backoff {
@@ -36,7 +36,7 @@ class Completer {
 
   io::Task<Result<void>> scan();
   bool is_due(const std::string& key);
-  io::Task<void> attempt(catalog::IncompleteId id);
+  io::Task<void> attempt(catalog::IncompleteId id, Demand demand);
   io::Task<Result<void>> remove(catalog::IncompleteId id, std::string reason);
 
   Context& context_;

@@ -18,10 +18,10 @@ constexpr std::size_t parallel_blobs = 3;  // Per manifest.
 
 constexpr io::Duration max_image_space_wait = std::chrono::seconds(30);
 
-std::uint64_t bytes_of_blobs(const oci::Manifest& manifest) {
+std::uint64_t bytes_of_blobs(const std::vector<oci::Descriptor>& blobs) {
   std::set<oci::Digest> seen;
   std::uint64_t bytes = 0;
-  for (const oci::Descriptor& blob : manifest.blobs) bytes += seen.insert(blob.digest).second ? blob.size : 0;
+  for (const oci::Descriptor& blob : blobs) bytes += seen.insert(blob.digest).second ? blob.size : 0;
   return bytes;
 }
 
@@ -196,15 +196,29 @@ io::Task<Result<void>> MirroredManifests::copy(MirroredRepository target, Docume
   co_return co_await store(target, document, std::nullopt, false);
 }
 
-io::Task<Result<void>> MirroredManifests::complete(MirroredRepository target, Document document) {
+io::Task<Result<void>> MirroredManifests::fetch_into_free_space(const MirroredRepository& target,
+                                                                const Document& document, std::uint64_t bytes) {
+  HANSA_CO_TRY(const registry::DiskLevel level, co_await context_.ports.space->level());
+  Result<void> done = make_error(ErrorCode::out_of_space, Subject::manifest,
+                                 "the disk is short, so the missing layers are fetched only when a client pulls them");
+  const std::uint64_t claimed = undemanded_bytes_ += bytes;
+  if (level.available >= level.min_free + claimed) done = co_await fetch_blobs(target, document, nullptr);
+  undemanded_bytes_ -= bytes;
+  co_return done;
+}
+
+io::Task<Result<void>> MirroredManifests::complete(MirroredRepository target, Document document, Demand demand) {
   HANSA_CO_TRY(const auto missing, missing_blobs(target, document));
+  registry::SpaceRequests* const space = missing.empty() ? nullptr : context_.ports.space;
   // Otherwise each attempt would evict the whole cache, and then the first layers of this image.
-  registry::SpaceRequests* const space = context_.ports.space;
-  if (space != nullptr && !missing.empty() &&
-      !co_await space->could_hold(bytes_of_blobs(*document.manifest), max_image_space_wait)) {
+  if (space != nullptr && !co_await space->could_hold(bytes_of_blobs(document.manifest->blobs), max_image_space_wait)) {
     co_return make_error(ErrorCode::out_of_space, Subject::manifest, "the image does not fit on the disk");
   }
-  HANSA_CO_RETURN_IF_ERROR(co_await fetch_blobs(target, document, nullptr));
+  const Progress no_progress;
+  auto fetch = space != nullptr && demand == Demand::none
+                   ? fetch_into_free_space(target, document, bytes_of_blobs(missing))
+                   : fetch_blobs(target, document, no_progress);
+  HANSA_CO_RETURN_IF_ERROR(co_await std::move(fetch));
   co_return co_await store(target, document, std::nullopt, true);
 }
 

@@ -35,6 +35,11 @@ struct Document {
 // Fails with ErrorCode::invalid if the body does not match the digest, and otherwise like oci::parse_manifest().
 io::Task<Result<Document>> parse_document(oci::Digest digest, std::string media_type, std::string body);
 
+enum class Demand : std::uint8_t {
+  pull,  // A client has just asked for the image, so older copies give way on a short disk.
+  none,  // The attempt repeats an earlier one. It uses only free space, or it would evict images that are in use.
+};
+
 class MirroredManifests {
  public:
   using Claim = std::optional<catalog::TagClaim>;  // The tag to set, or nullopt for none.
@@ -55,7 +60,8 @@ class MirroredManifests {
   // Fetches the missing blobs and stores the manifest. `on_progress` may be null.
   io::Task<Result<void>> copy(MirroredRepository target, Document document, Progress on_progress);
   // Works like copy(), but fails with ErrorCode::precondition if the incomplete manifest is deleted in the meantime.
-  io::Task<Result<void>> complete(MirroredRepository target, Document document);
+  // Fails with ErrorCode::out_of_space if the image does not fit in the space that `demand` allows.
+  io::Task<Result<void>> complete(MirroredRepository target, Document document, Demand demand);
   // Points a tag at a manifest that the repository contains, and returns true if that changed anything.
   io::Task<Result<bool>> set_tag(MirroredRepository target, oci::Digest digest, Claim claim);
 
@@ -69,11 +75,14 @@ class MirroredManifests {
   io::Task<Result<bool>> add_incomplete(const MirroredRepository& target, const Document& document, const Claim& claim);
   io::Task<Result<void>> fetch_blobs(const MirroredRepository& target, const Document& document,
                                      const Progress& on_progress);
+  io::Task<Result<void>> fetch_into_free_space(const MirroredRepository& target, const Document& document,
+                                               std::uint64_t bytes);
   io::Task<Result<void>> store(const MirroredRepository& target, const Document& document, const Claim& claim,
                                bool if_incomplete);
 
   Context& context_;
   MirroredBlobs& blobs_;
+  std::atomic<std::uint64_t> undemanded_bytes_ = 0;  // What the running attempts with Demand::none may still store.
   ResourceBudget held_{"large manifests", ResourceBudget::no_total_limit, PerClientQuota(max_held_manifest_bytes)};
 };
 
