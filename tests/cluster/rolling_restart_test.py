@@ -20,7 +20,7 @@ from rolling_client import Client
 
 RESTARTS = int(os.environ.get('HANSA_RESTARTS') or (12 if ht.FULL else 3))
 EVERY = 5.0  # seconds from one restart to the next
-STOP_DELAY = {'cluster': {'stopDelay': '2s'}}  # two health checks of the load balancer
+STOP_DELAY = {'cluster': {'stopDelay': '3s'}}  # longer than the interval of the load balancer's checks
 
 
 class Restarts(threading.Thread):

@@ -20,7 +20,7 @@ from rolling_client import Client
 CURRENT = ht.BINARY.resolve()
 PREVIOUS = pathlib.Path(os.environ.get('HANSA_PREVIOUS_BINARY') or CURRENT).resolve()
 # The delay is two health checks of the load balancer.
-SETTINGS = {'cluster': {'stopDelay': '2s'}, 'extensions': {'search': {'enable': True}}}
+SETTINGS = {'cluster': {'stopDelay': '3s'}, 'extensions': {'search': {'enable': True}}}
 
 
 def version_of(program):
