@@ -80,7 +80,8 @@ class Names(Case):
     def test_an_unnamed_image_on_standard_input_needs_a_name(self):
         server, image = self.server(), self.bundle.image(b'layer', {})
         packed = subprocess.check_output(['zstd', '-c', self.bundle.write(self.file)])
-        self.assertIn('--name', self.hansa('import', '-', server.config_file, stdin=packed, code=1))
+        for pipe in '-', '/dev/stdin', '/dev/fd/0':
+            self.assertIn('--name', self.hansa('import', pipe, server.config_file, stdin=packed, code=1))
         self.hansa('import', '-', server.config_file, '--name', 'team/app:2', stdin=packed)
         self.assert_has(server, {'team/app:2': image})
         self.env['TMPDIR'] = str(self.directory / 'absent')

@@ -62,7 +62,7 @@ Error unreadable_archive(const Error& cause) {
   const char* advice = cause.code == ErrorCode::too_large
                            ? "; unpack it with tar and import the directory"
                            : "; nothing was imported. The archive must be complete, and either plain or compressed "
-                             "with gzip or zstd";
+                             "with gzip or zstd. Decompress the output of zstd --long first";
   return make_error(cause.code, Subject::file, "failed to read the tar archive: " + cause.message + advice);
 }
 

@@ -232,7 +232,9 @@ io::Task<Result<std::set<std::string>>> directories_to_import(SourceTree& tree, 
 // Returns the name that a layout has by its place: its path below the source or below the root of an export.
 io::Task<std::string> label_of(SourceTree& tree, const ImportOptions& options, std::string directory) {
   if (directory.empty()) {
-    const std::string file = options.source == "-" ? "" : fs::path(options.source).filename().string();
+    const bool is_nameless = options.source == "-" || options.source.starts_with("/dev/fd/") ||
+                             options.source == "/dev/stdin" || options.source.starts_with("/proc/");
+    const std::string file = is_nameless ? "" : fs::path(options.source).filename().string();
     co_return tree.file_on_disk("").empty() ? file.substr(0, std::min(file.find(".tar"), file.find(".tgz"))) : file;
   }
   directory.pop_back();
