@@ -206,6 +206,9 @@ class Catalog {
 
   // Returns the per-repository change tracker, or null if the view is a replica that may be reloaded (see Changes).
   const Changes* changes() const { return changes_; }
+  // Returns the blobs that have lost a reference since the previous call. Others may still reference them. Only the
+  // sweep of files may call it.
+  oci::ChangedDigests::Taken take_released_blobs() { return view_.take_released(revision().value_or(0)); }
   // Returns the newest tick number that this process has seen, or 0 before bootstrap. Cheap.
   TickNumber newest_tick();
   // Returns what this node knows about the speed of the members. It is empty on a single node.

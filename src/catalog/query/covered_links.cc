@@ -102,4 +102,26 @@ Result<void> CoveredLinks::require_known_absence(const oci::RepositoryName& name
                         "; try again soon, or, if that manifest is lost, delete it or push it again");
 }
 
+Result<std::vector<CoveredLinks::Unlinked>> CoveredLinks::unlinked_blobs(const oci::RepositoryName& name,
+                                                                         const oci::Digest& manifest) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  HANSA_TRY(const Snapshot::Id digest, view_.digest_id(manifest));
+  HANSA_TRY(auto list,
+            view_.read_->connection().prepare(
+                "SELECT d.name, f.size FROM catalog_holder h CROSS JOIN catalog_ref f ON f.holder=h.id "
+                "CROSS JOIN catalog_digest d ON d.id=f.digest WHERE h.digest=?1 AND h.repo=?2 AND f.kind<2 "
+                "AND h.id=coalesce((SELECT p.id FROM catalog_ref r CROSS JOIN catalog_holder p ON p.id=r.holder "
+                "WHERE r.digest=f.digest AND r.repo=?2 AND r.kind<2 AND p.manifest_create>0 "
+                "ORDER BY r.holder DESC LIMIT 1), h.id) "
+                "AND NOT EXISTS(SELECT 1 FROM catalog_link l WHERE l.digest=f.digest AND l.repo=?2 AND l.gone=0)"));
+  list.bind(1, digest).bind(2, repo);
+  std::vector<Unlinked> found;
+  while (true) {
+    HANSA_TRY(const bool row, list.step());
+    if (!row) return found;
+    HANSA_TRY(const oci::Digest blob, digest_from_blob(list.column_blob(0)));
+    found.push_back({blob, unsigned_of(list.column_int(1))});
+  }
+}
+
 }  // namespace hansa::catalog

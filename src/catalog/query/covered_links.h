@@ -36,6 +36,14 @@ class CoveredLinks {
   // image may be all that makes a blob present, so call this before telling a client that `blob` is absent.
   Result<void> require_known_absence(const oci::RepositoryName& name, const oci::Digest& blob);
 
+  struct Unlinked {
+    oci::Digest digest;
+    std::uint64_t size = 0;  // In bytes, as the manifest declares it.
+  };
+  // Returns the blobs of a manifest or tombstone that have no link, and for which Snapshot::parent_of() names no other
+  // manifest. A walk over all manifests thus meets each unlinked blob, and a shared one only once.
+  Result<std::vector<Unlinked>> unlinked_blobs(const oci::RepositoryName& name, const oci::Digest& manifest);
+
  private:
   Snapshot& view_;
 };

@@ -101,6 +101,7 @@ bool is_pushed(const TagRecord& tag) {
 Result<bool> has_only_pushed_manifests(Snapshot& view, const oci::RepositoryName& name) {
   HANSA_TRY(const auto state, view.repository_state(name));
   if (!state || state->manifests == 0 || state->mirrored + state->imported > 0) return false;
+  if (state->has_mirrored_tag) return false;  // A client has pushed a cached image again, under another tag.
   HANSA_TRY(const auto arriving, view.range(keys::incomplete_of(name), {}, 1));
   return arriving.empty();
 }

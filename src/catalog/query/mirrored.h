@@ -65,7 +65,8 @@ class MirroredLinks {
 bool is_pushed(const TagRecord& tag);
 Result<bool> has_pushed_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);
 
-// Returns true if the repository has manifests, and none was mirrored or imported or is being mirrored.
+// Returns true if the repository has manifests, and none was mirrored or imported, is being mirrored or has a
+// mirrored tag.
 Result<bool> has_only_pushed_manifests(Snapshot& view, const oci::RepositoryName& name);
 
 // The revisions of a tag's record and of its PendingTag. Each is 0 if the record is absent.

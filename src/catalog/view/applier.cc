@@ -83,6 +83,17 @@ Result<void> Applier::change(const meta::Change& change) {
   return manifest(change, repository, digest);
 }
 
+Result<std::vector<oci::Digest>> Applier::released() {
+  std::vector<oci::Digest> digests;
+  for (const std::int64_t id : maybe_free_) {
+    HANSA_TRY(auto find, connection_.prepare("SELECT name FROM catalog_digest WHERE id=?1"));
+    HANSA_TRY(const bool found, find.bind(1, id).step());
+    if (!found) continue;
+    HANSA_TRY(digests.emplace_back(), digest_from_blob(find.column_blob(0)));
+  }
+  return digests;
+}
+
 Result<void> Applier::finish() {
   HANSA_RETURN_IF_ERROR(usage_.finish());
   for (const auto& [repository, delta] : deltas_) {
@@ -336,10 +347,10 @@ Result<void> Applier::tag(const meta::Change& change, std::int64_t repository, s
   if (!record) return skip_unreadable(repository);
   HANSA_TRY(const std::int64_t digest, intern_digest(record->digest));
   if (old_digest == 0) deltas_[repository].tags += 1;
-  HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO catalog_tag(repo, name, digest, mod) "
-                                          "VALUES(?1, ?2, ?3, ?4)"));
+  HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO catalog_tag(repo, name, digest, mod, mirrored) "
+                                          "VALUES(?1, ?2, ?3, ?4, ?5)"));
   put.bind(1, repository).bind(2, name).bind(3, digest).bind(4, signed_of(change.now.mod));
-  HANSA_RETURN_IF_ERROR(put.run());
+  HANSA_RETURN_IF_ERROR(put.bind(5, std::int64_t{!record->upstream.empty()}).run());
   HANSA_RETURN_IF_ERROR(usage_.note_parent(repository, digest));
   if (old_digest == 0 || old_digest == digest) return {};
   return tag_lost(repository, old_digest, old_mod);
@@ -375,6 +386,7 @@ Result<void> Applier::link(const meta::Change& change, std::int64_t repository, 
   // An unreadable link still protects its blob.
   const LinkRecord record = decode<LinkRecord>(change.now.value).value_or(LinkRecord{});
   if (!record.gone) deltas_[repository].links += 1;
+  if (record.gone) maybe_free_.insert(id);
   HANSA_TRY(auto put,
             connection_.prepare("INSERT OR REPLACE INTO catalog_link(digest, repo, mod, size, gone, mirrored) "
                                 "VALUES(?1, ?2, ?3, ?4, ?5, ?6)"));

@@ -25,6 +25,8 @@ class Applier {
       : connection_(connection), revision_(revision), supplied_(std::move(supplied)) {}
 
   Result<void> change(const meta::Change& change);
+  // Returns the digests that have lost a reference. Call it before finish().
+  Result<std::vector<oci::Digest>> released();
   // Updates the counters and deletes interned digests that are no longer used.
   Result<void> finish();
 

@@ -46,7 +46,8 @@ CREATE TABLE catalog_referrer(repo INTEGER NOT NULL, subject INTEGER NOT NULL, n
   artifact_type TEXT NOT NULL, parent INTEGER NOT NULL, PRIMARY KEY(subject, repo, name)) WITHOUT ROWID;
 CREATE INDEX catalog_referrer_parent ON catalog_referrer(parent);
 CREATE TABLE catalog_tag(repo INTEGER NOT NULL, name TEXT NOT NULL, digest INTEGER NOT NULL, mod INTEGER NOT NULL,
-  PRIMARY KEY(repo, name)) WITHOUT ROWID;
+  mirrored INTEGER NOT NULL, PRIMARY KEY(repo, name)) WITHOUT ROWID;
+CREATE INDEX catalog_tag_mirrored ON catalog_tag(repo) WHERE mirrored=1;
 CREATE INDEX catalog_tag_digest ON catalog_tag(digest, repo, mod);
 CREATE TABLE catalog_link(digest INTEGER NOT NULL, repo INTEGER NOT NULL, mod INTEGER NOT NULL, size INTEGER NOT NULL,
   gone INTEGER NOT NULL, mirrored INTEGER NOT NULL, PRIMARY KEY(digest, repo)) WITHOUT ROWID;
@@ -70,6 +71,7 @@ Result<void> empty_catalog_tables(meta::sqlite::Connection& connection) {
 }  // namespace
 
 Result<void> View::create(meta::sqlite::Connection& connection) {
+  released_.add_all();
   HANSA_RETURN_IF_ERROR(empty_catalog_tables(connection));
   HANSA_RETURN_IF_ERROR(connection.execute(schema));
   HANSA_RETURN_IF_ERROR(create_activity_tables(connection));
@@ -83,11 +85,25 @@ Result<void> View::apply(meta::sqlite::Connection& connection, const meta::Chang
   }
   Applier applier(connection, changes.revision, [this](const std::string& key) { return supplied(key); });
   for (const meta::Change& change : changes.changes) HANSA_RETURN_IF_ERROR(applier.change(change));
+  HANSA_TRY(const auto released, applier.released());
+  if (!released.empty()) released_at_ = changes.revision;
+  released_.add(released);
   return applier.finish();
+}
+
+// A blob is noted before its transaction ends, so the caller may still see the reference. The blobs then stay noted.
+oci::ChangedDigests::Taken View::take_released(meta::Revision visible) {
+  auto taken = released_.take();
+  if (visible >= released_at_) return taken;
+  if (!taken) released_.add_all();
+  if (taken) released_.add(std::vector(taken->begin(), taken->end()));
+  return taken;
 }
 
 // A manifest may have been tagged and untagged during the missing history, also one that has a tombstone now.
 Result<void> View::history_lost(meta::sqlite::Connection& connection, meta::Revision revision) {
+  released_at_ = revision;
+  released_.add_all();
   // Without OR FAIL, SQLite would keep a copy of the table in memory to undo this statement alone.
   HANSA_TRY(auto update, connection.prepare(
                              "UPDATE OR FAIL catalog_holder SET lost=CASE WHEN manifest_create>0 THEN ?1 ELSE 0 END"));

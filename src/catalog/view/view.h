@@ -10,7 +10,7 @@
 //                                                  their revisions, the subject, `lost`, `loaded` and a TombstoneState
 //   catalog_ref(digest, repo, ..., kind, size)     one row per reference from a parent
 //   catalog_referrer(repo, subject, name, ...)     existing manifests that have a subject, in digest order
-//   catalog_tag(repo, name, digest, mod)           tags, including invisible ones
+//   catalog_tag(repo, name, digest, mod, ...)      tags, including invisible ones
 //   catalog_link(digest, repo, mod, size, gone)    blob links
 //   catalog_usage, catalog_usage_blob              the bytes of each namespace (usage_counter.h)
 //   catalog_total(...)                             counters for the whole registry
@@ -28,16 +28,18 @@
 // `lost` is the revision at which a manifest last lost a visible tag. A rebuild or reload sets it to the current
 // revision, so that an age is never overestimated (H6).
 //
-// Thread safety: apply() runs on the store's writer thread; supply() may be called from any thread. The view must
-// outlive the store.
+// Thread safety: apply() runs on the store's writer thread; supply() and take_released() may be called from any thread.
+// The view must outlive the store.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "base/mutex.h"
+#include "base/oci/changed_digests.h"
 #include "catalog/query/changes.h"
 #include "catalog/records/records.h"
 #include "store/meta/sqlite/database.h"
@@ -47,7 +49,7 @@ namespace hansa::catalog {
 class View final : public meta::sqlite::Projection {
  public:
   std::string_view name() const override { return "catalog"; }
-  int schema_version() const override { return 9; }
+  int schema_version() const override { return 10; }
   Result<void> create(meta::sqlite::Connection& connection) override;
   Result<void> apply(meta::sqlite::Connection& connection, const meta::ChangeSet& changes) override;
   Result<void> history_lost(meta::sqlite::Connection& connection, meta::Revision revision) override;
@@ -68,6 +70,8 @@ class View final : public meta::sqlite::Projection {
   Supply supply(const oci::RepositoryName& repository, const oci::Digest& digest,
                 std::shared_ptr<const oci::Manifest> manifest);
   const Changes& changes() const { return changes_; }
+  // See Catalog::take_released_blobs(). `visible` is the revision of a snapshot that was taken before the call.
+  oci::ChangedDigests::Taken take_released(meta::Revision visible);
 
  private:
   friend class Supply;
@@ -79,6 +83,8 @@ class View final : public meta::sqlite::Projection {
   void release(const std::string& key);
 
   Changes changes_;
+  oci::ChangedDigests released_;
+  std::atomic<meta::Revision> released_at_ = 0;  // The last revision that added to released_.
   Mutex mutex_;
   // By manifest key.
   std::map<std::string, Supplied> supplied_ HANSA_GUARDED_BY(mutex_);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "catalog/query/covered_links.h"
 #include "catalog/query/history.h"
 #include "extensions/backup/record_rules.h"
 
@@ -64,8 +65,8 @@ class EntryEncoder {
 
   // Most layers of old images have no link. Of the manifests that share one, only Snapshot::parent_of() lists it.
   Result<void> add_unlinked_blobs(const oci::RepositoryName& name, const oci::Digest& manifest) {
-    HANSA_TRY(const auto references, view_.references(name, manifest));
-    if (!references) {
+    HANSA_TRY(const bool is_loaded, view_.is_loaded(name, manifest));
+    if (!is_loaded) {
       const auto found = unlinked_.find(catalog::keys::manifest(name, manifest));
       if (found == unlinked_.end()) return {};
       for (const BlobEntry& blob : found->second) {
@@ -75,13 +76,8 @@ class EntryEncoder {
       }
       return {};
     }
-    for (const oci::Digest& digest : references->blobs) {
-      HANSA_TRY(const auto parent, view_.parent_of(name, digest));
-      if (parent && *parent != manifest) continue;
-      HANSA_TRY(const auto blob, view_.blob(name, digest));
-      HANSA_TRY(const std::uint64_t size, blob ? blob->size : view_.size_of(digest));
-      if (!blob || !blob->linked) add_blob({name, digest, size});
-    }
+    HANSA_TRY(const auto blobs, catalog::CoveredLinks(view_).unlinked_blobs(name, manifest));
+    for (const auto& [digest, size] : blobs) add_blob({name, digest, size});
     return {};
   }
 

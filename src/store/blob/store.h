@@ -16,6 +16,7 @@
 #include "base/bytes.h"
 #include "base/io/byte_source.h"
 #include "base/io/task.h"
+#include "base/oci/changed_digests.h"
 #include "base/oci/digest.h"
 #include "base/result.h"
 
@@ -158,6 +159,8 @@ class BlobMaintenance {
   virtual io::Task<Result<std::vector<StoredBlob>>> list(std::optional<oci::Digest> after, std::size_t limit) = 0;
   // Returns how many files and directories list() has skipped since the store was opened.
   virtual std::uint64_t unlisted() const = 0;
+  // Returns the blobs that were stored or restored, or got another receipt, since the previous call.
+  virtual oci::ChangedDigests::Taken take_stored() = 0;
   // Returns the digests that have no file. Also drops any cached open file for them, so that clients are asked to push
   // them again.
   virtual io::Task<std::vector<oci::Digest>> absent(std::vector<oci::Digest> digests) = 0;

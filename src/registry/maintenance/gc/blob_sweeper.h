@@ -22,6 +22,10 @@ using MaySweep = std::function<bool()>;
 // Receives one line of text for the operator.
 using PrintLine = std::function<void(const std::string&)>;
 
+// A cycle examines only the repositories and files that may have become garbage. As a check, each repository and each
+// file is examined at least this often (ADR 111).
+inline constexpr io::Duration full_collection_interval = std::chrono::hours(24);
+
 // One collection cycle of one store.
 struct Cycle {
   std::string store;    // "default" or a subPaths route.

@@ -34,17 +34,23 @@ std::string describe_removal(const catalog::SweepItem& item, const oci::Reposito
 
 }  // namespace
 
-io::Task<Result<void>> for_each_repository(catalog::Catalog& catalog, RepositoryVisitor visit) {
-  std::string after;
-  while (true) {
-    HANSA_CO_TRY(auto page, catalog.read(&catalog::Snapshot::all_repositories, after, repository_page));
-    for (const auto& text : page.names) {
-      HANSA_CO_TRY(auto name, oci::RepositoryName::parse(text));
-      HANSA_CO_RETURN_IF_ERROR(co_await visit(std::move(name)));
-    }
-    if (!page.more || page.names.empty()) co_return {};
-    after = page.names.back();
+io::Task<Result<void>> for_each_repository(catalog::Catalog& catalog, RepositoryVisitor visit,
+                                           RepositoryFilter wanted) {
+  for (std::optional<std::string> after = ""; after;) {
+    auto next_page = [&]() -> Result<std::vector<oci::RepositoryName>> {
+      HANSA_TRY(const auto page, catalog.read(&catalog::Snapshot::all_repositories, *after, repository_page));
+      after = page.more && !page.names.empty() ? std::optional(page.names.back()) : std::nullopt;
+      std::vector<oci::RepositoryName> names;
+      for (const std::string& text : page.names) {
+        HANSA_TRY(auto name, oci::RepositoryName::parse(text));
+        if (!wanted || wanted(name)) names.push_back(std::move(name));
+      }
+      return names;
+    };
+    HANSA_CO_TRY(auto names, co_await io::blocking(io::Pool::metadata, std::move(next_page)));
+    for (oci::RepositoryName& name : names) HANSA_CO_RETURN_IF_ERROR(co_await visit(std::move(name)));
   }
+  co_return {};
 }
 
 io::Task<Result<std::unique_ptr<TryLock>>> CollectionLock::acquire() {
@@ -170,7 +176,7 @@ io::Task<Result<void>> GarbageCollector::sweep_store(Cycle cycle) {
   Result<void> records;
   if (!leader) records = leader.error();
   if (leader && *leader) {
-    records = co_await for_each_repository_of(
+    records = co_await for_each_due_repository(
         cycle.store, [this](oci::RepositoryName name) { return sweep_or_skip_repository(std::move(name)); });
   }
   // Periodic collection is off here, so this was a manual run. Let another node take over.
@@ -187,25 +193,27 @@ io::Task<Result<void>> GarbageCollector::sweep_store(Cycle cycle) {
   co_return records;
 }
 
-io::Task<Result<void>> GarbageCollector::for_each_repository_of(std::string store, RepositoryVisitor visit) {
-  RepositoryVisitor filter = [this, &store, &visit](oci::RepositoryName name) -> io::Task<Result<void>> {
-    if (catalog::store_of(name, options_.sub_paths) != store) co_return {};
-    co_return co_await visit(std::move(name));
+io::Task<Result<void>> GarbageCollector::for_each_due_repository(std::string store, RepositoryVisitor visit) {
+  auto expire = [this] { return idle_.expire(); };
+  HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::metadata, std::move(expire)));
+  RepositoryFilter is_due = [this, &store](const oci::RepositoryName& name) {
+    return catalog::store_of(name, options_.sub_paths) == store && !idle_.contains(name).value_or(false);
   };
-  co_return co_await for_each_repository(deps_.catalog, std::move(filter));
+  co_return co_await for_each_repository(deps_.catalog, std::move(visit), std::move(is_due));
 }
 
 // An error that is specific to one repository must not stop the collection of other repositories and of blob files.
 io::Task<Result<void>> GarbageCollector::sweep_or_skip_repository(oci::RepositoryName name) {
-  const std::string text = name.text();
-  auto swept = co_await sweep_repository(std::move(name));
+  auto swept = co_await sweep_repository(name);
+  auto examine = [this, &name] { return idle_.examine(name); };
+  if (swept) swept = co_await io::blocking(io::Pool::metadata, std::move(examine));
   if (swept) co_return swept;
   const ErrorCode code = swept.error().code;
   const bool repository_specific =
       code == ErrorCode::invalid || code == ErrorCode::corrupt || code == ErrorCode::internal;
   if (!repository_specific) co_return swept;
   deps_.log.error("failed to collect garbage in a repository; skipping it",
-                  {{"repository", text}, {"error", swept.error().message}});
+                  {{"repository", name.text()}, {"error", swept.error().message}});
   co_return {};
 }
 
@@ -351,7 +359,7 @@ io::Task<Result<void>> GarbageCollector::dry_run(PrintLine print) {
 io::Task<Result<void>> GarbageCollector::dry_run_store(Cycle cycle, const PrintLine& print) {
   deps_.retention.begin_cycle();
   HANSA_CO_RETURN_IF_ERROR(co_await deps_.sweeper.require_collectable());
-  HANSA_CO_RETURN_IF_ERROR(co_await for_each_repository_of(
+  HANSA_CO_RETURN_IF_ERROR(co_await for_each_due_repository(
       cycle.store, [this, &print](oci::RepositoryName name) { return dry_run_repository(std::move(name), print); }));
   co_return co_await deps_.sweeper.dry_run(std::move(cycle), print);
 }

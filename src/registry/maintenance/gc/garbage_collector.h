@@ -25,6 +25,7 @@
 #include "catalog/recent_pulls.h"
 #include "registry/maintenance/gc/blob_sweeper.h"
 #include "registry/maintenance/gc/cycle_report.h"
+#include "registry/maintenance/gc/idle_repositories.h"
 #include "registry/maintenance/gc/record_remover.h"
 #include "registry/maintenance/gc/reference_loader.h"
 #include "registry/maintenance/options.h"
@@ -34,9 +35,12 @@
 namespace hansa::maintenance {
 
 using RepositoryVisitor = std::function<io::Task<Result<void>>(oci::RepositoryName)>;
+using RepositoryFilter = std::function<bool(const oci::RepositoryName&)>;  // It runs on a pool thread and may block.
 
-// Calls `visit` for each repository in turn and stops at the first error. No snapshot is held during a call.
-io::Task<Result<void>> for_each_repository(catalog::Catalog& catalog, RepositoryVisitor visit);
+// Calls `visit` in turn for each repository that `wanted` accepts, or for all if that is null. Stops at the first
+// error. No snapshot is held during a call.
+io::Task<Result<void>> for_each_repository(catalog::Catalog& catalog, RepositoryVisitor visit,
+                                           RepositoryFilter wanted = nullptr);
 
 // CollectionLock ensures that at most one collection cycle, dry run or GC restore runs on this node.
 //
@@ -77,8 +81,9 @@ class GarbageCollector {
   // task is cancelled. A cycle that is due outside StoreOptions::window waits until the window opens.
   io::Task<void> run(std::string store);
 
-  // Runs one cycle: sweeps the records of each repository, and then the bytes. With subPaths, skips the stores that
-  // have collection off. Fails with ErrorCode::conflict if the CollectionLock is taken or dry runs are configured.
+  // Runs one cycle: sweeps the records of each repository that is not idle, and then the bytes. With subPaths, skips
+  // the stores that have collection off. Fails with ErrorCode::conflict if the CollectionLock is taken or dry runs are
+  // configured.
   io::Task<Result<void>> collect();
 
   // Prints the tags and records that collect() would remove first, without changing anything. Fails with
@@ -103,7 +108,7 @@ class GarbageCollector {
   std::vector<std::string> stores_for_manual_run() const;
   io::Task<Result<void>> collect_store(Cycle cycle);
   io::Task<Result<void>> sweep_store(Cycle cycle);
-  io::Task<Result<void>> for_each_repository_of(std::string store, RepositoryVisitor visit);
+  io::Task<Result<void>> for_each_due_repository(std::string store, RepositoryVisitor visit);
   io::Task<Result<void>> sweep_or_skip_repository(oci::RepositoryName name);
   io::Task<Result<void>> sweep_repository(oci::RepositoryName name);
   io::Task<Result<bool>> is_space_short(oci::RepositoryName name);
@@ -123,6 +128,7 @@ class GarbageCollector {
 
   Dependencies deps_;
   const Options& options_;
+  IdleRepositories idle_{deps_.catalog, options_};
   // Dry runs have their own task, so that a node configured for dry runs does not stop other nodes from collecting.
   jobs::TaskLeader dry_run_leader_;
   std::atomic<std::uint64_t> swept_records_ = 0;

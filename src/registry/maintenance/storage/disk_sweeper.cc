@@ -27,35 +27,60 @@ io::Task<Result<void>> DiskSweeper::sweep(Cycle) {
     deps_.log.warn(
         "skipped removing blob files because the metadata store has an alarm or the data directory was replaced while "
         "in use");
+    postponed_.add_all();
     co_return {};
   }
   // Empty the trash first, so that this happens even if the sweep fails.
   HANSA_CO_TRY(const auto removed, co_await deps_.blobs.empty_trash());
   if (removed > 0) deps_.log.info("deleted previously swept blob files from the trash", {{"count", removed}});
+  const auto candidates = take_candidates();
+  auto work = candidates ? sweep_blobs({candidates->begin(), candidates->end()}) : sweep_all_files();
+  const auto done = co_await std::move(work);
+  if (!done) postponed_.add_all();
+  co_return done;
+}
+
+oci::ChangedDigests::Taken DiskSweeper::take_candidates() {
+  auto candidates = postponed_.take();
+  auto stored = deps_.blobs.take_stored();
+  auto released = deps_.catalog.take_released_blobs();
+  const bool is_check_due = deps_.catalog.boot_time() - listed_at_ >= full_collection_interval;
+  if (!candidates || !stored || !released || is_check_due) return std::nullopt;
+  candidates->merge(*stored);
+  candidates->merge(*released);
+  return candidates;
+}
+
+io::Task<Result<void>> DiskSweeper::sweep_all_files() {
+  listed_at_ = deps_.catalog.boot_time();
+  const std::uint64_t unlisted = deps_.blobs.unlisted();
   std::optional<oci::Digest> after;
-  io::TaskContext& context = co_await io::current_context();
   while (true) {
-    HANSA_CO_TRY(const auto page, co_await deps_.blobs.list(after, blob_page));
-    for (std::size_t at = 0; at < page.size(); at += blob_page) {
-      const auto begin = page.begin() + static_cast<std::ptrdiff_t>(at);
-      const auto count = static_cast<std::ptrdiff_t>(std::min(blob_page, page.size() - at));
-      HANSA_CO_RETURN_IF_ERROR(co_await sweep_page({begin, begin + count}));
-      if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "garbage collection was cancelled");
-    }
-    if (page.size() < blob_page) break;
-    after = page.back().digest;
+    HANSA_CO_TRY(const auto files, co_await deps_.blobs.list(after, blob_page));
+    std::vector<oci::Digest> digests;
+    for (const blob::StoredBlob& file : files) digests.push_back(file.digest);
+    HANSA_CO_RETURN_IF_ERROR(co_await sweep_blobs(std::move(digests)));
+    if (files.size() < blob_page) break;
+    after = files.back().digest;
+  }
+  if (deps_.blobs.unlisted() != unlisted) postponed_.add_all();
+  co_return {};
+}
+
+io::Task<Result<void>> DiskSweeper::sweep_blobs(std::vector<oci::Digest> digests) {
+  const io::TaskContext& context = co_await io::current_context();
+  for (std::size_t at = 0; at < digests.size(); at += blob_page) {
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await sweep_page(std::span(digests).subspan(at, std::min(blob_page, digests.size() - at))));
+    if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "garbage collection was cancelled");
   }
   co_return {};
 }
 
-io::Task<Result<void>> DiskSweeper::sweep_page(std::vector<blob::StoredBlob> page) {
+io::Task<Result<void>> DiskSweeper::sweep_page(std::span<const oci::Digest> page) {
   // Each blob is checked twice: cheaply here, and again by the store while it holds the digest's lock.
-  auto query = [this, &page]() -> Result<std::vector<oci::Digest>> {
-    // Ask again after listing, because the files may belong to a disk that was mounted in the meantime.
-    if (deps_.may_sweep && !deps_.may_sweep()) return std::vector<oci::Digest>{};
-    return find_unreferenced(page);
-  };
-  HANSA_CO_TRY(const auto candidates, co_await io::blocking(io::Pool::metadata, std::move(query)));
+  auto query = [this, page] { return find_unreferenced(page); };
+  HANSA_CO_TRY(auto candidates, co_await io::blocking(io::Pool::metadata, std::move(query)));
   if (candidates.empty()) co_return {};
   std::function<bool(const oci::Digest&)> still_unreferenced = [this](const oci::Digest& digest) {
     auto view = deps_.catalog.snapshot();
@@ -65,16 +90,31 @@ io::Task<Result<void>> DiskSweeper::sweep_page(std::vector<blob::StoredBlob> pag
   };
   HANSA_CO_TRY(const std::size_t swept, co_await deps_.blobs.sweep(candidates, std::move(still_unreferenced)));
   swept_blobs_ += swept;
+  if (swept == candidates.size()) co_return {};
+  // The store spares a file with a recent receipt (H1).
+  for (const oci::Digest& gone : co_await deps_.blobs.absent(candidates)) std::erase(candidates, gone);
+  postponed_.add(candidates);
   co_return {};
 }
 
-// Returns the blobs of `page` that no record references.
-Result<std::vector<oci::Digest>> DiskSweeper::find_unreferenced(const std::vector<blob::StoredBlob>& page) {
-  HANSA_TRY(auto view, deps_.catalog.snapshot());
+// Returns the blobs of `page` that no record references. Postpones the page if no file may be removed now.
+Result<std::vector<oci::Digest>> DiskSweeper::find_unreferenced(std::span<const oci::Digest> page) {
   std::vector<oci::Digest> unreferenced;
-  for (const auto& entry : page) {
-    HANSA_TRY(const bool needed, is_file_needed(view, entry.digest));
-    if (!needed) unreferenced.push_back(entry.digest);
+  // Ask again after listing, because the files may belong to a disk that was mounted in the meantime.
+  if (deps_.may_sweep && !deps_.may_sweep()) {
+    postponed_.add_all();
+    return unreferenced;
+  }
+  HANSA_TRY(auto view, deps_.catalog.snapshot());
+  HANSA_TRY(const bool is_backing_up, catalog::backup_is_running(view));
+  HANSA_TRY(const auto unloaded, view.unloaded(1));
+  if (is_backing_up || !unloaded.empty()) {
+    postponed_.add(page);
+    return unreferenced;
+  }
+  for (const oci::Digest& digest : page) {
+    HANSA_TRY(const bool referenced, view.is_referenced(digest));
+    if (!referenced) unreferenced.push_back(digest);
   }
   return unreferenced;
 }

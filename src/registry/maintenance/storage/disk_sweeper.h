@@ -1,7 +1,11 @@
 // The BlobSweeper of a node's own disk. See "Sweeping files" in docs/design/garbage-collection.md.
+//
+// A file can be garbage only if it is new or has lost a reference, so a sweep examines just those files. It lists all
+// files in the first cycle of the process, once a day, and whenever it may have missed a change (ADR 111).
 #pragma once
 
 #include <atomic>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -30,10 +34,15 @@ class DiskSweeper final : public BlobSweeper {
   std::uint64_t swept() const override { return swept_blobs_; }
 
  private:
-  io::Task<Result<void>> sweep_page(std::vector<blob::StoredBlob> page);
-  Result<std::vector<oci::Digest>> find_unreferenced(const std::vector<blob::StoredBlob>& page);
+  oci::ChangedDigests::Taken take_candidates();
+  io::Task<Result<void>> sweep_all_files();
+  io::Task<Result<void>> sweep_blobs(std::vector<oci::Digest> digests);
+  io::Task<Result<void>> sweep_page(std::span<const oci::Digest> page);
+  Result<std::vector<oci::Digest>> find_unreferenced(std::span<const oci::Digest> page);
 
   Dependencies deps_;
+  oci::ChangedDigests postponed_;  // Blobs that may be garbage, and that the last sweep could not remove yet.
+  io::BootTime listed_at_;         // When the last sweep of all files began.
   std::atomic<std::uint64_t> swept_blobs_ = 0;
 };
 

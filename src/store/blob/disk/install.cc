@@ -191,6 +191,7 @@ Result<DurabilityReceipt> Store::install_locked(DiskStaged& staged, const oci::D
 // stored.
 void Store::abandon_installed_locked(const oci::Digest& digest, bool existed_before) {
   note_unsynced_name(digest);
+  stored_.add(digest);  // The file may stay.
   // If the blob existed before, a power failure leaves either the old or the new file, and both are fsynced.
   if (existed_before) return;
   const std::string to = paths_.quarantined(digest, unsynced_name + random_.hex(4));
@@ -205,6 +206,7 @@ void Store::abandon_installed_locked(const oci::Digest& digest, bool existed_bef
 DurabilityReceipt Store::receipt_locked(const oci::Digest& digest) {
   const TickNumber tick = options_.current_tick();
   if (options_.on_receipt) options_.on_receipt(digest);
+  stored_.add(digest);
   const MutexLock guard(mutex_);
   if (tick > pruned_at_) {
     receipts_.prune(tick);

@@ -62,6 +62,7 @@ class Store final : public DiskBlobStore {
 
   io::Task<Result<std::vector<StoredBlob>>> list(std::optional<oci::Digest> after, std::size_t limit) override;
   std::uint64_t unlisted() const override { return unlisted_; }
+  oci::ChangedDigests::Taken take_stored() override { return stored_.take(); }
   io::Task<std::vector<oci::Digest>> absent(std::vector<oci::Digest> digests) override;
   io::Task<Result<std::size_t>> sweep(std::vector<oci::Digest> digests,
                                       std::function<bool(const oci::Digest&)> is_unreferenced) override;
@@ -170,6 +171,7 @@ class Store final : public DiskBlobStore {
   OpenBlobs open_blobs_;
   std::atomic<bool> unchecked_;
   std::atomic<std::uint64_t> unlisted_ = 0;
+  oci::ChangedDigests stored_;
 
   Mutex making_directories_;  // Acquired before mutex_.
   // Striped per-digest locks, taken only in blocking work. There are many because one is held across a directory fsync.
