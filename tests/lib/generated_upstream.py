@@ -26,6 +26,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         name = self.path.rpartition('/')[2]
+        if name == 'redirect-loop':
+            return self.begin(307, {'Location': self.path, 'Content-Length': 0})
         if name not in self.server.content:
             return self.begin(404, {'Content-Length': 0})
         media_type, piece, count = self.server.content[name]

@@ -42,7 +42,7 @@ class Cache(ht.TestCase):
             self.urls, self.config_file = cluster.urls, cluster.nodes[0].config
         else:
             self.disks = [sd.tmpfs(self, self.directory / 'disk', self.mib)]
-            server = self.server(root=self.disks[0] / 'root', config=config)
+            server = self.cache = self.server(root=self.disks[0] / 'root', config=config)
             self.urls, self.config_file = [f'http://127.0.0.1:{server.port}'], server.config_file
         if self.kind == 'site':
             credential = cache_testing.create(self.config_file, 'site')
@@ -113,6 +113,31 @@ class OneNode(AnyDeployment, Cache):
         for tag in 'hot', 'cold':
             mt.pull(self.node.url, APP, tag)
         self.assertEqual([self.upstream.downloads[image.layers[0]] for image in (hot, cold)], [1, 2])
+
+    def test_an_image_that_nobody_pulls_any_more_is_not_completed_at_the_cost_of_others(self):
+        self.start()
+        layer, = self.upstream.image('abandoned', 24).layers
+        content = self.upstream.content.pop(layer)
+        self.node.tag(APP, 'abandoned')
+        self.turn_over(1)
+        self.cache.stop()
+        self.upstream.content[layer] = content
+        self.cache.start()  # A node retries its incomplete images at the start, and then every minute.
+        ht.wait_for(lambda: 'only when a client pulls' in self.cache.log() or self.upstream.downloads[layer], mt.SECONDS, 'a retry')
+        self.assertEqual(self.upstream.downloads[layer], 0)
+        mt.pull(self.node.url, APP, 'abandoned')
+
+    def test_a_second_tag_on_the_only_cached_image_does_not_end_the_mirroring(self):
+        self.start(content=[])
+        image = self.pull_new('latest', 1)
+        self.node.expect(200, 'HEAD', f'/v2/{APP}/manifests/{image.digest}')  # It waits until the image is complete.
+        self.node.push_manifest(APP, 'approved', image.manifest)
+        self.pull_new('latest', 1)
+        self.assertEqual(mt.pull(self.node.url, APP, 'approved'), image.digest)
+
+    def test_a_redirect_loop_is_a_permanent_error(self):
+        self.start()
+        self.assertIn(b'redirects', self.node.expect(400, 'GET', f'/v2/{APP}/manifests/redirect-loop').body)
 
     def test_an_upload_without_a_length_displaces_copies(self):
         self.start(maxSize='1GiB')

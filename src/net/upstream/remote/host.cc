@@ -193,12 +193,13 @@ io::Task<Result<io::HttpAnswer>> Host::follow_redirects(const Request& request, 
     if (!location) co_return answer;
     co_await transport_.drain(answer);
     auto next = cloud::resolve_url(audience.url, *location);
-    if (!next) co_return make_error(ErrorCode::invalid, "refused a redirect: " + next.error().message);
+    if (!next)
+      co_return make_error(ErrorCode::invalid, Subject::request, "refused a redirect: " + next.error().message);
     // Trust does not return with a redirect back, which would let another server choose what the credentials fetch.
     if (next->origin != audience.url.origin) audience.trusted = false;
     audience.url = std::move(*next);
   }
-  co_return make_error(ErrorCode::invalid, fmt::format("more than {} redirects", max_redirects));
+  co_return make_error(ErrorCode::invalid, Subject::request, fmt::format("more than {} redirects", max_redirects));
 }
 
 io::Task<Result<io::HttpAnswer>> Host::send_authorized(const Request& request, Exchange& exchange) {
