@@ -41,7 +41,7 @@ void print_space_in_status(const Json& status) {
   }
   print_line(fmt::format("{}; metadata {}; see `hansa space`", line, limit_use_text(json_member(space, "metadata"))));
   const registry::SpacePart largest = std::ranges::max(registry::all_space_parts, {}, bytes);
-  if (bytes(largest) == 0) return;
+  if (bytes(largest) == 0 || json_string(status, "health") == "healthy") return;
   print_line(fmt::format("to free the space of {}: {}", label_of(largest),
                          json_string(json_member(space, "remedies"), registry::key_of(largest))));
 }
