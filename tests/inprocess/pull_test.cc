@@ -130,13 +130,23 @@ io::Task<void> count_confirmation(cluster::ClientUrlMonitor* urls, int* confirme
 TEST_F(ClusterPull, ConcurrentRequestsShareAProbe) {
   Member& entry = fixture["n1"];
   int confirmed = 0;
+  entry.prober->pooled_probes = 0;
   entry.executor.post([&] {
     for (int i = 0; i < 50; ++i) entry.scope->spawn("confirm", count_confirmation(entry.client_urls.get(), &confirmed));
   });
-  propagate();
+  fixture.shared.world.run_for(cluster::max_probe_wait);
   EXPECT_EQ(confirmed, 50);
   EXPECT_GE(entry.prober->pooled_probes, 1U);
-  EXPECT_LE(entry.prober->pooled_probes, 2U);
+  EXPECT_LE(entry.prober->pooled_probes, 2U + 3U) << "each member may also get its periodic probe";
+}
+
+TEST_F(ClusterPull, ProbesOpenAConnectionOnlyToCheckTheNameAndTheCertificate) {
+  std::uint64_t& opened = fixture["n1"].prober->fresh_probes;
+  opened = 0;
+  fixture.shared.world.run_for(cluster::fresh_probe_interval + 2 * cluster::max_fresh_probe_age);
+  EXPECT_EQ(opened, 3U);
+  pulls(30);
+  EXPECT_EQ(opened, 5U) << "no redirect relies on an old check";
 }
 
 TEST_F(ClusterPull, UrlThatAnswersAsAnotherMemberIsReportedUntilItIsCorrected) {

@@ -123,6 +123,17 @@ TEST_F(RemoteRead, PusherIsToldOnlyOfReplicasAndMovesNoData) {
   EXPECT_FALSE(head());
 }
 
+TEST_F(RemoteRead, PushersShareAQuestionForASecond) {
+  const auto head = [this] { return entry.run(entry.registry->head_blob(entry.alice(), name("team/app"), wanted)); };
+  for (const std::string& id : stored_on) fixture[id].asked.clear();
+  for (int i = 0; i < 10; ++i) EXPECT_TRUE(head());
+  EXPECT_EQ(fixture[stored_on[0]].asked["blob.get"] + fixture[stored_on[1]].asked["blob.get"], 1);
+  for (const std::string& id : stored_on)
+    EXPECT_TRUE(fixture[id].run(fixture[id].blobs->drop(wanted, [] { return true; })));
+  fixture.shared.world.run_for(cluster::replica_answer_lifetime);
+  EXPECT_FALSE(head());
+}
+
 TEST_F(RemoteRead, BlobWithoutLiveReplicaIsUnavailableAndNotMissing) {
   for (const std::string& id : stored_on) fixture.stop(id);
   EXPECT_EQ(entry.pull_blob("team/app", wanted), to_string(ErrorCode::unavailable));

@@ -17,17 +17,20 @@ constexpr int demand_window_in_spans = 5;
 constexpr int registration_checks_per_span = 8;
 constexpr io::Duration unregistered_check_interval = std::chrono::minutes(1);
 // A confirmation often arrives just before its revision does. Waiting for that costs less than a barrier.
-constexpr io::Duration max_wait_for_floor = std::chrono::milliseconds(20);
+constexpr io::Duration max_wait_for_floor = std::chrono::milliseconds(100);
 constexpr io::Duration probe_limit = std::chrono::seconds(2);
 constexpr io::Duration revocation_memory = std::chrono::minutes(10);  // After this long, revocations are forgotten.
 
 }  // namespace
 
 io::Task<Result<meta::BarrierResult>> Registration::begin_read(std::string_view scope) {
-  bool leased = may_answer();
-  if (!leased && has_lease()) {
-    HANSA_CO_RETURN_IF_ERROR(co_await tracker_.verified().wait(lease_.floor(), max_wait_for_floor));
-    leased = may_answer();
+  bool leased = has_lease();
+  // A write that raises the floor from now on is concurrent with this read, which therefore need not see it. Under many
+  // writes, the view would never catch up with the latest floor.
+  const Revision floor = lease_.floor();
+  if (leased && tracker_.verified().value() < floor) {
+    HANSA_CO_RETURN_IF_ERROR(co_await tracker_.verified().wait(floor, max_wait_for_floor));
+    leased = has_lease() && tracker_.verified().value() >= floor;
   }
   const Revision applied = tracker_.applied().value();
   if (!leased || applied == 0) {

@@ -37,7 +37,6 @@ class Registration {
   io::Task<Result<void>> retire();
 
  private:
-  bool may_answer() const { return has_lease() && tracker_.verified().value() >= lease_.floor(); }
   io::Task<Result<meta::BarrierResult>> renew();
   void count_unleased_read();
   bool take_demand();

@@ -113,11 +113,13 @@ io::Task<RemoteBlobs::Opened> RemoteBlobs::open(Read read) {
   co_return co_await open_replica(read);
 }
 
-io::Task<RemoteBlobs::Opened> RemoteBlobs::open_replica(const Read& read) {
+io::Task<RemoteBlobs::Opened> RemoteBlobs::open_replica(Read read) {
   // A response without a body needs only the size, so it requests one byte.
   const ReplicaReader::Request request{
       .digest = read.digest, .offset = read.offset, .length = std::max<std::uint64_t>(read.length, 1)};
-  return ReplicaReader::open(replicas_, request);
+  auto opened = co_await ReplicaReader::open(replicas_, request);
+  if (!opened) replica_seen_at_.drop(read.digest);
+  co_return opened;
 }
 
 io::Task<RemoteBlobs::Opened> RemoteBlobs::open_copy(Read read) {
@@ -134,9 +136,15 @@ blob::FetchRequest RemoteBlobs::fill_request(const oci::Digest& digest, bool lar
 }
 
 io::Task<Result<bool>> RemoteBlobs::has_replica(oci::Digest digest) {
+  const io::BootTime now = ports_.cache.clock.boot();
+  const auto seen = replica_seen_at_.find(digest);
+  // A member that is down may be the one that gave the answer.
+  const bool all_alive = std::ranges::all_of(ports_.members.members(), &MemberState::alive);
+  if (seen && all_alive && now - *seen < replica_answer_lifetime) co_return true;
   const ReplicaReader::Request first_byte{.digest = digest, .length = 1, .hash = false};
   const auto found = co_await ReplicaReader::open(replicas_, first_byte);
   if (!found && found.error().code == ErrorCode::cancelled) co_return found.error();
+  if (found) replica_seen_at_.put(digest, std::make_shared<io::BootTime>(now), 1);
   co_return found.has_value();
 }
 

@@ -15,6 +15,7 @@
 
 #include "base/io/scope.h"
 #include "base/io/semaphore.h"
+#include "base/lru.h"
 #include "cluster/remote/extra_copy_settings.h"
 #include "cluster/remote/replica_reader.h"
 #include "cluster/routing/redirect_selector.h"
@@ -22,6 +23,10 @@
 #include "store/blob/fetch/fetcher.h"
 
 namespace hansa::cluster {
+
+// Each push asks for its base layers, so without this the questions to peers would grow with the number of pushes.
+inline constexpr io::Duration replica_answer_lifetime = std::chrono::seconds(1);
+inline constexpr std::size_t max_replica_answers = 4096;
 
 class RemoteBlobs {
  public:
@@ -55,8 +60,9 @@ class RemoteBlobs {
   // ErrorCode::unavailable if no member supplies the blob.
   io::Task<Opened> open(Read read);
   // Like open(), but neither uses nor makes an extra copy. The blob need not be remote.
-  io::Task<Opened> open_replica(const Read& read);
-  // Returns true if another member has a replica. An extra copy does not count.
+  io::Task<Opened> open_replica(Read read);
+  // Returns true if another member has a replica. An extra copy does not count. A positive answer is reused for
+  // replica_answer_lifetime, unless a read of the blob fails here.
   io::Task<Result<bool>> has_replica(oci::Digest digest);
 
   std::uint64_t received_bytes() const { return replicas_.received_bytes; }  // Since the process started.
@@ -77,6 +83,7 @@ class RemoteBlobs {
   io::Semaphore large_fills_;
   io::Semaphore small_fills_;
   PullDemand range_demand_;
+  LruCache<oci::Digest, io::BootTime> replica_seen_at_{{.weight = max_replica_answers}};
   std::atomic<bool> loaded_ = false;  // Loading removes temporary files, so no fill may begin earlier.
 };
 

@@ -213,14 +213,25 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> BlobFetcher::stream(oci::Dig
   co_return co_await pass_through_.stream(std::move(digest));
 }
 
+io::Task<std::optional<std::string>> BlobFetcher::read_in_batch(oci::Digest digest, std::uint64_t size) {
+  auto content = co_await ask_in_batch(digest, size);
+  if (content && oci::Digest::compute(digest.algorithm(), as_bytes(*content)) != digest) content.reset();
+  co_return content;
+}
+
+// The content is not verified.
+io::Task<std::optional<std::string>> BlobFetcher::ask_in_batch(oci::Digest digest, std::uint64_t size) {
+  if (size == 0 || size > max_small_blob_size) co_return std::nullopt;
+  const auto sources = selector_.fetch_sources(digest);
+  if (sources.empty()) co_return std::nullopt;
+  co_return co_await small_blobs_.fetch(sources.front().id, digest, size);
+}
+
 // Returns false if the blob needs a fetch of its own, which tries all peers and reports their errors. A client that
 // asks for the blob in the meantime does not wait for the batch, and fetches the few bytes again.
 io::Task<Result<bool>> BlobFetcher::backfill_in_batch(oci::Digest digest) {
   const std::uint64_t size = known_size(ports_.catalog, digest);
-  if (size == 0 || size > max_small_blob_size) co_return false;
-  const auto sources = selector_.fetch_sources(digest);
-  if (sources.empty()) co_return false;
-  auto content = co_await small_blobs_.fetch(sources.front().id, digest, size);
+  auto content = co_await ask_in_batch(digest, size);
   if (!content) co_return false;
   if (const auto delay = backfill_limiter_.take(size, ports_.clock.monotonic()); delay > io::Duration::zero()) {
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(delay));

@@ -138,6 +138,10 @@ class BlobFetcher {
   // Starts a backfill unless the blob is being fetched, and does not wait for it.
   void start_backfill(const oci::Digest& digest) { fetcher_.prefetch(request_for(digest, true)); }
 
+  // Returns the verified content of a blob of at most max_small_blob_size without storing it, or nullopt if the first
+  // peer does not supply it. Concurrent calls share a request.
+  io::Task<std::optional<std::string>> read_in_batch(oci::Digest digest, std::uint64_t size);
+
   // Return the totals of all successful fetches and backfills since the process started.
   std::uint64_t fetched_blobs() const { return fetched_blobs_; }
   std::uint64_t fetched_bytes() const { return fetched_bytes_; }
@@ -148,6 +152,7 @@ class BlobFetcher {
   class PeerOrigin;
 
   blob::FetchRequest request_for(const oci::Digest& digest, bool background);
+  io::Task<std::optional<std::string>> ask_in_batch(oci::Digest digest, std::uint64_t size);
   io::Task<Result<bool>> backfill_in_batch(oci::Digest digest);
 
   const ReplicationPorts ports_;

@@ -75,14 +75,15 @@ io::Task<void> ClientUrlMonitor::watch(io::NodeId id, std::string url, UrlProber
 io::Task<void> ClientUrlMonitor::probe_once(io::NodeId id, std::string url, UrlProber& prober) {
   std::vector<Waiter> waiters;
   ProbeConnection connection = ProbeConnection::pooled;
-  const io::Duration max_age = scaled_interval(max_fresh_probe_age, ports_.members.members().size());
+  const std::size_t members = ports_.members.members().size();
   {
     const MutexLock guard(mutex_);
     ProbedMember& target = targets_.at(id);
     waiters.swap(target.waiters);
     const io::MonotonicTime now = ports_.clock.monotonic();
     target.probing_since = now;
-    if (waiters.empty() || !target.ready || now - target.last_fresh_probe >= max_age) {
+    const io::Duration max_age = scaled_interval(waiters.empty() ? fresh_probe_interval : max_fresh_probe_age, members);
+    if (!target.last_fresh_probe || !target.failure.empty() || now - *target.last_fresh_probe >= max_age) {
       connection = ProbeConnection::fresh;
       target.last_fresh_probe = now;
     }

@@ -45,12 +45,15 @@ class UrlProber {
 
 // The longest time that a request waits for the target of its redirect to answer.
 inline constexpr io::Duration max_probe_wait = std::chrono::milliseconds(250);
-// The time between periodic probes of one member. This and the next two are scaled in a large cluster (scaling.h).
+// The time between periodic probes of one member. This and the next three are scaled in a large cluster
+// (scaling.h).
 inline constexpr io::Duration probe_interval = std::chrono::seconds(1);
 // The same for a URL that has been reported. It is longer because a failing name lookup can occupy a thread.
 inline constexpr io::Duration reported_probe_interval = std::chrono::seconds(5);
-// Probes for requests reuse a connection, which hides a changed name or certificate for at most this long.
+// Probes reuse a connection, because a TLS handshake costs more than all other work of an idle member. The connection
+// hides a changed name or certificate: from a redirect for at most the first time, and from the status for the second.
 inline constexpr io::Duration max_fresh_probe_age = std::chrono::seconds(5);
+inline constexpr io::Duration fresh_probe_interval = std::chrono::seconds(50);
 // A URL is reported after this many consecutive failures. A starting member answers heartbeats before it listens.
 inline constexpr std::size_t probe_failures_to_report = 4;
 
@@ -92,7 +95,7 @@ class ClientUrlMonitor {
     std::string url;
     bool ready = false;
     std::optional<io::MonotonicTime> probing_since;
-    io::MonotonicTime last_fresh_probe;
+    std::optional<io::MonotonicTime> last_fresh_probe;
     std::size_t failures = 0;     // Consecutive failed probes while the member responded to heartbeats.
     std::string failure;          // The reason for the last of them.
     std::vector<Waiter> waiters;  // Requests that wait for the next probe.

@@ -56,7 +56,8 @@ io::Task<Result<std::string>> ContentLoader::read(const oci::RepositoryName& rep
                                                   std::uint64_t size) {
   constexpr std::uint64_t limit = std::max(oci::max_manifest_size, max_config_bytes);
   HANSA_CO_TRY(const auto reader,
-               co_await plane_.open_range({.repository = repository, .digest = digest, .size = size, .length = limit}));
+               co_await plane_.open_range(
+                   {.repository = repository, .digest = digest, .size = size, .length = limit, .once = true}));
   std::string blob(reader->size() <= limit ? reader->size() : 0, '\0');
   // A blob that is still arriving from another member is read in pieces.
   for (std::size_t at = 0; at < blob.size();) {

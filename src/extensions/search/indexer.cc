@@ -11,7 +11,9 @@ namespace hansa::search {
 namespace {
 
 constexpr io::Duration check_interval = std::chrono::seconds(1);  // For a faulty file, and for retries that are due.
-constexpr io::Duration batching_delay = std::chrono::milliseconds(5);  // Lets a burst of pushes share transactions.
+// The pause after an update lets further pushes share a transaction and the reads from peers. A query ends it early.
+constexpr io::Duration batching_delay = std::chrono::milliseconds(5);
+constexpr io::Duration unqueried_batching_delay = std::chrono::milliseconds(500);
 constexpr io::Duration min_backoff = std::chrono::milliseconds(10);
 constexpr io::Duration max_backoff = std::chrono::seconds(10);
 // Shorter failures are normal, for example while queries still read a file that is being replaced.
@@ -92,7 +94,10 @@ io::Task<Result<void>> Indexer::step() {
   }
   finish_build();
   if (batch.keys.size() >= max_step_keys || read_reports) co_return {};
-  if (!batch.keys.empty()) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(batching_delay));
+  if (!batch.keys.empty()) {
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(batching_delay));
+    if (feed_.peek(max_step_keys).keys.size() < max_step_keys) co_await awaited_.wait(unqueried_batching_delay);
+  }
   co_return co_await feed_.wait(check_interval);
 }
 
@@ -263,6 +268,7 @@ io::Task<Result<bool>> Indexer::await(meta::Revision revision) const {
       if (processed && !building) co_return true;
       if (failure_ || now >= deadline || (processed && now >= build_began_ + max_awaited_build)) co_return false;
     }
+    awaited_.notify();
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(polls.next()));
   }
 }

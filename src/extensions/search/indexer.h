@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/io/scope.h"
+#include "base/io/wakeup.h"
 #include "base/mutex.h"
 #include "catalog/jobs/feed_consumer.h"
 #include "extensions/search/content_loader.h"
@@ -75,6 +76,7 @@ class Indexer {
   std::optional<ReportIndexer> reports_;  // Only if scanning is on.
   jobs::FeedConsumer feed_;
   std::atomic<std::uint64_t> incomplete_ = 0;
+  mutable io::Wakeup awaited_;  // A query waits for the index.
 
   // Only follow_loop() uses these, and then close().
   bool following_ = false;

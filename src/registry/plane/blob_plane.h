@@ -46,6 +46,7 @@ struct BlobRead {
   std::uint64_t length = 0;
   std::uint64_t suffix = 0;                                               // See BlobPull::suffix.
   std::span<const std::pair<std::uint64_t, std::uint64_t>> further = {};  // See BlobPull::further.
+  bool once = false;  // Background work reads the blob, and no client has asked for it, so a local copy is of no use.
 };
 
 struct PlaneRedirect {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "store/blob/fetch/pass_through.h"
 
 namespace hansa::registry {
 namespace {
@@ -64,6 +65,13 @@ io::Task<BlobPlane::Opened> ReplicatedDisks::open(const oci::RepositoryName& rep
 io::Task<BlobPlane::Opened> ReplicatedDisks::open_remote(BlobRead read, bool may_stream) {
   auto local = co_await LocalDisk::open_range(read);
   if (local || local.error().code == ErrorCode::cancelled) co_return local;
+  if (read.once) {
+    if (const auto content = co_await deps_.replication.fetcher().read_in_batch(read.digest, read.size)) {
+      const ConstBytes bytes = as_bytes(*content);
+      co_return std::shared_ptr<blob::BlobReader>(
+          std::make_shared<blob::MemoryReader>(std::vector(bytes.begin(), bytes.end()), nullptr));
+    }
+  }
   co_return co_await deps_.remote->open(remote_read(read, may_stream));
 }
 

@@ -67,9 +67,10 @@ class PeerProber final : public cluster::UrlProber {
   explicit PeerProber(io::PeerNetwork& peers) : peers_(peers) {}
   std::map<std::string, std::string> misdirected;  // For a member id, the member that answers at its URL instead.
   std::uint64_t pooled_probes = 0;
+  std::uint64_t fresh_probes = 0;
 
   io::Task<Result<cluster::ProbeAnswer>> probe(std::string url, cluster::ProbeConnection connection) override {
-    if (connection == cluster::ProbeConnection::pooled) ++pooled_probes;
+    ++(connection == cluster::ProbeConnection::fresh ? fresh_probes : pooled_probes);
     const std::string host = cloud::parse_endpoint(url).value_or(cloud::Endpoint()).host();
     std::string id = host.substr(0, host.find('.'));
     if (misdirected.contains(id)) id = misdirected.at(id);
