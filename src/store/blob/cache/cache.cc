@@ -13,6 +13,10 @@ namespace {
 
 constexpr std::size_t max_open_files = 1024;
 constexpr std::size_t max_open_file_memory = 16 * MiB;  // For the checksums of open files.
+// Beyond this offset, each finished piece of a file goes to the disk at once. The kernel would otherwise write
+// gigabytes in one burst, during which the disk serves nothing else for seconds.
+constexpr std::uint64_t cache_writeback_from = 256 * MiB;
+constexpr std::uint64_t cache_writeback_piece = 2 * MiB;
 
 Error not_cached(const oci::Digest& digest) {
   return make_error(ErrorCode::not_found, Subject::blob, "blob " + digest.text() + " is not in the cache");
@@ -68,6 +72,9 @@ Result<void> Cache::NewFile::write(std::uint64_t offset, ConstBytes data) {
   remove_evicted(data.size());
   auto written = file_->write(offset, data);
   if (!written) return cache_.write_failed(std::move(written).error());
+  const std::uint64_t first = offset / cache_writeback_piece * cache_writeback_piece;
+  const std::uint64_t end = (offset + data.size()) / cache_writeback_piece * cache_writeback_piece;
+  if (first >= cache_writeback_from && end > first) file_->start_writeback(first, end - first);
   return {};
 }
 
