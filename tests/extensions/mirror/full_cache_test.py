@@ -114,7 +114,7 @@ class OneNode(AnyDeployment, Cache):
             mt.pull(self.node.url, APP, tag)
         self.assertEqual([self.upstream.downloads[image.layers[0]] for image in (hot, cold)], [1, 2])
 
-    def test_an_image_that_nobody_pulls_any_more_is_not_completed_at_the_cost_of_others(self):
+    def test_an_abandoned_image_is_not_completed_at_the_cost_of_others(self):
         self.start()
         layer, = self.upstream.image('abandoned', 24).layers
         content = self.upstream.content.pop(layer)
