@@ -72,8 +72,8 @@ class Refused(OSError):
 class Pusher:
     """One connection. It parses only what a push needs, because the clients share the processors with the servers."""
 
-    def __init__(self, port, headers=None):
-        self.port, self.socket = port, None
+    def __init__(self, port, headers=None, tls_context=None):
+        self.port, self.socket, self.tls_context = port, None, tls_context
         self.head = ''.join(f'{name}: {value}\r\n' for name, value in {'Host': 'localhost', **(headers or {})}.items())
 
     def __enter__(self):
@@ -92,6 +92,8 @@ class Pusher:
         if not self.socket:
             self.socket = socket.create_connection(('127.0.0.1', self.port), RESPONSE_SECONDS)
             self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if self.tls_context:
+                self.socket = self.tls_context.wrap_socket(self.socket, server_hostname='localhost')
         self.socket.sendall(f'{method} {path} HTTP/1.1\r\n{self.head}Content-Type: {media_type}\r\n'
                             f'Content-Length: {len(body)}\r\n\r\n'.encode() + body)
         got = b''

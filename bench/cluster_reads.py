@@ -13,9 +13,9 @@ import time
 
 import cluster_cost
 import cluster_testing as ct
+import hansa_testing as ht
 import peers
 import summary
-from cluster_small_push import zot_cluster
 
 CLIENTS, ROUNDS, SECONDS = (1, 8, 64), 3, 2
 WRITES_PER_SECOND, LIGHT_READS_PER_SECOND = 10, 15
@@ -24,6 +24,13 @@ QUIET_BAR, BUSY_BAR, PUT_BAR = 0.7, 0.5, 1.3
 READ, WRITTEN = 'bench/app', 'bench/written'
 PATH = f'/v2/{READ}/manifests/v1'
 HEADING = '## Reads in a cluster'
+
+
+def zot_cluster(directory):
+    ports = [ht.free_port() for _ in range(3)]
+    members = {'members': [f'127.0.0.1:{port}' for port in ports], 'hashKey': 'sixteen letters.'}
+    config = {'cluster': members}
+    return [ht.Server(directory / str(port), port=port, config=config, program=os.environ['ZOT_BIN']) for port in ports]
 
 
 class Target:

@@ -4,7 +4,6 @@
 Cases:
   records     The bytes in etcd for each CI image after garbage collection (480 images).
   writers     64 clients put manifests into 16 repositories, under a quota, into one repository and on one tag.
-  throughput  24 clients push CI images to three nodes, to one node and, if ZOT_BIN is set, to zot (240 per round).
   search      One more tag with search on, in a large repository and in a new one (20,000 images).
   bucket      The size of a checkpoint, and the start of a new node beside a peer (20,000 images).
 
@@ -12,10 +11,8 @@ Example:
   ./dev bench growth search bucket --images 100000 --baseline 552fe3b6
 """
 import argparse
-import concurrent.futures
 import contextlib
 import json
-import os
 import pathlib
 import signal
 import statistics
@@ -25,7 +22,6 @@ import time
 
 import bulk_load
 import ci_images
-import cluster_small_push
 import cluster_testing as ct
 import hansa_testing as ht
 import namespace_testing as nt
@@ -33,6 +29,7 @@ import progress
 import report
 import scale_cluster as sc
 import scale_requests
+from ci_clusters import in_parallel
 from cluster_cost import cpu_seconds
 
 HEADING, HANSA = '## A busy or large registry', 'Hansa'
@@ -43,14 +40,8 @@ INTRODUCTION = f'''{HEADING}
 
 `./dev bench growth` uses CI images: eight shared base layers, two new layers of 4 KiB and a new configuration, with a
 HEAD for each blob. The cases `writers`, `search` and `bucket` use manifests that share all their blobs. The {WRITERS} writers
-and the new node reach the bucket with the latency of a cloud. `throughput` has {CI_CLIENTS} clients, and shows medians of
-alternating rounds. Its CPU time includes etcd and the last replica.
+and the new node reach the bucket with the latency of a cloud.
 '''
-
-
-def in_parallel(count, work):
-    with concurrent.futures.ThreadPoolExecutor(count) as pool:
-        return list(pool.map(work, range(count)))
 
 
 def push_ci_images(ports, each, headers=None):
@@ -128,33 +119,6 @@ def writers(directory, program, options):
                 yield f'{store}, {name}: 503s', refused
 
 
-def throughput(directory, programs, options):
-    """Returns {column: [(row, figure)]}. Unlike in the other cases, the programs take turns."""
-    each, systems, columns = max(1, (options.images or 240) // CI_CLIENTS), {}, {}
-    zot = {'zot, no fsync': os.environ['ZOT_BIN']} if 'ZOT_BIN' in os.environ else {}
-    with contextlib.ExitStack() as stack:
-        for number, (column, program) in enumerate((programs | zot).items()):
-            if column in programs:
-                cluster = cluster_small_push.HansaCluster(stack, directory / f'cluster{number}', program)
-                systems[column, 'three nodes'] = cluster, cluster.pids + cluster.etcd_pids
-            server = ht.Server(directory / f'single{number}', program=program)
-            systems[column, 'one node'] = cluster_small_push.Servers(stack, [server]), [server.process.pid]
-        rounds, pushed = {key: [] for key in systems}, 0
-        # The first round is not counted. It creates the repositories and uploads their base layers.
-        for number, size in enumerate([1] + [each] * options.rounds):
-            count = size * CI_CLIENTS
-            pushed += count
-            for key, (system, pids) in systems.items():
-                before, seconds = cpu_seconds(pids), push_ci_images(system.ports, size)
-                system.wait_replicated(ci_images.BASE_LAYERS + ci_images.OWN_FILES * pushed)
-                rounds[key].append((count / seconds, (cpu_seconds(pids) - before) / count * 1e3))
-                progress.say(f'round {number} of {options.rounds}, {", ".join(key)}: {count / seconds:.1f} images per s')
-    for (column, name), figures in rounds.items():
-        rate, cpu = map(statistics.median, zip(*figures[1:]))
-        columns.setdefault(column, []).extend([(f'{name}: images per s', rate), (f'{name}: CPU ms per image', cpu)])
-    return columns
-
-
 def search(directory, program, options):
     catalog = bulk_load.Catalog(options.images or 20_000, uniform=True)
     config = bulk_load.login_config(directory) | {'extensions': sc.SEARCH['extensions'] | {'metrics': {'enable': True}}}
@@ -195,46 +159,29 @@ def bucket(directory, program, options):
         yield f'{catalog.images:,} images: its search is complete, s', time.monotonic() - begun
 
 
-CASES = {case.__name__: case for case in (records, writers, throughput, search, bucket)}
+CASES = {case.__name__: case for case in (records, writers, search, bucket)}
 
 
 def measure(directory, name, options, results):
-    programs = {HANSA: ht.BINARY} | ({options.baseline_name: options.baseline.resolve()} if options.baseline else {})
-    if CASES[name] is throughput:
-        columns = throughput(directory, programs, options)
-    else:
-        columns = {column: CASES[name](directory / str(number), program, options)
-                   for number, (column, program) in enumerate(programs.items())}
-    for column, figures in columns.items():
-        results.collect(name, column, 'the run', figures)
-
-
-def table(name, columns):
-    lines = [[row, *(progress.cell(rows.get(row)) for rows in columns.values())] for row in progress.rows_of(columns)]
-    return progress.markdown([f'`{name}`', *columns], lines)
+    for number, (column, program) in enumerate(({HANSA: ht.BINARY} | options.earlier).items()):
+        results.collect(name, column, 'the run', CASES[name](directory / str(number), program, options))
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('cases', nargs='*', metavar='CASE', help='default: all')
-    parser.add_argument('--baseline', type=pathlib.Path, metavar='BINARY', help='./dev also accepts a commit')
-    parser.add_argument('--baseline-name', default='baseline', metavar='TEXT', help='its name in the tables')
     parser.add_argument('--images', type=int, metavar='N', help='replaces the number of images of each case')
     parser.add_argument('--stores', nargs='+', choices=sc.STORES, default=sc.STORES, help='for writers (default: both)')
     parser.add_argument('--seconds', type=float, default=20, help='length of each load of writers (default 20)')
-    parser.add_argument('--rounds', type=int, default=3, help='for throughput and search (default 3)')
-    progress.add_options(parser)
-    options = parser.parse_args()
-    if unknown := set(options.cases) - set(CASES):
-        parser.error(f'unknown case {min(unknown)}; choose from {", ".join(CASES)}')
+    parser.add_argument('--rounds', type=int, default=3, help='for search (default 3)')
+    options = progress.parse_cases(parser, CASES)
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # The nodes would outlive this process.
     results = progress.Results('growth', options.json)
-    for name in [] if options.saved else options.cases or CASES:
+    for name in options.cases:
         with tempfile.TemporaryDirectory(prefix='hansa-bench-') as directory:
             measure(pathlib.Path(directory), name, options, results)
     if not results.tables:
         sys.exit(f'{results.file} has no results')
-    text = '\n'.join([INTRODUCTION, *(table(name, columns) for name, columns in results.tables.items())])
+    text = '\n'.join([INTRODUCTION, *(progress.table(name, columns) for name, columns in results.tables.items())])
     print(text)
     if options.write:
         report.write(text, HEADING)

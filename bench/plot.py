@@ -138,3 +138,29 @@ def costs_by_size(file, panels, names, format_figure):
             out += [f'<circle cx="{x}" cy="{y}" r="2.5" fill="{colours[line]}"/>' for x, y in points]
         out.append('</g>')
     pathlib.Path(file).write_text('\n'.join([*out, '</svg>', '']))
+
+
+def rates_by_members(file, lines):
+    """Draws one line for each entry of `lines`, which is {name: {members: images per second}}."""
+    colours, right = ('#2f6f9f', '#2f8f4f', '#8f4f9f', '#c07020', '#b03030', '#777'), WIDTH - 190
+    sizes = sorted({members for points in lines.values() for members in points})
+    step = 10 * math.ceil(max(rate for points in lines.values() for rate in points.values()) / 50)
+
+    def x(members):
+        return round(LEFT + 20 + (members - sizes[0]) / (sizes[-1] - sizes[0] or 1) * (right - LEFT - 40))
+
+    def y(rate):
+        return round(HEIGHT - BOTTOM - rate / (5 * step) * (HEIGHT - BOTTOM - TOP))
+    title = 'Images per second with one core for each member (computed)'
+    out = [f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {HEIGHT}" font-family="sans-serif" font-size="12" role="img">',
+           f'<title>{title}</title><rect width="{WIDTH}" height="{HEIGHT}" fill="#fff"/>',
+           f'<text x="{LEFT}" y="22" font-size="14">{title}</text>',
+           *(f'<text x="{x(members)}" y="{y(0) + 18}" text-anchor="middle">{members} members</text>' for members in sizes),
+           *(f'<path d="M{LEFT} {y(rate)}H{right}" stroke="#ddd"/><text x="{LEFT - 6}" y="{y(rate) + 4}" text-anchor="end">{rate}</text>'
+             for rate in range(0, 6 * step, step))]
+    for index, (name, rates) in enumerate(lines.items()):
+        colour, points = colours[index % len(colours)], [(x(members), y(rate)) for members, rate in sorted(rates.items())]
+        out += [f'<polyline points="{" ".join(f"{a},{b}" for a, b in points)}" fill="none" stroke="{colour}" stroke-width="2"/>',
+                *(f'<circle cx="{a}" cy="{b}" r="3.5" fill="{colour}"/>' for a, b in points),
+                f'<text x="{right + 14}" y="{TOP + 10 + 20 * index}" fill="{colour}">&#9679; {html.escape(name)}</text>']
+    pathlib.Path(file).write_text('\n'.join([*out, '</svg>', '']))

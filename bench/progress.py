@@ -73,6 +73,20 @@ def add_options(parser):
     parser.add_argument('--write', action='store_true', help='update docs/benchmarks.md with all results in that file')
 
 
+def parse_cases(parser, cases):
+    """Returns the options of a benchmark that has cases. `earlier` is {name: program} of the baseline, if there is one."""
+    parser.add_argument('cases', nargs='*', metavar='CASE', help='default: all')
+    parser.add_argument('--baseline', type=pathlib.Path, metavar='BINARY', help='./dev also accepts a commit')
+    parser.add_argument('--baseline-name', default='baseline', metavar='TEXT', help='its name in the tables')
+    add_options(parser)
+    options = parser.parse_args()
+    if unknown := set(options.cases) - set(cases):
+        parser.error(f'unknown case {min(unknown)}; choose from {", ".join(cases)}')
+    options.cases = [] if options.saved else options.cases or list(cases)
+    options.earlier = {options.baseline_name: options.baseline.resolve()} if options.baseline else {}
+    return options
+
+
 class Results:
     """`tables` is {table: {column: {row: figure}}}. It includes the earlier runs that used the same file."""
 
@@ -113,3 +127,8 @@ def rows_of(columns):
 
 def markdown(head, lines):
     return ''.join(f'| {" | ".join(line)} |\n' for line in (head, ['---'] * len(head), *lines))
+
+
+def table(name, columns):
+    """Returns the Markdown for one of Results.tables."""
+    return markdown([f'`{name}`', *columns], [[row, *(cell(rows.get(row)) for rows in columns.values())] for row in rows_of(columns)])

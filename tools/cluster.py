@@ -206,14 +206,17 @@ class Node:
                                           stdout=log, stderr=log, start_new_session=True,
                                           env=os.environ | self.environment)
 
+    def get(self, path):
+        return get(self.url + path)
+
     def is_ready(self):
         if self.child and self.child.poll() is not None:
             raise ClusterError(f'node {self.id} exited with status {self.child.returncode}:\n{self.log_tail()}')
-        return get(self.url + '/readyz')[0] == 200
+        return self.get('/readyz')[0] == 200
 
     def members(self):
         """Returns the members in the node's cluster status, or [] if the request fails."""
-        status, body = get(self.url + '/v2/_hansa/cluster')
+        status, body = self.get('/v2/_hansa/cluster')
         if status == 401:  # The status needs a login over HTTP, but not on the admin socket.
             command = [f'/proc/{self.pid}/exe', 'cluster', 'status', '--json', str(self.config)]
             body = subprocess.run(command, capture_output=True, check=False).stdout

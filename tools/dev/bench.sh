@@ -12,7 +12,7 @@ bench() {
   if [[ ${1:-} =~ ^(policy|soak)$ ]]; then conda_program trivy trivy "$TRIVY_PACKAGE"; fi
   if [ "${1:-}" = search ] && [ -z "${ZOT_SEARCH_BIN:-}" ]; then zot && export ZOT_SEARCH_BIN=$CLIENTS/zot-search; fi
   if [ "${1:-}" = large-push ] && [ ! -x "$CLIENTS/zb" ]; then zot && export ZOT_BIN=${ZOT_BIN:-$CLIENTS/zot}; fi
-  if [[ ${1:-} =~ ^(mirror|large-layer|auth|namespaces|scale|growth|cluster.*)$ ]]; then need "a cluster" etcd-server iproute2 curl; fi
+  if [[ ${1:-} =~ ^(mirror|large-layer|auth|namespaces|scale.*|growth|cluster.*)$ ]]; then need "a cluster" etcd-server iproute2 curl; fi
   if [[ ${1:-} =~ ^(s3|mirror|large-layer|scale|growth)$ ]]; then install_seaweedfs; fi
   if [ "${1:-}" = large-layer ]; then need "the proxy" haproxy; fi
   if [ "${1:-}" = etcd-size ]; then

@@ -1,0 +1,153 @@
+"""The registries that `./dev bench scale-out` loads with CI images, and the meter of their costs."""
+import concurrent.futures
+import contextlib
+import http.client
+import json
+import pathlib
+import ssl
+import time
+
+import bulk_load
+import ci_images
+import cluster_testing as ct
+import hansa_testing as ht
+import namespace_testing as nt
+import progress
+from cluster_cost import cpu_seconds
+
+ALL = 'all'  # The value of cluster.replicas with which each member stores every blob.
+POLL_SECONDS = 0.4  # Longer than a member takes to notice a missing blob. Each poll costs the members a little CPU time.
+
+
+class TlsClient(ct.Node):
+    """Sends the administrator's password with each request."""
+
+    def __init__(self, port, context):
+        super().__init__(f'https://localhost:{port}', ci_images.RESPONSE_SECONDS)
+        self.context = context
+
+    def new_connection(self):
+        return http.client.HTTPSConnection('127.0.0.1', self.port, timeout=self.timeout, context=self.context)
+
+    def request(self, method, path, body=None, headers=None):
+        return super().request(method, path, body, nt.ROOT | (headers or {}))
+
+
+class TlsMember(ct.tool.Node):
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.url = f'https://localhost:{self.ports["http"]}'
+        authority = str(pathlib.Path(self.extra['http']['tls']['cert']).with_name('ca.crt'))
+        self.context = ssl.create_default_context(cafile=authority)
+
+    def get(self, path):
+        with contextlib.suppress(*ct.NO_ANSWER), contextlib.closing(TlsClient(self.ports['http'], self.context)) as client:
+            response = client.request('GET', path)
+            return response.status, response.body
+        return 0, b''
+
+
+def in_parallel(count, work):
+    with concurrent.futures.ThreadPoolExecutor(count) as pool:
+        return list(pool.map(work, range(count)))
+
+
+def repository_of(client):
+    return f'team/app-{client:06}'
+
+
+def opened_connections():
+    """Returns how many TCP connections all programs of this network namespace have opened."""
+    names, values = (line.split() for line in pathlib.Path('/proc/net/snmp').read_text().splitlines() if line[:4] == 'Tcp:')
+    return int(values[names.index('ActiveOpens')])
+
+
+class Registry:
+    """Servers with clients that keep their connections. Each client has a server and a repository of its own."""
+
+    def __init__(self, stack, ports, clients, context=None):
+        headers = nt.ROOT if context else None
+        self.pushers = [stack.enter_context(ci_images.Pusher(ports[number % len(ports)], headers, context))
+                        for number in range(clients)]
+        self.images = 0
+
+    def push(self, each, clients=None, first_repository=0):
+        """Pushes `each` new images from each client. Returns the images by client."""
+        images = [[ci_images.new_image() for _ in range(each)] for _ in self.pushers[:clients]]
+
+        def push(number):
+            for image in images[number]:
+                self.pushers[number].push(repository_of(first_repository + number), image)
+        in_parallel(len(images), push)
+        self.images += each * len(images)
+        return images
+
+    def settle(self):
+        """Waits until the servers have done all that the pushes have caused."""
+
+
+def single_server(stack, directory, program, clients):
+    return Registry(stack, [stack.enter_context(ht.Server(directory, program=program)).port], clients)
+
+
+class Cluster(Registry):
+    """With `features`, the members have client TLS, logins and search."""
+
+    def __init__(self, stack, directory, program, clients, members, replicas=ALL, features=True, config=None):
+        self.stack, self.features, self.config = stack, features, {'cluster': {'replicas': replicas}} | (config or {})
+        if features:
+            tls = ht.Certificates(directory / 'secrets')
+            self.config |= bulk_load.login_config(directory / 'secrets') | {'extensions': {'search': {'enable': True}}}
+            self.config['http']['tls'] = {'cert': str(tls.cert), 'key': str(tls.key)}
+        self.fixture = ct.DisposableCluster(directory / 'members')
+        self.tool, self.nodes = self.fixture.tool, self.fixture.nodes
+        self.tool.program = program
+        stack.callback(self.fixture.stop)
+        self.tool.prepare(members, self.config, TlsMember if features else None)
+        self.tool.up()
+        self.monitors = [self.client(node) for node in self.nodes]
+        self.await_health()
+        super().__init__(stack, [node.ports['http'] for node in self.nodes], clients, features and self.nodes[0].context)
+
+    def client(self, node):
+        client = TlsClient(node.ports['http'], node.context) if self.features else ct.Node(node.url, ht.CLIENT_SECONDS)
+        return self.stack.enter_context(contextlib.closing(client))
+
+    def grow(self):
+        """Adds a member. It is ready once it has its share of the blobs."""
+        node = self.tool.add(type(self.nodes[0]), self.config)
+        node.start(self.tool.program, self.tool.join_url)
+        progress.wait(lambda: not node.is_ready() and 'the new member is not ready')
+
+    def await_health(self):
+        def obstacle():
+            status = json.loads(self.monitors[0].expect(200, 'GET', '/v2/_hansa/cluster').body)
+            return status['health'] != 'healthy' and f'the cluster is not healthy: {status.get("degraded")}'
+        progress.wait(obstacle)
+
+    def is_behind(self, metrics):
+        indexed = metrics.get('hansa_search_index_manifests', 0) - metrics.get('hansa_search_index_incomplete_manifests', 0)
+        return metrics['hansa_missing_blobs'] > 0 or (self.features and indexed < self.images)
+
+    def settle(self):
+        def obstacle():
+            time.sleep(POLL_SECONDS)
+            return any(self.is_behind(client.metrics()) for client in self.monitors) and 'a member is still catching up'
+        progress.wait(obstacle)
+
+    def peer_calls(self):
+        """Returns the calls of all members, or None if the version under test does not count them."""
+        counts = [client.metrics().get('hansa_peer_calls_total') for client in self.monitors]
+        return None if None in counts else sum(counts)
+
+    def costs(self, operations, work):
+        """Runs `work`, and returns what each of its operations has cost."""
+        groups = {'member': [node.pid for node in self.nodes], 'etcd': [pid for node in self.nodes if (pid := node.etcd_pid)]}
+        calls = self.peer_calls()
+        connections, before = opened_connections(), {pid: cpu_seconds([pid]) for pids in groups.values() for pid in pids}
+        work()
+        totals = {name: max(cpu_seconds([pid]) - before[pid] for pid in pids) * 1e3 for name, pids in groups.items()}
+        totals['handshakes'] = opened_connections() - connections
+        if calls is not None:
+            totals['calls'] = (self.peer_calls() - calls) / len(self.nodes)
+        return {name: total / operations for name, total in totals.items()}
