@@ -106,7 +106,8 @@ class Cluster(Registry):
         self.tool.prepare(members, self.config, TlsMember if features else None)
         self.tool.up()
         self.monitors = [self.client(node) for node in self.nodes]
-        self.await_health()
+        if members > 1:  # A lone member never has enough replicas or voters.
+            self.await_health()
         super().__init__(stack, [node.ports['http'] for node in self.nodes], clients, features and self.nodes[0].context)
 
     def client(self, node):

@@ -44,8 +44,8 @@ INTRODUCTION = f'''{HEADING}
 In `./dev bench scale-out`, {CLIENTS} clients push CI images through all members: a HEAD for each of eleven blobs, three new
 blobs of at most 4 KiB, and a manifest. A cold pull reads a whole image through another member, and a ranged read takes
 {RANGE_BYTES // 1024} KiB of a layer. The members have client TLS, logins and search. Costs include the last replica, the search index and
-the members' idle work during that time. Handshakes are those of the whole cluster. Figures in brackets are those of the
-earlier version.
+the members' idle work during that time. Handshakes count all new connections of the cluster, also those to etcd. With
+`--baseline`, the figures of the earlier version follow in brackets.
 
 All processes share one machine, so a larger cluster cannot be faster here. The plot is **computed**: it shows the rate at
 which the busiest member would fill one core, if the etcds had cores of their own.
