@@ -26,12 +26,13 @@ class LinkedSource final : public io::ByteSource {
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
     const auto transit = transit_;
-    const auto body = transit->body;
+    auto body = transit->body;
     if (!body || !network_.streams(sender_, reader_)) {
       co_return make_error(ErrorCode::disconnected, "the peer " + sender_.value() + " cannot be reached any more");
     }
     ++transit->reading;
     auto got = co_await body->read(out);
+    body.reset();  // The sender may end during the transfer time, and the body refers to its objects.
     --transit->reading;
     const std::size_t bytes = got.value_or(0);
     const io::Duration time = network_.transfer_time(sender_, bytes) + network_.transfer_time(reader_, bytes);
