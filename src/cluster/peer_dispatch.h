@@ -9,7 +9,7 @@
 //                   `reached` is the caller's boot nonce. See HeartbeatMonitor::Report for the other fields.
 //                   In a large cluster, `changes` maps the members whose state has just changed to that state.
 //   echo            {} + body -> {} + the same bytes
-//                   Measures the link. See speed/speed_monitor.h.
+//                   Measures the link. See speed/speed_comparison.h.
 //   blob.get        {digest, offset, background, distance} -> {size, distance} + the bytes from `offset` on
 //                   See GetOptions in replication/blob_wire.h. The handler never starts a fetch of its own (T9).
 //   blob.put        {digest, size} + body -> {node, disk, tick}

@@ -29,13 +29,14 @@ class AbilityTracker {
  public:
   AbilityTracker(ProbeSchedule schedule, io::MonotonicTime now);
 
-  void set_timeout(io::Duration timeout) { schedule_.timeout = timeout; }
+  void set_schedule(ProbeSchedule schedule) { schedule_ = schedule; }
   // Adds running time. `outcomes` are those of the work that clients cause.
   void advance(io::Duration step, io::MonotonicTime now, const io::Outcomes& outcomes);
   // Returns true if a probe should begin. `suspected` adds a reason that the tracker cannot see.
   bool is_due(bool suspected) const;
   void begin_probe(io::MonotonicTime now);
   void end_probe(std::string error, io::MonotonicTime now);  // An empty error means success.
+  io::Duration probe_age() const { return probe_began_ ? since_probe_ : io::Duration(); }  // 0 if no probe runs.
   AbilityState state(io::MonotonicTime now) const;
 
  private:

@@ -8,7 +8,6 @@
 namespace hansa::cluster {
 namespace {
 
-constexpr io::Duration health_round = std::chrono::milliseconds(500);
 // Rounds are shorter while a young process waits for its first readiness.
 constexpr io::Duration early_health_round = std::chrono::milliseconds(100);
 constexpr io::Duration early_health_time = std::chrono::seconds(20);
@@ -30,7 +29,8 @@ PeerEvidence evidence_of(const HeartbeatMonitor::Report& report, io::MonotonicTi
 
 HealthMonitor::HealthMonitor(io::Clock& clock, Logger& log, Peers peers, std::vector<HealthCheck> checks)
     : clock_(clock), log_(log), peers_(std::move(peers)) {
-  if (peers_.members != nullptr) {
+  if (speed_) checks.push_back({.resource = io::Resource::link, .probe = [this] { return speed_->probe_link(); }});
+  if (peers_.wants_clients) {
     checks.push_back({.ability = Ability::be_called, .inspect = [this] { return callback_error(evidence_); }});
   }
   for (HealthCheck& check : checks) {
@@ -40,7 +40,7 @@ HealthMonitor::HealthMonitor(io::Clock& clock, Logger& log, Peers peers, std::ve
 }
 
 void HealthMonitor::run(io::TaskScope& scope) {
-  round(scope, io::Duration::zero());
+  round(scope, {}, {});
   scope.spawn("health", loop(scope));
 }
 
@@ -51,31 +51,38 @@ std::shared_ptr<const Condition> HealthMonitor::condition() const {
 
 io::Task<void> HealthMonitor::loop(io::TaskScope& scope) {
   while (true) {
-    const io::Duration step = was_ready_ || uptime_ >= early_health_time ? health_round : early_health_round;
+    const io::Duration step = was_ready_ || uptime_ >= early_health_time ? speed_round : early_health_round;
+    const io::MonotonicTime due = clock_.monotonic() + step;
     if (!co_await io::sleep_for(step)) co_return;
-    round(scope, step);
+    round(scope, step, clock_.monotonic() - due);
   }
 }
 
-void HealthMonitor::round(io::TaskScope& scope, io::Duration step) {
+void HealthMonitor::round(io::TaskScope& scope, io::Duration step, io::Duration lag) {
   const io::MonotonicTime now = clock_.monotonic();
   const auto before = condition();
   uptime_ += step;
   collect_evidence(*before);
   Condition own;
+  io::Latencies unfinished;
   for (Tracked& tracked : tracked_) {
     auto& [check, tracker] = tracked;
-    tracker.set_timeout(check.stretched(check.schedule.timeout));
+    const auto interval = speed_ && check.resource ? speed_->probe_interval(*check.resource) : std::nullopt;
+    if (!check.ability && !interval) continue;
+    tracker.set_schedule({interval.value_or(check.schedule.interval), check.stretched(check.schedule.timeout)});
     tracker.advance(step, now, check.outcomes ? check.outcomes() : io::Outcomes());
+    if (check.resource && tracker.probe_age() >= speed_round) unfinished[*check.resource] = tracker.probe_age();
     if (check.inspect) {
       tracker.end_probe(check.inspect(), now);
     } else if (tracker.is_due((check.suspected && check.suspected()) ||
-                              is_proof_wanted(check.ability, *before, evidence_))) {
+                              (check.ability && is_proof_wanted(*check.ability, *before, evidence_)))) {
       tracker.begin_probe(now);
-      scope.spawn("health probe", probe(tracked));
+      scope.spawn("probe", probe(tracked));
     }
-    own.abilities[check.ability] = tracker.state(now);
+    if (check.ability) own.abilities[*check.ability] = tracker.state(now);
   }
+  if (speed_ && uptime_ % speed_round < step) speed_->compare(lag, unfinished);  // Early rounds are shorter.
+  if (own.abilities.empty()) return;
   if (peers_.describe) peers_.describe(own);
   own.reason = decide(own);
   own.ready = own.reason.empty();
@@ -85,6 +92,7 @@ void HealthMonitor::round(io::TaskScope& scope, io::Duration step) {
 io::Task<void> HealthMonitor::probe(Tracked& tracked) {
   const auto done = co_await io::with_deadline(tracked.check.stretched(health_probe_limit), tracked.check.probe());
   if (!done && done.error().code == ErrorCode::cancelled) co_return;
+  if (speed_ && tracked.check.resource) speed_->add(*tracked.check.resource, done);
   // Everyone who may read the status sees the error.
   std::string error = done ? "" : without_paths(done.error().message).substr(0, max_fault_error_bytes);
   if (!done && error.empty()) error = to_string(done.error().code);

@@ -1,5 +1,6 @@
-// HealthMonitor keeps the Condition of this node up to date. It runs the checks that the deployment gives it, collects
-// the peers' conditions from the heartbeats, applies the rules of readiness.h and hands the result to the heartbeats.
+// HealthMonitor is the prober of a node. Each probe uses one resource and returns a duration or an error. Errors become
+// the faults of the node's Condition, which the rules of readiness.h compare with the conditions in the peers'
+// heartbeats. Durations go to the SpeedComparison. See docs/design/health.md.
 //
 // Thread safety: call run() on the scope's executor, which also runs all callbacks. The const methods are thread-safe.
 // The ports must outlive this object, and the scope must be closed before it is destroyed.
@@ -14,17 +15,19 @@
 #include "base/log.h"
 #include "base/mutex.h"
 #include "cluster/membership/member_watch.h"
+#include "cluster/speed/speed_comparison.h"
 #include "cluster/status/ability_tracker.h"
 #include "cluster/status/readiness.h"
 
 namespace hansa::cluster {
 
-// The test of one ability. Set either `inspect`, or `probe` and `schedule`.
+// The test of one resource. Set either `inspect`, or `probe` and `schedule`.
 struct HealthCheck {
-  Ability ability;
+  std::optional<Ability> ability = {};             // The node lacks it while the test fails.
+  std::optional<io::Resource> resource = {};       // Its speed is the duration that the probe returns.
   std::function<std::string()> inspect = nullptr;  // Returns the error, or empty text. Called twice a second.
-  std::function<io::Task<Result<void>>()> probe = nullptr;
-  ProbeSchedule schedule = {};
+  std::function<io::Task<Result<io::Duration>>()> probe = nullptr;
+  ProbeSchedule schedule = {};  // While the node has peers, the comparison sets the interval for a `resource`.
   // Both are optional, and bring the next probe forward.
   std::function<io::Outcomes()> outcomes = nullptr;
   std::function<bool()> suspected = nullptr;
@@ -47,7 +50,9 @@ class HealthMonitor {
     // Optional. Returns what else the process must wait for before it is ready for the first time, like the functions
     // of readiness.h. The second argument is the running time.
     std::function<std::string(const Condition&, io::Duration)> first_wait = nullptr;
+    std::optional<SpeedComparison::Ports> speed = {};  // Without them, no member counts as slow.
   };
+  // If no check has an ability, the monitor publishes no condition.
   HealthMonitor(io::Clock& clock, Logger& log, Peers peers, std::vector<HealthCheck> checks);
 
   void run(io::TaskScope& scope);
@@ -59,7 +64,7 @@ class HealthMonitor {
     AbilityTracker tracker;
   };
   io::Task<void> loop(io::TaskScope& scope);
-  void round(io::TaskScope& scope, io::Duration step);
+  void round(io::TaskScope& scope, io::Duration step, io::Duration lag);
   io::Task<void> probe(Tracked& tracked);
   void collect_evidence(const Condition& own);
   std::string decide(const Condition& own);
@@ -68,6 +73,7 @@ class HealthMonitor {
   io::Clock& clock_;
   Logger& log_;
   const Peers peers_;
+  std::optional<SpeedComparison> speed_{peers_.speed};
   std::deque<Tracked> tracked_;
   std::vector<PeerEvidence> evidence_;
   io::Duration uptime_{};

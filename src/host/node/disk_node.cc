@@ -283,7 +283,7 @@ void DiskNode::run_jobs() {
 
 void DiskNode::start_health_checks() {
   std::vector<cluster::HealthCheck> checks{
-      disk_blobs_check(ports_.disk, options_.root, headroom(), defragmentation_space(options_, etcd_store_.get()))};
+      disk_blobs_check(ports_, options_.root, headroom(), defragmentation_space(options_, etcd_store_.get()))};
   if (!cluster_) return start_health(nullptr, {}, std::move(checks));
   std::function<void()> on_filled;
   if (identity_.filling) on_filled = [this] { scope_.spawn("note the filled disk", note_filled()); };

@@ -13,7 +13,7 @@ Result<cluster::StatusInput> DiskNode::collect_status() {
   const Status now = status();
   for (auto& member : input.members) {
     member.state.alive = true;  // A full disk may have refused the liveness record.
-    if (health_) member.condition = health_->condition();
+    if (health_ && options_.check_health) member.condition = health_->condition();
     member.state.load.uploads = now.uploads;
     member.state.load.disk_total = now.disk_total;
     member.state.load.disk_available = now.disk_available;

@@ -18,8 +18,8 @@ constexpr std::size_t disk_probe_bytes = 4 * KiB;
 constexpr std::uint64_t min_view_space = 256 * KiB;  // Enough for the pages of a large commit.
 // A process with a tenth of the usual period of a CPU quota does not run for this long without a break.
 constexpr io::Duration cpu_probe_sleep = std::chrono::milliseconds(20);
-constexpr io::Duration bucket_probe_limit = std::chrono::seconds(15);
 constexpr std::size_t probe_operation_bytes = 12;
+constexpr const char* full_disk_error = "its disk is full; free some space";
 
 // The file has a name only for a moment, so that neither a crash nor a copy of the directory keeps it.
 Result<std::unique_ptr<io::File>> create_nameless(io::Disk& disk, const std::string& directory,
@@ -31,31 +31,31 @@ Result<std::unique_ptr<io::File>> create_nameless(io::Disk& disk, const std::str
   return file;
 }
 
-Result<void> write_like_the_view(io::Disk& disk, const std::string& root) {
-  if (const auto space = disk.space(root); space && space->total > 0 && space->available < min_view_space) {
-    return make_error(ErrorCode::out_of_space, "its disk is full; free some space");
-  }
-  HANSA_TRY(const auto file, create_nameless(disk, root));
-  HANSA_RETURN_IF_ERROR(file->write(0, as_bytes(std::string(disk_probe_bytes, 'p'))));
-  return file->sync();
+// A new file needs a writable directory and a free inode and block, which an open file does not.
+Result<void> write_new_file(io::Disk& disk, const std::string& directory) {
+  HANSA_TRY(const auto file, create_nameless(disk, directory));
+  return file->write(0, as_bytes(std::string(disk_probe_bytes, 'p')));
+}
+
+io::Task<Result<io::Duration>> timed(io::Clock& clock, io::Task<Result<void>> work) {
+  const io::MonotonicTime began = clock.monotonic();
+  HANSA_CO_RETURN_IF_ERROR(co_await std::move(work));
+  co_return clock.monotonic() - began;
 }
 
 Result<void> write_like_an_upload(io::Disk& disk, const std::string& root, const blob::disk::Headroom& headroom) {
   if (!headroom.check(blob::chunk_size)) {
     return make_error(ErrorCode::out_of_space, "its disk has no space for blobs; free some space or delete images");
   }
-  for (const char* directory : {"/staging", "/blobs"}) {
-    HANSA_TRY(const auto file, create_nameless(disk, root + directory));
-    HANSA_RETURN_IF_ERROR(file->write(0, as_bytes(std::string(disk_probe_bytes, 'p'))));
-  }
-  return {};
+  HANSA_RETURN_IF_ERROR(write_new_file(disk, root + "/staging"));
+  return write_new_file(disk, root + "/blobs");
 }
 
 // The compares contradict each other, so the store must agree on the commit but changes nothing. A store that refuses
 // only pushes passes, because that is no fault of this node and must not turn clients away from it.
-io::Task<Result<void>> commit_nothing(meta::ReplicatedStore* store, std::string operation) {
+io::Task<Result<void>> commit_nothing(meta::ReplicatedStore* store, io::Random* random) {
   const std::string key(meta::head_key);
-  meta::Commit commit{.operation = std::move(operation),
+  meta::Commit commit{.operation = random->hex(probe_operation_bytes),
                       .compares = {{.key = key, .equals = 0}, {.key = key, .equals = 1}},
                       .puts = {},
                       .deletes = {}};
@@ -94,19 +94,23 @@ io::Outcomes uploads_of(const std::vector<ProbedBucket>& buckets) {
   return sum;
 }
 
-// Syncs or reads the same block each time, so that it does not wait for the file system's journal, which uploads fill.
+// Syncs or reads the same block each time, so that the duration includes no wait for the file system's journal, which
+// uploads fill. The thread takes the time, so that a busy event loop does not count either.
 class DiskProbe {
  public:
-  DiskProbe(const Ports& ports, std::string root, bool reads) : ports_(ports), root_(std::move(root)), reads_(reads) {}
+  DiskProbe(const Ports& ports, const Options& options, bool reads) : ports_(ports), options_(options), reads_(reads) {}
 
-  // The thread takes the time, so that a busy event loop does not count. A simulated clock stands still during blocking
-  // work, and only the task sees the time pass.
   io::Task<Result<io::Duration>> run() {
     const io::MonotonicTime began = ports_.clock.monotonic();
     auto work = [this] { return measure(); };
-    HANSA_CO_TRY(const io::Duration took, co_await io::blocking(io::Pool::probes, std::move(work)));
-    co_return took > io::Duration::zero() ? took : ports_.clock.monotonic() - began;
+    const auto took = co_await io::blocking(io::Pool::probes, std::move(work));
+    space_error = !took && took.error().code == ErrorCode::out_of_space ? full_disk_error : "";
+    if (!space_error.empty() && options_.bucket) co_return io::Duration();
+    if (!space_error.empty()) co_return make_error(ErrorCode::out_of_space, space_error);
+    // A simulated clock stands still during blocking work, and only the task sees the time pass.
+    co_return !took || *took > io::Duration::zero() ? took : ports_.clock.monotonic() - began;
   }
+  std::string space_error;  // Not empty if the last run found the disk full.
 
  private:
   Result<void> write(io::File& file) {
@@ -116,83 +120,65 @@ class DiskProbe {
   Result<io::Duration> measure() {
     auto file = std::move(file_);  // An error closes it.
     if (!file) {
-      HANSA_TRY(file, create_nameless(ports_.disk, root_, reads_ ? ".probe-read" : ".probe-sync"));
+      HANSA_TRY(file, create_nameless(ports_.disk, options_.root, reads_ ? ".probe-read" : ".probe-sync"));
       if (reads_) HANSA_RETURN_IF_ERROR(write(*file));
     }
     if (reads_) file->drop_cache();
     const io::MonotonicTime began = ports_.clock.monotonic();
-    if (reads_) {
-      HANSA_RETURN_IF_ERROR(file->read(0, block_));
-    } else {
-      HANSA_RETURN_IF_ERROR(write(*file));
-    }
+    if (reads_) HANSA_RETURN_IF_ERROR(file->read(0, block_));
+    if (!reads_) HANSA_RETURN_IF_ERROR(write(*file));
+    const io::Duration took = ports_.clock.monotonic() - began;
     file_ = std::move(file);
-    return ports_.clock.monotonic() - began;
+    if (reads_) return took;
+    if (const auto space = ports_.disk.space(options_.root);
+        space && space->total > 0 && space->available < min_view_space) {
+      return make_error(ErrorCode::out_of_space, full_disk_error);
+    }
+    HANSA_RETURN_IF_ERROR(write_new_file(ports_.disk, options_.root));
+    return took;
   }
 
   const Ports& ports_;
-  const std::string root_;
+  const Options& options_;
   const bool reads_;
   std::vector<std::byte> block_ = std::vector<std::byte>(disk_probe_bytes, std::byte{'p'});
   std::unique_ptr<io::File> file_;
 };
 
-io::Task<Result<io::Duration>> time_bucket(const Ports* ports, std::string node) {
-  const io::MonotonicTime began = ports->clock.monotonic();
-  auto request = probe_path(*ports->stores.at(std::string(default_store)), std::move(node));
-  HANSA_CO_RETURN_IF_ERROR(co_await io::with_deadline(bucket_probe_limit, std::move(request)));
-  co_return ports->clock.monotonic() - began;
-}
-
 }  // namespace
 
-cluster::SpeedProbes speed_probes(const Ports& ports, const Options& options) {
-  cluster::SpeedProbes probes;
-  for (const io::Resource resource : {io::Resource::disk_sync, io::Resource::disk_read}) {
-    const auto probe = std::make_shared<DiskProbe>(ports, options.root, resource == io::Resource::disk_read);
-    probes[resource] = [probe] { return probe->run(); };
-  }
+std::vector<cluster::HealthCheck> machine_checks(const Ports& ports, const Options& options) {
+  const auto writer = std::make_shared<DiskProbe>(ports, options, /*reads=*/false);
+  const auto reader = std::make_shared<DiskProbe>(ports, options, /*reads=*/true);
   const auto sleep = [&ports]() -> Result<io::Duration> { return ports.clock.oversleep(cpu_probe_sleep); };
-  probes[io::Resource::cpu] = [sleep] { return io::blocking(io::Pool::probes, sleep); };
-  if (options.bucket)
-    probes[io::Resource::bucket] = [&ports, &options] { return time_bucket(&ports, options.bucket->node); };
-  return probes;
-}
-
-cluster::HealthCheck view_check(io::Disk& disk, std::string root) {
-  auto write = [&disk, root = std::move(root)] { return write_like_the_view(disk, root); };
-  return {.ability = cluster::Ability::write_view,
-          .probe = [write] { return io::blocking(io::Pool::disk, write); },
-          .schedule = disk_schedule};
-}
-
-std::vector<cluster::HealthCheck> stateless_view_checks(io::Disk& disk, const std::string& root) {
-  std::vector<cluster::HealthCheck> checks;
-  for (const cluster::Ability ability : {cluster::Ability::write_view, cluster::Ability::use_disk}) {
-    auto write = [&disk, root, ability] {
-      const auto written = write_like_the_view(disk, root);
-      const bool is_full = !written && written.error().code == ErrorCode::out_of_space;
-      return is_full == (ability == cluster::Ability::use_disk) ? written : Result<void>();
-    };
-    checks.push_back({.ability = ability,
-                      .probe = [write] { return io::blocking(io::Pool::disk, write); },
-                      .schedule = disk_schedule});
-  }
+  std::vector<cluster::HealthCheck> checks{
+      {.ability = cluster::Ability::write_view,
+       .resource = io::Resource::disk_sync,
+       .probe = [writer] { return writer->run(); },
+       .schedule = disk_schedule},
+      {.resource = io::Resource::disk_read, .probe = [reader] { return reader->run(); }},
+      {.resource = io::Resource::cpu, .probe = [sleep] { return io::blocking(io::Pool::probes, sleep); }}};
+  if (!options.bucket) return checks;
+  const auto look_up = [&ports, &options] {
+    return timed(ports.clock, probe_path(*ports.stores.at(std::string(default_store)), options.bucket->node));
+  };
+  checks.push_back({.resource = io::Resource::bucket, .probe = look_up});
+  checks.push_back({.ability = cluster::Ability::use_disk, .inspect = [writer] { return writer->space_error; }});
   return checks;
 }
 
-cluster::HealthCheck disk_blobs_check(io::Disk& disk, std::string root, std::uint64_t headroom,
+cluster::HealthCheck disk_blobs_check(const Ports& ports, std::string root, std::uint64_t headroom,
                                       std::function<std::uint64_t()> further) {
-  const blob::disk::Headroom kept(disk, root, headroom, std::move(further));
-  auto write = [&disk, root = std::move(root), kept] { return write_like_an_upload(disk, root, kept); };
+  const blob::disk::Headroom kept(ports.disk, root, headroom, std::move(further));
+  auto write = [&ports, root = std::move(root), kept] { return write_like_an_upload(ports.disk, root, kept); };
   return {.ability = cluster::Ability::store_blobs,
-          .probe = [write] { return io::blocking(io::Pool::disk, write); },
+          .probe = [&ports, write] { return timed(ports.clock, io::blocking(io::Pool::disk, write)); },
           .schedule = disk_schedule};
 }
 
-cluster::HealthCheck barrier_check(meta::ReplicatedStore& store, ObservedStore& observed) {
+cluster::HealthCheck barrier_check(const Ports& ports, meta::ReplicatedStore& store, ObservedStore& observed) {
   return {.ability = cluster::Ability::read_metadata,
-          .probe = [&observed] { return observed.probe_barrier(); },
+          .probe = [&ports, &observed] { return timed(ports.clock, observed.probe_barrier()); },
           .schedule = remote_schedule,
           .outcomes = [&observed] { return observed.barriers(); },
           .suspected =
@@ -203,9 +189,9 @@ cluster::HealthCheck barrier_check(meta::ReplicatedStore& store, ObservedStore& 
           .stretched = [&store](io::Duration base) { return store.stretched(base); }};
 }
 
-cluster::HealthCheck commit_check(meta::ReplicatedStore& store, ObservedStore& observed, io::Random& random) {
+cluster::HealthCheck commit_check(const Ports& ports, meta::ReplicatedStore& store, ObservedStore& observed) {
   return {.ability = cluster::Ability::commit,
-          .probe = [&store, &random] { return commit_nothing(&store, random.hex(probe_operation_bytes)); },
+          .probe = [&ports, &store] { return timed(ports.clock, commit_nothing(&store, &ports.random)); },
           .schedule = remote_schedule,
           .outcomes = [&observed] { return observed.commits(); },
           .suspected =
@@ -225,7 +211,7 @@ std::vector<cluster::HealthCheck> bucket_checks(const Ports& ports, const Bucket
   std::vector<cluster::HealthCheck> checks;
   for (const auto& group : groups) {
     checks.push_back({.ability = group.first,
-                      .probe = [buckets = group.second, node = options.node] { return probe_buckets(buckets, node); },
+                      .probe = [&, all = group.second] { return timed(ports.clock, probe_buckets(all, options.node)); },
                       .schedule = remote_schedule,
                       .outcomes = [buckets = group.second] { return uploads_of(buckets); }});
   }

@@ -240,7 +240,7 @@ cluster::PeerDispatch NodeBase::peer_verbs() {
   cluster::PeerDispatch dispatch;
   registry_->serve(dispatch);
   read_leases_->serve(dispatch);
-  cluster::SpeedMonitor::serve(dispatch);
+  cluster::SpeedComparison::serve(dispatch);
   for (const auto& part : parts_) part->serve(dispatch);
   return dispatch;
 }
@@ -248,27 +248,20 @@ cluster::PeerDispatch NodeBase::peer_verbs() {
 void NodeBase::start_health(meta::ReplicatedStore* store, cluster::HealthMonitor::Peers peers,
                             std::vector<cluster::HealthCheck> checks) {
   if (options_.measure_speed && peers.members != nullptr) {
-    const cluster::SpeedMonitor::Ports ports{.peers = *ports_.peers,
-                                             .members = *peers.members,
-                                             .heartbeats = *peers.heartbeats,
-                                             .records = catalog_->peer_records(),
-                                             .clock = ports_.clock,
-                                             .log = ports_.log,
-                                             .traffic = ports_.traffic};
-    speed_ = std::make_unique<cluster::SpeedMonitor>(ports, speed_probes(ports_, options_));
-    scope_.spawn("measure the speed", speed_->run(scope_));
+    peers.speed.emplace(*ports_.peers, *peers.members, *peers.heartbeats, catalog_->peer_records(), ports_.clock,
+                        ports_.log, ports_.traffic);
   }
-  if (!options_.check_health) return;
-  if (options_.bucket) {
-    for (auto& check : stateless_view_checks(ports_.disk, options_.root)) checks.push_back(std::move(check));
-  } else {
-    checks.push_back(view_check(ports_.disk, options_.root));
-  }
+  if (!options_.check_health && !peers.speed) return;
+  std::ranges::move(machine_checks(ports_, options_), std::back_inserter(checks));
   if (store != nullptr) {
-    checks.push_back(barrier_check(*store, *observed_store_));
-    checks.push_back(commit_check(*store, *observed_store_, ports_.random));
+    checks.push_back(barrier_check(ports_, *store, *observed_store_));
+    checks.push_back(commit_check(ports_, *store, *observed_store_));
   }
-  if (peers.members != nullptr) peers.wants_clients = [this] { return wants_clients(); };
+  if (!options_.check_health) {
+    for (cluster::HealthCheck& check : checks) check.ability.reset();
+  } else if (peers.members != nullptr) {
+    peers.wants_clients = [this] { return wants_clients(); };
+  }
   health_ = std::make_unique<cluster::HealthMonitor>(ports_.clock, ports_.log, std::move(peers), std::move(checks));
   health_->run(scope_);
 }
@@ -296,7 +289,6 @@ io::Task<void> NodeBase::end_work() {
 }
 
 void NodeBase::close_registry() {
-  speed_.reset();
   components_.reset();
   maintenance_.reset();
   for (const auto& part : parts_ | std::views::reverse) part->release();

@@ -17,7 +17,6 @@
 #include "base/mutex.h"
 #include "catalog/catalog.h"
 #include "cluster/read_lease/service.h"
-#include "cluster/speed/speed_monitor.h"
 #include "cluster/status/health_monitor.h"
 #include "cluster/status/traffic_history.h"
 #include "host/node/components.h"
@@ -118,13 +117,12 @@ class NodeBase : public Node {
   std::unique_ptr<registry::BlobPlane> plane_;
   std::unique_ptr<registry::RegistryService> registry_;
   std::unique_ptr<maintenance::Maintenance> maintenance_;
-  std::unique_ptr<cluster::HealthMonitor> health_;  // Null without Options::check_health. It lasts beyond stop().
+  std::unique_ptr<cluster::HealthMonitor> health_;  // Null if nothing is probed. It lasts beyond stop().
   io::TaskScope scope_;
   std::atomic<bool> running_ = false;  // From the end of open() until stop().
   std::optional<Components> components_;
 
  private:
-  std::unique_ptr<cluster::SpeedMonitor> speed_;  // Null without peers or Options::measure_speed.
   registry::Hooks hooks_;
   std::vector<std::unique_ptr<Part>> parts_;
 };

@@ -1,4 +1,4 @@
-#include "cluster/speed/speed_monitor.h"
+#include "cluster/speed/speed_comparison.h"
 
 #include <algorithm>
 #include <utility>
@@ -42,31 +42,29 @@ io::PeerRecord peer_record_of(const Condition* condition, const SpeedReport* spe
 
 }  // namespace
 
-SpeedMonitor::SpeedMonitor(Ports ports, SpeedProbes probes)
-    : ports_(ports), echo_after_(ports.members.self()), traffic_at_(ports.clock.monotonic()) {
-  probes[io::Resource::link] = [this] { return probe_link(); };
-  for (auto& [resource, probe] : probes) {
-    const ResourceKind& kind = kind_of(resource);
-    probed_.push_back(
-        {.kind = kind, .probe = std::move(probe), .tracker = SpeedTracker(kind.floor), .rounds = kind.probe_rounds});
-  }
-}
-
-void SpeedMonitor::serve(PeerDispatch& dispatch) {
+void SpeedComparison::serve(PeerDispatch& dispatch) {
   dispatch.on("echo", answer_echo);
 }
 
-io::Task<void> SpeedMonitor::run(io::TaskScope& scope) {
-  while (true) {
-    const io::MonotonicTime due = ports_.clock.monotonic() + speed_round;
-    if (!co_await io::sleep_for(speed_round)) co_return;
-    if (lags_.size() == speed_samples) lags_.pop_front();
-    lags_.push_back(std::max(ports_.clock.monotonic() - due, io::Duration::zero()));
-    round(scope);
-  }
+SpeedTracker& SpeedComparison::tracker_of(io::Resource resource) {
+  return trackers_.try_emplace(resource, kind_of(resource).floor).first->second;
 }
 
-void SpeedMonitor::round(io::TaskScope& scope) {
+std::optional<io::Duration> SpeedComparison::probe_interval(io::Resource resource) {
+  if (reports_.empty()) return std::nullopt;
+  bool urgent = tracker_of(resource).is_unsettled() || tracker_of(resource).is_suspected();
+  // A peer that is about to call itself slow needs current figures, since all members may have become slow together.
+  for (const auto& [id, report] : reports_) urgent |= report.speed && report.speed->suspected.contains(resource);
+  return speed_round * (urgent ? 1 : kind_of(resource).probe_rounds);
+}
+
+void SpeedComparison::add(io::Resource resource, const Result<io::Duration>& took) {
+  if (!took) return tracker_of(resource).forget_samples();
+  const bool is_request = resource == io::Resource::link || resource == io::Resource::bucket;
+  tracker_of(resource).add(*took - (is_request ? lags_per_request : 0) * std::ranges::max(lags_));
+}
+
+void SpeedComparison::compare(io::Duration lag, const io::Latencies& unfinished) {
   reports_.clear();
   for (const MemberState& member : ports_.members.members()) {
     if (member.id == ports_.members.self() || ports_.heartbeats.leaving(member.id)) continue;
@@ -75,51 +73,29 @@ void SpeedMonitor::round(io::TaskScope& scope) {
     if (heard && report.failed_pings < failed_pings_to_forget) reports_.emplace(member.id, std::move(report));
   }
   SpeedReport own;
-  for (Probed& probed : probed_) advance(scope, probed, own);
-  if (const auto cpu = own.latencies.find(io::Resource::cpu); cpu != own.latencies.end()) {
-    lags_.back() = std::max(lags_.back(), cpu->second);
+  for (auto& [resource, tracker] : trackers_) {
+    // The probe of the link has a short deadline, and the peer may be the slow end.
+    if (resource != io::Resource::link && unfinished.contains(resource))
+      tracker.add_unfinished(unfinished.at(resource));
+    std::vector<io::Duration> latencies;
+    for (const auto& [id, report] : reports_) {
+      if (report.speed && report.speed->latencies.contains(resource))
+        latencies.push_back(report.speed->latencies.at(resource));
+    }
+    const auto others = upper_median(std::move(latencies));
+    tracker.judge(others, 2 * static_cast<int>(max_skipped_rounds(reports_.size())));
+    if (const auto latency = tracker.latency()) own.latencies[resource] = *latency;
+    if (others && tracker.is_slow()) own.slow[resource] = *others;
+    if (others && tracker.is_suspected()) own.suspected[resource] = *others;
   }
+  if (lags_.size() == speed_samples) lags_.pop_front();
+  lags_.push_back(std::max(lag, tracker_of(io::Resource::cpu).latency().value_or(io::Duration::zero())));
   own.lag = std::ranges::max(lags_);
   publish(std::move(own));
 }
 
-void SpeedMonitor::advance(io::TaskScope& scope, Probed& probed, SpeedReport& own) {
-  const io::Resource resource = probed.kind.resource;
-  SpeedTracker& tracker = probed.tracker;
-  // A peer that is about to call itself slow needs current figures, since all members may have become slow together.
-  bool urgent = tracker.is_unsettled() || tracker.is_suspected();
-  std::vector<io::Duration> latencies;
-  for (const auto& [id, report] : reports_) {
-    if (!report.speed || !report.speed->latencies.contains(resource)) continue;
-    latencies.push_back(report.speed->latencies.at(resource));
-    urgent = urgent || report.speed->suspected.contains(resource);
-  }
-  if (probed.running || !reports_.empty()) ++probed.rounds;
-  if (probed.running) {
-    // The probe of the link has a short deadline, and the peer may be the slow end.
-    if (resource != io::Resource::link) tracker.add_unfinished(probed.rounds * speed_round);
-  } else if (!reports_.empty() && (urgent || probed.rounds >= probed.kind.probe_rounds)) {
-    probed.rounds = 0;
-    probed.running = true;
-    scope.spawn("speed probe", sample(probed));
-  }
-  const auto others = upper_median(std::move(latencies));
-  tracker.judge(others, 2 * static_cast<int>(max_skipped_rounds(reports_.size())));
-  if (const auto latency = tracker.latency()) own.latencies[resource] = *latency;
-  if (others && tracker.is_slow()) own.slow[resource] = *others;
-  if (others && tracker.is_suspected()) own.suspected[resource] = *others;
-}
-
-io::Task<void> SpeedMonitor::sample(Probed& probed) {
-  const auto took = co_await probed.probe();
-  probed.running = false;
-  if (!took) co_return probed.tracker.forget_samples();  // The health checks report what does not work at all.
-  const bool is_request = probed.kind.resource == io::Resource::link || probed.kind.resource == io::Resource::bucket;
-  probed.tracker.add(*took - (is_request ? lags_per_request : 0) * std::ranges::max(lags_));
-}
-
 // Stays with one peer while it answers quickly. Only a node whose own link is slow thus gets many slow samples.
-io::Task<Result<io::Duration>> SpeedMonitor::probe_link() {
+io::Task<Result<io::Duration>> SpeedComparison::probe_link() {
   std::map<io::NodeId, io::Duration> lags;
   for (const auto& [id, report] : reports_) {
     if (report.speed && report.failed_pings < failed_pings_to_report) lags.emplace(id, report.speed->lag);
@@ -137,7 +113,7 @@ io::Task<Result<io::Duration>> SpeedMonitor::probe_link() {
 
 // Returns the time in which the node has recently moved as many bytes as a probe does. A probe waits in the queue of a
 // link that clients fill, but such a link is not thin.
-io::Duration SpeedMonitor::link_time_by_traffic() {
+io::Duration SpeedComparison::link_time_by_traffic() {
   if (ports_.traffic == nullptr) return echo_timeout;
   const std::uint64_t total = ports_.traffic->sent() + ports_.traffic->received();
   const io::MonotonicTime now = ports_.clock.monotonic();
@@ -145,7 +121,7 @@ io::Duration SpeedMonitor::link_time_by_traffic() {
   return (now - std::exchange(traffic_at_, now)) / std::max<std::int64_t>(probes, 1);
 }
 
-void SpeedMonitor::publish(SpeedReport own) {
+void SpeedComparison::publish(SpeedReport own) {
   const io::NodeId& self = ports_.members.self();
   io::PeerRecords::Map records{{self, peer_record_of(ports_.heartbeats.condition_of(self).get(), &own)}};
   for (const auto& [id, report] : reports_) {
