@@ -306,6 +306,30 @@ TEST_F(LeasesOnEtcd, CachedAnswersAndPromisesFromBeforeARestoreAreDropped) {
   EXPECT_EQ(version(1), "new");
 }
 
+// The parameter is the reader with the fault. One of them is the coordinator.
+class CoordinatedReaders : public LeaseProtocol<SimCluster>, public ::testing::WithParamInterface<std::size_t> {
+ protected:
+  CoordinatedReaders() : LeaseProtocol(4) {}
+  const std::size_t faulty = GetParam();
+  const std::size_t writer = (faulty + 1) % cluster.size();
+};
+INSTANTIATE_TEST_SUITE_P(Each, CoordinatedReaders, ::testing::Range<std::size_t>(0, 4));
+
+TEST_P(CoordinatedReaders, WriteOutlastsTheLeaseOfAnIsolatedReader) {
+  take_leases();
+  isolate(faulty);
+  EXPECT_EQ(version(faulty), "old");
+  EXPECT_LT(time_of_push(writer), 2 * span);
+  EXPECT_EQ(version(faulty), "stale old");
+}
+
+TEST_P(CoordinatedReaders, ReaderThatLagsBehindTheStoreDelaysNoWriteByALease) {
+  take_leases();
+  cluster.cut_from_metadata(faulty);
+  EXPECT_LT(time_of_push(writer), span / 2);
+  EXPECT_EQ(version(faulty), "new");
+}
+
 class ManyReaders : public LeaseProtocol<SimCluster> {
  protected:
   ManyReaders() : LeaseProtocol(10) {}

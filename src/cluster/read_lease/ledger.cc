@@ -6,6 +6,13 @@
 
 namespace hansa::read_lease {
 
+std::optional<Reader> coordinator_of(std::vector<Reader> readers, Revision revision) {
+  std::erase_if(readers, [](const Reader& reader) { return reader.revoked_at.has_value(); });
+  if (readers.empty()) return std::nullopt;
+  std::ranges::sort(readers, {}, &Reader::boot);
+  return readers[revision / revisions_per_coordinator % readers.size()];
+}
+
 void Ledger::put_reader(Reader reader) {
   Reader& known = readers_[reader.boot];
   if (known.create == reader.create) {

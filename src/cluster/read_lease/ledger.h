@@ -25,6 +25,11 @@ struct Reader {
   Revision confirmed = 0;                                      // It answers from no view older than this.
 };
 
+inline constexpr Revision revisions_per_coordinator = 64;
+// Returns the reader that collects the confirmations of `revision` for all nodes, or nullopt if all are revoked. The
+// readers take turns. Nodes that disagree about the readers only make more calls.
+std::optional<Reader> coordinator_of(std::vector<Reader> readers, Revision revision);
+
 class Ledger {
  public:
   // Adds a reader or replaces its record. Call it and remove_reader() in the order of the revisions.

@@ -79,7 +79,7 @@ class ConnectedService final : public Service, private catalog::ReadLeases {
     if (request.verb == confirm_verb) {
       registration_.confirm(revision);
     } else if (request.verb == await_verb) {
-      HANSA_CO_RETURN_IF_ERROR(co_await io::with_deadline(peer_request_limit, await_commit(revision)));
+      HANSA_CO_RETURN_IF_ERROR(co_await io::with_deadline(peer_request_limit, stabilizer_.coordinate(revision)));
     } else {
       HANSA_CO_RETURN_IF_ERROR(co_await call_peer(ports_, from.value(), confirm_verb, 0, peer_request_limit));
     }

@@ -13,7 +13,10 @@ namespace hansa::read_lease {
 namespace {
 
 constexpr io::Duration max_wait_for_feed = std::chrono::milliseconds(50);
-constexpr io::Duration max_wait_for_one_reader = std::chrono::milliseconds(100);
+constexpr io::Duration max_wait_for_coordinator = std::chrono::milliseconds(250);
+// With so few readers, the further call to a coordinator would cost more than it saves.
+constexpr std::size_t max_readers_asked_directly = 3;
+constexpr std::size_t max_readers_asked_directly_on_log = 8;
 constexpr io::Duration confirm_retry_pause = std::chrono::milliseconds(50);
 constexpr io::Duration stability_check_interval = std::chrono::milliseconds(100);
 constexpr int max_failed_confirmations = 3;
@@ -22,10 +25,16 @@ constexpr io::Duration idle_stabilizer_interval = std::chrono::hours(1);
 }  // namespace
 
 io::Task<Result<void>> Stabilizer::await_snapshot(std::string_view scope, Revision revision) {
-  return wait(tracker_.applied(), scope, revision, Route::through_one_reader);
+  return wait(tracker_.applied(), scope, revision, Route::through_coordinator);
 }
 
+// A commit log has no watch that would bring the commit to a coordinator at once.
 io::Task<Result<void>> Stabilizer::await_commit(Revision revision) {
+  if (ports_.on_commit_log) return coordinate(revision);
+  return wait(tracker_.verified(), catalog::all_records, revision, Route::through_coordinator);
+}
+
+io::Task<Result<void>> Stabilizer::coordinate(Revision revision) {
   return wait(tracker_.verified(), catalog::all_records, revision, Route::direct);
 }
 
@@ -51,9 +60,10 @@ io::Task<Result<void>> Stabilizer::wait_for_readers(Revision revision, Route rou
   const io::Duration left = tracker_.time_left(revision);
   if (left == io::Duration::zero()) co_return {};
   bool stable = false;
-  if (route == Route::through_one_reader && tracker_.reader_count() > max_readers_asked_by_all) {
+  const std::size_t few = ports_.on_commit_log ? max_readers_asked_directly_on_log : max_readers_asked_directly;
+  if (route == Route::through_coordinator && tracker_.reader_count() > few) {
     request(revision, route);
-    HANSA_CO_TRY(stable, co_await tracker_.stable().wait(revision, std::min(left, max_wait_for_one_reader)));
+    HANSA_CO_TRY(stable, co_await tracker_.stable().wait(revision, std::min(left, max_wait_for_coordinator)));
   }
   if (!stable) {
     request(revision, Route::direct);
@@ -87,15 +97,15 @@ Stabilizer::Demand Stabilizer::demand(Route route) {
 
 io::Task<void> Stabilizer::run(io::TaskScope& scope) {
   std::uint64_t served = 0;
-  Revision asked_one_for = 0;
+  Revision asked_coordinator_for = 0;
   while (co_await requests_.wait(served + 1, idle_stabilizer_interval)) {
     served = requests_.value();
     for (Reader& reader : tracker_.blockers(demand(Route::direct).revision)) {
       if (asking_.insert(reader.boot).second) scope.spawn("ask a reader to confirm", ask(std::move(reader.boot)));
     }
-    const Revision indirect = demand(Route::through_one_reader).revision;
-    if (std::exchange(asked_one_for, indirect) != indirect && !std::exchange(asking_one_, true)) {
-      scope.spawn("ask a reader for stability", ask_through_one_reader());
+    const Revision indirect = demand(Route::through_coordinator).revision;
+    if (std::exchange(asked_coordinator_for, indirect) != indirect && !std::exchange(asking_coordinator_, true)) {
+      scope.spawn("ask a reader for stability", ask_coordinator());
     }
   }
 }
@@ -107,9 +117,11 @@ io::Task<void> Stabilizer::ask(std::string boot) {
     const Demand wanted = demand(Route::direct);
     const std::optional<Reader> reader = tracker_.blocker(boot, wanted.revision);
     if (!reader) break;
-    auto responder = co_await call_peer(ports_, reader->node, confirm_verb, wanted.revision, reader->span / 2);
+    // The later changes in the view need a confirmation too, which would otherwise take another call.
+    const Revision newest = std::max(wanted.revision, tracker_.to_confirm(tracker_.verified().value()));
+    auto responder = co_await call_peer(ports_, reader->node, confirm_verb, newest, reader->span / 2);
     if (responder && *responder == boot) {
-      tracker_.confirm(boot, wanted.revision, wanted.epoch);
+      tracker_.confirm(boot, newest, wanted.epoch);
       failures = 0;
       continue;
     }
@@ -123,22 +135,27 @@ io::Task<void> Stabilizer::ask(std::string boot) {
   asking_.erase(boot);
 }
 
-// All nodes choose the same reader. If that fails, the waiting tasks soon ask all readers themselves.
-io::Task<void> Stabilizer::ask_through_one_reader() {
+// Without an answer from the coordinator, this node asks all readers itself.
+io::Task<void> Stabilizer::ask_coordinator() {
   while (true) {
-    const Demand wanted = demand(Route::through_one_reader);
+    const Demand wanted = demand(Route::through_coordinator);
     if (tracker_.stable().value() >= wanted.revision) break;
-    const std::vector<Reader> readers = tracker_.other_readers();
-    const auto first = std::ranges::find_if(readers, [](const Reader& reader) { return !reader.revoked_at; });
-    if (first == readers.end() || (tracker_.own_record() && ports_.boot < first->boot)) {
-      request(wanted.revision, Route::direct);
+    std::vector<Reader> readers = tracker_.other_readers();
+    if (auto own = tracker_.own_record()) readers.push_back(*std::move(own));
+    const std::optional<Reader> coordinator = coordinator_of(std::move(readers), wanted.revision);
+    bool stable = false;
+    if (coordinator && coordinator->boot != ports_.boot) {
+      auto call = call_peer(ports_, coordinator->node, await_verb, wanted.revision, max_wait_for_coordinator);
+      stable = (co_await std::move(call)).has_value();
+    }
+    if (!stable) {
+      request(demand(Route::through_coordinator).revision, Route::direct);
       break;
     }
-    if (!co_await call_peer(ports_, first->node, await_verb, wanted.revision, max_wait_for_one_reader)) break;
     tracker_.accept_stable(wanted.revision, wanted.epoch);
     if (tracker_.stable().value() < wanted.revision) break;
   }
-  asking_one_ = false;
+  asking_coordinator_ = false;
 }
 
 void Stabilizer::add_statistics(Statistics& statistics) const {

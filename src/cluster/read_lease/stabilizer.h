@@ -1,5 +1,5 @@
 // Stabilizer makes revisions stable for the writes and answers that wait for them. It asks the readers for
-// confirmations, with at most one call in progress per reader, however many tasks wait. Private to this module.
+// confirmations, with at most one call in progress per reader, however many tasks wait. If there are many readers, it leaves that to one of them, the coordinator, so that the writes of all nodes share those calls. Private to this module.
 //
 // Thread safety: call run() on the node's executor. The other methods may be called from any executor.
 #pragma once
@@ -40,10 +40,6 @@ class Evictor {
   std::atomic<std::uint64_t> revocations_ = 0;
 };
 
-// With more readers than this, nodes that only read ask one reader whether a revision is stable. Otherwise a push to a
-// popular repository would make every node call every other.
-inline constexpr std::size_t max_readers_asked_by_all = 8;
-
 class Stabilizer {
  public:
   Stabilizer(const Ports& ports, Tracker& tracker, Evictor& evictor)
@@ -53,11 +49,13 @@ class Stabilizer {
   // waits end even if run() has. They fail only with ErrorCode::cancelled.
   io::Task<Result<void>> await_snapshot(std::string_view scope, Revision revision);
   io::Task<Result<void>> await_commit(Revision revision);
+  // Like await_commit(), for a peer that has chosen this node as the coordinator.
+  io::Task<Result<void>> coordinate(Revision revision);
   io::Task<void> run(io::TaskScope& scope);
   void add_statistics(Statistics& statistics) const;
 
  private:
-  enum class Route : std::uint8_t { direct, through_one_reader };
+  enum class Route : std::uint8_t { direct, through_coordinator };
   // A revision that tasks wait for, and the epoch of the tracker in which it has that meaning.
   struct Demand {
     Revision revision = 0;
@@ -68,7 +66,7 @@ class Stabilizer {
   void request(Revision revision, Route route);
   Demand demand(Route route);
   io::Task<void> ask(std::string boot);
-  io::Task<void> ask_through_one_reader();
+  io::Task<void> ask_coordinator();
 
   const Ports& ports_;
   Tracker& tracker_;
@@ -82,7 +80,7 @@ class Stabilizer {
   std::atomic<io::Duration::rep> waited_ = 0;
   // These belong to the node's executor.
   std::set<std::string> asking_;  // The readers for which ask() is running.
-  bool asking_one_ = false;
+  bool asking_coordinator_ = false;
 };
 
 }  // namespace hansa::read_lease
