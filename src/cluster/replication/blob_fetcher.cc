@@ -8,6 +8,8 @@
 namespace hansa::cluster {
 namespace {
 
+constexpr std::size_t max_batch_sources = 8;
+
 // A peer's replica can replace a file that is missing, corrupt or unreadable. It does not help with other disk errors.
 bool must_fetch(const Error& error) {
   const bool unreadable = error.code == ErrorCode::io && error.subject == Subject::blob;
@@ -187,6 +189,7 @@ BlobFetcher::BlobFetcher(const ReplicationPorts& ports, const ReplicationOptions
       large_fetches_("fetching large blobs from peers", options.max_fetches),
       small_fetches_("fetching small blobs from peers", options.max_small_fetches),
       backfills_("backfilling blobs from peers", options.max_backfills),
+      small_backfills_("storing small blobs from peers", options.max_backfills),
       backfill_limiter_(options.backfill_rate) {}
 
 blob::FetchRequest BlobFetcher::request_for(const oci::Digest& digest, bool background) {
@@ -222,9 +225,14 @@ io::Task<std::optional<std::string>> BlobFetcher::read_in_batch(oci::Digest dige
 // The content is not verified.
 io::Task<std::optional<std::string>> BlobFetcher::ask_in_batch(oci::Digest digest, std::uint64_t size) {
   if (size == 0 || size > max_small_blob_size) co_return std::nullopt;
-  const auto sources = selector_.fetch_sources(digest);
-  if (sources.empty()) co_return std::nullopt;
-  co_return co_await small_blobs_.fetch(sources.front().id, digest, size);
+  const auto sources = selector_.ranked_sources(digest, /*for_batch=*/true);
+  // Only two members have a new blob. The reads that one peer cannot answer go to the next peer together.
+  for (std::size_t i = 0; i < std::min(sources.likely, max_batch_sources); ++i) {
+    const MemberState& source = sources.members[i];
+    if (i > 0 && (!source.alive || ports_.members.avoids(source.id))) break;
+    if (auto content = co_await small_blobs_.fetch(source.id, digest, size)) co_return content;
+  }
+  co_return std::nullopt;
 }
 
 // Returns false if the blob needs a fetch of its own, which tries all peers and reports their errors. A client that
@@ -236,6 +244,7 @@ io::Task<Result<bool>> BlobFetcher::backfill_in_batch(oci::Digest digest) {
   if (const auto delay = backfill_limiter_.take(size, ports_.clock.monotonic()); delay > io::Duration::zero()) {
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(delay));
   }
+  HANSA_CO_TRY(const auto permit, co_await small_backfills_.take(options_.local_queue_timeout));
   const auto stored = co_await ports_.blobs.put(std::move(digest), *std::move(content));
   if (!stored && stored.error().code == ErrorCode::invalid) co_return false;  // The content does not match the digest.
   if (!stored) co_return stored.error();

@@ -165,6 +165,7 @@ class BlobFetcher {
   io::Semaphore large_fetches_;
   io::Semaphore small_fetches_;
   io::Semaphore backfills_;
+  io::Semaphore small_backfills_;  // Keeps the fsyncs of a push from queueing behind those of a whole batch.
   io::RateLimiter backfill_limiter_;
   // The round at which the next download starts to count towards max_bulk_rounds.
   std::atomic<int> first_bulk_round_ = 0;

@@ -9,6 +9,8 @@
 namespace hansa::cluster {
 namespace {
 
+constexpr io::Duration batch_order_period = std::chrono::seconds(1);
+
 // Why a member may have a blob, best first. A member that hands a replica over comes before the one that receives it,
 // so that a fetch cannot miss a replica that moves while it asks one after the other.
 enum class Prospect : std::uint8_t { holds, held, fetches };
@@ -151,7 +153,7 @@ std::vector<MemberState> PeerSelector::write_targets(const std::optional<oci::Di
   return in_rank_order(std::move(ranked));
 }
 
-PeerSelector::Sources PeerSelector::ranked_sources(const oci::Digest& digest) {
+PeerSelector::Sources PeerSelector::ranked_sources(const oci::Digest& digest, bool for_batch) {
   struct Rank {
     bool unexpected;
     bool dead;
@@ -168,19 +170,22 @@ PeerSelector::Sources PeerSelector::ranked_sources(const oci::Digest& digest) {
     const auto current = placements_.of(*view);
     if (current && (*current)->is_partial()) prospects = find_prospects(*view, **current, members, digest);
   }
+  const auto period = (ports_.clock.monotonic() - io::MonotonicTime()) / batch_order_period;
+  const std::string salt = ports_.members.self().value() + std::to_string(period);
   Sources sources;
   std::vector<std::pair<Rank, MemberState>> ranked;
   for (const auto& member : members) {
     if (member.id == ports_.members.self()) continue;
     const bool expected = !prospects || (member.alive && prospects->contains(member.id.value()));
     const Prospect prospect = prospects && expected ? prospects->at(member.id.value()) : Prospect::holds;
-    const Rank rank{.unexpected = !expected,
-                    .dead = !member.alive,
-                    .fetches = prospect == Prospect::fetches,
-                    .avoided = ports_.members.avoids(member.id),
-                    .prospect = prospect,
-                    .load = load_of(member),
-                    .tie_breaker = ports_.random.next()};
+    const Rank rank{
+        .unexpected = !expected,
+        .dead = !member.alive,
+        .fetches = prospect == Prospect::fetches,
+        .avoided = ports_.members.avoids(member.id),
+        .prospect = prospect,
+        .load = for_batch ? 0 : load_of(member),
+        .tie_breaker = for_batch ? std::hash<std::string>{}(salt + member.id.value()) : ports_.random.next()};
     ranked.emplace_back(rank, member);
     if (expected) ++sources.likely;
   }

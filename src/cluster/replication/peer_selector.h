@@ -49,7 +49,8 @@ class PeerSelector {
   };
   // Ranks the members that probably have the blob first. The others follow, because a replica may lie outside every
   // layout that this node knows.
-  Sources ranked_sources(const oci::Digest& digest);
+  // With `for_batch`, equally likely members keep their order for a while, so that concurrent reads share a request.
+  Sources ranked_sources(const oci::Digest& digest, bool for_batch = false);
   std::vector<MemberState> fetch_sources(const oci::Digest& digest) { return ranked_sources(digest).members; }
 
   // Returns the placement of the newest layout in this node's view.

@@ -5,6 +5,7 @@
 #include "base/io/every.h"
 #include "base/mutant.h"
 #include "catalog/query/covered_links.h"
+#include "cluster/replication/small_blobs.h"
 
 namespace hansa::cluster {
 
@@ -471,40 +472,42 @@ io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revis
 
 void Replicator::start_backfills() {
   if (!ports_.fetch || ports_.clock.monotonic() < backfill_paused_until_) return;
-  for (; backfill_workers_ < ports_.backfill_concurrency && missing_.has_due(ports_.clock.monotonic());
-       ++backfill_workers_) {
-    scope_->spawn("backfill", backfill_loop());
+  while (backfill_weight_ < ports_.backfill_concurrency * small_blobs_per_transfer) {
+    const auto digest = missing_.next(ports_.clock.monotonic());
+    if (!digest) return;
+    const std::uint64_t size = missing_.size_of(*digest);
+    const bool shares_request = size > 0 && size <= max_small_blob_size && consecutive_failures_ == 0;
+    const std::size_t weight = shares_request ? 1 : small_blobs_per_transfer;
+    backfill_weight_ += weight;
+    scope_->spawn("backfill", run_backfill(*digest, weight));
   }
 }
 
-io::Task<void> Replicator::backfill_loop() {
-  while (ports_.clock.monotonic() >= backfill_paused_until_) {
-    const auto digest = missing_.next(ports_.clock.monotonic());
-    if (!digest) break;
-    auto done = co_await backfill(*digest);
-    if (done) {
-      consecutive_failures_ = 0;
-      continue;
-    }
-    if (done.error().code == ErrorCode::unavailable && !missing_.is_unobtainable(*digest)) {
-      const bool unobtainable = co_await no_live_peer_has(&ports_, *digest);
-      if (unobtainable) missing_.mark_unobtainable(*digest);
-    }
-    const bool pending = missing_.fail(*digest, ports_.clock.monotonic());
-    if (done.error().code == ErrorCode::cancelled) break;
-    if (done.error().code == ErrorCode::unavailable && pending && ++consecutive_failures_ >= outage_failures) {
-      consecutive_failures_ = 0;
-      backfill_paused_until_ = std::max(backfill_paused_until_, ports_.clock.monotonic() + outage_pause);
-    }
-    if (done.error().code != ErrorCode::out_of_space) continue;
-    if (ports_.clock.monotonic() >= backfill_paused_until_) {
-      ports_.log.error("failed to backfill missing blobs because the disk is full; free some disk space",
-                       {{"disk", ports_.disk}});
-    }
-    backfill_paused_until_ = ports_.clock.monotonic() + full_disk_pause;
-    break;
+io::Task<void> Replicator::run_backfill(oci::Digest digest, std::size_t weight) {
+  const auto done = co_await backfill(digest);
+  if (done) consecutive_failures_ = 0;
+  if (!done) co_await note_failed_backfill(digest, done.error().code);
+  backfill_weight_ -= weight;
+  if (!(co_await io::current_context()).cancelled()) start_backfills();
+}
+
+io::Task<void> Replicator::note_failed_backfill(oci::Digest digest, ErrorCode code) {
+  if (code == ErrorCode::unavailable && !missing_.is_unobtainable(digest)) {
+    const bool unobtainable = co_await no_live_peer_has(&ports_, digest);
+    if (unobtainable) missing_.mark_unobtainable(digest);
   }
-  --backfill_workers_;
+  const io::MonotonicTime now = ports_.clock.monotonic();
+  const bool pending = missing_.fail(digest, now);
+  if (code == ErrorCode::unavailable && pending && ++consecutive_failures_ >= outage_failures) {
+    consecutive_failures_ = 0;
+    backfill_paused_until_ = std::max(backfill_paused_until_, now + outage_pause);
+  }
+  if (code != ErrorCode::out_of_space) co_return;
+  if (now >= backfill_paused_until_) {
+    ports_.log.error("failed to backfill missing blobs because the disk is full; free some disk space",
+                     {{"disk", ports_.disk}});
+  }
+  backfill_paused_until_ = now + full_disk_pause;
 }
 
 io::Task<Result<void>> Replicator::backfill(oci::Digest digest) {

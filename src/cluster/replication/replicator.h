@@ -51,6 +51,8 @@ namespace hansa::cluster {
 
 inline constexpr io::Duration publish_interval = std::chrono::seconds(2);
 inline constexpr std::size_t default_backfill_concurrency = 4;
+// So many small blobs count as one transfer of Ports::backfill_concurrency, because they share requests.
+inline constexpr std::size_t small_blobs_per_transfer = 16;
 // A longer queue of unprocessed changes is dropped and replaced by a new scan.
 inline constexpr std::size_t max_feed_queue = 100'000;
 // The most manifests that may wait for their references to be loaded. More of them also cause a new scan.
@@ -139,7 +141,8 @@ class Replicator {
   void request_rescan();
   io::Task<Result<void>> do_mid_scan_work();
   void start_backfills();
-  io::Task<void> backfill_loop();
+  io::Task<void> run_backfill(oci::Digest digest, std::size_t weight);
+  io::Task<void> note_failed_backfill(oci::Digest digest, ErrorCode code);
   io::Task<Result<void>> backfill(oci::Digest digest);
   void update_progress();
   io::Task<Result<void>> publish(bool verified);
@@ -191,7 +194,7 @@ class Replicator {
   ThroughputEstimator throughput_;
   std::uint64_t backfilled_blobs_ = 0;
   std::uint64_t backfilled_bytes_ = 0;
-  std::size_t backfill_workers_ = 0;
+  std::size_t backfill_weight_ = 0;          // Of the running backfills, in small blobs.
   std::size_t consecutive_failures_ = 0;     // Pending blobs in a row that no peer could supply.
   io::MonotonicTime backfill_paused_until_;  // Set when the disk is full or no peer supplies anything.
   io::TaskScope* scope_ = nullptr;

@@ -90,6 +90,15 @@ TEST_F(Cluster, MembersBackfillBlobsPushedToOtherMembers) {
   EXPECT_TRUE(until([this] { return covers("n1", "new") && covers("n2", "new") && covers("n3", "new"); }));
 }
 
+TEST_F(Cluster, SmallBlobsAreFetchedManyAtATimeUpToALimit) {
+  for (int i = 0; i < 100; ++i) push("x" + std::to_string(i), {"n1"});
+  transfer = std::chrono::minutes(1);
+  start("n2");
+  ASSERT_TRUE(until([this] { return members["n2"]->replicator->progress().pending == 100; }));
+  fixture.world.run_for(std::chrono::seconds(1));
+  EXPECT_EQ(static_cast<std::size_t>(fetches), default_backfill_concurrency * small_blobs_per_transfer);
+}
+
 TEST_F(Cluster, BackfillBacksOffWhileNoPeerResponds) {
   for (int i = 0; i < 500; ++i) push("x" + std::to_string(i), {"n1"});
   network = false;
