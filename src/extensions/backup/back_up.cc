@@ -71,6 +71,10 @@ class BlobCopier {
 
   // One digest has an entry for each repository. An entry that cannot be read does not stand for the others.
   io::Task<Result<void>> copy_all(std::vector<BlobEntry> blobs) {
+    if (report_.missing.empty() && std::ranges::all_of(blobs, std::bind_front(&ListedBlobs::contains, &listed_))) {
+      for (const BlobEntry& blob : blobs) skip(blob);
+      co_return {};
+    }
     std::map<oci::Digest, std::vector<BlobEntry>> by_digest;
     std::vector<const std::vector<BlobEntry>*> groups;
     for (BlobEntry& blob : blobs) {
@@ -225,6 +229,7 @@ class SnapshotCopier {
 // lost. Each pass copies only what the earlier ones have not, so the passes get shorter.
 io::Task<Result<void>> copy_until_settled(const BackupPorts& ports, BackupReport& report) {
   ListedBlobs listed;
+  ports.progress.begin("listing the destination", 0);
   HANSA_CO_RETURN_IF_ERROR(co_await listed.load(ports.destination.storage()));
   for (int pass = 1;; ++pass) {
     const auto before = std::exchange(report.missing, {});

@@ -63,6 +63,21 @@ class DirectoryStorage final : public Storage {
     co_return co_await walk(std::move(prefix), finished);
   }
 
+  io::Task<Result<void>> list_sizes(std::string prefix, VisitFile visit) override {
+    VisitKeys examine = [this, &visit](std::vector<std::string> keys) -> io::Task<Result<void>> {
+      std::vector<Result<io::FileInfo>> files;
+      auto stat_all = [&] {
+        for (const std::string& key : keys) files.push_back(disk_.info(location(key)));
+      };
+      co_await io::blocking(io::Pool::disk, std::move(stat_all));
+      for (std::size_t i = 0; i < keys.size(); ++i) {
+        if (files[i]) visit(keys[i], files[i]->size);
+      }
+      co_return co_await io::sleep_for(io::Duration::zero());  // Notices a cancellation.
+    };
+    co_return co_await list(std::move(prefix), std::move(examine));
+  }
+
   io::Task<Result<bool>> is_empty() override {
     HANSA_CO_TRY(const auto entries, co_await entries_of(""));
     co_return std::ranges::all_of(entries, [](const io::DirectoryEntry& entry) {

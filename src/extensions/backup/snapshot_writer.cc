@@ -11,12 +11,6 @@ namespace {
 
 constexpr std::size_t snapshot_page = 100;  // Records that are read and written at a time.
 
-Result<catalog::ManifestRecord> manifest_in(const meta::KeyValue& record, catalog::KeyKind kind) {
-  if (kind != catalog::KeyKind::tombstone) return catalog::decode<catalog::ManifestRecord>(record.value);
-  HANSA_TRY(auto tombstone, catalog::decode<catalog::ManifestTombstone>(record.value));
-  return std::move(tombstone.manifest);
-}
-
 // Turns records into entries.
 class EntryEncoder {
  public:
@@ -40,11 +34,12 @@ class EntryEncoder {
     if (key.rest.empty() || key.repository.empty()) return true;
     HANSA_TRY(const auto name, oci::RepositoryName::parse(key.repository));
     if (key.kind == catalog::KeyKind::tag) {
-      HANSA_RETURN_IF_ERROR(
-          catalog::decode<catalog::TagRecord>(record.value));  // The view would hide an unreadable tag.
       HANSA_TRY(const auto tag, oci::Tag::parse(key.rest));
       HANSA_TRY(const auto visible, view_.tag(name, tag));
       if (visible) ++contents_.tags;
+      // The view also hides an unreadable tag, which a backup must not omit silently.
+      if (!visible || visible->mod != record.mod)
+        HANSA_RETURN_IF_ERROR(catalog::decode<catalog::TagRecord>(record.value));
       return visible.has_value();
     }
     HANSA_TRY(const auto digest, oci::Digest::parse(key.rest));
@@ -56,11 +51,23 @@ class EntryEncoder {
     if (key.kind == catalog::KeyKind::tombstone) {
       HANSA_TRY(const bool kept, catalog::History(view_).keeps_tombstone(name, digest));
       if (!kept) return false;
+      HANSA_TRY(const auto tombstone, catalog::decode<catalog::ManifestTombstone>(record.value));
+      add_blob({name, digest, tombstone.manifest.size});
+    } else {
+      HANSA_TRY(const std::uint64_t size, manifest_size(name, digest, record));
+      add_blob({name, digest, size});
     }
-    HANSA_TRY(const auto manifest, manifest_in(record, key.kind));
-    add_blob({name, digest, manifest.size});
     HANSA_RETURN_IF_ERROR(add_unlinked_blobs(name, digest));
     return true;
+  }
+
+  // The view has the size of every readable manifest, so only the others are decoded here, for the error.
+  Result<std::uint64_t> manifest_size(const oci::RepositoryName& name, const oci::Digest& digest,
+                                      const meta::KeyValue& record) {
+    HANSA_TRY(const auto known, view_.manifest(name, digest));
+    if (known && known->size > 0) return known->size;
+    HANSA_TRY(const auto manifest, catalog::decode<catalog::ManifestRecord>(record.value));
+    return manifest.size;
   }
 
   // Most layers of old images have no link. Of the manifests that share one, only Snapshot::parent_of() lists it.

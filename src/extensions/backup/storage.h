@@ -32,7 +32,7 @@ class Storage {
   virtual io::Task<Result<void>> remove(std::string key) = 0;
   // Visits, page by page, all keys below `prefix`, which ends with '/'. The visitor may remove them.
   virtual io::Task<Result<void>> list(std::string prefix, VisitKeys visit) = 0;
-  // Visits the files below `prefix` if a listing is cheaper than size() for each of them, and otherwise none.
+  // Visits the files below `prefix` at a lower cost than size() for each of them. It may omit some.
   virtual io::Task<Result<void>> list_sizes(std::string /*prefix*/, VisitFile /*visit*/) { co_return {}; }
   virtual io::Task<Result<bool>> is_empty() = 0;
   // Makes the earlier puts and removals below `prefix` survive a power failure.
