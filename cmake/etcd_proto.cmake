@@ -35,3 +35,4 @@ set_source_files_properties(${etcd_out}/etcd_proto/rpc.grpc.pb.cc PROPERTIES COM
 target_link_libraries(hansa_etcd_proto PUBLIC ${grpc_libraries} PkgConfig::ABSL)
 set(HANSA_THIRD_etcd_proto hansa_etcd_proto)
 set(HANSA_THIRD_grpcpp hansa_etcd_proto)
+set(HANSA_THIRD_absl ${HANSA_LIBRARY_absl_synchronization})

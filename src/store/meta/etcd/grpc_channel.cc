@@ -1,5 +1,6 @@
 #include "store/meta/etcd/grpc_channel.h"
 
+#include <absl/synchronization/mutex.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <openssl/crypto.h>
 
@@ -15,6 +16,11 @@ namespace pb = etcdserverpb;
 // gRPC's threads may still be reconnecting when the process exits, and would crash if OpenSSL had freed its locks by
 // then. The option has an effect only before the first use of OpenSSL.
 [[maybe_unused]] const int openssl_outlives_exit = ::OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+
+// Debian 12 builds Abseil with its detector of deadlocks switched on. The detector makes each of gRPC's locks update one
+// global graph, and aborts the process at the mere possibility of a deadlock.
+[[maybe_unused]] const bool locks_are_not_traced =
+    (absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore), true);
 
 void encode(pb::RangeRequest& out, const RangeRequest& in) {
   out.set_key(in.key);
