@@ -1,4 +1,5 @@
 """The registries that `./dev bench scale-out` loads with CI images, and the meter of their costs."""
+import collections
 import concurrent.futures
 import contextlib
 import http.client
@@ -7,6 +8,7 @@ import pathlib
 import ssl
 import time
 
+import bucket_testing as bt
 import bulk_load
 import ci_images
 import cluster_testing as ct
@@ -47,6 +49,10 @@ class TlsMember(ct.tool.Node):
         return 0, b''
 
 
+def client_of(port, context):
+    return TlsClient(port, context) if context else ct.Node(f'http://127.0.0.1:{port}', ht.CLIENT_SECONDS)
+
+
 def in_parallel(count, work):
     with concurrent.futures.ThreadPoolExecutor(count) as pool:
         return list(pool.map(work, range(count)))
@@ -54,6 +60,11 @@ def in_parallel(count, work):
 
 def repository_of(client):
     return f'team/app-{client:06}'
+
+
+def without_heartbeats(calls):
+    """Adds up calls by verb. Pings and probes of the link are left out, because they follow the time and not the load."""
+    return sum(count for verb, count in calls.items() if verb not in ('ping', 'echo'))
 
 
 def opened_connections():
@@ -69,6 +80,8 @@ class Registry:
         headers = nt.ROOT if context else None
         self.pushers = [stack.enter_context(ci_images.Pusher(ports[number % len(ports)], headers, context))
                         for number in range(clients)]
+        self.readers = [stack.enter_context(contextlib.closing(client_of(ports[(number + 1) % len(ports)], context)))
+                        for number in range(clients)]
         self.images = 0
 
     def push(self, each, clients=None, first_repository=0):
@@ -81,6 +94,14 @@ class Registry:
         in_parallel(len(images), push)
         self.images += each * len(images)
         return images
+
+    def pull(self, images):
+        """Pulls the result of push(). Each client uses the server after the one that it has pushed to."""
+        def pull(number):
+            for image in images[number]:
+                wanted = image.manifest.digest, [blob.digest for blob in image.blobs]
+                bt.pull(self.readers[number], repository_of(number), image.tag, wanted)
+        in_parallel(len(images), pull)
 
     def settle(self):
         """Waits until the servers have done all that the pushes have caused."""
@@ -111,7 +132,7 @@ class Cluster(Registry):
         super().__init__(stack, [node.ports['http'] for node in self.nodes], clients, features and self.nodes[0].context)
 
     def client(self, node):
-        client = TlsClient(node.ports['http'], node.context) if self.features else ct.Node(node.url, ht.CLIENT_SECONDS)
+        client = client_of(node.ports['http'], self.features and node.context)
         return self.stack.enter_context(contextlib.closing(client))
 
     def grow(self):
@@ -137,9 +158,12 @@ class Cluster(Registry):
         progress.wait(obstacle)
 
     def peer_calls(self):
-        """Returns the calls of all members, or None if the version under test does not count them."""
-        counts = [client.metrics().get('hansa_peer_calls_total') for client in self.monitors]
-        return None if None in counts else sum(counts)
+        """Returns the calls of all members by verb. It is empty if the version under test does not count them."""
+        counts = collections.Counter()
+        for client in self.monitors:
+            counts.update({name.split('"')[1]: calls for name, calls in client.metrics().items()
+                           if name.startswith('hansa_peer_calls_total{')})
+        return counts
 
     def costs(self, operations, work):
         """Runs `work`, and returns what each of its operations has cost."""
@@ -149,6 +173,6 @@ class Cluster(Registry):
         work()
         totals = {name: max(cpu_seconds([pid]) - before[pid] for pid in pids) * 1e3 for name, pids in groups.items()}
         totals['handshakes'] = opened_connections() - connections
-        if calls is not None:
-            totals['calls'] = (self.peer_calls() - calls) / len(self.nodes)
+        if calls:
+            totals['calls'] = without_heartbeats(self.peer_calls() - calls) / len(self.nodes)
         return {name: total / operations for name, total in totals.items()}

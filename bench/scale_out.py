@@ -3,7 +3,7 @@
 
 Cases:
   members  Pushes, cold pulls, ranged reads and idle time, with client TLS, logins and search, for each of --clusters.
-  rates    Images per second and the wait of a lone client, on three members, on one node and, with ZOT_BIN, on zot.
+  rates    Images per second, a lone client, a large push and warm pulls, on three members, on one node and, with ZOT_BIN, on zot.
   stock    A collection, a backup and a new member, after ten pushes to a registry that has --stock images.
 
 Example:
@@ -20,8 +20,8 @@ import sys
 import tempfile
 import time
 
-import bucket_testing as bt
 import ci_clusters
+import ci_images
 import hansa_testing as ht
 import plot
 import progress
@@ -36,6 +36,8 @@ CLUSTERS = ('3:all', '6:all', '9:all', '6:3', '9:3', '3:2', '6:2')
 CLIENTS, ROUNDS, LONE_IMAGES, IDLE_SECONDS, QUIET_SECONDS = 24, 3, 20, 5, 3
 LAYERS, LAYER_BYTES, RANGE_BYTES = 8, 2 << 20, 4096  # The ranges of a layer add up to less than what makes an extra copy.
 GC_SECONDS, IMAGES_PER_REPOSITORY = 8, 20
+LARGE_MIB = 128
+RATES = 'images per s', 'a lone push, ms', f'a push of {LARGE_MIB} MiB, s', 'pulls per s'
 LOADS = {'push': 'A pushed image', 'pull': 'A cold pull', 'range': 'A ranged read', 'idle': 'An idle second'}
 COSTS = {'member': 'busiest member, CPU ms', 'etcd': 'busiest etcd, CPU ms', 'calls': 'calls of a member',
          'handshakes': 'handshakes'}
@@ -44,7 +46,8 @@ INTRODUCTION = f'''{HEADING}
 In `./dev bench scale-out`, {CLIENTS} clients push CI images through all members: a HEAD for each of eleven blobs, three new
 blobs of at most 4 KiB, and a manifest. A cold pull reads a whole image through another member, and a ranged read takes
 {RANGE_BYTES // 1024} KiB of a layer. The members have client TLS, logins and search. Costs include the last replica, the search index and
-the members' idle work during that time. Handshakes count all new connections of the cluster, also those to etcd. With
+the members' idle work during that time. Calls leave out the heartbeats. Handshakes count all new connections of the
+machine, also those between the etcds. With
 `--baseline`, the figures of the earlier version follow in brackets.
 
 All processes share one machine, so a larger cluster cannot be faster here. The plot is **computed**: it shows the rate at
@@ -52,14 +55,6 @@ which the busiest member would fill one core, if the etcds had cores of their ow
 
 ![computed images per second, by the number of members]({PLOT})
 '''
-
-
-def pull_all(readers, images):
-    def pull(number):
-        for image in images[number]:
-            wanted = image.manifest.digest, [blob.digest for blob in image.blobs]
-            bt.pull(readers[number], ci_clusters.repository_of(number), image.tag, wanted)
-    in_parallel(CLIENTS, pull)
 
 
 def read_ranges(readers, layers, each):
@@ -78,12 +73,11 @@ def costs_of(cluster, each):
     time.sleep(QUIET_SECONDS)
     yield 'idle', cluster.costs(IDLE_SECONDS, lambda: time.sleep(IDLE_SECONDS))
     images, layers = [], [cluster.monitors[0].push_blob('team/large', os.urandom(LAYER_BYTES)) for _ in range(LAYERS)]
-    readers = [cluster.client(cluster.nodes[(number + 1) % len(cluster.nodes)]) for number in range(CLIENTS)]
     push(2)
     yield 'push', cluster.costs(CLIENTS * each, lambda: push(each))
-    read_ranges(readers, layers, 2)
-    yield 'pull', cluster.costs(CLIENTS * each, lambda: pull_all(readers, images))
-    yield 'range', cluster.costs(CLIENTS * each * 4, lambda: read_ranges(readers, layers, each * 4))
+    read_ranges(cluster.readers, layers, 2)
+    yield 'pull', cluster.costs(CLIENTS * each, lambda: cluster.pull(images))
+    yield 'range', cluster.costs(CLIENTS * each * 4, lambda: read_ranges(cluster.readers, layers, each * 4))
 
 
 def members(directory, programs, options, results):
@@ -112,11 +106,15 @@ def rates(directory, programs, options, results):
         for each in [1] + [options.each] * ROUNDS:
             for key, system in systems.items():
                 seconds = seconds_of(system.push, each) + seconds_of(system.settle)
-                rounds[key].append((CLIENTS * each / seconds, seconds_of(system.push, LONE_IMAGES, 1) / LONE_IMAGES * 1e3))
+                lone = seconds_of(system.push, LONE_IMAGES, 1) / LONE_IMAGES
+                large = ci_images.new_image((ci_images.configuration('large'), ci_images.blob(random.randbytes(LARGE_MIB << 20))))
+                large_seconds = seconds_of(system.pushers[0].push, 'team/large', large)
+                images = [own * each for own in system.push(1)]
                 system.settle()
+                rounds[key].append((CLIENTS * each / seconds, lone * 1e3, large_seconds, CLIENTS * each / seconds_of(system.pull, images)))
     for (column, name), figures in rounds.items():
         medians = map(statistics.median, zip(*figures[1:]))
-        results.collect('rates', column, name, zip((f'{name}: images per s', f'{name}: a lone push, ms'), medians))
+        results.collect('rates', column, name, zip((f'{name}: {rate}' for rate in RATES), medians))
 
 
 def stock(directory, programs, options, results):

@@ -130,7 +130,10 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
               "Client connections refused because a limit was reached");
   set_counter("hansa_connections_refused_per_client_total", now.connections_refused_clients,
               "Client connections refused because an address reached its per-client limit");
-  set_counter("hansa_peer_calls_total", now.peer_calls, "Calls to other members");
+  for (const auto& [verb, calls] : now.peer_calls) {
+    registry_.counter("hansa_peer_calls_total", "Calls to other members", {{"verb", verb}})
+        .advance_to(static_cast<double>(calls));
+  }
   set_counter("hansa_peer_connections_total", now.peer_connections,
               "Connections opened for calls to other members; a steady load opens none");
   set_gauge("hansa_clock_error_seconds", now.clock_error,

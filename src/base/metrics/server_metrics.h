@@ -149,7 +149,7 @@ struct NodeNumbers {
   std::optional<BucketNumbers> bucket = std::nullopt;
   std::optional<LogNumbers> log = std::nullopt;
   std::optional<ReadLeaseNumbers> read_leases = std::nullopt;
-  std::uint64_t peer_calls = 0;        // Cumulative.
+  std::map<std::string, std::uint64_t> peer_calls = {};  // Cumulative, by verb.
   std::uint64_t peer_connections = 0;  // Cumulative. The connections that were opened for those calls.
   std::uint64_t clock_error = 0;       // Seconds from the system clock to those of the peers, if they disagree.
 };

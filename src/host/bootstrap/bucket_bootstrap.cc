@@ -142,9 +142,8 @@ void BucketBootstrap::close_peers() {
 }
 
 void BucketBootstrap::add_numbers(metrics::NodeNumbers& numbers) const {
-  const http::Client::Counters calls = peers_->counters();
-  numbers.peer_connections = calls.connected;
-  numbers.peer_calls = calls.connected + calls.reused;
+  numbers.peer_connections = peers_->counters().connected;
+  numbers.peer_calls = peers_->calls_by_verb();
   if (!numbers.bucket) return;
   numbers.bucket->requests = connection_->requests();
   numbers.bucket->cache_limit = config_.storage.cache_size;

@@ -440,9 +440,8 @@ io::Task<Result<std::string>> ClusterBootstrap::handle_join(std::string text, st
 }
 
 void ClusterBootstrap::add_numbers(metrics::NodeNumbers& numbers) const {
-  const http::Client::Counters calls = peers_->counters();
-  numbers.peer_connections = calls.connected;
-  numbers.peer_calls = calls.connected + calls.reused;
+  numbers.peer_connections = peers_->counters().connected;
+  numbers.peer_calls = peers_->calls_by_verb();
   if (!etcd_) return;
   if (const auto count = etcd_->voter_count()) {
     numbers.voters = {.wanted = count->wanted, .present = count->present, .responding = count->responding};

@@ -39,6 +39,11 @@ KeyRing HttpPeers::secret() const {
   return secret_;
 }
 
+std::map<std::string, std::uint64_t> HttpPeers::calls_by_verb() const {
+  const MutexLock lock(lock_);
+  return calls_;
+}
+
 Result<std::unique_ptr<HttpPeers>> HttpPeers::make(io::asio::EventLoops& loops, io::Random& random, PeerOptions options,
                                                    Resolver resolver) {
   if (options.secret.current.empty()) {
@@ -86,6 +91,7 @@ io::Task<Result<io::PeerResponse>> HttpPeers::call_at(std::string address, io::N
       const MutexLock lock(lock_);
       if (boots_.size() > max_known_boots) boots_.clear();
       call.boot = boots_[address];
+      ++calls_[call.verb];
     }
     HANSA_CO_TRY(auto response, co_await send_call(call, address, request));
     auto reply = read_reply(response.status, response.headers);

@@ -37,6 +37,8 @@ inline constexpr std::size_t max_join_bytes = 64 * 1024;  // Maximum size of a j
 inline constexpr std::size_t max_idle_peer_connections = 512;
 // A pool smaller than the number of concurrent calls would close and open connections with every burst.
 inline constexpr std::size_t max_idle_connections_per_peer = 64;
+// The connections for a burst stay open until the next burst, but close before the listener's limit of two minutes.
+inline constexpr io::Duration peer_idle_timeout = std::chrono::seconds(110);
 // An answer up to this size is read to its end even if the caller has left, because that is cheaper than a handshake.
 inline constexpr std::size_t max_abandoned_answer_bytes = 64 * 1024;
 
@@ -56,6 +58,7 @@ struct PeerOptions {
   bool identity_is_host = false;  // Verifies certificates against the peer's host instead of its node id.
   http::ClientLimits limits = {.max_idle_per_target = max_idle_connections_per_peer,
                                .max_idle = max_idle_peer_connections,
+                               .idle_timeout = peer_idle_timeout,
                                .abandoned_body_bytes = max_abandoned_answer_bytes};
   io::Traffic* traffic = nullptr;        // Optional counter of body bytes. Must outlive HttpPeers.
   std::size_t replay_capacity = 65'536;  // The capacity of the ReplayGuard.
@@ -89,6 +92,7 @@ class HttpPeers final : public io::PeerNetwork {
   // Reloads the TLS files for outgoing calls. The listener must be reloaded separately.
   Result<void> reload_tls() { return client_->reload_tls(); }
   http::Client::Counters counters() const { return client_->counters(); }  // Of the outgoing calls.
+  std::map<std::string, std::uint64_t> calls_by_verb() const;              // Counts the outgoing calls.
 
  private:
   HttpPeers(io::Random& random, PeerOptions options, Resolver resolver);
@@ -109,6 +113,7 @@ class HttpPeers final : public io::PeerNetwork {
   KeyRing secret_ HANSA_GUARDED_BY(lock_);
   std::map<std::string, std::string> boots_ HANSA_GUARDED_BY(lock_);  // The last known boot nonce at each address.
   std::map<std::string, std::shared_ptr<const Handler>> verb_handlers_ HANSA_GUARDED_BY(lock_);
+  std::map<std::string, std::uint64_t> calls_ HANSA_GUARDED_BY(lock_);
   std::shared_ptr<const Handler> handler_ HANSA_GUARDED_BY(lock_);
 };
 

@@ -1,0 +1,46 @@
+"""Counts the connections and calls between members that have three replicas, client TLS, logins and search."""
+import contextlib
+import pathlib
+import tempfile
+
+import pytest
+
+import ci_clusters
+import cluster_testing as ct
+import hansa_testing as ht
+
+pytestmark = [pytest.mark.nightly, pytest.mark.release_only, pytest.mark.exclusive]
+
+
+@contextlib.contextmanager
+def warm_cluster(members, clients):
+    with contextlib.ExitStack() as stack:
+        directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        cluster = ci_clusters.Cluster(stack, directory, ht.BINARY, clients, members, replicas=3)
+        cluster.pull(cluster.push(3))
+        cluster.settle()
+        yield cluster
+
+
+class ScaleOut(ct.TestCase):
+    def test_a_thousand_pushes_and_cold_pulls_on_six_members_open_no_connection(self):
+        def connections():
+            return sum(client.metrics()['hansa_peer_connections_total'] for client in cluster.monitors)
+        # A pool grows whenever more calls overlap than before. Warm means that the cluster has had a higher peak.
+        with warm_cluster(6, clients=96) as cluster:
+            before = connections()
+            cluster.pull(cluster.push(167, clients=6))
+            cluster.settle()
+            self.assertEqual(connections() - before, 0)
+
+    def test_calls_of_a_member_per_image_do_not_grow_from_six_members_to_nine(self):
+        def calls_per_image(members, clients=36, each=8):
+            with warm_cluster(members, clients) as cluster:
+                before = cluster.peer_calls()
+                cluster.push(each)
+                cluster.settle()
+                calls = cluster.peer_calls() - before
+            shares = {verb: round(count / members / (clients * each), 2) for verb, count in calls.items()}
+            print(f'{members} members: {shares}')
+            return ci_clusters.without_heartbeats(shares)
+        self.assertLessEqual(calls_per_image(9), calls_per_image(6))
