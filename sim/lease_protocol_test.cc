@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "catalog/records/format_record.h"
 #include "extensions/accounts/node_part.h"
 #include "sim/bucket_cluster.h"
 #include "sim/sim_cluster.h"
@@ -283,15 +282,6 @@ TYPED_TEST(LeaseProtocol, ReaderThatLacksAnUploadDoesNotReportItAsAbsent) {
 }
 
 using LeasesOnEtcd = LeaseProtocol<SimCluster>;
-
-TEST_F(LeasesOnEtcd, LeaseProvesNoAbsenceWhileOlderVersionsMayBeMembers) {
-  take_leases();
-  const meta::Commit lower{
-      "lower", {}, {{std::string(catalog::format_key), catalog::encode(catalog::FormatRecord{})}}, {}};
-  ASSERT_TRUE(call<meta::CommitOutcome>(1, [&](node::Node& node) { return node.metadata().commit(lower); }));
-  read_for(prompt);
-  EXPECT_FALSE(answers_at_once(1, "layer", false));
-}
 
 TEST_F(LeasesOnEtcd, CachedAnswersAndPromisesFromBeforeARestoreAreDropped) {
   take_leases();

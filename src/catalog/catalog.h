@@ -48,9 +48,6 @@ inline constexpr std::string_view all_records;
 // Set in meta::BarrierResult::round if a lease took the place of the barrier. Reads of one scope have the same round
 // until that scope changes.
 inline constexpr std::uint64_t leased_round = std::uint64_t{1} << 63U;
-// Set together with leased_round if the commits of uploads also wait for nodes with leases. The view then has every
-// acknowledged blob and repository, so the caller may answer "not found" without a barrier.
-inline constexpr std::uint64_t complete_round = std::uint64_t{1} << 62U;
 constexpr bool is_leased(const meta::BarrierResult& result) {
   return (result.round & leased_round) != 0;
 }
@@ -158,7 +155,7 @@ class Catalog {
   // Waits for the view to catch up. A snapshot taken afterwards includes every commit acknowledged before the call.
   io::Task<Result<meta::BarrierResult>> barrier();
   // Like barrier(), but returns at once if this node has a read lease. The view may then lack what no client has seen
-  // yet, the records of background work (records/record_kinds.cc) and, without complete_round, new blobs. It is meant
+  // yet, and the records of background work (records/record_kinds.cc). It is meant
   // for answers about the content or the credential that `scope` names, and for nothing else. See ReadLeases.
   io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) {
     ReadLeases* const leases = leases_;

@@ -4,11 +4,6 @@
 
 namespace hansa::registry {
 
-bool needs_barrier(const meta::BarrierResult& begun, const Error& error) {
-  if ((begun.round & catalog::complete_round) != 0) return false;
-  return catalog::is_leased(begun) && error.code == ErrorCode::not_found && error.subject != Subject::manifest;
-}
-
 Result<ReadView> ConsistentReader::view_after(const Result<meta::BarrierResult>& begun, Freshness freshness) {
   auto fresh = begun ? catalog_.snapshot() : Result<catalog::Snapshot>(begun.error());
   if (fresh)

@@ -34,11 +34,6 @@ enum class Freshness : std::uint8_t {
   lease,             // Like barrier_or_stale, but a read lease replaces the barrier. The scope must be a repository.
 };
 
-// Returns true if a read that began as `begun` must be repeated after a barrier before it reports `error`. That is the
-// case if it ran under a read lease and did not find a blob or a repository: the uploads of earlier versions do not
-// wait for nodes with leases, so their views may lack it. Returns false if all do wait (catalog::complete_round).
-bool needs_barrier(const meta::BarrierResult& begun, const Error& error);
-
 class ConsistentReader {
  public:
   // `max_staleness` limits stale reads to that time after the last successful barrier. It is nullopt if the metadata
@@ -47,32 +42,25 @@ class ConsistentReader {
       : catalog_(catalog), max_staleness_(max_staleness) {}
 
   // Calls `query` with a ReadView and returns its Result once the changes of `scope` (catalog/catalog.h) in that
-  // view are stable. `query` may be called twice. `passed` replaces the first barrier (auth::Access::barrier()).
+  // view are stable. `passed` replaces the barrier (auth::Access::barrier()).
   template <class Query>
   auto read(std::string_view scope, Freshness freshness, Query query, std::optional<auth::PassedBarrier> passed = {})
       -> io::Task<std::invoke_result_t<Query&, ReadView&>> {
-    while (true) {
-      Result<meta::BarrierResult> begun = meta::BarrierResult{};
-      if (const auto earlier = std::exchange(passed, std::nullopt)) {
-        begun = meta::BarrierResult{.revision = earlier->revision, .round = earlier->round};
-      } else {
-        begun = co_await (freshness == Freshness::lease ? catalog_.begin_read(scope) : catalog_.barrier());
-      }
-      std::optional<std::invoke_result_t<Query&, ReadView&>> result;
-      catalog::Revision revision = 0;  // Stays 0 for a stale view, which promises no order.
-      {
-        HANSA_CO_TRY(ReadView view, view_after(begun, freshness));
-        if (!view.outage) revision = view.snapshot.revision();
-        result.emplace(query(view));
-      }
-      if (!*result && begun && needs_barrier(*begun, result->error())) {
-        freshness = Freshness::barrier_or_stale;
-        continue;
-      }
-      if (!catalog_.is_stable(scope, revision))
-        HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable(scope, revision));
-      co_return *std::move(result);
+    Result<meta::BarrierResult> begun = meta::BarrierResult{};
+    if (passed) {
+      begun = meta::BarrierResult{.revision = passed->revision, .round = passed->round};
+    } else {
+      begun = co_await (freshness == Freshness::lease ? catalog_.begin_read(scope) : catalog_.barrier());
     }
+    std::optional<std::invoke_result_t<Query&, ReadView&>> result;
+    catalog::Revision revision = 0;  // Stays 0 for a stale view, which promises no order.
+    {
+      HANSA_CO_TRY(ReadView view, view_after(begun, freshness));
+      if (!view.outage) revision = view.snapshot.revision();
+      result.emplace(query(view));
+    }
+    if (!catalog_.is_stable(scope, revision)) HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable(scope, revision));
+    co_return *std::move(result);
   }
 
   // Runs a check that may read any record, and returns its verdict once those records are stable.

@@ -106,9 +106,6 @@ io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Acc
     revision = view.snapshot.revision();
     state = require_manifest(view, repository, reference);
   }
-  if (!state && needs_barrier(*begun, state.error())) {
-    co_return co_await find(std::move(who), std::move(repository), std::move(reference), Freshness::barrier_or_stale);
-  }
   HANSA_CO_RETURN_IF_ERROR(co_await deps_.catalog.await_stable(repository.text(), revision));
   if (!state) co_return std::move(state).error();
   FoundManifest found{.state = share_state(*std::move(state))};

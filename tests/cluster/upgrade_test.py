@@ -2,19 +2,15 @@
 
 HANSA_PREVIOUS_BINARY: the version to upgrade from and to go back to. Without it, each node restarts once as it is.
 """
-import concurrent.futures
 import json
 import os
 import pathlib
-import shutil
 
 import pytest
 
 import bucket_testing as bt
 import cluster_testing as ct
 import hansa_testing as ht
-import namespace_testing as nt
-import trust_testing as tt
 from rolling_client import Client
 
 CURRENT = ht.BINARY.resolve()
@@ -25,10 +21,6 @@ SETTINGS = {'cluster': {'stopDelay': '3s'}, 'extensions': {'search': {'enable': 
 
 def version_of(program):
     return ht.run(program, 'version').stdout.split()[1]
-
-
-def is_folded(cluster):
-    return not cluster.etcd_range(ct.PREFIX + b'pulls/')
 
 
 @pytest.mark.slow
@@ -100,102 +92,6 @@ class RollingUpgrade(ct.TestCase):
             reader.close()
         print(f'{sum(client.done for client in clients)} images, the slowest request took '
               f'{max(client.slowest for client in clients):.1f} s')
-
-
-@pytest.mark.slow
-class PulledImages(ct.TestCase):
-    """Format 2 records only some of these pulls. The rule keeps just what was pulled in the last 70 minutes."""
-    __test__ = PREVIOUS != CURRENT  # Only ./dev upgrade-test has an earlier version.
-    used = sorted(f'used{number}' for number in range(2000))
-    settings = {'storage': {'gc': False, 'gcDelay': '16s',
-                            'retention': {'policies': [{'repositories': ['**'], 'keepTags': [{'pulledWithin': '1ms'}]}]}},
-                'extensions': {'search': {'enable': True}}}
-    replace = RollingUpgrade.replace
-
-    def test_none_is_removed_by_an_upgrade_a_roll_back_or_a_restore(self):
-        cluster = ct.DisposableCluster(self.directory / 'cluster', extra=self.settings | {'cluster': {'stopDelay': '0s'}})
-        self.addCleanup(cluster.stop)
-        cluster.tool.program = PREVIOUS
-        cluster.begin()
-        first = cluster.nodes[0]
-        client = cluster.clients(60.0)[0]
-        self.addCleanup(client.close)
-        pushers = [ct.Node(first.url, 60.0) for _ in range(8)]
-        with concurrent.futures.ThreadPoolExecutor(len(pushers)) as pool:
-            list(pool.map(self.push, pushers, [self.used[start::len(pushers)] for start in range(len(pushers))]))
-        for pusher in pushers:
-            pusher.close()
-        self.pull(client)
-        self.replace(cluster, first, PREVIOUS)  # It commits its pulls as it stops.
-        cluster.wait(lambda: is_folded(cluster), 300, 'the previous version folds the pulls', pause=1)
-        ht.run(PREVIOUS, 'backup', self.directory / 'backup', first.config)
-        for node, program in [(first, CURRENT), (first, PREVIOUS), *((node, CURRENT) for node in cluster.nodes)]:
-            self.replace(cluster, node, program)
-            client.close()
-            self.assertEqual(self.collect(client, node.config, program), self.used)
-        cluster.hansa('cluster', 'raise-format', first.config)
-        self.check_retention(client, first.config)
-        before = self.downloads(client)
-        self.pull(client)
-        cluster.wait(lambda: self.downloads(client) == before + len(self.used) and is_folded(cluster), 300,
-                     'every pull is folded', pause=1)
-        self.assertEqual(self.downloads(client), before + len(self.used))
-
-        restored = ht.Server(self.directory / 'restored', config=self.settings)
-        restored.config_file.write_text(json.dumps(restored.config))
-        bt.hansa(restored, 'restore', self.directory / 'backup')
-        with restored:
-            self.check_retention(restored, restored.config_file)
-
-    def push(self, client, tags):
-        client.push_blob('app', b'{}')
-        for tag in tags:
-            client.push_manifest('app', tag, ct.manifest_of(b'{}', [], annotations={'tag': tag}))
-
-    def pull(self, client):
-        for tag in self.used:
-            self.assertIsNotNone(client.tag('app', tag)[0])
-
-    def downloads(self, client):
-        return tt.query(client, 'Repository(name: "app") {DownloadCount}')['DownloadCount']
-
-    def collect(self, client, config, program=CURRENT):
-        ht.run(program, 'gc', config)
-        return json.loads(client.request('GET', '/v2/app/tags/list').body)['tags']
-
-    def check_retention(self, client, config):
-        self.push(client, ['idle'])
-        ht.wait_for(lambda: 'idle' not in self.collect(client, config), 120, 'the removal of a tag that was never pulled')
-        self.assertEqual(self.collect(client, config), self.used)
-
-
-class SharedNamespaces(ht.TestCase):
-    __test__ = PREVIOUS != CURRENT
-
-    def test_no_version_that_would_show_them_as_private_can_open_them(self):
-        server = self.server(program=PREVIOUS, config={'http': {'auth': {'localUsers': True}}})
-        server.stop()
-        server.program = CURRENT
-        server.start()
-        if 'format: 4' in bt.hansa(server, 'cluster', 'status').stdout:
-            self.skipTest('the previous version has format 4')
-        url = f'http://127.0.0.1:{server.port}'
-        nt.create_root(server.config_file)
-        nt.create_namespace(url, 'web')
-        nt.create_robot(url, 'web', 'ci', 'reader')
-        shared = [{'name': 'a', 'visibility': 'internal'}, {'name': 'b', 'members': [{'user': 'robot/web/ci', 'role': 'reader'}]},
-                  {'name': 'c', 'retention': [{'keepTags': [{'kinds': ['chart'], 'mostRecentlyPushedCount': 1}]}]}]
-        for one in shared:
-            self.assertIn(b'`hansa cluster raise-format`', nt.call(url, 'POST', nt.NAMESPACES, one).body)
-        bt.hansa(server, 'cluster', 'raise-format')
-        for one in shared:
-            nt.ok(url, 'POST', nt.NAMESPACES, one)
-        bt.hansa(server, 'backup', self.directory / 'backup')
-        server.stop()
-        self.assertIn('has format 4', ht.run(PREVIOUS, 'serve', server.config_file, check=False).stderr)
-        shutil.rmtree(server.root)
-        self.assertIn('has format 4', ht.run(PREVIOUS, 'restore', '--credentials', 'keep', self.directory / 'backup',
-                                             server.config_file, check=False).stderr)
 
 
 class Formats(ht.TestCase):

@@ -16,13 +16,12 @@ inline constexpr std::string_view unknown = "unknown";      // The sender gave n
 // A push mirror sends this header if its rule names the namespace in `privateNamespaces`.
 inline constexpr std::string_view private_header = "Hansa-Private";
 
-// Returns one of the causes above, or empty text for a client's own request. `value` is that of the header. A version
-// of Hansa that sends none is recognised by its user agent.
-inline std::string_view cause_of(std::string_view value, std::string_view user_agent) {
+// Returns one of the causes above, or empty text for a client's own request. `value` is that of the header.
+inline std::string_view cause_of(std::string_view value) {
   for (const std::string_view known : {copy, client, retention}) {
     if (value == known) return known;
   }
-  return value.empty() && user_agent != "hansa" ? std::string_view() : unknown;
+  return value.empty() ? std::string_view() : unknown;
 }
 
 }  // namespace hansa::oci::relay

@@ -79,7 +79,7 @@ class Fold {
     }
     PullEditor& editor = editors_.at(name);
     for (; !counts.empty(); counts.erase(counts.begin())) {
-      if (editor.has_pages() && is_full()) return false;
+      if (is_full()) return false;
       HANSA_RETURN_IF_ERROR(editor.add(counts.begin()->first, counts.begin()->second));
     }
     return true;
@@ -168,8 +168,7 @@ Result<Plan> plan_sweep_pulls(const Planning& planning, const oci::RepositoryNam
                               std::optional<std::string>& next) {
   HANSA_TRY(PullEditor editor, PullEditor::open(planning, name));
   next = after;
-  const bool moves_entries = editor.writes() > 1;  // The next commit examines their pages.
-  for (std::size_t i = 0; i < swept_pull_pages && next && !moves_entries; ++i) {
+  for (std::size_t i = 0; i < swept_pull_pages && next; ++i) {
     HANSA_TRY(next, editor.sweep_page(*next));
     if (next->empty()) next.reset();
   }
@@ -183,20 +182,16 @@ Result<Plan> plan_import_pulls(const Planning& planning, const oci::RepositoryNa
   HANSA_TRY(PullEditor editor, PullEditor::open(planning, name));
   // The other registry's clock is not trusted (P10), so retention counts the age of these pulls from now.
   HANSA_TRY(const std::int64_t measured, end_of_tick(planning.view));
-  const std::uint64_t total_before = editor.total();
-  std::uint64_t total = 0;
   for (const auto& [reference, count] : counts) {
-    if (editor.has_pages() && (editor.writes() >= max_fold_writes || editor.bytes() >= max_fold_bytes)) break;
+    if (editor.writes() >= max_fold_writes || editor.bytes() >= max_fold_bytes) break;
     HANSA_TRY(const bool exists, reference_exists(planning.view, name, reference));
     if (!exists) continue;
     HANSA_TRY(const PullCount known, editor.count_of(reference));
-    if (!reference.starts_with(':')) total += std::max(known.pulls, count.pulls);
     if (count.pulls <= known.pulls) continue;
     const PullCount missing{count.pulls - known.pulls, count.last_ms, known.measured_ms == 0 ? measured : 0};
     HANSA_RETURN_IF_ERROR(editor.add(reference, missing));
   }
-  // Without pages, entries may have been evicted, so only the total shows that they were imported.
-  if (editor.has_pages() ? editor.writes() == 1 : total <= total_before) return Plan{};
+  if (editor.writes() == 1) return Plan{};
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(std::move(editor).finish(draft));
   return std::move(draft).plan();

@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include "catalog/query/pulls.h"
-#include "catalog/records/format_record.h"
 #include "catalog/testing/fixture.h"
 
 namespace hansa::catalog::counter_plan_test {
@@ -16,17 +15,7 @@ using testing::name;
 
 class CounterPlan : public ::testing::Test {
  protected:
-  CounterPlan() {
-    lead();
-    set_format(first_format);
-  }
-  void set_format(std::uint32_t number) {
-    fixture.must([number](const Planning& p) -> Result<Plan> {
-      FormatRecord record;
-      record.number = number;
-      return Plan{meta::Commit{p.operation, {}, {{"format", encode(record), 0}}, {}}, std::nullopt};
-    });
-  }
+  CounterPlan() { lead(); }
   // Takes over task leadership, as a new leader would.
   void lead() {
     for (const bool remove : {true, false}) {
@@ -58,19 +47,6 @@ class CounterPlan : public ::testing::Test {
     int folds = 0;
     while (changes(folding())) ASSERT_LT(++folds, 1000);
   }
-  // Counts one pull each, at increasing times, for `digests` manifests that do not exist.
-  void pull_in_sequence(int digests) {
-    constexpr int batch_size = 400;
-    for (int first = 0; first < digests; first += batch_size) {
-      PullsByRepository pending;
-      for (int i = first; i < first + batch_size; ++i) {
-        add_pulls(pending, "app", digest(std::to_string(i)).text(), "", {1, i + 1});
-      }
-      fixture.must(putting("n1", "from " + std::to_string(first), take_batch(pending)));
-      ASSERT_TRUE(pending.empty());
-    }
-    fold_all();
-  }
   Plan planned(const Planner& planner) {
     auto view = fixture.now();
     return planner(Planning{view, "planned", {}}).value();
@@ -85,6 +61,7 @@ class CounterPlan : public ::testing::Test {
 };
 
 TEST_F(CounterPlan, FoldSumsAndDeletesBatchesOfSeveralNodes) {
+  fixture.put("app", "m", testing::image({}), {"v1"});
   fixture.must(putting("n1", "b1", counts("app", 3, 10)));
   fixture.must(putting("n2", "b1", counts("app", 4, 5)));
   fixture.must(putting("n2", "b2", counts("other", 1)));
@@ -93,8 +70,10 @@ TEST_F(CounterPlan, FoldSumsAndDeletesBatchesOfSeveralNodes) {
   ASSERT_TRUE(stats);
   EXPECT_EQ(stats->record.pulls, 7U) << "a pull by tag counts once";
   EXPECT_EQ(stats->record.last_ms, 10);
-  EXPECT_EQ(stats->record.entries.at(":v1").pulls, 7U);
-  EXPECT_EQ(stats->record.entries.at(digest("m").text()).pulls, 7U);
+  auto view = fixture.now();
+  const PullCounts folded = folded_pulls(view, name("app")).value();
+  EXPECT_EQ(folded.at(":v1").pulls, 7U);
+  EXPECT_EQ(folded.at(pull_id(digest("m").text())).pulls, 7U);
   EXPECT_EQ(pulls("other"), 1U);
   EXPECT_TRUE(fixture.now().pull_batches(10)->empty());
 }
@@ -172,31 +151,6 @@ TEST_F(CounterPlan, PartlyFoldedBatchKeepsRemainder) {
   for (int i = 0; i < 200; ++i) EXPECT_EQ(pulls("r" + std::to_string(i)), 1U) << i;
 }
 
-TEST_F(CounterPlan, EvictsLeastRecentlyPulledEntriesAndKeepsTotal) {
-  pull_in_sequence(1200);
-  const auto stats = fixture.now().stats(name("app")).value();
-  EXPECT_EQ(stats->record.pulls, 1200U);
-  EXPECT_EQ(stats->record.entries.size(), max_stats_entries);
-  EXPECT_FALSE(stats->record.entries.contains(digest("399").text()));
-  EXPECT_TRUE(stats->record.entries.contains(digest("400").text()));
-}
-
-// Otherwise a repository with many builds would lose the pull times of its remaining tags, and retention would remove
-// them.
-TEST_F(CounterPlan, EvictsEntriesOfDeletedManifestsFirst) {
-  fixture.put("app", "kept", testing::image({}), {"v1"});
-  PullsByRepository old;
-  add_pulls(old, "app", digest("kept").text(), "v1", {1, 1});
-  fixture.must(putting("n1", "b0", take_batch(old)));
-  fold_all();
-  pull_in_sequence(1200);
-  const auto stats = fixture.now().stats(name("app")).value();
-  EXPECT_EQ(stats->record.entries.size(), max_stats_entries);
-  EXPECT_TRUE(stats->record.entries.contains(":v1"));
-  EXPECT_TRUE(stats->record.entries.contains(digest("kept").text()));
-  EXPECT_EQ(stats->record.forgotten_ms, 0) << "no entry of an existing manifest was evicted";
-}
-
 TEST_F(CounterPlan, OnlyTheNewestFoldedBatchesAreRemembered) {
   for (std::size_t i = 0; i < max_folded + 5; ++i) {
     fixture.must(putting("n1", "b" + std::to_string(i), counts("app", 1)));
@@ -239,15 +193,11 @@ class PullPages : public CounterPlan {
 TEST_F(PullPages, EveryReferenceIsRecordedAndOnePullRewritesOnePage) {
   const PullsByRepository all = push(20);
   report(all);
-  fold_all();
-  ASSERT_EQ(recorded().size(), max_stats_entries);
-  set_format(pull_pages_format);
-  report(all);
   EXPECT_EQ(recorded().size(), 2020U) << "before the fold";
   fold_all();
   const PullCounts before = recorded();
   EXPECT_EQ(before.size(), 2020U);
-  EXPECT_EQ(pulls("app"), 4000U);
+  EXPECT_EQ(pulls("app"), 2000U);
   report(all);
   fold_all();
   for (const auto& [id, count] : recorded()) ASSERT_EQ(count.pulls - before.at(id).pulls, id[0] == ':' ? 1U : 100U);
@@ -263,7 +213,6 @@ TEST_F(PullPages, EveryReferenceIsRecordedAndOnePullRewritesOnePage) {
 }
 
 TEST_F(PullPages, LastPullStaysWithTheTombstoneAndGoesWithIt) {
-  set_format(pull_pages_format);
   const PullsByRepository all = push(1);
   report(all);
   fold_all();
@@ -279,7 +228,6 @@ TEST_F(PullPages, LastPullStaysWithTheTombstoneAndGoesWithIt) {
 }
 
 TEST_F(PullPages, PullsOfAnotherSiteChangeNoCountAndDoNotGrowYoungerWhenTheyComeAgain) {
-  set_format(pull_pages_format);
   PullCounts theirs;
   merge_pulls(theirs, push(10).at("app"));
   for (auto& [id, pull] : theirs) pull = {.pulls = 0, .last_ms = 5000, .measured_ms = 0};
@@ -295,7 +243,6 @@ TEST_F(PullPages, PullsOfAnotherSiteChangeNoCountAndDoNotGrowYoungerWhenTheyCome
 }
 
 TEST_F(PullPages, LargeImportTakesSeveralCommits) {
-  set_format(pull_pages_format);
   const PullCounts all = push(10).at("app");
   int commits = 0;
   while (changes([&all](const Planning& p) { return plan_import_pulls(p, name("app"), all); }))

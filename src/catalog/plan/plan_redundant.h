@@ -12,8 +12,6 @@
 
 namespace hansa::catalog {
 
-// Such records may be removed only from this format of the registry on.
-inline constexpr std::uint32_t redundant_records_format = 3;
 // A repository keeps its download count and description for this many grace periods after its last content has gone.
 inline constexpr int empty_repository_graces = 24;
 

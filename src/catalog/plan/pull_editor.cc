@@ -1,10 +1,7 @@
 #include "catalog/plan/pull_editor.h"
 
 #include <algorithm>
-#include <tuple>
-#include <vector>
 
-#include "catalog/plan/format_plan.h"
 #include "catalog/records/mirror_records.h"
 
 namespace hansa::catalog {
@@ -14,23 +11,6 @@ std::size_t bytes_of_pulls(const PullCounts& counts) {
   std::size_t bytes = 0;
   for (const auto& [reference, count] : counts) bytes += reference.size() + pull_entry_overhead;
   return bytes;
-}
-
-// Evicts entries of deleted tags and manifests first, then the least recently pulled.
-Result<void> trim_statistics(Snapshot& view, const oci::RepositoryName& name, StatsRecord& stats) {
-  if (stats.entries.size() <= max_stats_entries) return {};
-  std::vector<std::tuple<bool, std::int64_t, std::int64_t, std::string>> by_age;
-  for (const auto& [reference, count] : stats.entries) {
-    HANSA_TRY(const bool exists, reference_exists(view, name, reference));
-    by_age.emplace_back(exists || reference == any_reference, count.measured_ms, count.last_ms, reference);
-  }
-  std::ranges::sort(by_age);
-  by_age.resize(stats.entries.size() - max_stats_entries);
-  for (const auto& [exists, measured, last, reference] : by_age) {
-    if (exists) stats.forgotten_ms = std::max(stats.forgotten_ms, measured);
-    stats.entries.erase(reference);
-  }
-  return {};
 }
 
 // Returns true if the tag or manifest exists, can be restored, or is arriving from an upstream.
@@ -71,14 +51,6 @@ Result<PullEditor> PullEditor::open(const Planning& planning, const oci::Reposit
   PullEditor editor(planning, name);
   HANSA_TRY(auto stored, planning.view.stats(name));
   if (stored) editor.stats_ = *std::move(stored);
-  HANSA_TRY(const std::uint32_t format, format_of(planning.view));
-  editor.has_pages_ = format >= pull_pages_format;
-  if (editor.has_pages_) {
-    for (const auto& [reference, count] : std::exchange(editor.stats_.record.entries, {})) {
-      HANSA_RETURN_IF_ERROR(editor.add_to_page(pull_id(reference), count));
-    }
-  }
-  editor.bytes_ += bytes_of_pulls(editor.stats_.record.entries);
   return editor;
 }
 
@@ -118,23 +90,16 @@ Result<void> PullEditor::add_to_page(const std::string& id, const PullCount& cou
 }
 
 Result<PullCount> PullEditor::count_of(const std::string& reference) {
-  const auto find = [](const PullCounts& entries, const std::string& key) {
-    const auto found = entries.find(key);
-    return found == entries.end() ? PullCount() : found->second;
-  };
-  if (!has_pages_) return find(stats_.record.entries, reference);
   HANSA_TRY(const Page* const page, page_of(pull_id(reference)));
-  return find(page->record.entries, pull_id(reference));
+  const auto found = page->record.entries.find(pull_id(reference));
+  return found == page->record.entries.end() ? PullCount() : found->second;
 }
 
 Result<void> PullEditor::add(const std::string& reference, const PullCount& count) {
   StatsRecord& stats = stats_.record;
   if (!reference.starts_with(':')) stats.pulls += count.pulls;  // A pull by tag is also counted under its digest.
   stats.last_ms = std::max(stats.last_ms, count.last_ms);
-  if (has_pages_) return add_to_page(pull_id(reference), count);
-  merge_pulls(stats.entries[reference], count);
-  bytes_ += reference.size() + pull_entry_overhead;
-  return {};
+  return add_to_page(pull_id(reference), count);
 }
 
 Result<std::string> PullEditor::sweep_page(const std::string& after) {
@@ -170,7 +135,6 @@ Result<void> PullEditor::finish(Draft& draft) && {
       put_split(key, std::move(page.record), draft);
     }
   }
-  HANSA_RETURN_IF_ERROR(trim_statistics(planning_.view, name_, stats_.record));
   draft.replace(keys::stats(name_), stats_.mod, stats_.record);
   return {};
 }

@@ -1,4 +1,4 @@
-// PullEditor changes the pull statistics of one repository within one commit, in the layout of the registry's format
+// PullEditor changes the pull statistics of one repository within one commit
 // (catalog/records/pull_records.h). It reads and writes only the pages that a change concerns.
 //
 // Thread safety and errors: as for the Snapshot of the planning, which must outlive the editor.
@@ -21,11 +21,8 @@ Result<bool> reference_exists(Snapshot& view, const oci::RepositoryName& name, c
 
 class PullEditor {
  public:
-  // Moves the entries of format 2 to pages if the format has been raised, which takes up to 25 writes.
   static Result<PullEditor> open(const Planning& planning, const oci::RepositoryName& name);
 
-  bool has_pages() const { return has_pages_; }
-  std::uint64_t total() const { return stats_.record.pulls; }
   // Return upper bounds on what finish() would write now.
   std::size_t writes() const { return writes_; }
   std::size_t bytes() const { return bytes_; }
@@ -55,7 +52,6 @@ class PullEditor {
   const Planning& planning_;
   oci::RepositoryName name_;
   Stored<StatsRecord> stats_;
-  bool has_pages_ = false;
   std::map<std::string, Page> pages_;  // By key.
   std::size_t writes_ = 1;
   std::size_t bytes_ = pull_record_overhead;

@@ -11,7 +11,6 @@ Result<PushOrder> former_order(Snapshot& view, const oci::RepositoryName& name, 
   if (present) return push_order_of(present->record, present->mod);
   HANSA_TRY(const auto deleted, view.tombstone(name, digest));
   if (!deleted) return PushOrder{view.revision(), 0};
-  // The tombstones of an earlier version lack the push, which the deletion then stands for.
   return push_order_of(deleted->record.manifest, deleted->record.deleted_at(deleted->mod));
 }
 
@@ -26,7 +25,7 @@ Result<PushOrder> former_order(Snapshot& view, const oci::RepositoryName& name, 
     const auto position = static_cast<std::size_t>(std::ranges::find(change.tags, tag) - change.tags.begin());
     if (position < change.pushed.size()) return change.pushed[position];
   }
-  // The entry has too many tags, or is from an earlier version. The change before it has set the tag.
+  // The entry has too many tags. The change before it has set the tag.
   HANSA_TRY(const auto setting, view.get(changes.back().key));
   return std::min(of_manifest, PushOrder{setting->create, 0});
 }

@@ -20,8 +20,6 @@ Result<PullCounts> with_unfolded_pulls(Snapshot& view, const oci::RepositoryName
 
 Result<PullCounts> folded_pulls(Snapshot& view, const oci::RepositoryName& name) {
   PullCounts pulls;
-  HANSA_TRY(const auto stats, view.stats(name));
-  if (stats) merge_pulls(pulls, stats->record.entries);
   const auto add_page = [&pulls](const meta::KeyValue&, const PullPageRecord& page) -> Result<void> {
     merge_pulls(pulls, page.entries);
     return {};
@@ -30,11 +28,8 @@ Result<PullCounts> folded_pulls(Snapshot& view, const oci::RepositoryName& name)
   return pulls;
 }
 
-Result<PullCounts> pulls_outside_pages(Snapshot& view, const oci::RepositoryName& name) {
-  PullCounts pulls;
-  HANSA_TRY(const auto stats, view.stats(name));
-  if (stats) merge_pulls(pulls, stats->record.entries);
-  return with_unfolded_pulls(view, name, std::move(pulls));
+Result<PullCounts> unfolded_pulls(Snapshot& view, const oci::RepositoryName& name) {
+  return with_unfolded_pulls(view, name, {});
 }
 
 Result<PullCounts> committed_pulls(Snapshot& view, const oci::RepositoryName& name) {

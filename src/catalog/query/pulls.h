@@ -1,4 +1,4 @@
-// Queries for the pulls of a repository, in every format. The results are keyed by pull_id() and are complete, so the
+// Queries for the pulls of a repository. The results are keyed by pull_id() and are complete, so the
 // time is proportional to the pulled references of the repository. The rules of snapshot.h apply.
 #pragma once
 
@@ -11,7 +11,7 @@ namespace hansa::catalog {
 Result<PullCounts> folded_pulls(Snapshot& view, const oci::RepositoryName& name);
 // Also includes the batches that wait to be folded.
 Result<PullCounts> committed_pulls(Snapshot& view, const oci::RepositoryName& name);
-// Returns only the pulls of those batches, and those that format 2 has folded.
-Result<PullCounts> pulls_outside_pages(Snapshot& view, const oci::RepositoryName& name);
+// Returns only the pulls of those batches.
+Result<PullCounts> unfolded_pulls(Snapshot& view, const oci::RepositoryName& name);
 
 }  // namespace hansa::catalog

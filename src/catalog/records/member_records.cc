@@ -127,9 +127,7 @@ constinit const Codec<FoldedRecord> FoldedRecord::codec = json::codec<FoldedReco
 void for_fields(Is<StatsRecord> auto& record, auto field) {
   field("pulls", record.pulls);
   field("last", record.last_ms);
-  field.sparse("forgotten", record.forgotten_ms);
   field.sparse("sites", record.has_site_pulls);
-  field("of", record.entries);
 }
 
 constinit const Codec<StatsRecord> StatsRecord::codec = json::codec<StatsRecord>("pull statistics");

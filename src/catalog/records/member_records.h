@@ -76,20 +76,12 @@ struct FoldedRecord : RecordBase {
   std::vector<std::string> batches;
 };
 
-// The limit per repository in format 2. Entries for deleted tags and manifests are evicted first, then the least
-// recently pulled. Later formats move the entries to pages and have no limit (pull_records.h).
-inline constexpr std::size_t max_stats_entries = 800;
-
 // Pull statistics of a repository. Stored at stats/<name>.
 struct StatsRecord : RecordBase {
   static const Codec<StatsRecord> codec;
-  std::uint64_t pulls = 0;  // Total, including evicted entries.
+  std::uint64_t pulls = 0;  // The total, including the pulls of deleted images.
   std::int64_t last_ms = 0;
-  // The GC clock time of the latest pull whose entry was evicted although its tag or manifest existed, or 0 if there
-  // was none. A tag or manifest without an entry may have been pulled up to this time.
-  std::int64_t forgotten_ms = 0;
   bool has_site_pulls = false;  // Some of the last pulls were made at paired sites.
-  PullCounts entries;
 };
 
 // Returns true if the node's receipts count toward the write quorum: it is active and in the layout (H4).

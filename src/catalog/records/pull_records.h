@@ -15,9 +15,6 @@
 
 namespace hansa::catalog {
 
-// Pages are written only from this format of the registry on. Older versions read only stats/<name>, and would conclude
-// that the tags and manifests in the pages were never pulled.
-inline constexpr std::uint32_t pull_pages_format = 3;
 inline constexpr std::size_t max_pull_page_entries = 32;  // A larger page is split.
 inline constexpr std::string_view last_pull_bound = "~";  // Greater than every id.
 // The id for pulls whose tag or digest a node could not record, for example for lack of memory. Retention must assume

@@ -37,8 +37,8 @@ Result<std::string> migrated_value(const meta::KeyValue& record, std::uint64_t r
 
 class RecordCopier {
  public:
-  RecordCopier(meta::MetadataStore& from, meta::etcd::Channel& to, std::string prefix, bool packs)
-      : from_(from), to_(to), prefix_(std::move(prefix)), packs_(packs) {}
+  RecordCopier(meta::MetadataStore& from, meta::etcd::Channel& to, std::string prefix)
+      : from_(from), to_(to), prefix_(std::move(prefix)) {}
   // Writes the RestoreRecord, which all later batches compare, and removes all other records.
   io::Task<Result<void>> begin_restore(std::string record);
   io::Task<Result<void>> end_restore();
@@ -55,7 +55,6 @@ class RecordCopier {
   meta::MetadataStore& from_;
   meta::etcd::Channel& to_;
   const std::string prefix_;
-  const bool packs_;
   std::uint64_t rank_base_ = 0;
   std::uint64_t copied_ = 0;
   std::uint64_t batches_ = 0;
@@ -66,7 +65,7 @@ class RecordCopier {
 io::Task<Result<meta::Revision>> RecordCopier::commit(meta::Commit batch) {
   batch.operation = fmt::format("take-over-{}", batches_++);
   if (restore_mod_ != 0) batch.compares.push_back({.key = std::string(catalog::restore_key), .equals = restore_mod_});
-  if (packs_) meta::etcd::pack_values(batch);
+  meta::etcd::pack_values(batch);
   const auto request = meta::etcd::to_transaction(batch, prefix_, nullptr);
   auto sent = co_await to_.txn(request, batch_deadline);
   if (!sent && sent.error().code == ErrorCode::out_of_space) {
@@ -180,11 +179,6 @@ io::Task<Result<void>> RecordCopier::tags() {
   }
 }
 
-Result<bool> may_pack_records_of(meta::MetadataStore& from) {
-  HANSA_TRY(const auto view, from.snapshot());
-  return meta::etcd::allows_packing(*view);
-}
-
 // Returns null if `from` is not the result of a restore.
 Result<std::unique_ptr<meta::KeyValue>> complete_restore_of(meta::MetadataStore& from) {
   HANSA_TRY(const auto view, from.snapshot());
@@ -210,8 +204,7 @@ io::Task<Result<void>> check_copy_target(meta::etcd::Channel& to, std::string pr
 io::Task<Result<std::uint64_t>> copy_records(meta::MetadataStore& from, meta::etcd::Channel& to, std::string prefix) {
   HANSA_CO_TRY(const auto restore, complete_restore_of(from));
   HANSA_CO_RETURN_IF_ERROR(co_await check_copy_target(to, prefix));
-  HANSA_CO_TRY(const bool packs, may_pack_records_of(from));
-  RecordCopier copy(from, to, std::move(prefix), packs);
+  RecordCopier copy(from, to, std::move(prefix));
   if (restore) HANSA_CO_RETURN_IF_ERROR(co_await copy.begin_restore(restore->value));
   HANSA_CO_RETURN_IF_ERROR(co_await copy.find_rank_base());
   HANSA_CO_RETURN_IF_ERROR(co_await copy.copy_all_except_tags());

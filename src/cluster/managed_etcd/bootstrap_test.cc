@@ -49,11 +49,8 @@ TEST_F(BootstrapTest, TagsKeepTheirPushOrder) {
   }
 }
 
-TEST_F(BootstrapTest, RecordsOfFormatThreeArePacked) {
+TEST_F(BootstrapTest, RecordsArePacked) {
   fixture.put("app", "m", image({}), {"v1"});
-  fixture.must([](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    return catalog::Plan{meta::Commit{planning.operation, {}, {{"format", R"({"f":1,"number":3})"}}, {}}, std::nullopt};
-  });
   copy();
   const std::string& stored = etcd.state().keys.at("hansa/tag/app:v1").value;
   EXPECT_LT(stored.size(), meta::etcd::unpack_value("tag/app:v1", stored).size());

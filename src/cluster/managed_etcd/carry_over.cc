@@ -108,12 +108,11 @@ Result<ViewReplay> plan_replay(const ViewReader& read, ViewDifference difference
 Result<std::vector<TxnOperation>> puts_at(const ViewReader& read, meta::Revision revision,
                                           const std::vector<std::string>& keys) {
   HANSA_TRY(const auto view, read());
-  HANSA_TRY(const bool packs, meta::etcd::allows_packing(*view));
   std::vector<TxnOperation> puts;
   for (const std::string& key : keys) {
     HANSA_TRY(const auto record, view->get(key));
     puts.push_back({.key = key, .value = {}});
-    if (record->mod == revision) puts.back().value = packs ? meta::etcd::pack_value(key, record->value) : record->value;
+    if (record->mod == revision) puts.back().value = meta::etcd::pack_value(key, record->value);
   }
   return puts;
 }

@@ -38,8 +38,7 @@ io::Task<Result<meta::BarrierResult>> Registration::begin_read(std::string_view 
     co_return co_await renew();
   }
   leased_reads_.fetch_add(1, std::memory_order_relaxed);
-  const std::uint64_t flags = catalog::leased_round | (tracker_.covers_uploads() ? catalog::complete_round : 0);
-  co_return meta::BarrierResult{.revision = applied, .round = flags | tracker_.stamp(scope)};
+  co_return meta::BarrierResult{.revision = applied, .round = catalog::leased_round | tracker_.stamp(scope)};
 }
 
 // Passes a barrier, which also grants a lease if this process is an active reader.

@@ -23,10 +23,6 @@ std::optional<std::string_view> scope_of_write(std::string_view key);
 // Returns true if any write of `commit` has a scope.
 bool has_scoped_write(const meta::Commit& commit);
 
-// From this format on, the upload of a new blob waits for the readers on every node, so a lease proves that a blob is
-// absent. Versions with an earlier format wait for them only on a commit log.
-inline constexpr std::uint32_t covered_uploads_format = 3;
-
 // What a process knows when it decides about its own registration.
 struct RegistrationState {
   enum class Record : std::uint8_t {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "catalog/records/format_record.h"
 #include "catalog/records/member_records.h"
 
 namespace hansa::read_lease {
@@ -64,7 +63,6 @@ void Tracker::on_changes(const meta::ChangeSet& changes) {
   bool scoped = false;
   for (const meta::Change& change : changes.changes) {
     if (change.now.key.starts_with(catalog::reader_prefix)) apply_reader(change);
-    if (change.now.key == catalog::format_key) apply_format(change.now.value);
     const auto scope = scope_of_write(change.now.key);
     if (!scope) continue;
     mark_changed(slots_[slot_of(*scope)], changes.revision);
@@ -93,12 +91,6 @@ void Tracker::apply_reader(const meta::Change& change) {
   events_.increment();
 }
 
-// An unreadable or deleted record counts as the first format, which only costs barriers.
-void Tracker::apply_format(std::string_view stored) {
-  const auto format = catalog::decode<catalog::FormatRecord>(stored);
-  covers_uploads_ = ports_.on_commit_log || (format && format->number >= covered_uploads_format);
-}
-
 void Tracker::mark_changed(Slot& slot, Revision revision) {
   slot.changed = revision;
   slot.stamp = ++last_stamp_;
@@ -108,10 +100,8 @@ void Tracker::mark_changed(Slot& slot, Revision revision) {
 Result<void> Tracker::restart(catalog::Snapshot& view) {
   HANSA_TRY(auto records, read_reader_records(view));
   HANSA_TRY(const auto head, view.get(meta::head_key));
-  HANSA_TRY(const auto format, view.get(catalog::format_key));
   const Revision last_commit = head != nullptr ? head->mod : view.revision();
   invalidate();
-  apply_format(format != nullptr ? std::string_view(format->value) : "");
   ++epoch_;
   head_version_ = head != nullptr ? head->version : 0;
   ledger_ = Ledger();

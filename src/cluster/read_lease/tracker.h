@@ -73,9 +73,6 @@ class Tracker {
   Revision last_change(std::string_view scope, Revision revision) const;
   bool is_stable(std::string_view scope, Revision revision) const;
 
-  // Returns true if the uploads of all nodes wait for the readers (see covered_uploads_format).
-  bool covers_uploads() const { return covers_uploads_; }
-
   // Starts again from a snapshot if the view is ahead of the feed. This is needed after a reload of the view, which
   // the feed may not report. Has no effect while the view is unavailable.
   void catch_up();
@@ -104,13 +101,11 @@ class Tracker {
   void on_changes(const meta::ChangeSet& changes);
   void invalidate() HANSA_REQUIRES(mutex_);
   void apply_reader(const meta::Change& change) HANSA_REQUIRES(mutex_);
-  void apply_format(std::string_view stored);
   void mark_changed(Slot& slot, Revision revision) HANSA_REQUIRES(mutex_);
   Result<void> restart(catalog::Snapshot& view) HANSA_REQUIRES(mutex_);
   void publish_stable() HANSA_REQUIRES(mutex_) { stable_.set(ledger_.stable(ports_.clock.monotonic())); }
 
   const Ports& ports_;
-  std::atomic<bool> covers_uploads_ = false;
   Level applied_;
   Level verified_;
   Level stable_;

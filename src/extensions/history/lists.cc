@@ -135,7 +135,7 @@ Result<std::vector<std::int64_t>> last_pulls_of(catalog::Snapshot& view, const o
                                                 const std::vector<oci::Digest>& digests) {
   std::map<std::string, std::size_t> positions;
   for (std::size_t i = 0; i < digests.size(); ++i) positions[catalog::pull_id(digests[i].text())] = i;
-  HANSA_TRY(catalog::PullCounts recent, catalog::pulls_outside_pages(view, name));
+  HANSA_TRY(catalog::PullCounts recent, catalog::unfolded_pulls(view, name));
   const std::string prefix = catalog::pull_pages_of(name);
   std::vector<std::int64_t> times(digests.size());
   std::string page_key;

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "catalog/plan/format_plan.h"
 #include "catalog/plan/plan_namespace.h"
 #include "catalog/query/usage.h"
 #include "extensions/accounts/stored.h"
@@ -20,8 +19,6 @@ namespace hansa::namespaces {
 namespace {
 
 using accounts::RobotRecord;
-
-constexpr std::uint32_t sharing_format = 4;
 
 std::string label_of(const Member& member) {
   return fmt::format("{} {} ({})", member.is_group ? "group" : "user", member.name, member.source);
@@ -289,27 +286,6 @@ Result<void> check_lifetimes(catalog::Snapshot& view, const Edit& edit, std::int
   return {};
 }
 
-// An earlier version shows an internal namespace as private and a robot's membership as stale, so an owner would take
-// them for ended although the next upgrade brings them back. It cannot read a retention rule with kinds.
-Result<void> require_sharing_format(catalog::Snapshot& view, const Edit& edit) {
-  HANSA_TRY(const std::uint32_t format, catalog::format_of(view));
-  if (format >= sharing_format) return {};
-  const auto refusal = [](const std::string& field, std::string_view what) {
-    return field_error(
-        ErrorCode::wrong_state, field,
-        fmt::format("{} needs format {}; an administrator ends the upgrade with `hansa cluster raise-format`", what,
-                    sharing_format));
-  };
-  if (edit.visibility == auth::Visibility::logged_in) return refusal("visibility", "an internal namespace");
-  for (const MemberEdit& one : edit.members) {
-    if (names_robot(one.member)) return refusal(one.path + "user", "a robot as a member");
-  }
-  // The keys of a rule may have any case.
-  if (edit.retention && strings::lower(format_json(*edit.retention)).contains(R"("kinds":)"))
-    return refusal("retention", "a rule with kinds");
-  return {};
-}
-
 Result<void> begin_edit(const catalog::Planning& planning, const Edit& edit, const Editor& editor, meta::Commit& commit,
                         Outcome& out) {
   HANSA_TRY(auto stored, catalog::find_for_update<Namespace>(planning.view, keys::name_space(edit.name), commit));
@@ -358,7 +334,6 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
   outcome = {};
   meta::Commit commit = catalog::empty_commit(planning);
   HANSA_RETURN_IF_ERROR(begin_edit(planning, edit, editor, commit, outcome));
-  HANSA_RETURN_IF_ERROR(require_sharing_format(planning.view, edit));
   const std::uint64_t former_quota = outcome.record.max_bytes();
   HANSA_RETURN_IF_ERROR(edit_settings(edit, editor, outcome));
   HANSA_RETURN_IF_ERROR(exempt_stored_bytes(planning.view, outcome.record, former_quota, commit));

@@ -6,7 +6,6 @@
 #include <type_traits>
 
 #include "catalog/plan/record_writes.h"
-#include "catalog/records/format_record.h"
 #include "catalog/testing/fixture.h"
 #include "extensions/accounts/times.h"
 #include "extensions/namespaces/caller.h"
@@ -65,25 +64,6 @@ TEST_F(NamespacePlans, LosingTheLastOwnerNeedsAConfirmation) {
   EXPECT_EQ(apply(R"("members": [])", true), "changed");
   EXPECT_TRUE(outcome.removes_last_owner);
   EXPECT_EQ(apply(R"("description": "still no members")"), "changed");
-}
-
-TEST_F(NamespacePlans, WhatAnEarlierVersionWouldMisreadWaitsForTheFormat) {
-  editor.is_admin = true;
-  const auto outcomes = [this] {
-    return std::vector{apply(R"("visibility": "internal")", true),
-                       apply(R"("members": [{"user": "robot/web/ci", "role": "reader"}])", true),
-                       apply(R"("retention": [{"keepTags": [{"Kinds": ["chart"]}]}])", true)};
-  };
-  EXPECT_EQ(outcomes(), (std::vector<std::string>{"visibility", "members[0].user", "retention"}));
-  ASSERT_TRUE(store.submit([](const catalog::Planning& now) -> Result<catalog::Plan> {
-    meta::Commit commit = catalog::empty_commit(now);
-    HANSA_RETURN_IF_ERROR(compare_unchanged(now.view, std::string(catalog::format_key), commit));
-    catalog::FormatRecord format;
-    format.number = catalog::newest_format;
-    catalog::put_record(commit, std::string(catalog::format_key), format);
-    return catalog::plan_of(std::move(commit));
-  }));
-  EXPECT_EQ(outcomes(), std::vector<std::string>(3, "changed"));
 }
 
 TEST_F(NamespacePlans, AStaleOrSuspendedOwnerDoesNotCount) {

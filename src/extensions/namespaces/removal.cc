@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "catalog/plan/format_plan.h"
 #include "catalog/plan/plan_namespace.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/history.h"
@@ -55,14 +54,6 @@ Result<catalog::Plan> plan_mark_deleted(const catalog::Planning& planning, const
   deleted_ms = record.deleted_ms;
   if (record.is_deleted() || record.keep_content_ms == 0) return catalog::Plan{};
   HANSA_TRY(catalog::Plan plan, plan_close(planning, removal));
-  HANSA_TRY(const std::uint32_t format, catalog::format_of(planning.view));
-  if (format < deleted_namespaces_format) {
-    HANSA_TRY(const std::uint64_t kept, catalog::History(planning.view).kept_weight(removal.name));
-    if (kept == 0) return catalog::Plan{};
-    return make_error(ErrorCode::wrong_state, Subject::request,
-                      "the history of the namespace keeps images, and in this format a deleted namespace cannot be "
-                      "restored; run `hansa cluster raise-format` first, or remove them too with purge (--purge)");
-  }
   meta::Commit& commit = *plan.commit;
   HANSA_RETURN_IF_ERROR(catalog::find_for_update<Namespace>(planning.view, keys::name_space(removal.name), commit));
   HANSA_TRY(auto pending, catalog::find_for_update<Pending>(planning.view, keys::pending(removal.name), commit));

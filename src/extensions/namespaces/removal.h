@@ -13,9 +13,6 @@
 
 namespace hansa::namespaces {
 
-// A namespace is marked as deleted only from this format on, because older versions would still grant its roles.
-inline constexpr std::uint32_t deleted_namespaces_format = 3;
-
 struct Removal {
   std::string name;
   std::string version;  // If set, the namespace must still have this version.
@@ -24,8 +21,7 @@ struct Removal {
 };
 
 // Marks the namespace as deleted, and returns the time of that. If it has no minimum time, removes it at once and
-// returns 0. Before deleted_namespaces_format it does so too, but fails with wrong_state if the history keeps content.
-// Otherwise it fails like remove_namespace().
+// returns 0. Fails like remove_namespace().
 io::Task<Result<std::int64_t>> close_namespace(catalog::Catalog& catalog, history::Service* history, Removal removal);
 
 // Also removes the robots, the descriptions, the history, and the blobs that no manifest references. `history` may be

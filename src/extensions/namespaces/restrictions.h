@@ -23,7 +23,7 @@ struct Restrictions {
   maintenance::Retention retention;
   std::size_t patterns = 0;  // Their number, which decides the memory that this needs.
   // Names the first setting that has no effect. A change is refused with this error, because its author would not see a
-  // warning in the log. Stored restrictions apply nonetheless, because an earlier version may have accepted them.
+  // warning in the log. Stored restrictions apply nonetheless, because they were valid when they were stored.
   std::optional<Error> objection = std::nullopt;
   std::vector<std::string> warnings = {};  // About settings that are accepted, but may remove more than was intended.
 };

@@ -13,7 +13,6 @@
 #include "base/mutant.h"
 #include "base/oci/attachment.h"
 #include "base/rendezvous.h"
-#include "catalog/plan/format_plan.h"
 #include "catalog/query/reachability.h"
 #include "catalog/query/usage.h"
 #include "extensions/policy/attachments.h"
@@ -165,11 +164,6 @@ Result<void> limit_repository(const catalog::Planning& planning, const registry:
   const bool preview_fits =
       write.preview && space.total() + write.preview->earlier_bytes + plan.growth <= pushed_limit(quota);
   if (of_all == QuotaDistance::beyond && !preview_fits) HANSA_RETURN_IF_ERROR(limit_pushed_bytes(view, write, quota));
-  // A node of the first format writes only the push guard.
-  HANSA_TRY(const std::uint32_t format, catalog::format_of(view));
-  if (format == catalog::first_format) {
-    HANSA_RETURN_IF_ERROR(compare_unchanged(view, catalog::keys::push_guard(write.repository), *plan.commit));
-  }
   // Even a push by digest needs this, because an index that lists the manifest may be tagged at the same time.
   return take_guard(planning, repository_quota_guard(write.repository), *plan.commit);
 }

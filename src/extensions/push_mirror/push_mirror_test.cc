@@ -133,22 +133,21 @@ TEST(PushMirrorDecisions, OnlyAClientsDeleteTravelsTowardsTheOrigin) {
 }
 
 TEST(PushMirrorDecisions, NoHopTurnsAnotherRemovalIntoAClientsDelete) {
-  const auto received = [](std::string_view header, std::string_view agent, bool by_site_user) {
+  const auto received = [](std::string_view header, bool by_site_user) {
     catalog::ActivityRecord entry;
     entry.action = catalog::cause::deletion;
-    entry.author.relayed = oci::relay::cause_of(header, agent);
+    entry.author.relayed = oci::relay::cause_of(header);
     return removal_of(entry, by_site_user);
   };
   for (const Removal removal : {Removal::retention, Removal::relayed_retention}) {
-    EXPECT_EQ(received(relay_cause(removal), "proxy", false), Removal::relayed_retention);
+    EXPECT_EQ(received(relay_cause(removal), false), Removal::relayed_retention);
   }
   for (const Removal removal : {Removal::unknown, Removal::relayed_unknown}) {
-    EXPECT_EQ(received(relay_cause(removal), "proxy", false), Removal::relayed_unknown);
+    EXPECT_EQ(received(relay_cause(removal), false), Removal::relayed_unknown);
   }
-  EXPECT_EQ(received(relay_cause(Removal::client), "hansa", true), Removal::client);
-  EXPECT_EQ(received("", "skopeo", false), Removal::client);
-  EXPECT_EQ(received("", "hansa", false), Removal::relayed_unknown);
-  EXPECT_EQ(received("", "another registry", true), Removal::relayed_unknown);
+  EXPECT_EQ(received(relay_cause(Removal::client), true), Removal::client);
+  EXPECT_EQ(received("", false), Removal::client);
+  EXPECT_EQ(received("", true), Removal::relayed_unknown);
 }
 
 TEST(PushMirrorDecisions, RetentionSparesAValueThatAnUnconfirmedWriteMayNotHaveReplaced) {

@@ -36,8 +36,8 @@ inline constexpr io::Duration max_retry_delay = std::chrono::minutes(15);
 
 // The prefixes of the records that have rows in the index file, in the order in which a build compares them. Tags come
 // first, because each brings its manifest along and so makes an image searchable.
-inline constexpr std::array compared_prefixes = {tag_keys,   manifest_keys,  scan::keys::result_prefix,
-                                                 stats_keys, pull_page_keys, pull_batch_keys};
+inline constexpr std::array compared_prefixes = {tag_keys, manifest_keys, scan::keys::result_prefix, pull_page_keys,
+                                                 pull_batch_keys};
 // Returns true for the keys of those records, and for the keys of stars, which only the table reflects.
 bool affects_index(std::string_view key);
 

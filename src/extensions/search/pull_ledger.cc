@@ -11,10 +11,6 @@ std::map<std::string, catalog::PullCounts> pulls_in(const std::string& key, cons
   if (value.empty()) return {};
   if (key.starts_with(pull_batch_keys)) {
     if (auto batch = catalog::decode<catalog::PullBatchRecord>(value)) return std::move(batch->repositories);
-  } else if (key.starts_with(stats_keys)) {
-    if (const auto stats = catalog::decode<catalog::StatsRecord>(value)) {
-      return {std::pair(key.substr(stats_keys.size()), stats->entries)};
-    }
   } else if (const auto page = catalog::decode<catalog::PullPageRecord>(value)) {
     return {std::pair(key.substr(0, key.find('@')).substr(pull_page_keys.size()), page->entries)};
   }
@@ -42,7 +38,6 @@ std::set<PulledManifest> changed_pulls(const std::string& key, const std::string
 }
 
 Result<void> PullLedger::refresh(catalog::Snapshot& view) {
-  repository_.clear();
   HANSA_TRY(const auto records, view.range(pull_batch_keys, "", max_unmerged_batches));
   std::string batches;
   for (const meta::KeyValue& record : records) batches += fmt::format("{} {} ", record.key, record.mod);
@@ -59,18 +54,11 @@ Result<void> PullLedger::refresh(catalog::Snapshot& view) {
 
 Result<PullEntry> PullLedger::pulls_of(catalog::Snapshot& view, const oci::RepositoryName& repository,
                                        const std::string& id) {
-  if (repository_ != repository.text()) {
-    HANSA_TRY(const auto stats, view.stats(repository));
-    repository_ = repository.text();
-    unpaged_.clear();
-    if (stats) catalog::merge_pulls(unpaged_, stats->record.entries);
-  }
   catalog::PullCount sum;
   const auto add = [&](const catalog::PullCounts& counts) {
     if (const auto found = counts.find(id); found != counts.end()) catalog::merge_pulls(sum, found->second);
   };
-  add(unpaged_);
-  if (const auto batched = unmerged_.find(repository_); batched != unmerged_.end()) add(batched->second);
+  if (const auto batched = unmerged_.find(repository.text()); batched != unmerged_.end()) add(batched->second);
   const std::string prefix = catalog::pull_pages_of(repository);
   HANSA_TRY(const auto pages, view.range(prefix, prefix + id, 1));
   if (!pages.empty()) {

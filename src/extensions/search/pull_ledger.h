@@ -18,7 +18,6 @@ namespace hansa::search {
 
 inline constexpr std::string_view pull_batch_keys = "pulls/";  // The prefix of catalog::keys::pulls().
 inline constexpr std::string_view pull_page_keys = "pulled/";  // The prefix of catalog::pull_pages_of().
-inline constexpr std::string_view stats_keys = "stats/";       // The prefix of catalog::keys::stats().
 inline constexpr std::size_t max_unmerged_batches = 256;  // Further batches are counted once they have been merged.
 
 using PulledManifest = std::pair<std::string, std::string>;  // A repository and a catalog::pull_id().
@@ -39,8 +38,6 @@ class PullLedger {
  private:
   std::string batches_;                                  // Their keys and revisions.
   std::map<std::string, catalog::PullCounts> unmerged_;  // By repository.
-  std::string repository_;                               // The last one that was asked for.
-  catalog::PullCounts unpaged_;                          // Its counts from before the registry had pages.
 };
 
 }  // namespace hansa::search

@@ -67,7 +67,7 @@ Result<PullsAnswer> read_last_pulls(catalog::Snapshot& view, const PullsQuestion
   catalog::PullCounts pulls;
   // These come first, because a fold between two answers moves them to the pages.
   if (question.last.empty()) {
-    HANSA_TRY(pulls, catalog::pulls_outside_pages(view, *question.repository));
+    HANSA_TRY(pulls, catalog::unfolded_pulls(view, *question.repository));
   }
   HANSA_TRY(const auto rows,
             view.range(catalog::pull_pages_of(*question.repository), question.last, pull_records_per_answer));

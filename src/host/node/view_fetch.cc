@@ -90,11 +90,9 @@ io::Task<Result<std::uint64_t>> ViewFetch::ask_size(Peer peer) {
 }
 
 io::Task<Result<void>> ViewFetch::copy_from(Peer peer, std::string path, const Request& request) {
-  const auto size = co_await ask_size(peer);
-  // An older version lacks that verb. It can still send a copy, but cannot encrypt it.
-  if (!size && (size.error().code != ErrorCode::unsupported || !request.secret.current.empty())) co_return size.error();
-  if (request.on_progress) request.on_progress(0, size.value_or(0));
-  const std::chrono::seconds copying(static_cast<std::int64_t>(size.value_or(0) / min_view_copy_bytes_per_second));
+  HANSA_CO_TRY(const std::uint64_t size, co_await ask_size(peer));
+  if (request.on_progress) request.on_progress(0, size);
+  const std::chrono::seconds copying(static_cast<std::int64_t>(size / min_view_copy_bytes_per_second));
   auto call = peers_.call(peer.id, {.verb = "view.copy", .arguments = "{}", .body = nullptr});
   HANSA_CO_TRY(const auto answer, co_await io::with_deadline(view_copy_first_byte_timeout + copying, std::move(call)));
   if (!answer.body) co_return make_error(ErrorCode::corrupt, "the peer's response has no body");

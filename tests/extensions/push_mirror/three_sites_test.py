@@ -53,9 +53,9 @@ class ThreeSites(ht.TestCase):
         west.start()
         ht.wait_for(lambda: 'west' not in self.sites_with('old-east') + self.sites_with('old-west'), pm.SECONDS, 'retention runs')
         pm.delete(self.sites['west'], 'app', 'by-client')
-        # This is how an earlier version at west deletes, whatever the cause.
-        earlier = pm.LoggedIn(self.servers['north'], 'west', 'secret')
-        self.assertEqual(earlier.request('DELETE', '/v2/app/manifests/unexplained', None, {'User-Agent': 'hansa'}).status, 202)
+        # This is how west relays a removal whose cause it no longer knows.
+        relay = pm.LoggedIn(self.servers['north'], 'west', 'secret')
+        self.assertEqual(relay.request('DELETE', '/v2/app/manifests/unexplained', None, {'Hansa-Relay': 'unknown'}).status, 202)
         self.settle()
         self.assertEqual({tag: self.sites_with(tag) for tag in ('old-east', 'old-west', 'by-client', 'unexplained')},
                          {'old-east': ['east', 'north'], 'old-west': [], 'by-client': [], 'unexplained': ['east', 'west']})

@@ -84,13 +84,3 @@ class Mistakes(ht.TestCase):
         self.assertIn('certificate', st.command(west, 'join', invitation, '--url', west.url, code=1))
         st.command(west, 'join', invitation, '--url', west.url, '--ca', west.server.tls.ca)
         st.settle(east)
-
-
-@pytest.mark.nightly
-class EarlierFormat(ct.TestCase):
-    def test_a_pairing_of_several_writing_sites_is_refused(self):
-        cluster = self.cluster(kind=ct.DisposableCluster, nodes=1)
-        record = {'key': ct.PREFIX + b'site/group', 'value': b'{"f":1}'}
-        cluster.etcd_any('/v3/kv/put', {name: base64.b64encode(data).decode() for name, data in record.items()})
-        cluster.terminate(1)
-        self.assertRaisesRegex(ct.tool.ClusterError, '(?s)exited with status 1.*an earlier build has paired', cluster.start, 1)

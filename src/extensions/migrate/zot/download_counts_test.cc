@@ -44,12 +44,13 @@ class DownloadCounts : public ::testing::Test {
     return sim::run(fixture.world, fixture.executor,
                     import_download_counts(*fixture.catalog, *source, source_id, fixture.log));
   }
-  catalog::StatsRecord stats(std::string_view repository) {
+  struct Stats : catalog::StatsRecord {
+    catalog::PullCounts entries;
+  };
+  Stats stats(std::string_view repository) {
     auto view = fixture.now();
     const auto stored = view.stats(name(repository)).value();
-    catalog::StatsRecord record = stored ? stored->record : catalog::StatsRecord();
-    record.entries = catalog::folded_pulls(view, name(repository)).value();
-    return record;
+    return {stored ? stored->record : catalog::StatsRecord(), catalog::folded_pulls(view, name(repository)).value()};
   }
 
   catalog::testing::Fixture fixture;

@@ -35,7 +35,7 @@ enum class Removal : std::uint8_t {
   retention,          // The retention of this site removed it.
   unknown,            // The history does not say, so it is treated like `retention`.
   relayed_retention,  // Another site deleted it here and named retention as the cause.
-  relayed_unknown,    // Another site deleted it here and named no cause, as earlier versions do.
+  relayed_unknown,    // Another site deleted it here and named no known cause.
 };
 // `entry` is the activity that removed the item. `by_site_user` says that its author is the user of another site.
 Removal removal_of(const catalog::ActivityRecord& entry, bool by_site_user);

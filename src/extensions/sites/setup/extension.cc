@@ -19,17 +19,7 @@ namespace {
 // The guard is a part of the node, so that it also covers the commands that work without a server.
 class SiteGuard final : public node::Part {
  public:
-  explicit SiteGuard(catalog::Catalog& catalog) : catalog_(catalog) { catalog.set_amendment(sites::guard_changes); }
-
-  io::Task<Result<void>> start() override {
-    if (!catalog_.read(catalog::has_record, "site/group").value_or(false)) co_return {};
-    co_return make_error(ErrorCode::unsupported,
-                         "an earlier build has paired this registry as one of several writing sites, which this build "
-                         "cannot continue; run `hansa sites unpair` with that build, and then pair it again");
-  }
-
- private:
-  catalog::Catalog& catalog_;
+  explicit SiteGuard(catalog::Catalog& catalog) { catalog.set_amendment(sites::guard_changes); }
 };
 
 // Garbage collection starts before the extensions, and also runs without a server. The pulls are unknown then.

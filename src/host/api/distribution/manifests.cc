@@ -90,7 +90,7 @@ auth::RequestOrigin origin_of(const Call& call) {
   return {.address = request.connection.client,
           .method = std::string(to_string(request.method)),
           .user_agent = std::string(agent),
-          .relayed = std::string(oci::relay::cause_of(request.headers.get(oci::relay::header).value_or(""), agent)),
+          .relayed = std::string(oci::relay::cause_of(request.headers.get(oci::relay::header).value_or(""))),
           .sends_private = request.headers.get(oci::relay::private_header).has_value()};
 }
 

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "catalog/plan/format_plan.h"
 #include "catalog/plan/plan_redundant.h"
 #include "catalog/records/route.h"
 
@@ -77,8 +76,6 @@ std::size_t redundant_removal_limit(bool manual, io::Duration interval) {
 
 io::Task<Result<void>> sweep_redundant_records(catalog::Catalog& catalog, RecordRemover& remover,
                                                const Options& options, std::string store, std::size_t limit) {
-  HANSA_CO_TRY(const std::uint32_t format, catalog.read(catalog::format_of));
-  if (format < catalog::redundant_records_format) co_return {};
   for (const catalog::RedundantKind& kind : catalog::redundant_kinds()) {
     RedundantSweep sweep(kind, options, store);
     auto swept = co_await sweep.run(catalog, remover, limit);

@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "catalog/plan/plan_redundant.h"
-#include "catalog/records/format_record.h"
 #include "host/node/testing/fixture.h"
 
 namespace hansa::node::testing::redundant_records_test {
@@ -67,13 +66,6 @@ TEST_F(RedundantRecords, OldImagesLoseTheirLinksAndCanStillBePulledMountedAndBui
   EXPECT_EQ(count("link/"), 0U);
   EXPECT_TRUE(
       fixture.run(fixture.registry().mount_blob(fixture.alice(), name("other"), digest("7"), std::nullopt)).value());
-}
-
-TEST_F(RedundantRecords, NothingIsRemovedInAnEarlierFormat) {
-  fixture.push_image("app", "v1", {"one"});
-  write(std::string(catalog::format_key), catalog::encode(catalog::FormatRecord{}));
-  collect_after(12);
-  EXPECT_EQ(count("link/"), 2U);
 }
 
 TEST_F(RedundantRecords, HeadGivesTheBlobOfAnUntaggedImageAWholeGracePeriod) {

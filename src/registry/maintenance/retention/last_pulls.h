@@ -4,7 +4,6 @@
 // Thread safety: the methods block, and pass on the errors of catalog::Snapshot. Any later snapshot may be used.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "catalog/query/snapshot.h"
@@ -25,21 +24,12 @@ class LastPulls {
                         Candidate& candidate) const;
 
  private:
-  // The pulls that format 2 has evicted count as made when the format was raised, or now if it has not been.
-  struct Eviction {
-    catalog::Revision until = 0;  // Content that was created later is not concerned.
-    io::Duration ago{};
-  };
-
   io::Duration age_of(const catalog::PullCount& pull) const;
   void take_if_later(const std::string& reference, Candidate& candidate) const;
-  Result<bool> may_be_evicted(catalog::Snapshot& view, const oci::Digest& digest, const oci::Tag* tag,
-                              catalog::Revision pushed) const;
 
   oci::RepositoryName name_;
   catalog::PullCounts pulls_;  // By catalog::pull_id().
-  std::optional<Eviction> eviction_;
-  std::int64_t now_ms_ = 0;  // On the GC clock.
+  std::int64_t now_ms_ = 0;    // On the GC clock.
   bool complete_ = false;
   bool has_site_pulls_ = false;
 };

@@ -2,7 +2,6 @@
 #include "registry/maintenance/retention/retention_scan.h"
 #include "catalog/plan/counter_plan.h"
 #include "catalog/query/pulls.h"
-#include "catalog/records/format_record.h"
 #include "catalog/records/pull_records.h"
 #include "catalog/records/push_order.h"
 
@@ -41,13 +40,6 @@ class RetentionScanTest : public ::testing::Test {
     std::vector<std::string> tags;
     for (const Expiring& one : found.value()) tags.push_back(one.tag.tag.text());
     return tags;
-  }
-  void set_format(std::uint32_t number) {
-    fixture.must([number](const catalog::Planning& p) -> Result<catalog::Plan> {
-      catalog::FormatRecord record;
-      record.number = number;
-      return catalog::Plan{meta::Commit{p.operation, {}, {{"format", encode(record), 0}}, {}}, std::nullopt};
-    });
   }
   void push(const std::string& prefix, int count) {
     for (int i = 0; i < count; ++i)
@@ -89,7 +81,6 @@ TEST_F(RetentionScanTest, UnpulledTagsOfNewRepositoryAreKept) {
 }
 
 TEST_F(RetentionScanTest, BothPullRulesWorkForHundredsOfPulledImages) {
-  set_format(catalog::pull_pages_format);
   push("used", 450);
   push("idle", 100);
   days(40);
@@ -102,7 +93,6 @@ TEST_F(RetentionScanTest, BothPullRulesWorkForHundredsOfPulledImages) {
 }
 
 TEST_F(RetentionScanTest, RestoreOfABackupKeepsTheOrderAndWhatMayHaveBeenPulledSince) {
-  set_format(catalog::pull_pages_format);
   for (const char* prefix : {"b", "c", "a"}) {
     push(prefix, 1);
     pull(prefix, 1);
@@ -131,29 +121,7 @@ TEST_F(RetentionScanTest, RestoreOfABackupKeepsTheOrderAndWhatMayHaveBeenPulledS
   for (const KeepRules& rules : {last_pulled, pulled_in_a_week}) EXPECT_THAT(expiring(rules), ElementsAre("a0", "c0"));
 }
 
-TEST_F(RetentionScanTest, EvictedPullsCountAsMadeWhenTheFormatIsRaised) {
-  set_format(catalog::first_format);
-  push("used", 450);
-  push("idle", 100);
-  days(40);
-  pull("used", 450);
-  days(10);
-  KeepRules count;
-  count.most_recently_pulled = 450;
-  EXPECT_THAT(expiring(count), IsEmpty());
-  set_format(catalog::pull_pages_format);
-  days(5);
-  EXPECT_THAT(expiring(count), IsEmpty());
-  EXPECT_THAT(expiring(pulled_in_a_week), SizeIs(400)) << "only the pulls that are known to be old";
-  pull("used", 450);
-  days(5);
-  for (const KeepRules& rules : {count, pulled_in_a_week}) {
-    EXPECT_THAT(expiring(rules), AllOf(SizeIs(100), Each(StartsWith("idle"))));
-  }
-}
-
 TEST_F(RetentionScanTest, PullOfAPlatformOrOfAnUnknownReferenceKeepsATag) {
-  set_format(catalog::pull_pages_format);
   fixture.put("app", "arm", image({}));
   fixture.put("app", "index", catalog::testing::index({"arm"}), {"v1"});
   for (const std::string& reference : {digest("arm").text(), std::string(catalog::any_reference)}) {

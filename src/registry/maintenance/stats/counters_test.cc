@@ -172,7 +172,7 @@ TEST(Counters, PullsOfTwoNodesAddUp) {
   EXPECT_EQ(fixture.folded(), 7U);
   EXPECT_EQ(fixture.waiting(), 0U);
   auto view = fixture.processes["n1"]->catalog->snapshot().value();
-  EXPECT_EQ(view.stats(name("app")).value()->record.entries.at(":v1").pulls, 6U);
+  EXPECT_EQ(view.stats(name("app")).value()->record.pulls, 6U);
   EXPECT_GT(view.stats(name("app")).value()->record.last_ms, 0);
 }
 

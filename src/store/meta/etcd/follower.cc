@@ -71,7 +71,6 @@ Result<void> EtcdStore::observe_view() {
   HANSA_TRY(const auto view, replica_->read());
   HANSA_TRY(const auto own, view->get(writer_.state().key));
   if (own != nullptr) writer_.observe(own->key, own->mod);
-  HANSA_TRY(packs_, allows_packing(*view));
   return alarms_.observe(*view);
 }
 
@@ -211,7 +210,6 @@ io::Task<Result<void>> EtcdStore::apply(std::vector<ChangeSet> sets) {
     heads_.add(applied_head_);
     for (const Change& change : set.changes) {
       alarms_.observe(change);
-      if (change.now.key == registry_format_key) packs_ = allows_packing(change.now.value);
       if (!change.deleted && change.now.key.starts_with(writer_prefix)) writer_.observe(change.now.key, set.revision);
     }
     if (sequence == Sequence::foreign) {

@@ -7,13 +7,11 @@
 #include "store/meta/etcd/packed_values.h"
 
 #include <algorithm>
-#include <limits>
 #include <optional>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/compression/compression.h"
-#include "base/json.h"
 #include "base/strings.h"
 #include "store/meta/etcd/writers.h"
 
@@ -122,15 +120,6 @@ std::optional<std::string> merge_runs(std::string_view separated) {
 
 }  // namespace
 
-bool allows_packing(std::string_view format_record) {
-  return json_number(parse_json(format_record), "number") >= packed_values_format;
-}
-
-Result<bool> allows_packing(Snapshot& view) {
-  HANSA_TRY(const auto format, view.get(registry_format_key));
-  return format != nullptr && allows_packing(format->value);
-}
-
 std::string pack_value(std::string_view key, std::string json) {
   if (!is_packed_kind(key) || json.size() >= max_commit_bytes) return json;
   if (json.contains(run_mark) || json.contains(text_end)) return json;
@@ -151,18 +140,6 @@ std::string unpack_value(std::string_view key, std::string stored) {
   const auto separated = compression::decompress(frame, max_commit_bytes, packing_dictionary());
   if (!separated) return stored;
   return merge_runs(*separated).value_or(std::move(stored));
-}
-
-// A node that packs values also packs the writer record of each commit, so these records reveal all such commits. A
-// copy into a new etcd has no writer records, but it packs all records, and so also the first of each kind.
-Result<bool> has_packed_values(Snapshot& view) {
-  const auto is_packed = [](const KeyValue& record) { return unpack_value(record.key, record.value) != record.value; };
-  for (const std::string_view kind : packed_kinds) {
-    HANSA_TRY(const auto records,
-              view.range(kind, "", kind == writer_prefix ? std::numeric_limits<std::size_t>::max() : 1));
-    if (std::ranges::any_of(records, is_packed)) return true;
-  }
-  return false;
 }
 
 }  // namespace hansa::meta::etcd

@@ -14,14 +14,6 @@
 
 namespace hansa::meta::etcd {
 
-// The key of the registry's format, and the first format whose nodes all read packed values (docs/design/formats.md).
-inline constexpr std::string_view registry_format_key = "format";
-inline constexpr std::uint64_t packed_values_format = 3;
-
-// Return true if this value of registry_format_key, or the one in `view`, allows a node to write packed values.
-bool allows_packing(std::string_view format_record);
-Result<bool> allows_packing(Snapshot& view);
-
 // Returns the packed value. Returns `json` itself if its kind is not packed, or if packing would not shorten it.
 std::string pack_value(std::string_view key, std::string json);
 void pack_values(Commit& commit);
@@ -29,9 +21,5 @@ void pack_values(Commit& commit);
 // Reverses pack_value(). A damaged value is returned unchanged, so that the catalog treats it like any other record
 // that it cannot read, and keeps what it may reference.
 std::string unpack_value(std::string_view key, std::string stored);
-
-// Returns true if a version that cannot unpack values has copied some into `view`, as it does before it finds the
-// registry's format and refuses to start. Such a view must be loaded again. The cost does not grow with the images.
-Result<bool> has_packed_values(Snapshot& view);
 
 }  // namespace hansa::meta::etcd

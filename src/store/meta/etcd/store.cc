@@ -55,9 +55,6 @@ Result<void> EtcdStore::start() {
   if (!position.origin.empty()) cluster_ = std::strtoull(position.origin.c_str(), nullptr, 10);
   update_health([&position](StoreHealth& health) { health.applied = position.revision; });
   HANSA_RETURN_IF_ERROR(alarms_.load());
-  if (const auto view = replica_->read(); view && has_packed_values(**view).value_or(false)) {
-    resync("an older version of Hansa has stored records in it that it could not read");
-  }
   executor_.post([this] {
     scope_.spawn("probe", probe_loop());
     scope_.spawn("latency", latency_.run());
@@ -156,7 +153,7 @@ io::Task<Result<CommitOutcome>> EtcdStore::send(Commit commit) {
   const OwnWriter::State writer = writer_.state();
   const bool may_wait = options_.managed && is_removal(purpose_of(commit));
   if (options_.writer_records) commit.puts.push_back({.key = writer.key, .value = "{}", .lease = 0});
-  if (packs_) pack_values(commit);
+  pack_values(commit);
   TxnRequest request = to_transaction(commit, options_.prefix, mod_of);
   if (options_.writer_records) require_last_commit(request, options_.prefix, writer);
   Error last = make_error(ErrorCode::unavailable, "no etcd endpoint is known");

@@ -18,7 +18,7 @@
 // - A commit is applied at most once. The store never resends a commit that may have been applied, and returns
 //   CommitStatus::unknown instead. A successful commit returns when the view shows it, or after `view_wait`.
 // - A delete of an absent key is replaced by a compare, so that `n` in `head` equals the number of events.
-// - From format 3 on, etcd stores the records of images packed (packed_values.h). Callers and the view see JSON.
+// - etcd stores the records of images packed (packed_values.h). Callers and the view see JSON.
 // - Correctness does not depend on leases, progress notifications or wall clocks.
 // - As etcd approaches its quota, commits fail with ErrorCode::out_of_space: pushes first and removals last (space.h).
 //

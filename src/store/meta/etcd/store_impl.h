@@ -168,7 +168,7 @@ class EtcdStore final : public Store {
     if (watched_ != endpoints_.current() && !progress_.state().loading) interrupt();
   }
   void publish_position();
-  Result<void> observe_view();  // Updates alarms_, writer_ and packs_ from records that no watch has delivered.
+  Result<void> observe_view();  // Updates alarms_ and writer_ from records that no watch has delivered.
   Revision mod_in_view(const std::string& key);
 
   // divergence.cc
@@ -204,7 +204,6 @@ class EtcdStore final : public Store {
   OwnWriter writer_;
   CommitBatcher commits_;
   SpaceGuard space_;
-  std::atomic<bool> packs_ = false;  // The format in the view allows packed values.
 
   mutable Mutex health_mutex_;
   StoreHealth health_ HANSA_GUARDED_BY(health_mutex_);  // Without the alarm and the space.

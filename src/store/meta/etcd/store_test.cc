@@ -40,45 +40,19 @@ TEST(PackedValues, ValuesOfFormatThreeStayReadable) {
   EXPECT_TRUE(json.ends_with(R"("when":abababababab)"));
 }
 
-TEST_F(EtcdStoreTest, ValuesArePackedFromFormatThreeOnAndViewsShowBothForms) {
+TEST_F(EtcdStoreTest, ValuesArePackedInEtcdAndPlainInViews) {
   const auto stored = [this](const std::string& key) { return etcd_.state().keys.at("hansa/" + key).value; };
   start();
-  committed("format", R"({"number":2})");
-  committed("tag/a:old", tag_json);
-  EXPECT_EQ(stored("tag/a:old"), tag_json);
-  committed("format", R"({"number":3})");
-  // The store follows the raise, then reopens its view, and then loads a new one.
+  // The store follows the write, then reopens its view, and then loads a new one.
   for (const char* next_view : {"/data/view.db", "/data/other.db", "/data/other.db"}) {
     committed("tag/a:new", tag_json);
     EXPECT_LT(stored("tag/a:new").size(), tag_json.size());
     stop();
     view_ = next_view;
     start();
-    EXPECT_EQ(get("tag/a:old"), tag_json);
     EXPECT_EQ(get("tag/a:new"), tag_json);
     EXPECT_EQ(store_->health().resyncs, 0U);
   }
-}
-
-TEST_F(EtcdStoreTest, AViewThatAnOlderVersionFilledWithPackedValuesIsReloaded) {
-  start();
-  committed("tag/a:first", tag_json);
-  committed("format", R"({"number":3})");
-  const Revision revision = committed("tag/a:second", tag_json);
-  stop();
-  {
-    std::vector<KeyValue> records;
-    for (const auto& [key, record] : etcd_.state().keys) {
-      records.push_back(record);
-      records.back().key = key.substr(StoreOptions().prefix.size());
-    }
-    const auto view = sqlite::Replica::open(disk_, clock_, log_, {.path = view_}, {}).value();
-    const std::string origin = view->position().origin;
-    ASSERT_TRUE(view->begin_load() && view->load(records) && view->finish_load(revision, origin));
-  }
-  start();
-  EXPECT_EQ(get("tag/a:second"), tag_json);
-  EXPECT_EQ(store_->health().alarm, "");
 }
 
 TEST_F(EtcdStoreTest, AServerThatIsTooOldEndsReadyWithAClearError) {

@@ -25,7 +25,6 @@ constexpr std::size_t max_checkpoint_object_bytes = max_checkpoint_part_bytes + 
 // One connection to a bucket is slow, so a larger object is read in several ranges at once.
 constexpr std::uint64_t min_checkpoint_range = 256 * KiB;
 constexpr std::uint64_t max_checkpoint_ranges = 16;
-constexpr std::uint32_t compressed_parts_format = 3;
 constexpr io::Duration checkpoint_progress_interval = std::chrono::seconds(10);
 
 // Makes the names in a listing of the bucket easier to read. No code depends on their order.
@@ -77,14 +76,9 @@ Result<EncodedPart> encode_part(sqlite::Replica& source, std::string& after, std
 Result<std::vector<KeyValue>> decode_part(std::string_view bytes, std::string_view cluster_id, std::string_view hash) {
   HANSA_TRY(const Frame frame, decode_frame(bytes, FrameKind::part, cluster_id));
   if (frame_hash(bytes) != hash) return make_error(ErrorCode::corrupt, "it differs from the manifest");
-  const bool is_compressed = frame.format >= compressed_parts_format;
-  std::string plain;
-  if (is_compressed) {
-    auto expanded = compression::decompress(frame.payload, max_checkpoint_object_bytes);
-    if (!expanded) return malformed_error();
-    plain = *std::move(expanded);
-  }
-  Decoder in(is_compressed ? std::string_view(plain) : frame.payload);
+  const auto plain = compression::decompress(frame.payload, max_checkpoint_object_bytes);
+  if (!plain) return malformed_error();
+  Decoder in(*plain);
   std::vector<KeyValue> records;
   while (in.has_more()) records.push_back({in.text(), in.text(), in.u64(), in.u64(), in.u64()});
   if (!in.finished()) return malformed_error();
@@ -211,7 +205,7 @@ io::Task<Result<void>> Checkpoints::write_objects(sqlite::Replica& source, Manif
       HANSA_TRY(EncodedPart part, encode_part(source, after, options_.checkpoint_part_bytes));
       if (part.records == 0) return std::string();
       summary.records += part.records;
-      if (summary.state.format >= compressed_parts_format) part.payload = compression::compress(part.payload);
+      part.payload = compression::compress(part.payload);
       return encode_frame(FrameKind::part, summary.state.format, options_.cluster_id, part.payload);
     };
     HANSA_CO_TRY(std::string bytes, co_await io::blocking(io::Pool::maintenance, std::move(encode_next)));

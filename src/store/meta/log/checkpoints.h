@@ -1,6 +1,6 @@
 // Checkpoints stores copies of the state machine in the bucket. A checkpoint is a directory with the records in key
 // order, divided into parts, and a manifest with the State and the hashes of the parts. The manifest is written last.
-// From format 3 on, each part is compressed. Only one part is in memory at a time. Private to this module.
+// Each part is compressed. Only one part is in memory at a time. Private to this module.
 //
 // Thread safety: use it on one executor. Calls may overlap.
 #pragma once

@@ -234,12 +234,11 @@ TEST_F(LogTrimTest, CheckpointsOfABusyLogKeepTheirSpacing) {
   EXPECT_EQ(count("log/trim/"), 2U);
 }
 
-TEST_F(LogTrimTest, CheckpointsAreCompressedFromFormat3AndEarlierOnesStayReadable) {
+TEST_F(LogTrimTest, CheckpointsAreCompressedAndTheOneBeforeReplacesADamagedOne) {
   const std::string value(20 * KiB, 'x');
   a.put("large", value);
-  ASSERT_TRUE(a.run(a.store->raise_format(2)));
-  EXPECT_GT(size_of(a.checkpoint()), value.size());
-  ASSERT_TRUE(a.run(a.store->raise_format(3)));
+  a.checkpoint();
+  a.put("later", "x");
   const std::string compressed = a.checkpoint();
   EXPECT_LT(size_of(compressed), value.size() / 4);
   std::uint64_t loaded = 0;
