@@ -191,7 +191,7 @@ struct CacheCredentialRecord : catalog::RecordBase {
 struct RobotRecord : catalog::RecordBase {
   static const catalog::Codec<RobotRecord> codec;
   std::string id;         // NAMESPACE/NAME.
-  std::string unique_id;  // The id of its first secret. Empty if an earlier version created the robot.
+  std::string unique_id;  // The id of its first secret.
   std::string role;
   std::string description;
   std::string secret_id;  // Public. Each secret has another.

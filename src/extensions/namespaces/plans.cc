@@ -20,6 +20,10 @@ namespace {
 
 using accounts::RobotRecord;
 
+std::string role_text(const Member& member) {
+  return (member.suspended ? "suspended " : "") + member.role;
+}
+
 std::string label_of(const Member& member) {
   return fmt::format("{} {} ({})", member.is_group ? "group" : "user", member.name, member.source);
 }
@@ -29,8 +33,8 @@ std::string shown(const Json& value) {
 }
 
 Result<void> edit_visibility(const Edit& edit, const Editor& editor, Outcome& out) {
-  const auth::Visibility current = out.record.visibility();
-  const auth::Visibility suspended = out.record.suspended_visibility();
+  const auth::Visibility current = out.record.visibility;
+  const auth::Visibility suspended = out.record.suspended_visibility;
   const bool ends_suspension = suspended > current && !edit.keeps_suspension;
   if (!edit.visibility || (edit.visibility == current && !ends_suspension)) return {};
   if (edit.visibility > current && !editor.is_admin && !editor.may_publish) {
@@ -40,7 +44,8 @@ Result<void> edit_visibility(const Edit& edit, const Editor& editor, Outcome& ou
   out.changes.push_back({'~', "namespace_changed", "visibility",
                          fmt::format("{}{} -> {}", to_string(std::max(current, suspended)),
                                      ends_suspension ? " (suspended)" : "", to_string(*edit.visibility))});
-  out.record.set_visibility(*edit.visibility);
+  out.record.visibility = *edit.visibility;
+  out.record.suspended_visibility = auth::Visibility::members;
   return {};
 }
 
@@ -116,14 +121,16 @@ Result<std::size_t> put_member(const MemberEdit& edit, Outcome& out) {
                          "is a robot of this namespace; set its role with `hansa robots update`");
     }
     HANSA_TRY(Member member, edit.resolved);
-    out.changes.push_back({'+', "member_added", label_of(member), member.role});
+    out.changes.push_back({'+', "member_added", label_of(member), role_text(member)});
     members.push_back(std::move(member));
     return members.size() - 1;
   }
   Member& member = members[found[0]];
-  if (member.role != edit.member.role) {
-    out.changes.push_back({'~', "member_changed", label_of(member), member.role + " -> " + edit.member.role});
+  if (role_text(member) != role_text(edit.member)) {
+    out.changes.push_back(
+        {'~', "member_changed", label_of(member), role_text(member) + " -> " + role_text(edit.member)});
     member.role = edit.member.role;
+    member.suspended = edit.member.suspended;
   }
   return found[0];
 }
@@ -146,22 +153,21 @@ Result<void> edit_members(const Edit& edit, Outcome& out) {
   }
   std::vector<Member> kept;
   for (std::size_t i = 0; i < members.size(); ++i) {
-    const bool is_other = !listed.contains(i) && !members[i].is_visibility();
-    if (std::ranges::count(removed, i) > 0 || (edit.removes_other_members && is_other)) {
-      out.changes.push_back({'-', "member_removed", label_of(members[i]), members[i].role});
+    if (std::ranges::count(removed, i) > 0 || (edit.removes_other_members && !listed.contains(i))) {
+      out.changes.push_back({'-', "member_removed", label_of(members[i]), role_text(members[i])});
     } else {
       kept.push_back(std::move(members[i]));
     }
   }
   members = std::move(kept);
-  if (std::cmp_less_equal(std::ranges::count(members, false, &Member::is_visibility), max_members)) return {};
+  if (members.size() <= max_members) return {};
   return field_error(ErrorCode::invalid, "members", fmt::format("there may be at most {}; use groups", max_members));
 }
 
 // Returns true if a member can manage the namespace. A suspended or stale owner cannot.
 Result<bool> has_owner(catalog::Snapshot& view, const Namespace& record, const Editor& editor) {
   for (const Member& member : record.members) {
-    if (auth::parse_role(member.role) != auth::Role::owner) continue;
+    if (member.suspended || auth::parse_role(member.role) != auth::Role::owner) continue;
     HANSA_TRY(const bool stale, editor.is_stale ? editor.is_stale(view, member) : false);
     if (!stale) return true;
   }
@@ -366,7 +372,6 @@ std::vector<std::size_t> find_members(const std::vector<Member>& members, const 
   std::vector<std::size_t> found;
   for (std::size_t i = 0; i < members.size(); ++i) {
     const Member& one = members[i];
-    if (one.is_visibility()) continue;
     if (one.is_group != wanted.is_group || (!wanted.source.empty() && one.source != wanted.source)) continue;
     if (one.is_group ? strings::equal_ignoring_case(one.name, wanted.name) : one.name == wanted.name)
       found.push_back(i);

@@ -80,8 +80,8 @@ TEST_F(NamespacePlans, AnEntryOfAPrintedListChangesOnlyItsOwnFields) {
 
 TEST_F(NamespacePlans, APrintedNamespaceKeepsWhatARestoreSuspended) {
   Namespace record = outcome.record;
-  record.public_suspended = true;
-  record.members.at(0).role.insert(0, suspended_mark);
+  record.suspended_visibility = auth::Visibility::everyone;
+  record.members.at(0).suspended = true;
   store.must([&](const catalog::Planning& now) -> Result<catalog::Plan> {
     return catalog::plan_replace(now, keys::name_space("team"), now.view.mod_of(keys::name_space("team")).value(),
                                  record);
@@ -89,7 +89,8 @@ TEST_F(NamespacePlans, APrintedNamespaceKeepsWhatARestoreSuspended) {
   EXPECT_EQ(apply(R"("publicSuspended": true, "members": [{"user": "ann", "role": "owner", "suspended": true}])"),
             "unchanged");
   EXPECT_EQ(apply(R"("members": [{"user": "ann", "role": "owner"}])"), "changed");
-  EXPECT_FALSE(outcome.record.public_suspended || outcome.record.members.at(0).is_suspended());
+  EXPECT_EQ(outcome.record.suspended_visibility, auth::Visibility::members);
+  EXPECT_FALSE(outcome.record.members.at(0).suspended);
 }
 
 TEST_F(NamespacePlans, OnlyAnAdministratorSetsTheQuotaUndercutsTheHistoryOrPublishesAMirror) {

@@ -22,10 +22,10 @@ constexpr std::size_t max_names_bytes = default_page_size * (max_name_bytes + 1)
 
 Json summary_json(const Namespace& record, Role role) {
   Json json = {{"name", record.name},
-               {"visibility", to_string(record.visibility())},
+               {"visibility", to_string(record.visibility)},
                {"description", record.description},
                {"role", to_string(role)}};
-  if (record.suspended_visibility() != auth::Visibility::members) json["publicSuspended"] = true;
+  if (record.suspended_visibility != auth::Visibility::members) json["publicSuspended"] = true;
   if (record.is_deleted()) json["deletedAt"] = accounts::format_time(record.deleted_ms);
   return json;
 }
@@ -81,7 +81,7 @@ Result<Json> page_of_namespaces(const Request& request, const auth::NamespaceTab
   const UploadsByNamespace uploads = request.ports.space.uploads().here();
   for (const auto& [name, role] : visible) {
     HANSA_TRY(const auto record, catalog::find_record<Namespace>(view, keys::name_space(name)));
-    if (!record || (!member && role == Role::none && record->visibility() < needed)) continue;
+    if (!record || (!member && role == Role::none && record->visibility < needed)) continue;
     page["namespaces"].push_back(summary_json(*record, role));
     if (member) page["namespaces"].back()["memberRole"] = to_string(table.find(name)->role_of(*member));
     if (role == Role::none) continue;
@@ -133,11 +133,9 @@ Result<Json> members_json(const Request& request, const Namespace& record) {
   HANSA_TRY(auto view, request.ports.catalog.snapshot());
   Json members = Json::array();
   for (const Member& member : record.members) {
-    if (member.is_visibility()) continue;
-    members.push_back({{member.is_group ? "group" : "user", member.name},
-                       {"source", member.source},
-                       {"role", member.role_when_resumed()}});
-    if (member.is_suspended()) members.back()["suspended"] = true;
+    members.push_back(
+        {{member.is_group ? "group" : "user", member.name}, {"source", member.source}, {"role", member.role}});
+    if (member.suspended) members.back()["suspended"] = true;
     HANSA_TRY(const bool stale, configured->people.is_stale(view, member));
     if (stale) members.back()["stale"] = true;
   }
@@ -168,7 +166,7 @@ Answer get_namespace(const Request& request) {
   auto read = [&](catalog::Snapshot& view) { return require_namespace(view, request.name); };
   HANSA_CO_TRY(const Namespace record, co_await request.ports.catalog.read_current(io::Pool::query, read));
   const Role role = request.caller.role_in(request.name);
-  if (role == Role::none && record.visibility() < visibility_needed_by(request))
+  if (role == Role::none && record.visibility < visibility_needed_by(request))
     co_return no_such_namespace(request.name);
   co_return namespace_json(request, record, role);
 }
@@ -230,7 +228,7 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   // The rights of the role are not promised to a key with scopes, which may have fewer in some repositories.
   const auto has = [&](Role needed) { return role >= needed && (changes || is_robot); };
   Json json = summary_json(record, role);
-  json["may"] = {{"pull", has(Role::reader) || record.visibility() >= visibility_needed_by(request)},
+  json["may"] = {{"pull", has(Role::reader) || record.visibility >= visibility_needed_by(request)},
                  {"push", has(Role::writer)},
                  {"delete", has(Role::maintainer)},
                  {"describe", has(Role::maintainer)},
@@ -251,11 +249,12 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   json["createdAt"] = accounts::format_time(record.created_ms);
   json["version"] = record.operation;
   const auto configured = request.ports.configured();
-  if (role == Role::owner && record.is_public && !configured->logins.own_token_service &&
+  if (role == Role::owner && record.visibility == auth::Visibility::everyone && !configured->logins.own_token_service &&
       !configured->logins.token_service) {
     json["warnings"] = Json::array({"docker pulls without a login only if an administrator sets http.externalUrl"});
   }
-  if (record.public_suspended || std::ranges::any_of(record.members, &Member::is_suspended)) {
+  if (record.suspended_visibility != auth::Visibility::members ||
+      std::ranges::any_of(record.members, &Member::suspended)) {
     json["warnings"].push_back("a restore has suspended roles or public access; see `hansa suspended list` on a node");
   }
   for (const std::string& warning : request.ports.restrictions.warnings_of(record.name))

@@ -1,7 +1,5 @@
 #include "extensions/namespaces/records.h"
 
-#include <algorithm>
-
 #include "catalog/records/record_json.h"
 
 namespace hansa::namespaces {
@@ -30,39 +28,21 @@ std::string keys::description(std::string_view repository) {
   return std::string(description_prefix).append(repository);
 }
 
-Member logged_in_member() {
-  return {
-      .is_group = true, .name = "everyone", .source = std::string(logged_in_source), .subject = {}, .role = "reader"};
-}
-
-auth::Visibility Namespace::visibility() const {
-  if (is_public) return auth::Visibility::everyone;
-  const auto grants = [](const Member& one) { return one.is_visibility() && auth::parse_role(one.role); };
-  return std::ranges::any_of(members, grants) ? auth::Visibility::logged_in : auth::Visibility::members;
-}
-
-auth::Visibility Namespace::suspended_visibility() const {
-  if (public_suspended) return auth::Visibility::everyone;
-  const auto waits = [](const Member& one) { return one.is_visibility() && one.is_suspended(); };
-  return std::ranges::any_of(members, waits) ? auth::Visibility::logged_in : auth::Visibility::members;
-}
-
-void Namespace::set_visibility(auth::Visibility wanted) {
-  is_public = wanted == auth::Visibility::everyone;
-  public_suspended = false;
-  std::erase_if(members, [](const Member& one) { return one.is_visibility(); });
-  if (wanted == auth::Visibility::logged_in) members.push_back(logged_in_member());
+auth::Visibility stored_visibility(std::string_view text) {
+  for (const auth::Visibility one : {auth::Visibility::logged_in, auth::Visibility::everyone}) {
+    if (text == to_string(one)) return one;
+  }
+  return auth::Visibility::members;
 }
 
 std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record) {
   // A deleted namespace grants nothing. Its rules have no name, because robots get their roles by that name.
   if (record.is_deleted()) return std::make_shared<const auth::NamespaceRules>("", auth::Visibility::members);
-  auto rules = std::make_shared<auth::NamespaceRules>(record.name, record.visibility());
+  auto rules = std::make_shared<auth::NamespaceRules>(record.name, record.visibility);
   if (record.quota.is_null() && record.rules.is_null()) rules->set_unrestricted();
   for (const Member& member : record.members) {
     const auto role = auth::parse_role(member.role);
-    // An earlier version can give a robot any role.
-    if (member.is_visibility() || (member.source == auth::robot_source && role == auth::Role::owner)) continue;
+    if (member.suspended || (member.source == auth::robot_source && role == auth::Role::owner)) continue;
     if (role && member.is_group) rules->add_group(*role, member.source, member.name);
     if (role && !member.is_group) rules->add_user(*role, member.source, member.subject, member.name);
   }
@@ -78,7 +58,7 @@ std::string user_name_of(const accounts::RobotRecord& robot) {
 }
 
 std::string subject_of(const accounts::RobotRecord& robot) {
-  return robot.unique_id.empty() ? robot.id + "@" + std::to_string(robot.created_ms) : robot.unique_id;
+  return robot.unique_id;
 }
 
 auth::Login login_of(const accounts::RobotRecord& robot) {
@@ -100,12 +80,19 @@ void for_fields(Is<Member> auto& member, auto field) {
   field.required("source", member.source);
   field.sparse("subject", member.subject);
   field.required("role", member.role);
+  field.sparse("suspended", member.suspended);
 }
 
 void for_fields(Is<Namespace> auto& record, auto field) {
   field.required("name", record.name);
-  field("public", record.is_public);
-  field.sparse("publicSuspended", record.public_suspended);
+  std::string visibility(to_string(record.visibility));
+  std::string suspended(to_string(record.suspended_visibility));
+  field("visibility", visibility);
+  field("suspendedVisibility", suspended);
+  if constexpr (field.reads) {
+    record.visibility = stored_visibility(visibility);
+    record.suspended_visibility = stored_visibility(suspended);
+  }
   field("description", record.description);
   field("members", record.members);
   field("keepContent", record.keep_content_ms);

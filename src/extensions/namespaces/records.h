@@ -34,34 +34,24 @@ std::string description(std::string_view repository);
 
 inline constexpr io::Duration default_keep_content_for = std::chrono::days(14);
 inline constexpr std::size_t remembered_changes = 32;
-// Precedes a role that a restore has suspended. No version knows the resulting role, so it grants nothing.
-inline constexpr std::string_view suspended_mark = "suspended ";
-// The source of the member that makes a namespace internal. See logged_in_member().
-inline constexpr std::string_view logged_in_source = "logged-in";
 
 struct Member {
   bool is_group = false;
   std::string name;
-  std::string source;   // An origin of accounts/records.h, auth::file_group_source or auth::robot_source.
-  std::string subject;  // See accounts::Binding and subject_of(). Empty for a group.
-  std::string role;     // One that this version does not know grants nothing.
-
-  bool is_visibility() const { return source == logged_in_source; }
-  bool is_suspended() const { return role.starts_with(suspended_mark); }
-  std::string role_when_resumed() const { return role.substr(is_suspended() ? suspended_mark.size() : 0); }
+  std::string source;      // An origin of accounts/records.h, auth::file_group_source or auth::robot_source.
+  std::string subject;     // See accounts::Binding and subject_of(). Empty for a group.
+  std::string role;        // One that this version does not know grants nothing.
+  bool suspended = false;  // After a restore, the role grants nothing until the operator resumes it.
 };
-
-// Returns the member that stands for everyone who is logged in. The API shows it as the visibility "internal". It is
-// stored as a member, so that a version which does not know it grants nothing, but still suspends and revokes it.
-Member logged_in_member();
 
 // A namespace with its members and settings. Its version is the id of the commit that wrote it. Times are Unix
 // milliseconds.
 struct Namespace : catalog::RecordBase {
   static const catalog::Codec<Namespace> codec;
   std::string name;
-  bool is_public = false;
-  bool public_suspended = false;  // A restore has made it private until the operator resumes it.
+  auth::Visibility visibility = auth::Visibility::members;
+  // A restore makes the namespace private, and keeps the former visibility here until the operator resumes it.
+  auth::Visibility suspended_visibility = auth::Visibility::members;
   std::string description;
   std::vector<Member> members;
   std::int64_t keep_content_ms = io::milliseconds_in(default_keep_content_for);
@@ -72,9 +62,6 @@ struct Namespace : catalog::RecordBase {
   std::int64_t created_ms = 0;
   std::int64_t deleted_ms = 0;  // If not 0, it grants nothing and waits for its removal (removal.h).
 
-  auth::Visibility visibility() const;
-  auth::Visibility suspended_visibility() const;  // Returns what a restore has suspended, or Visibility::members.
-  void set_visibility(auth::Visibility wanted);   // Also ends a suspension.
   bool is_deleted() const { return deleted_ms != 0; }
   std::uint64_t max_bytes() const { return json_number(quota, "maxBytes"); }  // 0 without a quota.
 };
@@ -110,6 +97,9 @@ struct RobotUses : catalog::RecordBase {
 using OpenMarker = catalog::Marker;
 
 using accounts::Description;
+
+// Parses a stored visibility. Text that this version does not know means private.
+auth::Visibility stored_visibility(std::string_view text);
 
 // Returns the roles and the visibility of `record` in the form by which requests are authorized.
 std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record);

@@ -68,7 +68,7 @@ Result<MemberEdit> read_member(RequestFields& fields, std::string path) {
   if (names_robot(edit.member) && edit.member.role == to_string(auth::Role::owner))
     fields.refuse("role", "must be reader, writer or maintainer for a robot");
   // A role that is sent back as suspended stays so. Otherwise applying an export would resume it without a review.
-  if (fields.flag("suspended")) edit.member.role.insert(0, suspended_mark);
+  edit.member.suspended = fields.flag("suspended");
   HANSA_RETURN_IF_ERROR(fields.finish());
   return edit;
 }

@@ -94,7 +94,7 @@ Result<Difference> read_difference(catalog::Snapshot& view, const Self& self, co
     HANSA_TRY(difference.parts, parts_of(view, own));
     const std::string key = namespaces::keys::name_space(namespace_in(own.key));
     HANSA_TRY(const auto space, catalog::find_record<namespaces::Namespace>(view, key));
-    if (space) difference.visibility = auth::to_string(std::max(space->visibility(), space->suspended_visibility()));
+    if (space) difference.visibility = auth::to_string(std::max(space->visibility, space->suspended_visibility));
   } else if (!difference.unsent.empty() && own.value.is_null()) {
     difference.detail = "deleted here, or never received";
   } else if (!difference.unsent.empty() && other.changed_in_term) {

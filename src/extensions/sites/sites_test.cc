@@ -40,18 +40,18 @@ TEST(Backlog, ABusyTagAdvancesTheCopyAndADeleteEndsItsTransfer) {
 }
 
 TEST(Grants, AChangeThatGrantsAndRevokesIsSplit) {
-  const Json before =
-      parse_json(R"({"created": 1, "public": false, "members": [{"name": "ann", "role": "owner"}, {"name": "eve"}]})");
-  Json after =
-      parse_json(R"({"created": 1, "public": true, "members": [{"name": "ann", "role": "reader"}, {"name": "bob"}]})");
+  const Json before = parse_json(R"({"created": 1, "visibility": "internal",
+      "members": [{"name": "ann", "role": "owner"}, {"name": "eve"}]})");
+  Json after = parse_json(R"({"created": 1, "visibility": "public",
+      "members": [{"name": "ann", "role": "reader"}, {"name": "bob"}]})");
   EXPECT_EQ(without_new_grants(Shared::name_space, before, after),
-            parse_json(R"({"created": 1, "public": false, "members": [{"name": "ann", "role": "reader"}]})"));
+            parse_json(R"({"created": 1, "visibility": "internal", "members": [{"name": "ann", "role": "reader"}]})"));
   EXPECT_TRUE(revokes(Shared::name_space, before, after));
   after["members"] = before["members"];
   EXPECT_FALSE(revokes(Shared::name_space, before, after));
   after["created"] = 2;
   EXPECT_EQ(without_new_grants(Shared::name_space, before, after),
-            parse_json(R"({"created": 1, "public": false, "members": []})"));
+            parse_json(R"({"created": 1, "visibility": "private", "members": []})"));
   EXPECT_TRUE(without_new_grants(Shared::robot, before, after).is_null());
 }
 

@@ -22,12 +22,11 @@ void for_fields(Is<Key> auto& key, auto field) {
   field("name", key.name);
   field("added_at", key.added_at);
   field("added_by", key.added_by);
+  field("suspended", key.suspended);
 }
 
 namespace {
 
-// Precedes the store of a suspended key. An earlier version then knows no such store, and does not trust the key.
-constexpr std::string_view suspended_mark = "suspended ";
 constexpr std::string_view removed_prefix = "trust/removed/";
 constexpr std::string_view imported_prefix = "trust/imported/";
 constexpr std::string_view version_key = "trust/version";
@@ -38,8 +37,7 @@ std::string path_of(std::string_view prefix, const Key& key) {
 }
 
 Json record_fields(const Key& key) {
-  const std::string store = std::string(key.suspended ? suspended_mark : "").append(to_string(key.store));
-  return with_fields({{"store", store}, {"der", crypto::base64_encode(key.der)}}, key);
+  return with_fields({{"store", to_string(key.store)}, {"der", crypto::base64_encode(key.der)}}, key);
 }
 
 // Collects the writes of one commit. The version record stands in for the compares of all other keys.
@@ -82,15 +80,12 @@ Error refused_change(std::string message) {
 
 std::optional<Key> decode_key(std::string_view value) {
   const Json json = parse_json(value);
-  const std::string stored = json_string(json, "store");
-  const bool suspended = stored.starts_with(suspended_mark);
-  const auto store = parse_store(stored.substr(suspended ? suspended_mark.size() : 0));
+  const auto store = parse_store(json_string(json, "store"));
   auto der = crypto::base64_decode(json_string(json, "der"));
   Key key;
   if (json_member(json, "f") != key_record_format || !store || !der || !read_fields(json, key, Strictness::lenient))
     return std::nullopt;
   key.store = *store;
-  key.suspended = suspended;
   key.der = *std::move(der);
   return key;
 }

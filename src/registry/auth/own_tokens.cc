@@ -56,8 +56,6 @@ Result<TokenClaims> OwnTokens::claims_for(const Admission& caller) const {
   }
   claims.identity = {.user = identity.user, .groups = {}, .method = identity.method, .credential = identity.credential};
   if (identity.credential.empty()) claims.identity.credential = caller.login.subject;
-  // A token names a local user by the method htpasswd and a subject, because nodes of earlier versions read it too.
-  if (identity.method == Method::local) claims.identity.method = Method::htpasswd;
   if (identity.method == Method::ldap) claims.identity.groups = groups_for_token(settings_, caller.login);
   return claims;
 }
@@ -107,7 +105,7 @@ io::Task<Verdict> OwnTokens::resolve(const TokenClaims& claims) const {
   }
   Login login{.identity = named, .password_fingerprint = claims.password_fingerprint};
   login.subject = std::exchange(login.identity.credential, {});
-  if (named.method == Method::htpasswd && !login.subject.empty()) {  // A local user; see claims_for().
+  if (named.method == Method::local) {
     if (!settings_.stored_users) co_return std::nullopt;
     co_return co_await settings_.stored_users->refresh(login);
   }

@@ -42,8 +42,8 @@ std::vector<std::string> split_claims(std::string_view text) {
 }
 
 std::optional<Method> token_method(std::string_view name) {
-  for (const Method method :
-       {Method::anonymous, Method::htpasswd, Method::ldap, Method::api_key, Method::session, Method::robot}) {
+  for (const Method method : {Method::anonymous, Method::htpasswd, Method::local, Method::ldap, Method::api_key,
+                              Method::session, Method::robot}) {
     if (to_string(method) == name) return method;
   }
   return std::nullopt;

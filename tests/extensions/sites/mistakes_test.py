@@ -1,9 +1,7 @@
 """Tests mistakes that are easy to make while following the guide to a second site."""
-import base64
 
 import pytest
 
-import cluster_testing as ct
 import hansa_testing as ht
 import login_testing as lt
 import namespace_testing as nt

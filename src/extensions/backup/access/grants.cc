@@ -72,31 +72,30 @@ struct GrantToggler {
     std::string detail = fmt::format("{}password of {}", user.admin ? "administrator, " : "",
                                      accounts::format_time(user.password_set_ms));
     if (!user.groups.empty()) detail += ", groups " + strings::join(user.groups, " ");
-    user.suspended = user.disabled;  // An earlier version enables a user without clearing the flag.
     toggle(user.suspended, {.kind = "user", .id = user.name, .user = user.name, .detail = std::move(detail)});
   }
   void operator()(accounts::RobotRecord& robot) const {
     toggle(robot.suspended, {.kind = "robot", .id = robot.id, .name_space = namespace_of(robot), .detail = robot.role});
   }
   void operator()(namespaces::Namespace& record) const {
-    if (record.is_public || record.public_suspended) {
-      record.public_suspended = !record.is_public;
-      toggle(record.public_suspended, {.kind = "public", .id = record.name, .name_space = record.name});
-      record.is_public = !record.public_suspended;
+    constexpr auth::Visibility closed = auth::Visibility::members;
+    if (const auth::Visibility granted = std::max(record.visibility, record.suspended_visibility); granted != closed) {
+      bool suspended = record.visibility == closed;
+      toggle(suspended, {.kind = "public",
+                         .id = record.name,
+                         .name_space = record.name,
+                         .detail = granted == auth::Visibility::logged_in ? "internal" : ""});
+      record.visibility = suspended ? closed : granted;
+      record.suspended_visibility = suspended ? granted : closed;
     }
     for (namespaces::Member& member : record.members) {
-      const std::string role = member.role_when_resumed();
-      bool suspended = member.is_suspended();
       Grant grant{
           .kind = "role",
           .id = fmt::format("{}/{}/{}/{}", record.name, member.source, member.is_group ? "group" : "user", member.name),
           .user = member.is_group ? "" : member.name,
           .name_space = record.name,
-          .detail = role};
-      if (member.is_visibility())
-        grant = {.kind = "public", .id = record.name, .name_space = record.name, .detail = "internal"};
-      toggle(suspended, std::move(grant));
-      member.role = std::string(suspended ? namespaces::suspended_mark : "") + role;
+          .detail = member.role};
+      toggle(member.suspended, std::move(grant));
     }
   }
   void operator()(trust::Key& key) const {

@@ -57,7 +57,7 @@ class LocalDestination final : public Destination {
     return catalog_.read_current(io::Pool::disk, [name_space](catalog::Snapshot& view) -> Result<std::string> {
       HANSA_TRY(const auto record,
                 catalog::find_record<namespaces::Namespace>(view, namespaces::keys::name_space(name_space)));
-      return std::string(record && !record->is_deleted() ? to_string(record->visibility()) : "");
+      return std::string(record && !record->is_deleted() ? to_string(record->visibility) : "");
     });
   }
 

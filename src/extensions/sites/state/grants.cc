@@ -11,8 +11,12 @@ namespace {
 
 // Every role may read, so a member stays through a change of the role, unless that ends a suspension.
 Json reader_in(Json member) {
-  if (member.is_object() && !json_string(member, "role").starts_with(namespaces::suspended_mark)) member.erase("role");
+  if (member.is_object()) member.erase("role");
   return member;
+}
+
+auth::Visibility visibility_in(const Json& record) {
+  return namespaces::stored_visibility(json_string(record, "visibility"));
 }
 
 Json common_readers(const Json& own, const Json& wanted) {
@@ -36,12 +40,11 @@ Json without_new_grants(Shared kind, const Json& own, Json wanted) {
   if (!is_same_object(own, wanted)) {
     if (kind != Shared::name_space) return nullptr;
     Json closed = own.is_null() ? std::move(wanted) : own;
-    closed.update({{"public", false}, {"members", Json::array()}});
+    closed.update({{"visibility", to_string(auth::Visibility::members)}, {"members", Json::array()}});
     return closed;
   }
-  for (const char* grant : {"public", "admin"}) {
-    if (json_flag(wanted, grant)) wanted[grant] = json_flag(own, grant);
-  }
+  if (json_flag(wanted, "admin")) wanted["admin"] = json_flag(own, "admin");
+  if (visibility_in(wanted) > visibility_in(own)) wanted["visibility"] = to_string(visibility_in(own));
   for (const char* restriction : {"disabled", "suspended", "deleted"}) {
     if (json_flag(own, restriction) || json_number(own, restriction) != 0) wanted[restriction] = own[restriction];
   }
