@@ -182,12 +182,12 @@ def write_backup(directory, catalog, program=ht.BINARY):
     backup, templates, listed = Backup(directory), {}, set()
     for key, value in backup.take_records():
         kind = key.partition('/')[0]
-        if kind in ('manifest', 'tag', 'repo', 'link', 'activity'):
+        if kind in ('manifest', 'tag', 'repository', 'link', 'activity'):
             templates[kind] = value  # The last activity entry is that of the push.
         else:
             backup.add_record(key, value)
     for index in range(catalog.repositories):
-        backup.add_record(f'repo/{repository_name(index)}', templates['repo'])
+        backup.add_record(f'repository/{repository_name(index)}', templates['repository'])
     for number in progress.counted(range(catalog.images), 'images are written'):
         repository, image = catalog.image(number)
         for blob in (image.manifest, *set(image.blobs) - listed) if number < catalog.distinct else ():

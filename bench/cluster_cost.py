@@ -86,7 +86,7 @@ def push_commits(cluster, together):
             client.push_blob(name, layer)
     client.push_blob(name, config)
     client.push_manifest(name, 'v1', ct.manifest_of(config, layers))
-    records = [f'{kind}/{name}'.encode() for kind in ('link', 'manifest', 'tag', 'repo', 'in')]
+    records = [f'{kind}/{name}'.encode() for kind in ('link', 'manifest', 'tag', 'repository', 'push-guard')]
     rows = cluster.etcd_range(ct.PREFIX)
     return len({mod for key, _, mod, _, _ in rows if mod > before and key[len(ct.PREFIX):].startswith(tuple(records))})
 

@@ -298,7 +298,7 @@ TEST_F(SimClusterTest, LeaseIsNotUsedPastALostCommit) {
   auto& etcd = cluster.etcd();
   meta::LeaseId alive = 0;
   for (const auto& [id, lease] : etcd.save().leases) {
-    if (lease.keys.contains("hansa/alive/" + cluster.id(1).value())) alive = id;
+    if (lease.keys.contains("hansa/liveness/" + cluster.id(1).value())) alive = id;
   }
   ASSERT_NE(alive, 0U);
   etcd.lose(etcd.state().revision + 1);

@@ -58,9 +58,7 @@ RETIRED_WORDS = {
 }
 RETIRED = [(re.compile(rf'\b(?:{words})\b'), instead) for words, instead in RETIRED_WORDS.items()]
 ANY_RETIRED = re.compile(rf'\b(?:{"|".join(RETIRED_WORDS)})\b')
-# Stored keys, SQL names and peer protocol fields keep their old names for compatibility. So does a library's name.
-STORED_NAMES = re.compile(r'\b(grave|seat)/|\bcatalog_\w*(holder|grave)\w*|\bgrave_mod\b|\b[fr]\.holder\b|\(holder\)|'
-                          r'\b(graves|holder) INTEGER|\bholder(, kind|=\?| FROM)|links, graves|graves=graves|CURLOPT_NOBODY')
+STORED_NAMES = re.compile('CURLOPT_NOBODY')  # The names of libraries are not ours to choose.
 STORED_NAME_MARKER = 'stored name'  # A line that contains this text, in a comment, is exempt from the vocabulary.
 VOCABULARY_EXEMPT = ('tools/lint.py', 'tools/tools_test.py', 'docs/design/glossary.md', 'LICENSE',
                      'tests/zot-configs/')

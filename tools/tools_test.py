@@ -59,7 +59,7 @@ def test_a_sanitizer_report_fails_a_command_that_succeeds(tmp_path):
 
 @pytest.mark.parametrize('line, problems', [
     ('// Starts anew.', 1), ('class ClusterBed {', 1), ('int max_patience_;', 1), ('TLSFolder f;', 1),
-    ('// The key grave/<digest>.', 0), ('json["owed"];  // Stored name.', 0), ('embedded origin, rotate', 0)])
+    ('// The key grave/<digest>.', 1), ('json["owed"];  // Stored name.', 0), ('embedded origin, rotate', 0)])
 def test_lint_finds_retired_words_in_prose_and_identifiers(line, problems):
     assert len(list(lint.retired_words('src/a.h', [line]))) == problems
 

@@ -44,8 +44,8 @@ Result<bool> can_never_apply(Snapshot& now, const meta::Commit& commit) {
 }
 
 std::string tombstone_of(std::string_view manifest_key) {
-  std::string key("grave");  // Stored name.
-  key.append(manifest_key.substr(std::string_view("manifest").size()));
+  std::string key("image-tombstone/");
+  key.append(manifest_key.substr(std::string_view("manifest/").size()));
   return key;
 }
 

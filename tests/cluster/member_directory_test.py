@@ -36,7 +36,7 @@ class MemberDirectory(ct.TestCase):
         cluster.start(1)
         cluster.tool.wait_ready()
         blob = ct.Node(node.url, 60).push_image('app', 'v1')[1][0]
-        cluster.wait(lambda: json.loads((node.data / 'disk.json').read_text())['marks'], 120, 'a watermark')
+        cluster.wait(lambda: json.loads((node.data / 'disk.json').read_text())['watermark_number'], 120, 'a watermark')
         cluster.terminate(1)
         self.assertIn('has no "cluster" section', self.assert_refused(node, 'serve'))
         for file in node.data.glob('view.db*'):

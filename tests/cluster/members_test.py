@@ -131,7 +131,7 @@ class Moving(ct.TestCase):
         one, other = self.cluster('one', nodes=1), self.cluster('other', nodes=1)
         url = one.hansa('cluster', 'token', one.nodes[0].config).stdout.strip()
         data = other.nodes[0].data
-        other.wait(lambda: json.loads((data / 'disk.json').read_text())['marks'], 60, 'the member has a watermark')
+        other.wait(lambda: json.loads((data / 'disk.json').read_text())['watermark_number'], 60, 'the member has a watermark')
         other.terminate(1)
         done = other.hansa('serve', '--join', url, other.nodes[0].config, check=False)
         self.assertNotEqual(done.returncode, 0)

@@ -111,7 +111,7 @@ class AllDisksSlowTest(ct.TestCase):
         followers = [node for node in cluster.nodes if node is not leader]
 
         def lease_of(node):
-            key = base64.b64encode(f'hansa/alive/{node.id}'.encode()).decode()
+            key = base64.b64encode(f'hansa/liveness/{node.id}'.encode()).decode()
             found = leader.etcd_call('/v3/kv/range', {'key': key, 'serializable': True}, timeout=SECONDS)
             return {'ID': found['kvs'][0]['lease'] if 'kvs' in found else 0}
 

@@ -95,21 +95,25 @@ class RollingUpgrade(ct.TestCase):
 
 
 class Formats(ht.TestCase):
-    def test_data_directory_of_a_newer_format_is_refused_and_not_changed(self):
+    def test_data_directory_of_a_newer_or_unreleased_format_is_refused_and_not_changed(self):
         server = self.server()
         server.push_image('app', 'v1')
-        self.assertIn('format: 4\n', bt.hansa(server, 'cluster', 'status').stdout)
-        self.assertIn('already has format 4', bt.hansa(server, 'cluster', 'raise-format').stdout)
+        self.assertIn('format: 1\n', bt.hansa(server, 'cluster', 'status').stdout)
+        self.assertIn('already has format 1', bt.hansa(server, 'cluster', 'raise-format').stdout)
         server.stop()
         identity = server.root / 'disk.json'
-        identity.write_text(json.dumps(json.loads(identity.read_text()) | {'format': 5}))
+        fields = json.loads(identity.read_text())
+        del fields['released_format']
 
         def content():
             return {file: ht.sha256(file.read_bytes()) for file in server.root.rglob('*')
                     if file.is_file() and file.name != '.lock'}
-        before = content()
-        for command in ('serve', 'scrub'):
-            refused = bt.hansa(server, command, check=False)
-            self.assertEqual(refused.returncode, 1)
-            self.assertIn('disk.json has format 5, but this version supports formats up to 4; upgrade Hansa', refused.stderr)
-            self.assertEqual(content(), before)
+        for marker, message in (({'released_format': 2}, 'has format 2, but this version supports formats up to 1; upgrade Hansa'),
+                                ({'format': 4}, 'was written by a build from before the first release')):
+            identity.write_text(json.dumps(fields | marker))
+            before = content()
+            for command in ('serve', 'scrub'):
+                refused = bt.hansa(server, command, check=False)
+                self.assertEqual(refused.returncode, 1)
+                self.assertIn(f'disk.json {message}', refused.stderr)
+                self.assertEqual(content(), before)

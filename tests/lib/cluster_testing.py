@@ -421,7 +421,7 @@ def read_view(file):
 
 def is_persistent(key):
     """Returns false for lease and task keys, which can appear or disappear between two reads."""
-    return not key.startswith((b'alive/', b'task/'))
+    return not key.startswith((b'liveness/', b'task/'))
 
 
 class TestCase(ht.TestCase):

@@ -421,7 +421,8 @@ class Year : public ::testing::Test {
     for (const Image& one : model_.images()) {
       if (may_be_stored(one, day - empty_repository_days)) repositories.insert(one.repository);
     }
-    for (const char* kind : {"repo/", "in/", "stats/"}) EXPECT_LE(records_today(kind), repositories.size()) << kind;
+    for (const char* kind : {"repository/", "push-guard/", "stats/"})
+      EXPECT_LE(records_today(kind), repositories.size()) << kind;
   }
 
   std::uint64_t bytes_in(const std::string& directory) {

@@ -23,7 +23,9 @@ void put_format(std::uint32_t format, Revision mod, Draft& draft) {
 
 Result<std::uint32_t> format_of(Snapshot& view) {
   HANSA_TRY(const auto record, find_record<FormatRecord>(view, format_key));
-  return record ? record->number : first_format;
+  if (record) return record->number;
+  HANSA_TRY(const bool exists, has_record(view, keys::layout));
+  return exists ? unreleased_format : first_format;
 }
 
 Result<void> require_format(const Planning& planning, const NodeRecord& node, Draft& draft) {

@@ -63,7 +63,7 @@ TEST_F(Formats, RaiseWaitsForAMemberThatIsDown) {
   EXPECT_THAT(refused.error().message, HasSubstr("n2 (version v2)"));
   EXPECT_THAT(refused.error().message, Not(HasSubstr("n1")));
   fixture.must(starting("n2", 3));
-  EXPECT_EQ(format(), 2U) << "an upgrade alone raises nothing";
+  EXPECT_EQ(format(), first_format) << "an upgrade alone raises nothing";
   fixture.must(raising(3));
   EXPECT_EQ(format(), 3U);
 }
@@ -80,6 +80,13 @@ TEST_F(Formats, RollBackWithdrawsTheSupport) {
   stop("n1");
   fixture.must(starting("n1", 2));
   EXPECT_EQ(fixture.refusal(raising(3)), ErrorCode::precondition);
+}
+
+TEST_F(Formats, NumberOfAnUnreleasedBuildIsNotTakenForThatOfALaterRelease) {
+  fixture.must([](const Planning& p) -> Result<Plan> {
+    return Plan{meta::Commit{p.operation, {}, {{"format", R"({"f":1,"number":3})", 0}}, {}}, std::nullopt};
+  });
+  EXPECT_EQ(fixture.refusal(starting("n2", 3)), ErrorCode::unsupported);
 }
 
 TEST_F(Formats, FormatIsNeverLowered) {

@@ -15,7 +15,7 @@ namespace hansa::catalog {
 
 inline constexpr std::uint64_t durable_copies = 2;  // The write quorum of a cluster with two or more members (P1).
 
-// Updates alive/<id>, or recreates it under a new lease. Fails with ErrorCode::conflict if node/<id> belongs to a run
+// Updates liveness/<id>, or recreates it under a new lease. Fails with ErrorCode::conflict if node/<id> belongs to a run
 // other than `alive.boot`. Another process is then running as this node, and the caller must stop.
 Result<Plan> plan_alive(const Planning& planning, std::string_view id, const AliveRecord& alive, meta::LeaseId lease);
 

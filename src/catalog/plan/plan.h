@@ -191,7 +191,7 @@ Result<Plan> plan_sweep(const Planning& planning, const oci::RepositoryName& nam
 // ErrorCode::exists if the catalog is already bootstrapped, and as check_replicas() does.
 Result<Plan> plan_bootstrap(const Planning& planning, std::string_view id, const NodeRecord& node,
                             io::Duration tick_length, std::uint64_t replicas = all_replicas);
-// Registers a starting or joining node by writing node/<id> and alive/<id>. Deletes the node's watermark if it has a
+// Registers a starting or joining node by writing node/<id> and liveness/<id>. Deletes the node's watermark if it has a
 // new disk or was gone. A draining node keeps draining. Fails with ErrorCode::conflict while another process is alive
 // as `id`, and with ErrorCode::denied if this disk was drained.
 Result<Plan> plan_node_start(const Planning& planning, std::string_view id, const NodeRecord& node,

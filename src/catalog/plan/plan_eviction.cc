@@ -95,7 +95,7 @@ Result<std::optional<DeletedCopy>> find_deleted_copy(Snapshot& view, const oci::
 }
 
 Result<std::vector<DeletedCopy>> list_deleted_copies(Snapshot& view, std::string& cursor, std::size_t scan) {
-  HANSA_TRY(const auto rows, view.range("grave/", cursor, scan));  // Stored name.
+  HANSA_TRY(const auto rows, view.range("image-tombstone/", cursor, scan));
   cursor = rows.size() == scan ? rows.back().key : std::string();
   std::vector<DeletedCopy> copies;
   for (const meta::KeyValue& row : rows) {

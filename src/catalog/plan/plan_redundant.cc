@@ -41,9 +41,9 @@ Result<void> add_ended_push(Snapshot& view, const oci::RepositoryName& /*name*/,
 Result<bool> has_content_records(Snapshot& view, const oci::RepositoryName& name) {
   HANSA_TRY(const auto state, view.repository_state(name));
   if (state && state->populated()) return true;
-  constexpr std::pair<const char*, char> stored_names[] = {{"manifest/", '@'},   {"grave/", '@'},  {"link/", '@'},
-                                                           {"incomplete/", '@'}, {"pulled/", '@'}, {"tag/", ':'},
-                                                           {"expired/", ':'},    {"pending/", ':'}};
+  constexpr std::pair<const char*, char> stored_names[] = {
+      {"manifest/", '@'}, {"image-tombstone/", '@'}, {"link/", '@'},   {"incomplete/", '@'}, {"pulled/", '@'},
+      {"tag/", ':'},      {"expired/", ':'},         {"pending/", ':'}};
   for (const auto& [prefix, separator] : stored_names) {
     HANSA_TRY(const bool found, has_records(view, prefix + name.text() + separator));
     if (found) return true;
@@ -78,11 +78,10 @@ Result<void> add_empty_repository(Snapshot& view, const oci::RepositoryName& nam
 
 constexpr std::size_t empty_repositories_per_commit = 25;  // Each takes four compares and up to four deletes.
 
-// The prefixes are stored names.
 constexpr RedundantKind all_redundant_kinds[] = {
     {"link/", max_sweep_records, add_covered_link},
     {"pushing/", max_sweep_records, add_ended_push},
-    {"repo/", empty_repositories_per_commit, add_empty_repository},
+    {"repository/", empty_repositories_per_commit, add_empty_repository},
     {"stats/", empty_repositories_per_commit, add_empty_repository},  // Pull counts can arrive after the removal.
 };
 

@@ -225,7 +225,7 @@ TEST(CommitTable, EveryWrittenKeyIsComparedExceptPushGuard) {
       return std::ranges::any_of(plan.commit->compares, [key](const meta::Compare& c) { return c.key == key; });
     };
     for (const meta::Put& put : plan.commit->puts) {
-      EXPECT_EQ(compared(put.key), !put.key.starts_with("in/")) << put.key;
+      EXPECT_EQ(compared(put.key), !put.key.starts_with("push-guard/")) << put.key;
       EXPECT_TRUE(written_by(put.value, "op")) << put.key;
     }
     for (const std::string& key : plan.commit->deletes) EXPECT_TRUE(compared(key)) << key;

@@ -25,7 +25,7 @@ Result<bool> needs_last_pull(Snapshot& view, const oci::RepositoryName& name, co
     return false;
   }
   const std::string rest = name.text() + "@" + (id == any_reference ? std::string() : id);
-  for (const char* kind : {"manifest/", "grave/", "incomplete/"}) {  // Stored names.
+  for (const char* kind : {"manifest/", "image-tombstone/", "incomplete/"}) {
     HANSA_TRY(const auto rows, view.range(kind + rest, "", 1));
     if (!rows.empty()) return true;
   }

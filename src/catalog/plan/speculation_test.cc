@@ -56,7 +56,7 @@ TEST_F(Speculations, EveryRecordReadIsComparedEvenIfPlannerOmitsIt) {
 TEST_F(Speculations, EmptyPlansAndRangeReadsAreNotSpeculated) {
   EXPECT_FALSE(guess([](const Planning&) -> Result<Plan> { return Plan{}; }));
   const Planner heedless = [](const Planning& p) -> Result<Plan> {
-    const bool listed = p.view.range("repo/", "", 1).has_value();
+    const bool listed = p.view.range("repository/", "", 1).has_value();
     return Plan{meta::Commit{p.operation, {}, {{"task/seen", listed ? "yes" : "no", 0}}, {}}, {}};
   };
   EXPECT_FALSE(guess(heedless));

@@ -1,5 +1,5 @@
 // Planners for the membership of stateless nodes. The rules in plan.h apply. Such a node has a new id at each start,
-// and both node/<id> and alive/<id> are attached to its lease, so they disappear with it.
+// and both node/<id> and liveness/<id> are attached to its lease, so they disappear with it.
 #pragma once
 
 #include <string>
@@ -26,7 +26,7 @@ Result<Plan> plan_bucket_bootstrap(const Planning& planning, BucketClusterRecord
 // live one registers again with `keep`, so two nodes never keep removing each other.
 enum class SameAddress : std::uint8_t { replace, keep };
 
-// Writes node/<id> and alive/<id> under `lease`. Fails with ErrorCode::denied unless this node and each registered one
+// Writes node/<id> and liveness/<id> under `lease`. Fails with ErrorCode::denied unless this node and each registered one
 // accept the secret with which the other signs.
 Result<Plan> plan_register(const Planning& planning, std::string_view id, NodeRecord node, meta::LeaseId lease,
                            SameAddress same_address);
@@ -35,7 +35,7 @@ Result<Plan> plan_register(const Planning& planning, std::string_view id, NodeRe
 Result<Plan> plan_unregister(const Planning& planning, std::string_view id);
 
 // Returns, in ascending order, ids of nodes that are not registered and have no pull batch left to fold, but still have
-// a record folded/<id>.
+// a record folded-batches/<id>.
 Result<std::vector<std::string>> former_nodes(Snapshot& view);
 
 // Removes the last records of those of `ids` that former_nodes() still returns.

@@ -10,15 +10,15 @@ namespace {
 constexpr std::string_view plain_link_query =
     "SELECT mod FROM catalog_link WHERE digest=?1 AND repo=?2 AND gone=0 AND mirrored=0";
 constexpr std::string_view oldest_cover_query =
-    "SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder WHERE r.digest=?1 AND r.repo=?2 "
-    "AND r.kind<2 AND h.manifest_create>0 AND h.origin<>1 AND h.is_index=0 ORDER BY r.holder LIMIT 1";
+    "SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent WHERE r.digest=?1 AND r.repo=?2 "
+    "AND r.kind<2 AND h.manifest_create>0 AND h.origin<>1 AND h.is_index=0 ORDER BY r.parent LIMIT 1";
 constexpr std::string_view reference_needs_link_query =
     "SELECT 1 FROM catalog_link l CROSS JOIN catalog_ref r ON r.digest=l.digest AND r.repo=l.repo "
     "WHERE l.digest=?1 AND l.repo=?2 AND (r.kind>=2 OR r.size<>l.size) LIMIT 1";
 constexpr std::string_view deleted_cover_query =
-    "SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder WHERE r.digest=?1 AND r.repo=?2 "
+    "SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent WHERE r.digest=?1 AND r.repo=?2 "
     "AND r.kind<2 AND h.shows_blobs=1 AND NOT EXISTS(SELECT 1 FROM catalog_link l WHERE l.digest=?1 AND l.repo=?2) "
-    "AND NOT EXISTS(SELECT 1 FROM catalog_holder o WHERE o.digest=?1 AND o.repo=?2) ORDER BY r.holder DESC LIMIT 1";
+    "AND NOT EXISTS(SELECT 1 FROM catalog_parent o WHERE o.digest=?1 AND o.repo=?2) ORDER BY r.parent DESC LIMIT 1";
 
 }  // namespace
 
@@ -60,10 +60,10 @@ Result<std::optional<oci::Digest>> CoveredLinks::deleted_cover_of(const oci::Rep
 Result<bool> CoveredLinks::has_deleted_cover(const oci::RepositoryName& name) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   HANSA_TRY(const Snapshot::Id found,
-            view_.lookup("SELECT 1 FROM catalog_holder h CROSS JOIN catalog_ref r ON r.holder=h.id "
+            view_.lookup("SELECT 1 FROM catalog_parent h CROSS JOIN catalog_ref r ON r.parent=h.id "
                          "WHERE h.repo=?1 AND h.shows_blobs=1 AND r.kind<2 "
                          "AND NOT EXISTS(SELECT 1 FROM catalog_link l WHERE l.digest=r.digest AND l.repo=?1) "
-                         "AND NOT EXISTS(SELECT 1 FROM catalog_holder o WHERE o.digest=r.digest AND o.repo=?1) LIMIT 1",
+                         "AND NOT EXISTS(SELECT 1 FROM catalog_parent o WHERE o.digest=r.digest AND o.repo=?1) LIMIT 1",
                          repo));
   return found != 0;
 }
@@ -91,7 +91,7 @@ Result<void> CoveredLinks::require_known_absence(const oci::RepositoryName& name
   if (!state || state->unloaded == 0) return {};
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   HANSA_TRY(const Snapshot::Id parent,
-            view_.lookup("SELECT digest FROM catalog_holder INDEXED BY catalog_holder_unloaded WHERE loaded=0 AND "
+            view_.lookup("SELECT digest FROM catalog_parent INDEXED BY catalog_parent_unloaded WHERE loaded=0 AND "
                          "repo=?1 AND manifest_create>0 AND origin<>1 AND is_index=0 LIMIT 1",
                          repo));
   if (parent == 0) return {};
@@ -108,11 +108,11 @@ Result<std::vector<CoveredLinks::Unlinked>> CoveredLinks::unlinked_blobs(const o
   HANSA_TRY(const Snapshot::Id digest, view_.digest_id(manifest));
   HANSA_TRY(auto list,
             view_.read_->connection().prepare(
-                "SELECT d.name, f.size FROM catalog_holder h CROSS JOIN catalog_ref f ON f.holder=h.id "
+                "SELECT d.name, f.size FROM catalog_parent h CROSS JOIN catalog_ref f ON f.parent=h.id "
                 "CROSS JOIN catalog_digest d ON d.id=f.digest WHERE h.digest=?1 AND h.repo=?2 AND f.kind<2 "
-                "AND h.id=coalesce((SELECT p.id FROM catalog_ref r CROSS JOIN catalog_holder p ON p.id=r.holder "
+                "AND h.id=coalesce((SELECT p.id FROM catalog_ref r CROSS JOIN catalog_parent p ON p.id=r.parent "
                 "WHERE r.digest=f.digest AND r.repo=?2 AND r.kind<2 AND p.manifest_create>0 "
-                "ORDER BY r.holder DESC LIMIT 1), h.id) "
+                "ORDER BY r.parent DESC LIMIT 1), h.id) "
                 "AND NOT EXISTS(SELECT 1 FROM catalog_link l WHERE l.digest=f.digest AND l.repo=?2 AND l.gone=0)"));
   list.bind(1, digest).bind(2, repo);
   std::vector<Unlinked> found;

@@ -40,7 +40,7 @@ std::string upper_key_of(const ActivityFilter& filter) {
   return filter.before_key.empty() ? std::string(activity_prefix) + "~" : filter.before_key;
 }
 
-constexpr std::string_view is_unpurged_tombstone = "h.manifest_create=0 AND h.grave_mod>0 AND h.state<>2";
+constexpr std::string_view is_unpurged_tombstone = "h.manifest_create=0 AND h.tombstone_mod>0 AND h.state<>2";
 
 // Reads the columns key, name, old and time.
 Result<ChangeRow> change_row(const Statement& row) {
@@ -72,7 +72,7 @@ Result<bool> History::keeps_tombstone(const oci::RepositoryName& name, const oci
 
 Result<bool> History::keeps_tombstone(std::int64_t repo, std::int64_t digest) {
   using Id = Snapshot::Id;
-  HANSA_TRY(const Id possible, view_.lookup("SELECT 1 FROM catalog_holder h CROSS JOIN catalog_repo r ON r.id=h.repo "
+  HANSA_TRY(const Id possible, view_.lookup("SELECT 1 FROM catalog_parent h CROSS JOIN catalog_repo r ON r.id=h.repo "
                                             "WHERE h.digest=?1 AND h.repo=?2 AND h.manifest_create=0 AND EXISTS("
                                             "SELECT 1 FROM catalog_change INDEXED BY catalog_change_keeps "
                                             "WHERE scope=r.name AND keeps=1)",
@@ -86,15 +86,15 @@ Result<bool> History::keeps_tombstone(std::int64_t repo, std::int64_t digest) {
     HANSA_TRY(const oci::Digest text, view_.digest_name(reached[i]));
     HANSA_TRY(const auto direct, changes_keeping(name, text, 1));
     if (!direct.empty() || i == max_keeping_owners) return true;
-    HANSA_TRY(const Id inherits, view_.lookup("SELECT 1 FROM catalog_holder WHERE digest=?1 AND repo=?2 AND "
+    HANSA_TRY(const Id inherits, view_.lookup("SELECT 1 FROM catalog_parent WHERE digest=?1 AND repo=?2 AND "
                                               "(manifest_create>0 OR state<>2)",
                                               reached[i], repo));
     static_assert(std::to_underlying(TombstoneState::purged) == 2);
     if (inherits == 0) continue;
     if (find.column_int(1) != 0) return true;
     HANSA_TRY(auto above, view_.read_->connection().prepare(
-                              "SELECT subject FROM catalog_holder WHERE digest=?1 AND repo=?2 AND subject>0 UNION ALL "
-                              "SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
+                              "SELECT subject FROM catalog_parent WHERE digest=?1 AND repo=?2 AND subject>0 UNION ALL "
+                              "SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent "
                               "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<3 AND h.is_index=1 LIMIT ?3"));
     above.bind(1, reached[i]).bind(2, repo).bind(3, signed_of(max_keeping_owners));
     HANSA_TRY(const auto owners,
@@ -229,7 +229,7 @@ Result<std::vector<oci::Digest>> History::referrers_of(const oci::RepositoryName
   HANSA_TRY(const Snapshot::Id subject, view_.digest_id(digest));
   HANSA_TRY(auto list,
             view_.read_->connection().prepare(
-                "SELECT d.name FROM catalog_holder h INDEXED BY catalog_holder_subject CROSS JOIN "
+                "SELECT d.name FROM catalog_parent h INDEXED BY catalog_parent_subject CROSS JOIN "
                 "catalog_digest d ON d.id=h.digest WHERE h.subject>0 AND h.subject=?1 AND h.repo=?2 LIMIT ?3"));
   list.bind(1, subject).bind(2, repo).bind(3, signed_of(limit));
   return collect_rows<oci::Digest>(list, first_column_digest);
@@ -240,7 +240,7 @@ Result<std::vector<oci::Digest>> History::foreign_users_of(const oci::Repository
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   HANSA_TRY(const Snapshot::Id id, view_.digest_id(digest));
   HANSA_TRY(auto list, view_.read_->connection().prepare(
-                           "SELECT d.name FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder CROSS JOIN "
+                           "SELECT d.name FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent CROSS JOIN "
                            "catalog_digest d ON d.id=h.digest WHERE r.digest=?1 AND r.repo=?2 AND r.kind=3 LIMIT ?3"));
   return collect_rows<oci::Digest>(list.bind(1, id).bind(2, repo).bind(3, signed_of(limit)), first_column_digest);
 }
@@ -248,7 +248,7 @@ Result<std::vector<oci::Digest>> History::foreign_users_of(const oci::Repository
 Result<std::vector<oci::Digest>> History::unpurged_tombstones(const oci::RepositoryName& name, std::size_t limit) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   const std::string sql =
-      "SELECT d.name FROM catalog_holder h CROSS JOIN catalog_digest d ON d.id=h.digest WHERE h.repo=?1 AND " +
+      "SELECT d.name FROM catalog_parent h CROSS JOIN catalog_digest d ON d.id=h.digest WHERE h.repo=?1 AND " +
       std::string(is_unpurged_tombstone) + " LIMIT ?2";
   HANSA_TRY(auto list, view_.read_->connection().prepare(sql));
   return collect_rows<oci::Digest>(list.bind(1, repo).bind(2, signed_of(limit)), first_column_digest);
@@ -258,7 +258,7 @@ Result<std::string> History::unpurged_repository(std::string_view name_space, co
   const std::string sql =
       "SELECT name FROM catalog_repo r WHERE name>=max(?1, ?2) AND name<>?2 AND name<?1||'0' AND (name=?1 OR "
       "name>?1||'/') AND "
-      "EXISTS(SELECT 1 FROM catalog_holder h WHERE h.repo=r.id AND " +
+      "EXISTS(SELECT 1 FROM catalog_parent h WHERE h.repo=r.id AND " +
       std::string(is_unpurged_tombstone) + ") ORDER BY name LIMIT 1";
   HANSA_TRY(auto find, view_.read_->connection().prepare(sql));
   find.bind(2, after);
@@ -272,9 +272,9 @@ Result<std::vector<ParentName>> History::users_of(const oci::Digest& digest, con
   HANSA_TRY(
       auto list,
       view_.read_->connection().prepare(
-          "SELECT r.name, d.name FROM (SELECT repo, digest FROM catalog_holder WHERE digest=?1 AND repo BETWEEN ?2 "
-          "AND ?3 UNION ALL SELECT h.repo, h.digest FROM catalog_ref f CROSS JOIN catalog_holder h ON "
-          "h.id=f.holder WHERE f.digest=?1 AND f.repo BETWEEN ?2 AND ?3 AND f.kind<3 LIMIT ?4) u "
+          "SELECT r.name, d.name FROM (SELECT repo, digest FROM catalog_parent WHERE digest=?1 AND repo BETWEEN ?2 "
+          "AND ?3 UNION ALL SELECT h.repo, h.digest FROM catalog_ref f CROSS JOIN catalog_parent h ON "
+          "h.id=f.parent WHERE f.digest=?1 AND f.repo BETWEEN ?2 AND ?3 AND f.kind<3 LIMIT ?4) u "
           "CROSS JOIN catalog_repo r ON r.id=u.repo CROSS JOIN catalog_digest d ON d.id=u.digest"));
   list.bind(1, id).bind(2, first).bind(3, only != nullptr ? first : std::numeric_limits<std::int64_t>::max());
   return collect_rows<ParentName>(list.bind(4, signed_of(limit)), [](const Statement& row) -> Result<ParentName> {
@@ -288,7 +288,7 @@ Result<UntaggedPage> History::untagged(const oci::RepositoryName& name, std::int
                                        std::size_t scan) {
   UntaggedPage page;
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
-  HANSA_TRY(auto list, view_.read_->connection().prepare("SELECT id, digest, manifest_create FROM catalog_holder "
+  HANSA_TRY(auto list, view_.read_->connection().prepare("SELECT id, digest, manifest_create FROM catalog_parent "
                                                          "WHERE repo=?1 AND tagged=0 AND id<?2 ORDER BY id DESC"));
   list.bind(1, repo).bind(2, before > 0 ? before : std::numeric_limits<std::int64_t>::max());
   for (std::size_t seen = 0;; ++seen) {
@@ -311,7 +311,7 @@ Result<oci::Digest> History::expand_digest(const oci::RepositoryName& name, cons
   HANSA_TRY(auto stored,
             view_.read_->connection().prepare(
                 "SELECT name FROM catalog_digest d WHERE name BETWEEN ?1 AND ?2 AND ("
-                "EXISTS(SELECT 1 FROM catalog_holder WHERE digest=d.id AND repo=?3 AND (manifest_create>0 OR ?4)) OR "
+                "EXISTS(SELECT 1 FROM catalog_parent WHERE digest=d.id AND repo=?3 AND (manifest_create>0 OR ?4)) OR "
                 "(?4 AND EXISTS(SELECT 1 FROM catalog_ref WHERE digest=d.id AND repo=?3))) LIMIT 2"));
   const std::string first = digest_blob(digest.first());
   const std::string last = digest_blob(digest.last());

@@ -86,16 +86,16 @@ Result<bool> Holds::count_once(Id repo, Id digest, CountedContent& counted) {
   if (!counted.manifests.emplace(repo, digest).second) return false;
   HANSA_TRY(auto list,
             view_.read_->connection().prepare(
-                "SELECT digest, size FROM catalog_holder WHERE digest=?1 AND repo=?2 AND manifest_create=0 UNION ALL "
-                "SELECT r.digest, CASE WHEN r.kind<2 THEN r.size ELSE l.size END FROM catalog_holder h "
-                "CROSS JOIN catalog_ref r ON r.holder=h.id LEFT JOIN catalog_link l ON l.digest=r.digest AND l.repo=?2 "
+                "SELECT digest, size FROM catalog_parent WHERE digest=?1 AND repo=?2 AND manifest_create=0 UNION ALL "
+                "SELECT r.digest, CASE WHEN r.kind<2 THEN r.size ELSE l.size END FROM catalog_parent h "
+                "CROSS JOIN catalog_ref r ON r.parent=h.id LEFT JOIN catalog_link l ON l.digest=r.digest AND l.repo=?2 "
                 "WHERE h.digest=?1 AND h.repo=?2 AND h.manifest_create=0 AND (r.kind<2 OR l.gone=0)"));
   list.bind(1, digest).bind(2, repo);
   while (true) {
     HANSA_TRY(const bool more, list.step());
     if (!more) return true;
     if (!counted.blobs.insert(list.column_int(0)).second) continue;
-    HANSA_TRY(const Id in_use, view_.lookup("SELECT 1 FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
+    HANSA_TRY(const Id in_use, view_.lookup("SELECT 1 FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent "
                                             "WHERE r.digest=?1 AND r.repo=?2 AND h.manifest_create>0 LIMIT 1",
                                             list.column_int(0), repo));
     if (in_use == 0) counted.bytes += unsigned_of(list.column_int(1));
@@ -121,9 +121,9 @@ Result<void> Holds::count_image(const oci::RepositoryName& name, const oci::Dige
     // This is History::keeps_tombstone() in the other direction.
     HANSA_TRY(auto parts,
               view_.read_->connection().prepare(
-                  "SELECT digest FROM catalog_holder INDEXED BY catalog_holder_subject WHERE subject>0 AND subject=?1 "
-                  "AND repo=?2 AND (manifest_create>0 OR state<>2) UNION ALL SELECT p.digest FROM catalog_holder h "
-                  "CROSS JOIN catalog_ref r ON r.holder=h.id CROSS JOIN catalog_holder p ON p.digest=r.digest AND "
+                  "SELECT digest FROM catalog_parent INDEXED BY catalog_parent_subject WHERE subject>0 AND subject=?1 "
+                  "AND repo=?2 AND (manifest_create>0 OR state<>2) UNION ALL SELECT p.digest FROM catalog_parent h "
+                  "CROSS JOIN catalog_ref r ON r.parent=h.id CROSS JOIN catalog_parent p ON p.digest=r.digest AND "
                   "p.repo=?2 WHERE h.digest=?1 AND h.repo=?2 AND h.is_index=1 AND r.kind<3 AND "
                   "(p.manifest_create>0 OR p.state<>2)"));
     parts.bind(1, next).bind(2, repo);

@@ -70,8 +70,8 @@ Result<MirroredLinks::Page> MirroredLinks::unattached(const oci::RepositoryName&
   HANSA_TRY(
       auto list,
       view_.read_->connection().prepare(
-          "SELECT l.digest, l.gone OR EXISTS(SELECT 1 FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
-          "WHERE r.digest=l.digest AND r.repo=?1 AND (h.manifest_create>0 OR h.grave_mod>l.mod)) "
+          "SELECT l.digest, l.gone OR EXISTS(SELECT 1 FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent "
+          "WHERE r.digest=l.digest AND r.repo=?1 AND (h.manifest_create>0 OR h.tombstone_mod>l.mod)) "
           "FROM catalog_link l WHERE l.repo=?1 AND l.digest>?2 ORDER BY l.digest LIMIT ?3"));
   list.bind(1, repo).bind(2, after).bind(3, static_cast<std::int64_t>(scan));
   Page page;

@@ -18,16 +18,16 @@ constexpr std::int64_t max_tag_search_fanout = 8;
 
 // Each lists the manifests that keep digest ?1 in repository ?2, at most ?3 and the newest first.
 constexpr std::string_view blob_parents_query =
-    "SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
-    "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND h.manifest_create>0 ORDER BY r.holder DESC LIMIT ?3";
+    "SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent "
+    "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND h.manifest_create>0 ORDER BY r.parent DESC LIMIT ?3";
 constexpr std::string_view manifest_parents_query =
-    "SELECT s.digest FROM catalog_holder h CROSS JOIN catalog_holder s ON s.digest=h.subject AND s.repo=h.repo "
+    "SELECT s.digest FROM catalog_parent h CROSS JOIN catalog_parent s ON s.digest=h.subject AND s.repo=h.repo "
     "WHERE h.digest=?1 AND h.repo=?2 AND s.manifest_create>0 "
-    "UNION ALL SELECT * FROM (SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
+    "UNION ALL SELECT * FROM (SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent "
     "WHERE r.digest=?1 AND r.repo=?2 AND (r.kind=2 OR (r.kind<2 AND h.is_index=1)) AND h.manifest_create>0 "
-    "ORDER BY r.holder DESC LIMIT ?3)";
+    "ORDER BY r.parent DESC LIMIT ?3)";
 constexpr std::string_view has_visible_tag_query =
-    "SELECT 1 FROM catalog_holder h CROSS JOIN catalog_tag t ON t.digest=h.digest AND t.repo=h.repo "
+    "SELECT 1 FROM catalog_parent h CROSS JOIN catalog_tag t ON t.digest=h.digest AND t.repo=h.repo "
     "AND t.mod>=h.manifest_create WHERE h.digest=?1 AND h.repo=?2 AND h.manifest_create>0 LIMIT 1";
 
 }  // namespace
@@ -60,7 +60,7 @@ class Reachability::SizeWalk {
   Result<std::uint64_t> run_over_all() {
     HANSA_TRY(const Id pushed, push_ != nullptr ? id_of(push_->digest) : Result<Id>(Id{0}));
     if (pushed != 0) reach(pushed);
-    HANSA_TRY(auto list, view_.read_->connection().prepare("SELECT digest FROM catalog_holder "
+    HANSA_TRY(auto list, view_.read_->connection().prepare("SELECT digest FROM catalog_parent "
                                                            "WHERE repo=?1 AND manifest_create>0 AND origin<>1"));
     list.bind(1, repo_);
     while (true) {
@@ -127,7 +127,7 @@ class Reachability::SizeWalk {
 
   Result<void> reach_tags(const TagFilter& counts) {
     HANSA_TRY(auto tags, view_.read_->connection().prepare(
-                             "SELECT t.name, t.digest FROM catalog_tag t CROSS JOIN catalog_holder h "
+                             "SELECT t.name, t.digest FROM catalog_tag t CROSS JOIN catalog_parent h "
                              "ON h.digest=t.digest AND h.repo=t.repo "
                              "WHERE t.repo=?1 AND h.manifest_create>0 AND t.mod>=h.manifest_create"));
     tags.bind(1, repo_);
@@ -151,7 +151,7 @@ class Reachability::SizeWalk {
   }
 
   Result<void> visit_stored(Id manifest) {
-    HANSA_TRY(auto parent, view_.read_->connection().prepare("SELECT id, size, loaded FROM catalog_holder "
+    HANSA_TRY(auto parent, view_.read_->connection().prepare("SELECT id, size, loaded FROM catalog_parent "
                                                              "WHERE digest=?1 AND repo=?2 AND manifest_create>0"));
     parent.bind(1, manifest).bind(2, repo_);
     HANSA_TRY(const bool present, parent.step());
@@ -163,7 +163,7 @@ class Reachability::SizeWalk {
     }
     add_size(manifest, unsigned_of(parent.column_int(1)));
     HANSA_TRY(auto references,
-              view_.read_->connection().prepare("SELECT digest, kind, size FROM catalog_ref WHERE holder=?1"));
+              view_.read_->connection().prepare("SELECT digest, kind, size FROM catalog_ref WHERE parent=?1"));
     references.bind(1, parent.column_int(0));
     while (true) {
       HANSA_TRY(const bool row, references.step());
@@ -191,7 +191,7 @@ Result<std::vector<Reachability::Arrival>> Reachability::referrers_of(const oci:
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   HANSA_TRY(const Snapshot::Id digest, view_.digest_id(subject));
   std::string sql =
-      "SELECT h.manifest_create, d.name FROM catalog_holder h INDEXED BY catalog_holder_subject CROSS JOIN "
+      "SELECT h.manifest_create, d.name FROM catalog_parent h INDEXED BY catalog_parent_subject CROSS JOIN "
       "catalog_digest d ON d.id=h.digest WHERE h.subject=?1 AND h.subject>0 AND h.repo=?2 AND h.manifest_create>=?3 "
       "AND (h.manifest_create>?3 OR d.name>?4) ORDER BY ";
   sql += order == Order::newest_first ? "1 DESC, 2 DESC LIMIT ?5" : "1, 2 LIMIT ?5";
@@ -214,8 +214,8 @@ Result<std::vector<oci::Digest>> Reachability::indexes_of(const oci::RepositoryN
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   HANSA_TRY(const Snapshot::Id digest, view_.digest_id(child));
   std::string sql =
-      "SELECT d.name FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder CROSS JOIN catalog_digest d "
-      "ON d.id=h.digest WHERE r.digest=?1 AND r.repo=?2 AND r.kind=?3 AND h.manifest_create>0 ORDER BY r.holder ";
+      "SELECT d.name FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent CROSS JOIN catalog_digest d "
+      "ON d.id=h.digest WHERE r.digest=?1 AND r.repo=?2 AND r.kind=?3 AND h.manifest_create>0 ORDER BY r.parent ";
   sql += order == Order::newest_first ? "DESC LIMIT ?4" : "LIMIT ?4";
   HANSA_TRY(auto list, view_.read_->connection().prepare(sql));
   list.bind(1, digest).bind(2, repo).bind(3, static_cast<std::int64_t>(ReferenceKind::child)).bind(4, signed_of(limit));
@@ -236,8 +236,8 @@ Result<bool> Reachability::share_index(const oci::RepositoryName& name, const oc
   HANSA_TRY(
       auto find,
       view_.read_->connection().prepare(
-          "SELECT 1 FROM catalog_ref r CROSS JOIN catalog_ref f ON f.digest=?3 AND f.repo=?2 AND f.holder=r.holder "
-          "CROSS JOIN catalog_holder h ON h.id=r.holder "
+          "SELECT 1 FROM catalog_ref r CROSS JOIN catalog_ref f ON f.digest=?3 AND f.repo=?2 AND f.parent=r.parent "
+          "CROSS JOIN catalog_parent h ON h.id=r.parent "
           "WHERE r.digest=?1 AND r.repo=?2 AND r.kind=2 AND f.kind=2 AND h.manifest_create>0 LIMIT 1"));
   return find.bind(1, first).bind(2, repo).bind(3, second).step();
 }
@@ -255,7 +255,7 @@ Result<Revision> Reachability::last_parent_removal(const oci::RepositoryName& na
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   HANSA_TRY(const Snapshot::Id id, view_.digest_id(digest));
   HANSA_TRY(const Snapshot::Id removed,
-            view_.lookup("SELECT max(h.grave_mod) FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
+            view_.lookup("SELECT max(h.tombstone_mod) FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent "
                          "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<3",
                          id, repo));
   return unsigned_of(removed);
@@ -266,7 +266,7 @@ Result<Revision> Reachability::last_release(const oci::RepositoryName& name, con
   HANSA_TRY(const Snapshot::Id id, view_.digest_id(digest));
   // RetentionLoss::own will not do, because a rebuilt view assumes that every manifest has just lost a tag.
   HANSA_TRY(const Snapshot::Id tag,
-            view_.lookup("SELECT tag_lost FROM catalog_holder WHERE digest=?1 AND repo=?2", id, repo));
+            view_.lookup("SELECT tag_lost FROM catalog_parent WHERE digest=?1 AND repo=?2", id, repo));
   HANSA_TRY(const Snapshot::RetentionLoss loss, view_.retention_loss(repo, id));
   return std::max({unsigned_of(tag), loss.parent, loss.subject});
 }

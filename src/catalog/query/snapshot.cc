@@ -15,16 +15,16 @@ constexpr std::string_view one_digest = "SELECT id FROM catalog_digest WHERE nam
 // ?1 is a blob and ?2 a repository. The search starts at the newest parent, because old manifests are deleted first and
 // their tombstones would have to be skipped one by one.
 constexpr std::string_view newest_parent_query =
-    "SELECT h.id FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
-    "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND h.manifest_create>0 ORDER BY r.holder DESC LIMIT 1";
+    "SELECT h.id FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent "
+    "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND h.manifest_create>0 ORDER BY r.parent DESC LIMIT 1";
 constexpr std::string_view newest_tombstone_query =
-    "SELECT max(h.grave_mod) FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
-    "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND h.grave_mod>0 AND h.state=0";
+    "SELECT max(h.tombstone_mod) FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent "
+    "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND h.tombstone_mod>0 AND h.state=0";
 // An index entry with an unknown media type is recorded as a layer, although it may be a manifest.
 constexpr std::string_view parent_index_query =
-    "SELECT h.id FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
+    "SELECT h.id FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent "
     "WHERE r.digest=?1 AND r.repo=?2 AND (r.kind=2 OR (r.kind<2 AND h.is_index=1)) "
-    "AND h.manifest_create>0 ORDER BY r.holder DESC LIMIT 1";
+    "AND h.manifest_create>0 ORDER BY r.parent DESC LIMIT 1";
 static_assert(static_cast<int>(ReferenceKind::config) == 0 && static_cast<int>(ReferenceKind::layer) == 1 &&
               static_cast<int>(ReferenceKind::child) == 2 && static_cast<int>(ReferenceKind::foreign) == 3);
 
@@ -126,7 +126,7 @@ Result<Snapshot::Id> Snapshot::lookup(std::string_view sql, Id a, Id b) {
 
 Result<std::optional<RepositoryState>> Snapshot::repository_state(const oci::RepositoryName& name) {
   HANSA_TRY(auto find, read_->connection().prepare(
-                           "SELECT manifests, tags, links, graves, touched, unloaded, "
+                           "SELECT manifests, tags, links, tombstones, touched, unloaded, "
                            "mirrored, imported, EXISTS(SELECT 1 FROM catalog_tag t INDEXED BY catalog_tag_mirrored "
                            "WHERE t.repo=r.id AND t.mirrored=1) FROM catalog_repo r WHERE name=?1"));
   find.bind(1, std::string_view(name.text()));
@@ -176,7 +176,7 @@ Result<std::optional<ManifestState>> Snapshot::manifest(const oci::RepositoryNam
   const std::string blob = digest_blob(d);
   HANSA_TRY(auto find,
             read_->connection().prepare("SELECT m.name, h.size, h.is_index, h.manifest_create, h.manifest_mod "
-                                        "FROM catalog_repo r CROSS JOIN catalog_digest d CROSS JOIN catalog_holder h "
+                                        "FROM catalog_repo r CROSS JOIN catalog_digest d CROSS JOIN catalog_parent h "
                                         "ON h.digest=d.id AND h.repo=r.id CROSS JOIN catalog_media m ON m.id=h.media "
                                         "WHERE r.name=?1 AND d.name=?2 AND h.manifest_create>0"));
   find.bind(1, std::string_view(name.text())).bind(2, as_bytes(blob));
@@ -195,7 +195,7 @@ Result<std::optional<TagState>> Snapshot::tag(const oci::RepositoryName& name, c
   std::string_view sql =
       "SELECT d.name, t.mod, m.name, h.size, h.is_index, h.manifest_create, h.manifest_mod "
       "FROM catalog_repo r CROSS JOIN catalog_tag t ON t.repo=r.id "
-      "CROSS JOIN catalog_holder h ON h.digest=t.digest AND h.repo=t.repo "
+      "CROSS JOIN catalog_parent h ON h.digest=t.digest AND h.repo=t.repo "
       "CROSS JOIN catalog_digest d ON d.id=t.digest CROSS JOIN catalog_media m ON m.id=h.media "
       "WHERE r.name=?1 AND t.name=?2 AND h.manifest_create>0 AND t.mod>=h.manifest_create";
   if (mutant(Mutant::tag_without_manifest)) sql = sql.substr(0, sql.find(" AND h.manifest_create>0"));
@@ -222,9 +222,9 @@ Result<std::optional<BlobState>> Snapshot::blob(const oci::RepositoryName& name,
   }
   {
     std::string_view sql =
-        "SELECT r.size, m.name FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder CROSS JOIN "
+        "SELECT r.size, m.name FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent CROSS JOIN "
         "catalog_media m ON m.id=r.media WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND "
-        "h.manifest_create>0 ORDER BY r.holder DESC LIMIT 1";
+        "h.manifest_create>0 ORDER BY r.parent DESC LIMIT 1";
     if (mutant(Mutant::tombstone_keeps_blobs)) sql = sql.substr(0, sql.find(" AND h.manifest_create>0"));
     HANSA_TRY(auto referenced, read_->connection().prepare(sql));
     referenced.bind(1, digest).bind(2, repo);
@@ -244,7 +244,7 @@ Result<std::optional<BlobState>> Snapshot::blob(const oci::RepositoryName& name,
   HANSA_TRY(const auto cover, CoveredLinks(*this).deleted_cover_of(name, d));
   if (!cover) return std::optional<BlobState>();
   HANSA_TRY(const Id size, lookup("SELECT size FROM catalog_ref r WHERE digest=?1 AND repo=?2 AND kind<2 "
-                                  "ORDER BY r.holder DESC LIMIT 1",
+                                  "ORDER BY r.parent DESC LIMIT 1",
                                   digest, repo));
   state.size = unsigned_of(size);
   return std::optional(std::move(state));
@@ -265,7 +265,7 @@ Result<bool> Snapshot::satisfies_push(const oci::RepositoryName& name, const oci
   HANSA_TRY(const Id parent_id, lookup(newest_parent_query, digest, repo));
   if (parent_id != 0) return true;
   HANSA_TRY(const Id own,
-            lookup("SELECT id FROM catalog_holder WHERE digest=?1 AND repo=?2 AND manifest_create>0", digest, repo));
+            lookup("SELECT id FROM catalog_parent WHERE digest=?1 AND repo=?2 AND manifest_create>0", digest, repo));
   if (own != 0) return true;
   HANSA_TRY(const Id tombstone, lookup(newest_tombstone_query, digest, repo));
   return unsigned_of(tombstone) > gone_at;
@@ -277,7 +277,7 @@ Result<std::optional<oci::Digest>> Snapshot::parent_of(const oci::RepositoryName
   if (repo == 0 || digest == 0) return std::optional<oci::Digest>();
   HANSA_TRY(const Id parent, lookup(newest_parent_query, digest, repo));
   if (parent == 0) return std::optional<oci::Digest>();
-  HANSA_TRY(const Id name_id, lookup("SELECT digest FROM catalog_holder WHERE id=?1", parent));
+  HANSA_TRY(const Id name_id, lookup("SELECT digest FROM catalog_parent WHERE id=?1", parent));
   HANSA_TRY(const oci::Digest found, digest_name(name_id));
   return std::optional(found);
 }
@@ -287,7 +287,7 @@ Result<bool> Snapshot::is_loaded(const oci::RepositoryName& name, const oci::Dig
   HANSA_TRY(const Id digest, digest_id(d));
   if (repo == 0 || digest == 0) return true;
   HANSA_TRY(const Id pending,
-            lookup("SELECT id FROM catalog_holder WHERE digest=?1 AND repo=?2 AND loaded=0", digest, repo));
+            lookup("SELECT id FROM catalog_parent WHERE digest=?1 AND repo=?2 AND loaded=0", digest, repo));
   return pending == 0;
 }
 
@@ -298,7 +298,7 @@ Result<std::optional<References>> Snapshot::references(const oci::RepositoryName
   HANSA_TRY(const Id digest, digest_id(d));
   HANSA_TRY(auto list,
             read_->connection().prepare(
-                "SELECT d.name, r.kind FROM catalog_holder h CROSS JOIN catalog_ref r ON r.holder=h.id "
+                "SELECT d.name, r.kind FROM catalog_parent h CROSS JOIN catalog_ref r ON r.parent=h.id "
                 "CROSS JOIN catalog_digest d ON d.id=r.digest WHERE h.digest=?1 AND h.repo=?2 AND r.kind<>?3"));
   list.bind(1, digest).bind(2, repo).bind(3, static_cast<std::int64_t>(ReferenceKind::foreign));
   References found;
@@ -326,7 +326,7 @@ Result<bool> Snapshot::was_child(const oci::RepositoryName& name, const oci::Dig
   HANSA_TRY(const auto state, manifest_record(name, d));
   if (!state) return false;
   // Use the push revision, not mod. A renewal by HEAD does not turn a child into an image in its own right.
-  HANSA_TRY(const Id lost, lookup("SELECT lost FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
+  HANSA_TRY(const Id lost, lookup("SELECT lost FROM catalog_parent WHERE digest=?1 AND repo=?2", digest, repo));
   HANSA_TRY(const Revision parent_removed, Reachability(*this).last_parent_removal(name, d));
   return parent_removed > std::max(state->record.pushed_at(state->mod), unsigned_of(lost));
 }
@@ -340,14 +340,14 @@ Result<bool> Snapshot::is_manifest_retained(const oci::RepositoryName& name, con
 
 Result<bool> Snapshot::is_retained_by_id(Id repo, Id digest) {
   HANSA_TRY(const Id tagged,
-            lookup("SELECT 1 FROM catalog_holder h CROSS JOIN catalog_tag t ON t.digest=h.digest AND t.repo=h.repo "
+            lookup("SELECT 1 FROM catalog_parent h CROSS JOIN catalog_tag t ON t.digest=h.digest AND t.repo=h.repo "
                    "AND t.mod>=h.manifest_create WHERE h.digest=?1 AND h.repo=?2 AND h.manifest_create>0 LIMIT 1",
                    digest, repo));
   if (tagged != 0) return true;
   HANSA_TRY(const Id parent, lookup(parent_index_query, digest, repo));
   if (parent != 0) return true;
   HANSA_TRY(const Id subject,
-            lookup("SELECT s.id FROM catalog_holder h CROSS JOIN catalog_holder s ON s.digest=h.subject AND "
+            lookup("SELECT s.id FROM catalog_parent h CROSS JOIN catalog_parent s ON s.digest=h.subject AND "
                    "s.repo=h.repo WHERE h.digest=?1 AND h.repo=?2 AND h.subject>0 AND s.manifest_create>0",
                    digest, repo));
   return subject != 0;
@@ -364,20 +364,20 @@ Result<std::uint64_t> Snapshot::manifest_age(const oci::RepositoryName& name, co
 // If the tombstone of a parent or subject has been swept, the loss is older than any age limit.
 Result<Snapshot::RetentionLoss> Snapshot::retention_loss(Id repo, Id digest) {
   HANSA_TRY(const Id own,
-            lookup("SELECT max(manifest_mod, lost) FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
+            lookup("SELECT max(manifest_mod, lost) FROM catalog_parent WHERE digest=?1 AND repo=?2", digest, repo));
   HANSA_TRY(const Id parent, lookup(released_by_parents_query, digest, repo));
   HANSA_TRY(const Id subject, lookup(released_by_subject_query, digest, repo));
   return RetentionLoss{.own = unsigned_of(own), .parent = unsigned_of(parent), .subject = unsigned_of(subject)};
 }
 
 Result<bool> Snapshot::is_referenced(const oci::Digest& d) {
-  HANSA_TRY(const Id pending, lookup("SELECT id FROM catalog_holder WHERE loaded=0 AND id>=?1 LIMIT 1", 0));
+  HANSA_TRY(const Id pending, lookup("SELECT id FROM catalog_parent WHERE loaded=0 AND id>=?1 LIMIT 1", 0));
   if (pending != 0) return true;
   HANSA_TRY(const Id digest, digest_id(d));
   if (digest == 0) return false;
   HANSA_TRY(const Id referenced, lookup("SELECT EXISTS(SELECT 1 FROM catalog_link WHERE digest=?1 AND gone=0) "
                                         "OR EXISTS(SELECT 1 FROM catalog_ref WHERE digest=?1 AND kind<2) "
-                                        "OR EXISTS(SELECT 1 FROM catalog_holder WHERE digest=?1)",
+                                        "OR EXISTS(SELECT 1 FROM catalog_parent WHERE digest=?1)",
                                         digest));
   return referenced != 0;
 }

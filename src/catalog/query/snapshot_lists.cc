@@ -21,7 +21,7 @@ Result<NamePage> Snapshot::list_tags(const oci::RepositoryName& name, std::strin
   HANSA_TRY(const Id repo, repo_id(name));
   if (repo == 0) return page;
   HANSA_TRY(auto list,
-            read_->connection().prepare("SELECT t.name FROM catalog_tag t CROSS JOIN catalog_holder h "
+            read_->connection().prepare("SELECT t.name FROM catalog_tag t CROSS JOIN catalog_parent h "
                                         "ON h.digest=t.digest AND h.repo=t.repo WHERE t.repo=?1 AND t.name>?2 AND "
                                         "h.manifest_create>0 AND t.mod>=h.manifest_create ORDER BY t.name LIMIT ?3"));
   const std::string from(after);
@@ -42,7 +42,7 @@ Result<std::vector<oci::Tag>> Snapshot::tags_of(const oci::RepositoryName& name,
   HANSA_TRY(const Id repo, repo_id(name));
   HANSA_TRY(const Id digest, digest_id(d));
   if (repo == 0 || digest == 0) return tags;
-  HANSA_TRY(auto list, read_->connection().prepare("SELECT t.name FROM catalog_holder h CROSS JOIN catalog_tag t ON "
+  HANSA_TRY(auto list, read_->connection().prepare("SELECT t.name FROM catalog_parent h CROSS JOIN catalog_tag t ON "
                                                    "t.digest=h.digest AND t.repo=h.repo AND t.mod>=h.manifest_create "
                                                    "WHERE h.digest=?1 AND h.repo=?2 AND h.manifest_create>0 LIMIT ?3"));
   list.bind(1, digest).bind(2, repo).bind(3, static_cast<std::int64_t>(limit));

@@ -12,19 +12,19 @@ namespace {
 constexpr std::string_view since_query =
     "SELECT min(r) FROM ("
     "SELECT mod AS r FROM catalog_link WHERE digest=?1 AND gone=0 "
-    "UNION ALL SELECT CASE WHEN manifest_create>0 THEN manifest_create ELSE grave_mod END FROM catalog_holder "
-    "WHERE digest=?1 AND (manifest_create>0 OR grave_mod>0) "
-    "UNION ALL SELECT CASE WHEN h.manifest_create>0 THEN h.manifest_create ELSE h.grave_mod END FROM catalog_ref f "
-    "CROSS JOIN catalog_holder h ON h.id=f.holder WHERE f.digest=?1 AND f.kind<2)";
+    "UNION ALL SELECT CASE WHEN manifest_create>0 THEN manifest_create ELSE tombstone_mod END FROM catalog_parent "
+    "WHERE digest=?1 AND (manifest_create>0 OR tombstone_mod>0) "
+    "UNION ALL SELECT CASE WHEN h.manifest_create>0 THEN h.manifest_create ELSE h.tombstone_mod END FROM catalog_ref f "
+    "CROSS JOIN catalog_parent h ON h.id=f.parent WHERE f.digest=?1 AND f.kind<2)";
 
 // The same query over the first hundred rows of each kind. A common layer may be referenced by every image.
 constexpr std::string_view since_estimate_query =
     "SELECT min(r) FROM ("
     "SELECT * FROM (SELECT mod AS r FROM catalog_link WHERE digest=?1 AND gone=0 LIMIT 100) "
-    "UNION ALL SELECT * FROM (SELECT CASE WHEN manifest_create>0 THEN manifest_create ELSE grave_mod END "
-    "FROM catalog_holder WHERE digest=?1 AND (manifest_create>0 OR grave_mod>0) LIMIT 100) "
-    "UNION ALL SELECT * FROM (SELECT CASE WHEN h.manifest_create>0 THEN h.manifest_create ELSE h.grave_mod END "
-    "FROM catalog_ref f CROSS JOIN catalog_holder h ON h.id=f.holder WHERE f.digest=?1 AND f.kind<2 LIMIT 100))";
+    "UNION ALL SELECT * FROM (SELECT CASE WHEN manifest_create>0 THEN manifest_create ELSE tombstone_mod END "
+    "FROM catalog_parent WHERE digest=?1 AND (manifest_create>0 OR tombstone_mod>0) LIMIT 100) "
+    "UNION ALL SELECT * FROM (SELECT CASE WHEN h.manifest_create>0 THEN h.manifest_create ELSE h.tombstone_mod END "
+    "FROM catalog_ref f CROSS JOIN catalog_parent h ON h.id=f.parent WHERE f.digest=?1 AND f.kind<2 LIMIT 100))";
 
 }  // namespace
 
@@ -89,8 +89,8 @@ Result<bool> Snapshot::is_visible(const oci::Digest& d) {
   if (digest == 0) return false;
   HANSA_TRY(const Id visible,
             lookup("SELECT EXISTS(SELECT 1 FROM catalog_link WHERE digest=?1 AND gone=0) "
-                   "OR EXISTS(SELECT 1 FROM catalog_holder WHERE digest=?1 AND manifest_create>0) "
-                   "OR EXISTS(SELECT 1 FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
+                   "OR EXISTS(SELECT 1 FROM catalog_parent WHERE digest=?1 AND manifest_create>0) "
+                   "OR EXISTS(SELECT 1 FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent "
                    "WHERE r.digest=?1 AND r.kind<2 AND h.manifest_create>0)",
                    digest));
   return visible != 0;
@@ -102,7 +102,7 @@ Result<std::uint64_t> Snapshot::size_of(const oci::Digest& d) {
   HANSA_TRY(const Id size, lookup("SELECT coalesce("
                                   "(SELECT size FROM catalog_link WHERE digest=?1 AND gone=0 LIMIT 1),"
                                   "(SELECT size FROM catalog_ref WHERE digest=?1 AND kind<2 LIMIT 1),"
-                                  "(SELECT size FROM catalog_holder WHERE digest=?1 LIMIT 1), 0)",
+                                  "(SELECT size FROM catalog_parent WHERE digest=?1 LIMIT 1), 0)",
                                   digest));
   return unsigned_of(size);
 }

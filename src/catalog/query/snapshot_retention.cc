@@ -42,9 +42,10 @@ Result<std::vector<TagDetail>> Snapshot::expired_tags(const oci::RepositoryName&
 Result<std::vector<oci::Digest>> Snapshot::swept_manifests(const oci::RepositoryName& name, std::size_t limit) {
   std::vector<oci::Digest> swept;
   HANSA_TRY(const Id repo, repo_id(name));
-  HANSA_TRY(auto list, read_->connection().prepare(
-                           "SELECT d.name FROM catalog_holder h CROSS JOIN catalog_digest d ON d.id=h.digest "
-                           "WHERE h.repo=?1 AND h.grave_mod>0 AND h.manifest_create=0 ORDER BY h.grave_mod DESC"));
+  HANSA_TRY(auto list,
+            read_->connection().prepare(
+                "SELECT d.name FROM catalog_parent h CROSS JOIN catalog_digest d ON d.id=h.digest "
+                "WHERE h.repo=?1 AND h.tombstone_mod>0 AND h.manifest_create=0 ORDER BY h.tombstone_mod DESC"));
   list.bind(1, repo);
   while (swept.size() < limit) {
     HANSA_TRY(const bool row, list.step());

@@ -49,29 +49,30 @@ Result<bool> Snapshot::sweepable_by_id(Id repo, SweepKind kind, Id digest, const
     // link outlives the tombstones that it overrides. A pushed manifest does not keep a blob that was uploaded later
     // and is larger than it declares, because quotas have counted the declared size.
     HANSA_TRY(const Id referenced,
-              lookup("SELECT r.holder FROM catalog_link l CROSS JOIN catalog_ref r ON r.digest=l.digest AND "
-                     "r.repo=l.repo CROSS JOIN catalog_holder h ON h.id=r.holder WHERE l.digest=?1 AND l.repo=?2 "
+              lookup("SELECT r.parent FROM catalog_link l CROSS JOIN catalog_ref r ON r.digest=l.digest AND "
+                     "r.repo=l.repo CROSS JOIN catalog_parent h ON h.id=r.parent WHERE l.digest=?1 AND l.repo=?2 "
                      "AND (h.manifest_create>0 OR r.kind>=2 OR l.gone=1) "
-                     "AND (r.kind<2 OR r.size>=l.size OR h.origin<>0 OR l.gone=1) ORDER BY r.holder DESC LIMIT 1",
+                     "AND (r.kind<2 OR r.size>=l.size OR h.origin<>0 OR l.gone=1) ORDER BY r.parent DESC LIMIT 1",
                      digest, repo));
     if (referenced != 0) return false;
     HANSA_TRY(const Id released, lookup(released_by_parents_query, digest, repo));
     return is_aged(unsigned_of(std::max(mod, released)), rules.age);
   }
   if (kind == SweepKind::tombstone) {
-    HANSA_TRY(const Id mod, lookup("SELECT grave_mod FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
+    HANSA_TRY(const Id mod,
+              lookup("SELECT tombstone_mod FROM catalog_parent WHERE digest=?1 AND repo=?2", digest, repo));
     if (mod == 0) return false;
     HANSA_TRY(const bool aged, is_aged(unsigned_of(mod), rules.tombstone_age()));
-    HANSA_TRY(const Id state, lookup("SELECT state FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
+    HANSA_TRY(const Id state, lookup("SELECT state FROM catalog_parent WHERE digest=?1 AND repo=?2", digest, repo));
     if (!aged || state != std::to_underlying(TombstoneState::kept)) return aged;
     HANSA_TRY(const bool kept, History(*this).keeps_tombstone(repo, digest));
     return !kept;
   }
   HANSA_TRY(const Id exists,
-            lookup("SELECT manifest_create FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
+            lookup("SELECT manifest_create FROM catalog_parent WHERE digest=?1 AND repo=?2", digest, repo));
   if (exists == 0) return false;
-  HANSA_TRY(const Id subject, lookup("SELECT subject FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
-  HANSA_TRY(const Id cache, lookup("SELECT is_cache FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
+  HANSA_TRY(const Id subject, lookup("SELECT subject FROM catalog_parent WHERE digest=?1 AND repo=?2", digest, repo));
+  HANSA_TRY(const Id cache, lookup("SELECT is_cache FROM catalog_parent WHERE digest=?1 AND repo=?2", digest, repo));
   if (subject == 0 ? !rules.manifests && cache == 0 : rules.referrers == SweepReferrers::none) return false;
   HANSA_TRY(const bool retained, is_retained_by_id(repo, digest));
   if (retained) return false;
@@ -159,7 +160,7 @@ Result<SweepPage> Snapshot::sweep_candidates(const oci::RepositoryName& name, co
 Result<std::size_t> Snapshot::scan_tags(Id repo, SweepCursor& from, std::size_t limit, SweepPage& page) {
   HANSA_TRY(auto list, read_->connection().prepare(
                            "SELECT t.name, h.manifest_create>0 AND t.mod>=h.manifest_create FROM catalog_tag t "
-                           "LEFT JOIN catalog_holder h ON h.digest=t.digest AND h.repo=t.repo "
+                           "LEFT JOIN catalog_parent h ON h.digest=t.digest AND h.repo=t.repo "
                            "WHERE t.repo=?1 AND t.name>?2 ORDER BY t.name LIMIT ?3"));
   const std::string after = from.after_tag;
   list.bind(1, repo).bind(2, std::string_view(after)).bind(3, static_cast<std::int64_t>(limit));
@@ -192,10 +193,10 @@ Result<std::vector<Snapshot::SweepRow>> Snapshot::sweep_rows(Id repo, const Swee
   // Nearly all rows are tagged manifests. They get the digest 0 here, which saves the lookups of a full check.
   if (from.kind == SweepKind::manifest) {
     sql =
-        "SELECT id, iif(manifest_create>0 AND NOT tagged, digest, 0) FROM catalog_holder "
+        "SELECT id, iif(manifest_create>0 AND NOT tagged, digest, 0) FROM catalog_parent "
         "WHERE repo=?1 AND id>?2 ORDER BY id LIMIT ?3";
   } else if (from.kind == SweepKind::tombstone) {
-    sql = "SELECT id, iif(grave_mod>0, digest, 0) FROM catalog_holder WHERE repo=?1 AND id>?2 ORDER BY id LIMIT ?3";
+    sql = "SELECT id, iif(tombstone_mod>0, digest, 0) FROM catalog_parent WHERE repo=?1 AND id>?2 ORDER BY id LIMIT ?3";
   }
   HANSA_TRY(auto list, read_->connection().prepare(sql));
   list.bind(1, repo).bind(2, from.after_id).bind(3, static_cast<std::int64_t>(limit));
@@ -227,7 +228,7 @@ Result<std::vector<Snapshot::Unloaded>> Snapshot::unloaded(std::size_t limit,
   const std::string only = of ? of->text() : std::string();
   HANSA_TRY(auto list,
             read_->connection().prepare(
-                "SELECT r.name, d.name, m.name FROM catalog_holder h CROSS JOIN catalog_repo r ON r.id=h.repo "
+                "SELECT r.name, d.name, m.name FROM catalog_parent h CROSS JOIN catalog_repo r ON r.id=h.repo "
                 "CROSS JOIN catalog_digest d ON d.id=h.digest CROSS JOIN catalog_media m ON m.id=h.media "
                 "WHERE h.loaded=0 AND (?2='' OR r.name=?2) ORDER BY h.id LIMIT ?1"));
   list.bind(1, static_cast<std::int64_t>(limit)).bind(2, std::string_view(only));
@@ -251,7 +252,7 @@ Result<std::optional<oci::Digest>> Snapshot::unloaded_parent(const oci::Reposito
   // Unloaded parents are usually few, so scan them instead of the repository. A manifest cannot reference itself.
   HANSA_TRY(auto find,
             read_->connection().prepare(
-                "SELECT d.name FROM catalog_holder h INDEXED BY catalog_holder_unloaded CROSS JOIN catalog_digest d "
+                "SELECT d.name FROM catalog_parent h INDEXED BY catalog_parent_unloaded CROSS JOIN catalog_digest d "
                 "ON d.id=h.digest WHERE h.loaded=0 AND h.repo=?1 AND h.manifest_create>0 AND h.digest<>?2 "
                 "AND h.is_index>=?3 LIMIT 1"));
   find.bind(1, repo).bind(2, digest).bind(3, std::int64_t{as_child});

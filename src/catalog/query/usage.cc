@@ -157,7 +157,7 @@ Result<bool> Usage::is_untagged(const Item& manifest) {
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(manifest.first));
   HANSA_TRY(const Snapshot::Id digest, view_.digest_id(manifest.second));
   HANSA_TRY(const Snapshot::Id untagged,
-            view_.lookup("SELECT manifest_create>0 AND NOT tagged FROM catalog_holder WHERE digest=?1 AND repo=?2",
+            view_.lookup("SELECT manifest_create>0 AND NOT tagged FROM catalog_parent WHERE digest=?1 AND repo=?2",
                          digest, repo));
   return untagged != 0;
 }

@@ -7,17 +7,28 @@
 namespace hansa::catalog {
 
 void for_fields(Is<FormatRecord> auto& record, auto field) {
-  field("number", record.number);
+  field(format_field, record.number);
 }
 
 constinit const Codec<FormatRecord> FormatRecord::codec = json::codec<FormatRecord>("format");
 
 Result<void> check_format(std::string_view what, std::uint64_t format, std::uint32_t supported) {
+  if (format == unreleased_format) {
+    return make_error(ErrorCode::unsupported,
+                      fmt::format("{} was written by a build from before the first release, which this version cannot "
+                                  "read; run `hansa export` with that build, and `hansa import` into a new registry",
+                                  what));
+  }
   if (format <= supported) return {};
   return make_error(
       ErrorCode::unsupported,
       fmt::format("{} has format {}, but this version supports formats up to {}; upgrade Hansa on this node", what,
                   format, supported));
+}
+
+Result<void> check_format_of_file(std::string_view location, const Json& content) {
+  if (!content.contains(format_field) && !content.contains("format")) return {};
+  return check_format(location, json_number(content, format_field));
 }
 
 }  // namespace hansa::catalog

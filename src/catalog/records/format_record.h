@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <string_view>
 
@@ -10,17 +11,24 @@
 namespace hansa::catalog {
 
 // The newest format that this version supports.
-inline constexpr std::uint32_t newest_format = 4;
+inline constexpr std::uint32_t newest_format = 1;
 
 inline constexpr std::string_view format_key = "format";
+
+// The field that has the number, in the record and in files. Builds from before the first release used other fields, so
+// their numbers are never taken for those of a later release. All their data counts as unreleased_format.
+inline constexpr const char* format_field = "released_format";
+inline constexpr std::uint32_t unreleased_format = 0;
 
 // Every version must be able to read this record, so its layout never changes.
 struct FormatRecord : RecordBase {
   static const Codec<FormatRecord> codec;
-  std::uint32_t number = first_format;
+  std::uint32_t number = unreleased_format;
 };
 
-// Fails with ErrorCode::unsupported if `format` is newer than `supported`. `what` names the data in the message.
+// Fails with ErrorCode::unsupported if `format` is unreleased or newer than `supported`. `what` names the data in the message.
 Result<void> check_format(std::string_view what, std::uint64_t format, std::uint32_t supported = newest_format);
+// Checks the format that a JSON file names. A file that names none passes, so that its decoder reports the damage.
+Result<void> check_format_of_file(std::string_view location, const nlohmann::json& content);
 
 }  // namespace hansa::catalog

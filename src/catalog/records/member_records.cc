@@ -96,9 +96,9 @@ constinit const Codec<AliveRecord> AliveRecord::codec = json::codec<AliveRecord>
 void for_fields(Is<ReplicationWatermark> auto& record, auto field) {
   field("disk", record.disk);
   field.sparse("number", record.number);
-  field.sparse("but", record.exceptions);
+  field.sparse("exceptions", record.exceptions);
   std::vector<std::pair<std::uint64_t, Revision>> at(record.at.begin(), record.at.end());
-  field("at", at);
+  field("revisions", at);
   if constexpr (field.reads) {
     record.at.insert(at.begin(), at.end());
     std::ranges::sort(record.exceptions);

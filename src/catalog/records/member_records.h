@@ -14,7 +14,7 @@
 
 namespace hansa::catalog {
 
-// The liveness lease of a node, stored at alive/<id>. The figures are hints for peer selection and for operators; no
+// The liveness lease of a node, stored at liveness/<id>. The figures are hints for peer selection and for operators; no
 // safety decision depends on them.
 struct AliveRecord : RecordBase {
   static const Codec<AliveRecord> codec;
@@ -47,7 +47,7 @@ struct AliveRecord : RecordBase {
 inline constexpr std::size_t max_exceptions = 500;
 
 // A node's claim that every blob which the catalog references at a given revision, and which the layout assigns to the
-// node, is fsynced on `disk`, apart from `exceptions`. Stored at holds/<id>. See docs/design/replication.md.
+// node, is fsynced on `disk`, apart from `exceptions`. Stored at watermark/<id>. See docs/design/replication.md.
 struct ReplicationWatermark : RecordBase {
   static const Codec<ReplicationWatermark> codec;
   std::string disk;
@@ -70,7 +70,7 @@ struct PullBatchRecord : RecordBase {
   std::map<std::string, PullCounts> repositories;
 };
 // The node's most recent batches that were folded (merged) into the statistics. This prevents a batch whose commit had
-// an unknown outcome from being counted twice. Stored at folded/<node>.
+// an unknown outcome from being counted twice. Stored at folded-batches/<node>.
 struct FoldedRecord : RecordBase {
   static const Codec<FoldedRecord> codec;
   std::vector<std::string> batches;

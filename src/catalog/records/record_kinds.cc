@@ -10,21 +10,21 @@ constexpr RecordKind record_kinds[] = {
     {"link/", InBackup::data, LeaseScope::repository, KeyKind::link},
     {"manifest/", InBackup::data, LeaseScope::repository, KeyKind::manifest, Shared::manifest},
     {"tag/", InBackup::data, LeaseScope::repository, KeyKind::tag, Shared::tag},
-    {"repo/", InBackup::data, LeaseScope::repository, KeyKind::delete_guard},
+    {"repository/", InBackup::data, LeaseScope::repository, KeyKind::delete_guard},
     {"format", InBackup::data, LeaseScope::none},
     // The activity log, whose readers pass a barrier, and the history of tags.
     {"activity/", InBackup::data, LeaseScope::none},
     {"activity-dropped", InBackup::data, LeaseScope::none},
-    {"grave/", InBackup::data, LeaseScope::repository,
+    {"image-tombstone/", InBackup::data, LeaseScope::repository,
      KeyKind::tombstone},  // Only the tombstones that the history keeps.
     // Download counts, which only search shows.
     {"pulls/", InBackup::data, LeaseScope::none},
     {"pulled/", InBackup::data, LeaseScope::none},
     {"stats/", InBackup::data, LeaseScope::none},
     {"imported-pulls/", InBackup::data, LeaseScope::key},
-    {"folded/", InBackup::omitted, LeaseScope::none},
+    {"folded-batches/", InBackup::omitted, LeaseScope::none},
     // Conflict keys and work in progress.
-    {"in/", InBackup::omitted, LeaseScope::none, KeyKind::push_guard},
+    {"push-guard/", InBackup::omitted, LeaseScope::none, KeyKind::push_guard},
     {"pushing/", InBackup::omitted, LeaseScope::none},
     {"quota/", InBackup::omitted, LeaseScope::none},
     {"task/", InBackup::omitted, LeaseScope::none},
@@ -48,9 +48,9 @@ constexpr RecordKind record_kinds[] = {
     {"addresses", InBackup::omitted, LeaseScope::none},
     {"bucket-cluster", InBackup::omitted, LeaseScope::none},
     {"node/", InBackup::omitted, LeaseScope::none, KeyKind::node},
-    {"alive/", InBackup::omitted, LeaseScope::none, KeyKind::alive},
-    {"holds/", InBackup::omitted, LeaseScope::none, KeyKind::watermark},
-    {"seat/", InBackup::omitted, LeaseScope::none},
+    {"liveness/", InBackup::omitted, LeaseScope::none, KeyKind::alive},
+    {"watermark/", InBackup::omitted, LeaseScope::none, KeyKind::watermark},
+    {"voter/", InBackup::omitted, LeaseScope::none},
     {"reader/", InBackup::omitted, LeaseScope::none},
     // Where the blobs are in a bucket.
     {"object/", InBackup::omitted, LeaseScope::key},

@@ -22,10 +22,10 @@ std::string join(std::string_view prefix, std::string_view name, char separator,
 }  // namespace
 
 std::string delete_guard(const oci::RepositoryName& name) {
-  return "repo/" + name.text();
+  return "repository/" + name.text();
 }
 std::string push_guard(const oci::RepositoryName& name) {
-  return "in/" + name.text();
+  return "push-guard/" + name.text();
 }
 std::string manifest(const oci::RepositoryName& name, const oci::Digest& digest) {
   return join("manifest/", name.text(), '@', digest.text());
@@ -40,22 +40,22 @@ std::string link(const oci::RepositoryName& name, const oci::Digest& digest) {
   return join("link/", name.text(), '@', digest.text());
 }
 std::string tombstone(const oci::RepositoryName& name, const oci::Digest& digest) {
-  return join("grave/", name.text(), '@', digest.text());
+  return join("image-tombstone/", name.text(), '@', digest.text());
 }
 std::string node(std::string_view id) {
   return std::string("node/").append(id);
 }
 std::string alive(std::string_view id) {
-  return std::string("alive/").append(id);
+  return std::string("liveness/").append(id);
 }
 std::string watermark(std::string_view id) {
-  return std::string("holds/").append(id);
+  return std::string("watermark/").append(id);
 }
 std::string pulls(std::string_view id, std::string_view batch) {
   return join("pulls/", id, '/', batch);
 }
 std::string folded(std::string_view id) {
-  return std::string("folded/").append(id);
+  return std::string("folded-batches/").append(id);
 }
 std::string running_push(const oci::RepositoryName& name) {
   return "pushing/" + name.text();

@@ -30,7 +30,7 @@ using TickNumber = std::uint64_t;
 // The format that this version writes. Records with a newer format are rejected.
 inline constexpr int record_format = 1;
 // The format of the registries that the first release creates (format_record.h).
-inline constexpr std::uint32_t first_format = 2;
+inline constexpr std::uint32_t first_format = 1;
 // Maximum bytes of references and annotations stored inline in a manifest record (H15).
 inline constexpr std::size_t max_record_details = 32 * 1024;
 
@@ -39,7 +39,7 @@ namespace keys {
 inline constexpr std::string_view tick = "tick";
 inline constexpr std::string_view layout = "layout";
 // The two conflict keys of a repository, which serialize deletes against pushes (H5). Deletes write the delete guard,
-// repo/<name>, which also stores the RepositoryRecord. Pushes write the push guard, in/<name>.
+// repository/<name>, which also stores the RepositoryRecord. Pushes write the push guard, push-guard/<name>.
 std::string delete_guard(const oci::RepositoryName& name);
 std::string push_guard(const oci::RepositoryName& name);
 std::string manifest(const oci::RepositoryName& name, const oci::Digest& digest);
@@ -306,7 +306,7 @@ struct NodeRecord : RecordBase {
   std::string state_name() const;
 };
 
-// Returns the value of a Marker, as stored at in/<name> and task/<name>.
+// Returns the value of a Marker, as stored at push-guard/<name> and task/<name>.
 std::string encode_operation_id(std::string_view operation);
 // Returns true if `operation` wrote `value`, which may be any record or the value of `head`. For a tombstone, the
 // operation that wrote the deleted manifest also matches.

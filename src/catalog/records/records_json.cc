@@ -70,7 +70,7 @@ void for_fields(Is<ManifestTombstone> auto& record, auto field) {
   field.sparse("swept", record.swept);
   field.sparse("possiblePart", record.was_possible_part);
   field.sparse("state", record.state, TombstoneState::recent);
-  field.sparse("buried", record.deleted_mod);  // Stored name.
+  field.sparse("deleted", record.deleted_mod);
 }
 
 static std::string write_tombstone(const ManifestTombstone& record, std::string_view operation) {
@@ -112,8 +112,8 @@ constinit const Codec<TagRecord> TagRecord::codec = json::codec<TagRecord>("tag"
 
 void for_fields(Is<LinkRecord> auto& record, auto field) {
   field("size", record.size);
-  field.sparse("gone", record.gone);
-  field.sparse("on", record.on);
+  field.sparse("deleted", record.gone);
+  field.sparse("replicas", record.on);
   field.sparse("from", record.upstream);
 }
 

@@ -23,11 +23,11 @@ ManifestRecord unreadable_manifest() {
 Result<Revision> unreferenced_since(meta::sqlite::Connection& connection, std::int64_t repository, std::int64_t digest,
                                     Revision removed) {
   // A tombstone whose references are not loaded may be a parent.
-  HANSA_TRY(auto unloaded, connection.prepare("SELECT 1 FROM catalog_holder INDEXED BY catalog_holder_unloaded "
+  HANSA_TRY(auto unloaded, connection.prepare("SELECT 1 FROM catalog_parent INDEXED BY catalog_parent_unloaded "
                                               "WHERE loaded=0 AND repo=?1 LIMIT 1"));
   HANSA_TRY(const bool unknown, unloaded.bind(1, repository).step());
   if (unknown) return removed;
-  constexpr std::string_view own = "SELECT max(manifest_mod, lost) FROM catalog_holder WHERE digest=?1 AND repo=?2";
+  constexpr std::string_view own = "SELECT max(manifest_mod, lost) FROM catalog_parent WHERE digest=?1 AND repo=?2";
   Revision since = 0;
   for (const std::string_view sql : {own, released_by_parents_query, released_by_subject_query}) {
     HANSA_TRY(auto find, connection.prepare(sql));
@@ -40,7 +40,7 @@ Result<Revision> unreferenced_since(meta::sqlite::Connection& connection, std::i
 // The row stays for the link of an upload that overlapped the removal of the repository's record.
 Result<void> drop_repository_if_empty(meta::sqlite::Connection& connection, std::int64_t repository) {
   HANSA_TRY(auto remove, connection.prepare("DELETE FROM catalog_repo WHERE id=?1 AND tags=0 AND unloaded=0 "
-                                            "AND NOT EXISTS(SELECT 1 FROM catalog_holder WHERE repo=?1) "
+                                            "AND NOT EXISTS(SELECT 1 FROM catalog_parent WHERE repo=?1) "
                                             "AND NOT EXISTS(SELECT 1 FROM catalog_link WHERE repo=?1)"));
   return remove.bind(1, repository).run();
 }
@@ -112,7 +112,7 @@ Result<void> Applier::manifest(const meta::Change& change, std::int64_t reposito
   HANSA_TRY(const ParentRow parent, ensure_parent(repository, digest, change.now.key, record));
   const bool rebuilding = change.now.mod < revision_;  // The view is being built from existing records.
   HANSA_TRY(auto update, connection_.prepare(
-                             "UPDATE catalog_holder SET manifest_create=?2, manifest_mod=?3, origin=?6, is_cache=?7, "
+                             "UPDATE catalog_parent SET manifest_create=?2, manifest_mod=?3, origin=?6, is_cache=?7, "
                              "lost=CASE WHEN ?4 THEN ?5 WHEN manifest_create=0 THEN 0 ELSE lost END WHERE id=?1"));
   update.bind(1, parent.id).bind(2, signed_of(change.now.create)).bind(3, signed_of(change.now.mod));
   update.bind(4, std::int64_t{rebuilding}).bind(5, signed_of(revision_)).bind(7, std::int64_t{record.is_build_cache});
@@ -138,7 +138,7 @@ Result<void> Applier::manifest_removed(std::int64_t repository, const oci::Diges
   if (parent.tombstone_mod == 0) return drop_parent(repository, id, parent);
   usage_.note_parent(parent.id);
   HANSA_TRY(auto update,
-            connection_.prepare("UPDATE catalog_holder SET manifest_create=0, manifest_mod=0 WHERE id=?1"));
+            connection_.prepare("UPDATE catalog_parent SET manifest_create=0, manifest_mod=0 WHERE id=?1"));
   update.bind(1, parent.id);
   return update.run();
 }
@@ -159,15 +159,15 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     ManifestTombstone unreadable;
     unreadable.manifest = unreadable_manifest();
     const ManifestTombstone record = decode<ManifestTombstone>(change.now.value).value_or(std::move(unreadable));
-    std::string manifest_key("manifest");
-    manifest_key.append(std::string_view(change.now.key).substr(std::string_view("grave").size()));  // Stored name.
+    std::string manifest_key("manifest/");
+    manifest_key.append(std::string_view(change.now.key).substr(std::string_view("image-tombstone/").size()));
     released = deleted_revision = record.deleted_at(change.now.mod);
     HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest, deleted_revision));
     if (parent.tombstone_mod == 0) deltas_[repository].tombstones += 1;
     state = record.state;
     shows_blobs = state == TombstoneState::recent && !record.swept && record.manifest.upstream.empty();
     if (parent.manifest_create == 0 && !record.manifest.upstream.empty()) {  // This view may never have seen it.
-      HANSA_TRY(auto origin, connection_.prepare("UPDATE catalog_holder SET origin=?2 WHERE id=?1"));
+      HANSA_TRY(auto origin, connection_.prepare("UPDATE catalog_parent SET origin=?2 WHERE id=?1"));
       HANSA_RETURN_IF_ERROR(origin.bind(1, parent.id).bind(2, static_cast<std::int64_t>(Origin::mirrored)).run());
     }
     if (record.swept && parent.manifest_create != 0) {
@@ -176,8 +176,9 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     }
   }
   usage_.note_parent(parent.id);
-  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET grave_mod=?2, lost=max(lost, ?3), state=?4, "
-                                             "shows_blobs=?5 WHERE id=?1"));
+  HANSA_TRY(auto update,
+            connection_.prepare("UPDATE catalog_parent SET tombstone_mod=?2, lost=max(lost, ?3), state=?4, "
+                                "shows_blobs=?5 WHERE id=?1"));
   update.bind(1, parent.id).bind(2, signed_of(deleted_revision)).bind(3, signed_of(released));
   return update.bind(4, std::int64_t{std::to_underlying(state)}).bind(5, std::int64_t{shows_blobs}).run();
 }
@@ -185,8 +186,8 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
 Result<Applier::ParentRow> Applier::find_parent(std::int64_t repository, std::int64_t digest) {
   ParentRow parent;
   if (digest == 0) return parent;
-  HANSA_TRY(auto find, connection_.prepare("SELECT id, manifest_create, grave_mod, loaded, subject, media, origin "
-                                           "FROM catalog_holder WHERE digest=?1 AND repo=?2"));
+  HANSA_TRY(auto find, connection_.prepare("SELECT id, manifest_create, tombstone_mod, loaded, subject, media, origin "
+                                           "FROM catalog_parent WHERE digest=?1 AND repo=?2"));
   find.bind(1, digest).bind(2, repository);
   HANSA_TRY(const bool found, find.step());
   if (!found) return parent;
@@ -213,10 +214,10 @@ Result<Applier::ParentRow> Applier::ensure_parent(std::int64_t repository, const
       HANSA_TRY(parent.subject, intern_digest(*record.subject));
     }
     HANSA_TRY(const std::int64_t media, intern_media(record.media_type));
-    HANSA_TRY(auto insert,
-              connection_.prepare("INSERT INTO catalog_holder(repo, digest, manifest_create, manifest_mod, grave_mod, "
-                                  "lost, loaded, subject, is_index, media, size) "
-                                  "VALUES(?1, ?2, 0, 0, 0, 0, 0, ?3, ?4, ?5, ?6)"));
+    HANSA_TRY(auto insert, connection_.prepare(
+                               "INSERT INTO catalog_parent(repo, digest, manifest_create, manifest_mod, tombstone_mod, "
+                               "lost, loaded, subject, is_index, media, size) "
+                               "VALUES(?1, ?2, 0, 0, 0, 0, 0, ?3, ?4, ?5, ?6)"));
     insert.bind(1, repository).bind(2, id).bind(3, parent.subject);
     insert.bind(4, std::int64_t{record.kind == oci::ManifestKind::index}).bind(5, media);
     insert.bind(6, signed_of(record.size));
@@ -242,7 +243,7 @@ Result<void> Applier::follow_record(const ManifestRecord& record, ParentRow& par
   parent.media = media;
   parent.subject = subject;
   HANSA_TRY(auto update,
-            connection_.prepare("UPDATE catalog_holder SET subject=?2, is_index=?3, media=?4 WHERE id=?1"));
+            connection_.prepare("UPDATE catalog_parent SET subject=?2, is_index=?3, media=?4 WHERE id=?1"));
   update.bind(1, parent.id).bind(2, subject).bind(3, std::int64_t{record.kind == oci::ManifestKind::index});
   update.bind(4, media);
   return update.run();
@@ -259,7 +260,7 @@ Result<bool> Applier::load(std::int64_t repository, std::int64_t parent, const s
   for (const ReferenceItem& item : record.details_in_body ? from_body : record.references) {
     HANSA_RETURN_IF_ERROR(insert_reference(repository, parent, item));
   }
-  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET loaded=1 WHERE id=?1"));
+  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_parent SET loaded=1 WHERE id=?1"));
   update.bind(1, parent);
   HANSA_RETURN_IF_ERROR(update.run());
   deltas_[repository].unloaded -= 1;
@@ -271,7 +272,7 @@ Result<void> Applier::insert_reference(std::int64_t repository, std::int64_t par
   HANSA_TRY(const std::int64_t digest, intern_digest(item.descriptor.digest));
   HANSA_TRY(const std::int64_t media, intern_media(item.descriptor.media_type));
   HANSA_TRY(auto insert,
-            connection_.prepare("INSERT OR REPLACE INTO catalog_ref(digest, repo, holder, kind, size, media) "
+            connection_.prepare("INSERT OR REPLACE INTO catalog_ref(digest, repo, parent, kind, size, media) "
                                 "VALUES(?1, ?2, ?3, ?4, ?5, ?6)"));
   insert.bind(1, digest).bind(2, repository).bind(3, parent);
   insert.bind(4, static_cast<std::int64_t>(item.kind)).bind(5, signed_of(item.descriptor.size)).bind(6, media);
@@ -281,7 +282,7 @@ Result<void> Applier::insert_reference(std::int64_t repository, std::int64_t par
 Result<void> Applier::drop_parent(std::int64_t repository, std::int64_t digest, const ParentRow& parent) {
   HANSA_RETURN_IF_ERROR(usage_.remove_parent(parent.id));
   {
-    HANSA_TRY(auto referenced, connection_.prepare("SELECT digest FROM catalog_ref WHERE holder=?1"));
+    HANSA_TRY(auto referenced, connection_.prepare("SELECT digest FROM catalog_ref WHERE parent=?1"));
     referenced.bind(1, parent.id);
     while (true) {
       HANSA_TRY(const bool row, referenced.step());
@@ -292,10 +293,10 @@ Result<void> Applier::drop_parent(std::int64_t repository, std::int64_t digest, 
   maybe_free_.insert(digest);
   if (parent.subject != 0) maybe_free_.insert(parent.subject);
   if (!parent.loaded) deltas_[repository].unloaded -= 1;
-  HANSA_TRY(auto references, connection_.prepare("DELETE FROM catalog_ref WHERE holder=?1"));
+  HANSA_TRY(auto references, connection_.prepare("DELETE FROM catalog_ref WHERE parent=?1"));
   references.bind(1, parent.id);
   HANSA_RETURN_IF_ERROR(references.run());
-  HANSA_TRY(auto row, connection_.prepare("DELETE FROM catalog_holder WHERE id=?1"));
+  HANSA_TRY(auto row, connection_.prepare("DELETE FROM catalog_parent WHERE id=?1"));
   row.bind(1, parent.id);
   return row.run();
 }
@@ -360,7 +361,7 @@ Result<void> Applier::tag(const meta::Change& change, std::int64_t repository, s
 Result<void> Applier::tag_lost(std::int64_t repository, std::int64_t digest, Revision tag_mod) {
   HANSA_RETURN_IF_ERROR(usage_.note_parent(repository, digest));
   maybe_free_.insert(digest);
-  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET lost=?4, tag_lost=?4 WHERE digest=?1 AND "
+  HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_parent SET lost=?4, tag_lost=?4 WHERE digest=?1 AND "
                                              "repo=?2 AND manifest_create>0 AND manifest_create<=?3"));
   update.bind(1, digest).bind(2, repository).bind(3, signed_of(tag_mod)).bind(4, signed_of(revision_));
   return update.run();
@@ -408,7 +409,7 @@ Result<std::int64_t> Applier::intern_repo(std::string_view name) {
   }
   if (id == 0) {
     HANSA_TRY(auto insert,
-              connection_.prepare("INSERT INTO catalog_repo(name, manifests, tags, links, graves, unloaded, "
+              connection_.prepare("INSERT INTO catalog_repo(name, manifests, tags, links, tombstones, unloaded, "
                                   "touched) VALUES(?1, 0, 0, 0, 0, 0, 0)"));
     insert.bind(1, name);
     HANSA_RETURN_IF_ERROR(insert.run());
@@ -461,7 +462,7 @@ Result<void> Applier::flush(std::int64_t repository, const Delta& delta) {
   const std::int64_t after = before + delta.manifests + delta.links;
   HANSA_TRY(auto update,
             connection_.prepare("UPDATE catalog_repo SET manifests=manifests+?2, tags=tags+?3, links=links+?4, "
-                                "graves=graves+?5, unloaded=unloaded+?6, touched=?7, "
+                                "tombstones=tombstones+?5, unloaded=unloaded+?6, touched=?7, "
                                 "mirrored=mirrored+?8, imported=imported+?9 WHERE id=?1"));
   update.bind(1, repository).bind(2, delta.manifests).bind(3, delta.tags).bind(4, delta.links);
   update.bind(5, delta.tombstones).bind(6, delta.unloaded).bind(7, signed_of(revision_));
@@ -479,8 +480,8 @@ Result<void> Applier::release(std::int64_t digest) {
             connection_.prepare("DELETE FROM catalog_digest WHERE id=?1 "
                                 "AND NOT EXISTS(SELECT 1 FROM catalog_link WHERE digest=?1) "
                                 "AND NOT EXISTS(SELECT 1 FROM catalog_ref WHERE digest=?1) "
-                                "AND NOT EXISTS(SELECT 1 FROM catalog_holder WHERE digest=?1) "
-                                "AND NOT EXISTS(SELECT 1 FROM catalog_holder WHERE subject=?1 AND subject>0) "
+                                "AND NOT EXISTS(SELECT 1 FROM catalog_parent WHERE digest=?1) "
+                                "AND NOT EXISTS(SELECT 1 FROM catalog_parent WHERE subject=?1 AND subject>0) "
                                 "AND NOT EXISTS(SELECT 1 FROM catalog_referrer WHERE subject=?1) "
                                 "AND NOT EXISTS(SELECT 1 FROM catalog_tag WHERE digest=?1)"));
   remove.bind(1, digest);

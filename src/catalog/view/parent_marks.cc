@@ -15,13 +15,13 @@ struct MarkStatements {
 constexpr MarkStatements tagged_mark{
     .read =
         "SELECT tagged, manifest_create>0 AND EXISTS(SELECT 1 FROM catalog_tag t WHERE t.digest=h.digest AND "
-        "t.repo=h.repo AND t.mod>=h.manifest_create), manifest_create>0 FROM catalog_holder h WHERE id=?1",
+        "t.repo=h.repo AND t.mod>=h.manifest_create), manifest_create>0 FROM catalog_parent h WHERE id=?1",
     .inherited =
-        "SELECT 1 FROM catalog_holder h WHERE id=?1 AND (EXISTS(SELECT 1 FROM catalog_holder s WHERE "
+        "SELECT 1 FROM catalog_parent h WHERE id=?1 AND (EXISTS(SELECT 1 FROM catalog_parent s WHERE "
         "s.digest=h.subject AND s.repo=h.repo AND s.tagged) OR (SELECT 1 FROM catalog_ref r CROSS JOIN "
-        "catalog_holder p ON p.id=r.holder WHERE r.digest=h.digest AND r.repo=h.repo AND r.kind<3 AND p.is_index "
-        "AND p.tagged ORDER BY r.holder DESC LIMIT 1))",
-    .write = "UPDATE catalog_holder SET tagged=?2 WHERE id=?1"};
+        "catalog_parent p ON p.id=r.parent WHERE r.digest=h.digest AND r.repo=h.repo AND r.kind<3 AND p.is_index "
+        "AND p.tagged ORDER BY r.parent DESC LIMIT 1))",
+    .write = "UPDATE catalog_parent SET tagged=?2 WHERE id=?1"};
 
 // This is the rule of History::keeps_tombstone(). The activity tables have digests as text.
 constexpr MarkStatements held_mark{
@@ -29,14 +29,14 @@ constexpr MarkStatements held_mark{
         "SELECT held, EXISTS(SELECT 1 FROM catalog_change INDEXED BY catalog_change_keeps WHERE scope=r.name AND "
         "old='sha'||(8*length(d.name)-8)||':'||lower(hex(substr(d.name, 2))) AND keeps=1), "
         "(manifest_create>0 OR state<>2) AND EXISTS(SELECT 1 FROM catalog_change INDEXED BY catalog_change_keeps "
-        "WHERE scope=r.name AND keeps=1) FROM catalog_holder h CROSS JOIN catalog_repo r ON r.id=h.repo "
+        "WHERE scope=r.name AND keeps=1) FROM catalog_parent h CROSS JOIN catalog_repo r ON r.id=h.repo "
         "CROSS JOIN catalog_digest d ON d.id=h.digest WHERE h.id=?1",
     .inherited =
-        "SELECT 1 FROM catalog_holder h WHERE id=?1 AND (EXISTS(SELECT 1 FROM catalog_holder s WHERE "
+        "SELECT 1 FROM catalog_parent h WHERE id=?1 AND (EXISTS(SELECT 1 FROM catalog_parent s WHERE "
         "s.digest=h.subject AND s.repo=h.repo AND s.held) OR (SELECT 1 FROM catalog_ref r CROSS JOIN "
-        "catalog_holder p ON p.id=r.holder WHERE r.digest=h.digest AND r.repo=h.repo AND r.kind<3 AND p.is_index "
-        "AND p.held ORDER BY r.holder DESC LIMIT 1))",
-    .write = "UPDATE catalog_holder SET held=?2 WHERE id=?1"};
+        "catalog_parent p ON p.id=r.parent WHERE r.digest=h.digest AND r.repo=h.repo AND r.kind<3 AND p.is_index "
+        "AND p.held ORDER BY r.parent DESC LIMIT 1))",
+    .write = "UPDATE catalog_parent SET held=?2 WHERE id=?1"};
 
 struct MarkState {
   bool marked = false;
@@ -105,9 +105,9 @@ class MarkUpdate {
 Result<std::vector<std::int64_t>> dependents_of(meta::sqlite::Connection& connection, std::int64_t parent) {
   HANSA_TRY(auto list,
             connection.prepare(
-                "SELECT c.id FROM catalog_holder h CROSS JOIN catalog_ref r ON r.holder=h.id CROSS JOIN catalog_holder "
+                "SELECT c.id FROM catalog_parent h CROSS JOIN catalog_ref r ON r.parent=h.id CROSS JOIN catalog_parent "
                 "c ON c.digest=r.digest AND c.repo=h.repo WHERE h.id=?1 AND h.is_index AND r.kind<3 UNION ALL "
-                "SELECT c.id FROM catalog_holder h CROSS JOIN catalog_holder c INDEXED BY catalog_holder_subject "
+                "SELECT c.id FROM catalog_parent h CROSS JOIN catalog_parent c INDEXED BY catalog_parent_subject "
                 "ON c.subject=h.digest WHERE h.id=?1 AND c.subject>0 AND c.repo=h.repo"));
   list.bind(1, parent);
   std::vector<std::int64_t> dependents;

@@ -1,4 +1,4 @@
-// Maintains the two marks in catalog_holder that a manifest passes on to its children and referrers: `tagged` if a tag
+// Maintains the two marks in catalog_parent that a manifest passes on to its children and referrers: `tagged` if a tag
 // leads to it, and `held` if an entry of the history does. Garbage collection uses neither.
 //
 // The functions fail only with the errors of SQLite. Thread safety: as for the connection.

@@ -47,7 +47,7 @@ std::string tables(TestReplica& copy) {
     return "ifnull(" + std::string(digest_of) + std::string(column) + "),'-')";
   };
   std::string all =
-      rows(copy, "SELECT name, manifests, tags, links, graves, unloaded FROM catalog_repo ORDER BY name", 6);
+      rows(copy, "SELECT name, manifests, tags, links, tombstones, unloaded FROM catalog_repo ORDER BY name", 6);
   all += rows(copy, "SELECT * FROM catalog_total", 4);
   all += rows(copy,
               "SELECT name, tagged, untagged, kept, waiting, unattached, unloaded FROM catalog_usage "
@@ -55,15 +55,15 @@ std::string tables(TestReplica& copy) {
               7);
   all += rows(copy, "SELECT name, unattached FROM catalog_repo ORDER BY name", 2);
   all += rows(copy,
-              "SELECT r.name, " + resolved("h.digest") + ", manifest_create, manifest_mod, grave_mod, loaded, " +
+              "SELECT r.name, " + resolved("h.digest") + ", manifest_create, manifest_mod, tombstone_mod, loaded, " +
                   resolved("h.subject") +
-                  ", is_index, size FROM catalog_holder h JOIN catalog_repo r ON r.id=h.repo "
+                  ", is_index, size FROM catalog_parent h JOIN catalog_repo r ON r.id=h.repo "
                   "ORDER BY 1, 2",
               9);
   all += rows(copy,
               "SELECT r.name, " + resolved("f.digest") + ", " + resolved("h.digest") +
                   ", kind, f.size FROM catalog_ref f JOIN "
-                  "catalog_repo r ON r.id=f.repo JOIN catalog_holder h ON h.id=f.holder ORDER BY 1, 2, 3, 4",
+                  "catalog_repo r ON r.id=f.repo JOIN catalog_parent h ON h.id=f.parent ORDER BY 1, 2, 3, 4",
               5);
   all += rows(copy,
               "SELECT r.name, " + resolved("f.subject") +
@@ -139,7 +139,7 @@ TEST(CatalogCopy, ReloadedReplicaMatchesIncrementalReplica) {
       ASSERT_EQ(tables(loaded), tables(following));
       EXPECT_EQ(loaded.replica->sums({}).value().sums, following.replica->sums({}).value().sums);
     }
-    EXPECT_NE(rows(following, "SELECT 1 FROM catalog_holder WHERE grave_mod>0", 1), "")
+    EXPECT_NE(rows(following, "SELECT 1 FROM catalog_parent WHERE tombstone_mod>0", 1), "")
         << "this seed created no tombstone";
   }
 }
@@ -154,7 +154,7 @@ TEST(CatalogCopy, ReloadRestartsManifestAges) {
   for (int i = 0; i < 5; ++i) fixture.link("app", "later " + std::to_string(i));
   fixture.must(fixture.deleting_tag("app", "t"));
   const Revision at = load(copy, fixture, 1);
-  EXPECT_EQ(rows(copy, "SELECT lost FROM catalog_holder", 1), std::to_string(at) + "|\n");
+  EXPECT_EQ(rows(copy, "SELECT lost FROM catalog_parent", 1), std::to_string(at) + "|\n");
 }
 
 }  // namespace

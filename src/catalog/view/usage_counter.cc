@@ -13,7 +13,7 @@ namespace {
 constexpr std::int64_t registry_usage = 0;
 constexpr std::size_t max_unwritten_uses = 10'000;  // More are written early, to bound the memory of a large change.
 
-// `counted` in catalog_holder says what a parent has added to the tables, so that exactly that is taken away again. It
+// `counted` in catalog_parent says what a parent has added to the tables, so that exactly that is taken away again. It
 // is 0 for nothing. Otherwise it is 1 + the BlobUse, plus this if the references were loaded.
 constexpr std::int64_t counted_with_references = 8;
 constexpr std::int64_t counted_as_untagged = 1 + std::to_underlying(BlobUse::untagged) + counted_with_references;
@@ -41,7 +41,7 @@ Result<BlobUses> read_blob_uses(meta::sqlite::Connection& connection, const Usag
 }
 
 Result<void> UsageCounter::note_parent(std::int64_t repo, std::int64_t digest) {
-  HANSA_TRY(auto find, connection_.prepare("SELECT id FROM catalog_holder WHERE digest=?1 AND repo=?2"));
+  HANSA_TRY(auto find, connection_.prepare("SELECT id FROM catalog_parent WHERE digest=?1 AND repo=?2"));
   HANSA_TRY(const bool found, find.bind(1, digest).bind(2, repo).step());
   if (found) note_parent(find.column_int(0));
   return {};
@@ -144,7 +144,7 @@ Result<void> UsageCounter::recount(std::int64_t id, bool is_removed) {
   HANSA_TRY(auto find, connection_.prepare("SELECT repo, digest, size, counted, loaded, origin=1, manifest_create>0, "
                                            "tagged, held, is_cache AND NOT EXISTS(SELECT 1 FROM catalog_tag t "
                                            "WHERE t.digest=h.digest AND t.repo=h.repo AND t.mod>=h.manifest_create) "
-                                           "FROM catalog_holder h WHERE id=?1"));
+                                           "FROM catalog_parent h WHERE id=?1"));
   HANSA_TRY(const bool found, find.bind(1, id).step());
   if (!found) return {};
   const auto flag = [&find](int column) { return find.column_int(column) != 0; };
@@ -171,7 +171,7 @@ Result<void> UsageCounter::recount(std::int64_t id, bool is_removed) {
     HANSA_TRY(auto row, connection_.prepare(sql));
     HANSA_RETURN_IF_ERROR(row.bind(1, parent.repo).bind(2, parent.digest).run());
   }
-  HANSA_TRY(auto mark, connection_.prepare("UPDATE catalog_holder SET counted=?2 WHERE id=?1"));
+  HANSA_TRY(auto mark, connection_.prepare("UPDATE catalog_parent SET counted=?2 WHERE id=?1"));
   return mark.bind(1, id).bind(2, after).run();
 }
 
@@ -188,7 +188,7 @@ Result<void> UsageCounter::count_parent(const Parent& parent, std::int64_t count
     for (const std::int64_t row : {usage, registry_usage}) spaces_[row].unloaded += use <= BlobUse::untagged ? step : 0;
     return {};
   }
-  HANSA_TRY(auto list, connection_.prepare("SELECT digest, size, kind FROM catalog_ref WHERE holder=?1"));
+  HANSA_TRY(auto list, connection_.prepare("SELECT digest, size, kind FROM catalog_ref WHERE parent=?1"));
   list.bind(1, parent.id);
   while (true) {
     HANSA_TRY(const bool row, list.step());
@@ -238,7 +238,7 @@ Result<void> UsageCounter::write_unattached(std::int64_t repo, std::int64_t dige
                 "SELECT (SELECT size FROM catalog_unattached WHERE repo=?1 AND digest=?2), "
                 "(SELECT size FROM catalog_link l WHERE digest=?2 AND repo=?1 AND gone=0 AND mirrored=0 "
                 "AND NOT EXISTS(SELECT 1 FROM catalog_ref r WHERE r.digest=?2 AND r.repo=?1 AND (r.kind<2 OR "
-                "r.size=l.size)) AND NOT EXISTS(SELECT 1 FROM catalog_holder h WHERE h.digest=?2 AND h.repo=?1))"));
+                "r.size=l.size)) AND NOT EXISTS(SELECT 1 FROM catalog_parent h WHERE h.digest=?2 AND h.repo=?1))"));
   HANSA_RETURN_IF_ERROR(sizes.bind(1, repo).bind(2, digest).step());
   const std::int64_t before = sizes.column_int(0);  // Null reads as 0, so an empty blob has no row.
   const std::int64_t after = sizes.column_int(1);

@@ -15,33 +15,33 @@ constexpr std::string_view schema = R"sql(
 DROP TABLE IF EXISTS catalog_repo;
 DROP TABLE IF EXISTS catalog_digest;
 DROP TABLE IF EXISTS catalog_media;
-DROP TABLE IF EXISTS catalog_holder;
+DROP TABLE IF EXISTS catalog_parent;
 DROP TABLE IF EXISTS catalog_ref;
 DROP TABLE IF EXISTS catalog_referrer;
 DROP TABLE IF EXISTS catalog_tag;
 DROP TABLE IF EXISTS catalog_link;
 DROP TABLE IF EXISTS catalog_total;
 CREATE TABLE catalog_repo(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, manifests INTEGER NOT NULL,
-  tags INTEGER NOT NULL, links INTEGER NOT NULL, graves INTEGER NOT NULL, unloaded INTEGER NOT NULL,
+  tags INTEGER NOT NULL, links INTEGER NOT NULL, tombstones INTEGER NOT NULL, unloaded INTEGER NOT NULL,
   touched INTEGER NOT NULL, mirrored INTEGER NOT NULL DEFAULT 0, imported INTEGER NOT NULL DEFAULT 0,
   unattached INTEGER NOT NULL DEFAULT 0);
 CREATE INDEX catalog_repo_listed ON catalog_repo(name) WHERE manifests+links>0;
 CREATE TABLE catalog_digest(id INTEGER PRIMARY KEY, name BLOB NOT NULL UNIQUE);
 CREATE TABLE catalog_media(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
-CREATE TABLE catalog_holder(id INTEGER PRIMARY KEY, repo INTEGER NOT NULL, digest INTEGER NOT NULL,
-  manifest_create INTEGER NOT NULL, manifest_mod INTEGER NOT NULL, grave_mod INTEGER NOT NULL, lost INTEGER NOT NULL,
+CREATE TABLE catalog_parent(id INTEGER PRIMARY KEY, repo INTEGER NOT NULL, digest INTEGER NOT NULL,
+  manifest_create INTEGER NOT NULL, manifest_mod INTEGER NOT NULL, tombstone_mod INTEGER NOT NULL, lost INTEGER NOT NULL,
   loaded INTEGER NOT NULL, subject INTEGER NOT NULL, is_index INTEGER NOT NULL, media INTEGER NOT NULL,
   tag_lost INTEGER NOT NULL DEFAULT 0, is_cache INTEGER NOT NULL DEFAULT 0,
   size INTEGER NOT NULL, origin INTEGER NOT NULL DEFAULT 0, counted INTEGER NOT NULL DEFAULT 0,
   state INTEGER NOT NULL DEFAULT 0, tagged INTEGER NOT NULL DEFAULT 0, held INTEGER NOT NULL DEFAULT 0,
   shows_blobs INTEGER NOT NULL DEFAULT 0, UNIQUE(digest, repo));
-CREATE INDEX catalog_holder_repo ON catalog_holder(repo);
-CREATE INDEX catalog_holder_untagged ON catalog_holder(repo) WHERE tagged=0;
-CREATE INDEX catalog_holder_subject ON catalog_holder(subject, repo, manifest_create) WHERE subject>0;
-CREATE INDEX catalog_holder_unloaded ON catalog_holder(id) WHERE loaded=0;
-CREATE TABLE catalog_ref(digest INTEGER NOT NULL, repo INTEGER NOT NULL, holder INTEGER NOT NULL, kind INTEGER NOT NULL,
-  size INTEGER NOT NULL, media INTEGER NOT NULL, PRIMARY KEY(digest, repo, holder, kind)) WITHOUT ROWID;
-CREATE INDEX catalog_ref_holder ON catalog_ref(holder);
+CREATE INDEX catalog_parent_repo ON catalog_parent(repo);
+CREATE INDEX catalog_parent_untagged ON catalog_parent(repo) WHERE tagged=0;
+CREATE INDEX catalog_parent_subject ON catalog_parent(subject, repo, manifest_create) WHERE subject>0;
+CREATE INDEX catalog_parent_unloaded ON catalog_parent(id) WHERE loaded=0;
+CREATE TABLE catalog_ref(digest INTEGER NOT NULL, repo INTEGER NOT NULL, parent INTEGER NOT NULL, kind INTEGER NOT NULL,
+  size INTEGER NOT NULL, media INTEGER NOT NULL, PRIMARY KEY(digest, repo, parent, kind)) WITHOUT ROWID;
+CREATE INDEX catalog_ref_parent ON catalog_ref(parent);
 CREATE TABLE catalog_referrer(repo INTEGER NOT NULL, subject INTEGER NOT NULL, name BLOB NOT NULL,
   artifact_type TEXT NOT NULL, parent INTEGER NOT NULL, PRIMARY KEY(subject, repo, name)) WITHOUT ROWID;
 CREATE INDEX catalog_referrer_parent ON catalog_referrer(parent);
@@ -106,7 +106,7 @@ Result<void> View::history_lost(meta::sqlite::Connection& connection, meta::Revi
   released_.add_all();
   // Without OR FAIL, SQLite would keep a copy of the table in memory to undo this statement alone.
   HANSA_TRY(auto update, connection.prepare(
-                             "UPDATE OR FAIL catalog_holder SET lost=CASE WHEN manifest_create>0 THEN ?1 ELSE 0 END"));
+                             "UPDATE OR FAIL catalog_parent SET lost=CASE WHEN manifest_create>0 THEN ?1 ELSE 0 END"));
   return update.bind(1, static_cast<std::int64_t>(revision)).run();
 }
 

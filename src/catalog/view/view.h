@@ -6,7 +6,7 @@
 //   catalog_repo(id, name, ...)                    counters per repository; `touched` is its last revision
 //   catalog_digest(id, name)                       `name` is an algorithm byte and the hash, and sorts like the text
 //   catalog_media(id, name)                        media types
-//   catalog_holder(id, repo, digest, ...)          one row per parent, which is a manifest, its tombstone or both:
+//   catalog_parent(id, repo, digest, ...)          one row per parent, which is a manifest, its tombstone or both:
 //                                                  their revisions, the subject, `lost`, `loaded` and a TombstoneState
 //   catalog_ref(digest, repo, ..., kind, size)     one row per reference from a parent
 //   catalog_referrer(repo, subject, name, ...)     existing manifests that have a subject, in digest order

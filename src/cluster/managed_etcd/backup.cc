@@ -14,6 +14,7 @@
 #include "base/io/wait.h"
 #include "base/json_fields.h"
 #include "base/result.h"
+#include "catalog/records/format_record.h"
 #include "net/pki/files.h"
 #include "store/meta/etcd/rules.h"
 
@@ -62,7 +63,6 @@ Result<void> run_program(std::vector<std::string> command) {
   return make_error(ErrorCode::io, command.front() + " failed with this output:\n" + output);
 }
 
-constexpr int backup_format = 1;
 constexpr io::Duration backup_call_deadline = std::chrono::seconds(15);
 constexpr std::size_t checksum_chunk_bytes = 1 * MiB;
 // Views and clients of the old cluster should not see a revision number reused.
@@ -90,13 +90,12 @@ void for_fields(Is<BackupInfo> auto& info, auto field) {
 }
 
 std::string encode(const BackupInfo& info) {
-  return format_json_file(with_fields({{"format", backup_format}}, info));
+  return format_json_file(with_fields({{catalog::format_field, catalog::first_format}}, info));
 }
 
 Result<BackupInfo> decode_backup(std::string_view text) {
   const Json json = parse_json(text);
-  if (json.is_object() && json_member(json, "format") != backup_format)
-    return invalid_backup_info("its format is unknown");
+  HANSA_RETURN_IF_ERROR(catalog::check_format_of_file("the snapshot", json));
   BackupInfo out;
   if (const auto read = read_fields(json, out, Strictness::complete); !read)
     return invalid_backup_info(read.error().message);

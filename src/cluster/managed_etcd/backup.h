@@ -31,7 +31,7 @@ struct BackupInfo {
   std::int64_t wall_ms = 0;     // Wall-clock time of the backup; informational only.
 };
 std::string encode(const BackupInfo& info);
-Result<BackupInfo> decode_backup(std::string_view text);  // Fails with ErrorCode::corrupt.
+Result<BackupInfo> decode_backup(std::string_view text);  // Fails with ErrorCode::corrupt or unsupported.
 
 // Identifies the etcd endpoint to back up. `prefix` is the prefix of all Hansa keys, and `cluster` is the cluster's
 // nonce.

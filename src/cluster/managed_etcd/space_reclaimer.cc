@@ -21,7 +21,7 @@ constexpr io::Duration catch_up_time = std::chrono::seconds(1);
 
 bool removes_content(const meta::Change& change) {
   const std::string& key = change.now.key;
-  if (key.starts_with("grave/")) return true;
+  if (key.starts_with("image-tombstone/")) return true;
   if (key.starts_with("activity/")) return change.now.version != 1;
   return change.deleted && (key.starts_with("tag/") || key.starts_with("link/") || key.starts_with("expired/") ||
                             key.starts_with("scan/"));

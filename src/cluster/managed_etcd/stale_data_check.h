@@ -5,8 +5,8 @@
 // the other voters reveal this:
 //
 //  - node/<id> shows a later start than disk.json does, or
-//  - holds/<id> shows a later replication watermark, or
-//  - alive/<id> shows that another process holds the node's liveness lease.
+//  - watermark/<id> shows a later replication watermark, or
+//  - liveness/<id> shows that another process holds the node's liveness lease.
 //
 // The records are read without a quorum, so one responding voter is enough. If none responds, as in a cold start of the
 // whole cluster, the data is trusted.

@@ -41,7 +41,7 @@ TEST(StaleDataCheck, LaterWatermarkOfSameDiskMeansOldCopy) {
   watermark.disk = "d";
   for (const std::uint64_t number : {11U, 12U, 13U}) {
     watermark.number = number;
-    records.watermark = meta::KeyValue{.key = "holds/n1", .value = encode(watermark)};
+    records.watermark = meta::KeyValue{.key = "watermark/n1", .value = encode(watermark)};
     EXPECT_EQ(classify_data(own(), records), number > own().marks ? DataVerdict::old_copy : DataVerdict::current)
         << number;
   }

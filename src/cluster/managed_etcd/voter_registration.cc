@@ -6,12 +6,12 @@
 namespace hansa::managed_etcd {
 namespace {
 
-constexpr std::string_view registration_prefix = "seat/";
+constexpr std::string_view registration_prefix = "voter/";
 
 // The stored name of each state.
-constexpr std::pair<RegistrationState, std::string_view> state_names[] = {{RegistrationState::requested, "asked"},
+constexpr std::pair<RegistrationState, std::string_view> state_names[] = {{RegistrationState::requested, "requested"},
                                                                           {RegistrationState::granted, "granted"},
-                                                                          {RegistrationState::started, "taken"},
+                                                                          {RegistrationState::started, "started"},
                                                                           {RegistrationState::verified, "verified"},
                                                                           {RegistrationState::diverged, "diverged"}};
 

@@ -1,5 +1,5 @@
 // A voter registration records that a node wants to be a voter of the managed etcd, and how far it has got. Each node
-// has one record, seat/<node id>.
+// has one record, voter/<node id>.
 //
 // A voter that has lost its data registers again and receives a new member id. It never starts etcd under the old id
 // (H3). This file contains only values and pure planners, which run through Catalog::submit().

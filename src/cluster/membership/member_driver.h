@@ -1,5 +1,5 @@
 // MemberDriver maintains this node's membership in the cluster. It registers the node at startup and keeps its liveness
-// record (alive/<id>, attached to a lease) up to date with load figures. While this node leads the task "layout", it
+// record (liveness/<id>, attached to a lease) up to date with load figures. While this node leads the task "layout", it
 // also commits the layout changes that joins and drains require. The planners in catalog/plan/member_plan.h make the
 // decisions.
 //
@@ -46,7 +46,7 @@ class MemberDriver {
   MemberDriver(meta::MetadataStore& store, catalog::Catalog& catalog, Logger& log, std::string id, Load load, Lead lead,
                io::Duration repair_delay = {});
 
-  // Registers this run by writing node/<id> and alive/<id>. Waits for the liveness lease of a previous run to expire.
+  // Registers this run by writing node/<id> and liveness/<id>. Waits for the liveness lease of a previous run to expire.
   // Fails with ErrorCode::conflict if another process is running with this node's id.
   io::Task<Result<void>> start(catalog::NodeRecord record);
   void run(io::TaskScope& scope);

@@ -22,7 +22,7 @@ void Members::note(const meta::ChangeSet& set) {
     const std::string_view key = change.now.key;
     if (key.starts_with("node/") || key == catalog::keys::layout) {
       outdated_.all = true;
-    } else if (key.starts_with("alive/") || key.starts_with("holds/")) {
+    } else if (key.starts_with("liveness/") || key.starts_with("watermark/")) {
       outdated_.members.emplace(key.substr(key.find('/') + 1));
     }
   }

@@ -17,7 +17,7 @@
 
 namespace hansa::cluster {
 
-// The figures that a member last published in alive/<id> or, if it is stateless, in a heartbeat.
+// The figures that a member last published in liveness/<id> or, if it is stateless, in a heartbeat.
 struct MemberLoad {
   std::uint64_t requests = 0;        // Requests in progress.
   std::uint64_t uploads = 0;         // Open upload sessions.

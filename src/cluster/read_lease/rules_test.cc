@@ -25,10 +25,10 @@ TEST(Scopes, KeysOfARepositoryHaveItsNameAndUnknownKeysHaveTheirOwn) {
   EXPECT_EQ(scope_of_write("tag/team/app:v1"), "team/app");
   EXPECT_EQ(scope_of_write("manifest/team/app@sha256:00"), "team/app");
   EXPECT_EQ(scope_of_write("pending/team/app:v1"), "team/app");
-  EXPECT_EQ(scope_of_write("repo/team/app"), "team/app");
+  EXPECT_EQ(scope_of_write("repository/team/app"), "team/app");
   EXPECT_EQ(scope_of_write("account/session/1"), "account/session/1");
   EXPECT_EQ(scope_of_write("unknown"), "unknown");
-  EXPECT_EQ(scope_of_write("alive/n1"), std::nullopt);
+  EXPECT_EQ(scope_of_write("liveness/n1"), std::nullopt);
 }
 
 // Nodes of different versions must agree on these, so a changed row of the table of kinds has to fail here.
@@ -40,13 +40,14 @@ TEST(Scopes, EveryKindKeepsItsScope) {
   };
   const auto words = [](const char* text) -> std::vector<std::string> { return absl::StrSplit(text, ' '); };
   for (const std::string& key :
-       words("head writer/x alarm/x tick layout addresses format bucket-cluster node/x alive/x holds/x reader/x seat/x "
-             "in/x quota/x task/x sync/x event/x event-progress trash/x horizon scrubbed adoption/x adopted/x "
-             "push-mirror/x activity/x activity-dropped pulls/x pulled/x folded/x stats/x robot-uses/x")) {
+       words("head writer/x alarm/x tick layout addresses format bucket-cluster node/x liveness/x watermark/x reader/x "
+             "voter/x "
+             "push-guard/x quota/x task/x sync/x event/x event-progress trash/x horizon scrubbed adoption/x adopted/x "
+             "push-mirror/x activity/x activity-dropped pulls/x pulled/x folded-batches/x stats/x robot-uses/x")) {
     expect(key, std::nullopt);
   }
   for (const std::string& key :
-       words("manifest/a/b@d:0 tag/a/b:t grave/a/b@d:0 expired/a/b:t pending/a/b:t incomplete/a/b@d:0")) {
+       words("manifest/a/b@d:0 tag/a/b:t image-tombstone/a/b@d:0 expired/a/b:t pending/a/b:t incomplete/a/b@d:0")) {
     expect(key, "a/b");
   }
   for (const std::string& key :
@@ -59,7 +60,7 @@ TEST(Scopes, EveryKindKeepsItsScope) {
     expect(key, key);
   }
   expect("link/a/b@d:0", "a/b");
-  expect("repo/a/b", "a/b");
+  expect("repository/a/b", "a/b");
   expect("object/x", "object/x");
 }
 

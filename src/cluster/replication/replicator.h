@@ -1,4 +1,4 @@
-// Replicator backfills the blobs that this node lacks and publishes its replication watermark (key holds/<id>). The
+// Replicator backfills the blobs that this node lacks and publishes its replication watermark (key watermark/<id>). The
 // watermark states that every blob that the catalog references at the watermark's revision is durable on this disk,
 // apart from a list of exceptions. This is the only repair loop, because a join, a corrupt file and a restored disk all
 // appear as "referenced but not present". See docs/design/replication.md.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/json_fields.h"
+#include "catalog/records/format_record.h"
 
 namespace hansa::backup {
 
@@ -39,15 +40,12 @@ Error damaged_file(const std::string& location) {
   return make_error(ErrorCode::corrupt, Subject::file, location + " is damaged");
 }
 
-// Parses a file that begins every format: a JSON object with the member "format".
+// Parses a file that begins every format: a JSON object with catalog::format_field.
 Result<Json> parse_with_format(const std::string& location, const std::string& text) {
   Json json = parse_json(text);
-  const auto format = json.find("format");
-  if (format == json.end() || !format->is_number_unsigned()) return damaged_file(location);
-  if (format->get<std::uint64_t>() <= backup_format) return json;
-  return make_error(ErrorCode::unsupported, Subject::file,
-                    location + " has the backup format " + format->dump() +
-                        ", which this version of Hansa does not know; use the version that wrote it, or a later one");
+  HANSA_RETURN_IF_ERROR(catalog::check_format_of_file(location, json));
+  if (!json.contains(catalog::format_field)) return damaged_file(location);
+  return json;
 }
 
 std::string checksum_of(const Json& json) {
@@ -55,7 +53,7 @@ std::string checksum_of(const Json& json) {
 }
 
 std::string encode_generation(const Generation& generation) {
-  Json json = with_fields({{"format", backup_format}}, generation);
+  Json json = with_fields({{catalog::format_field, catalog::first_format}}, generation);
   const std::string checksum = checksum_of(json);
   json["checksum"] = checksum;
   return format_json_file(json);
@@ -114,7 +112,8 @@ io::Task<Result<void>> Destination::open_for_writing() {
       co_return make_error(ErrorCode::wrong_state, Subject::file,
                            storage_.location("") + " is not empty and holds no backups of Hansa; choose a new place");
     }
-    HANSA_CO_RETURN_IF_ERROR(co_await put_text(storage_, format_file, Json{{"format", backup_format}}.dump() + "\n"));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await put_text(storage_, format_file, Json{{catalog::format_field, catalog::first_format}}.dump() + "\n"));
     HANSA_CO_RETURN_IF_ERROR(co_await storage_.flush(""));
   }
   HANSA_CO_TRY(const bool exposed, co_await storage_.is_public(format_file));

@@ -21,7 +21,6 @@
 
 namespace hansa::backup {
 
-inline constexpr std::uint64_t backup_format = 1;
 inline constexpr std::size_t max_segment_bytes = 8 * MiB;
 inline constexpr std::string_view blobs_prefix = "blobs/";
 

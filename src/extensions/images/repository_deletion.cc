@@ -165,7 +165,7 @@ class DeletionStep {
 
   Result<std::optional<NextRecord>> next_record(catalog::Snapshot& view) const {
     const oci::RepositoryName& name = at_.repository;
-    const char* const kind = at_.pass < blob_pass ? "manifest/" : at_.pass == blob_pass ? "link/" : "grave/";
+    const char* const kind = at_.pass < blob_pass ? "manifest/" : at_.pass == blob_pass ? "link/" : "image-tombstone/";
     const std::string prefix = kind + name.text() + "@";
     HANSA_TRY(const auto found, view.range(prefix, prefix + at_.after, 1));
     if (found.empty()) return std::nullopt;

@@ -8,15 +8,15 @@
 namespace hansa::node {
 
 void for_fields(Is<Identity> auto& identity, auto field) {
-  field("format", identity.format);
+  field(catalog::format_field, identity.format);
   field("cluster", identity.cluster);
   field("node", identity.node);
   field("disk", identity.disk);
   field("boot", identity.boot);
   field("next", identity.next);
   field("at", identity.at);
-  field("marks", identity.marks);
-  field("unchecked", identity.unchecked);
+  field("watermark_number", identity.marks);
+  field("unverified", identity.unchecked);
   field("filling", identity.filling);
   field("secret", identity.secret);
   field("measured_ms", identity.measured_ms);
@@ -61,7 +61,7 @@ Result<std::optional<Identity>> read_identity(io::Disk& disk, const std::string&
   HANSA_TRY(const auto got, (*file)->read(0, Bytes(reinterpret_cast<std::byte*>(text.data()), text.size())));
   const auto json = parse_json(text.substr(0, got));
   // A newer format may have other fields.
-  HANSA_RETURN_IF_ERROR(catalog::check_format(identity_path(root), json_number(json, "format")));
+  HANSA_RETURN_IF_ERROR(catalog::check_format_of_file(identity_path(root), json));
   Identity identity;
   if (const auto read = read_fields(json, identity, Strictness::complete); !read)
     return malformed_identity(root, read.error().message);

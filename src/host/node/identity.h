@@ -1,8 +1,8 @@
 // Reads and writes <root>/disk.json, which identifies the node and the disk that a data directory belongs to. It lets a
 // node detect that its disk was cloned or restored (H4).
 //
-//   {"format":2,"cluster":..,"node":..,"disk":..,"boot":..,"next":..,"at":..,"marks":..,"unchecked":..,"secret":..,
-//    "measured_ms":..,"filling":..}
+//   {"released_format":1,"cluster":..,"node":..,"disk":..,"boot":..,"next":..,"at":..,"watermark_number":..,
+//    "unverified":..,"secret":..,"measured_ms":..,"filling":..}
 //
 // All ids and nonces are random hexadecimal strings. The file contains a secret, and is readable at most by its owner's
 // group, as far as the directory allows.
@@ -31,7 +31,7 @@ struct Identity {
   std::string boot;      // The nonce of the last start that this file knows to be committed.
   std::string next;      // The nonce of the start in progress.
   std::uint64_t at = 0;  // The revision of node/<id> when `boot` was committed, or an earlier one. 0 if unknown.
-  // The sequence number of the newest watermark (holds/<id>) that this disk may have published.
+  // The sequence number of the newest watermark (watermark/<id>) that this disk may have published.
   std::uint64_t marks = 0;
   bool unchecked = false;  // The catalog did not recognize this disk, and its blobs have not all been verified since.
   bool filling = false;    // The disk is new in its cluster, and has not yet had its share of the blobs.
@@ -59,7 +59,7 @@ Error lost_metadata(const std::string& prefix);
 Error lost_database(const std::string& root);
 
 // Returns true if this is the disk that the node's last start used, in its latest state. Returns false for an empty,
-// cloned or restored disk. `watermark` is the record holds/<id>, or null.
+// cloned or restored disk. `watermark` is the record watermark/<id>, or null.
 bool is_same_disk(const Identity& identity, const catalog::NodeRecord& record,
                   const catalog::ReplicationWatermark* watermark);
 

@@ -136,7 +136,7 @@ Result<void> check_no_local_images(io::Disk& disk, io::Clock& clock, Logger& log
   bool restoring = false;
   {
     HANSA_TRY(const auto view, store->snapshot());
-    HANSA_TRY(has_images, catalog::has_records(*view, "repo/"));
+    HANSA_TRY(has_images, catalog::has_records(*view, "repository/"));
     HANSA_TRY(restoring, catalog::has_record(*view, catalog::restore_key));
   }
   store->close();

@@ -227,8 +227,9 @@ class BadInput(Case):
                  (segment, os.remove, 'is missing'), (segment, flip, 'is damaged'),
                  (generation, os.remove, 'no finished backup'), (generation, truncate, 'is damaged'),
                  (generation, replace('"tags": 1', '"tags": 2'), 'is damaged'),
-                 (generation, replace('"format": 1', '"format": 2'), 'backup format 2'),
-                 ('hansa-backup.json', replace('1', '2'), 'backup format 2'),
+                 (generation, replace('format": 1', 'format": 2'), 'has format 2'),
+                 ('hansa-backup.json', replace('released_', ''), 'before the first release'),
+                 ('hansa-backup.json', replace('1', '2'), 'has format 2'),
                  ('hansa-backup.json', os.remove, 'holds no backups')]
         target = self.prepared()
         for number, (key, damage, message) in enumerate(cases):

@@ -84,13 +84,13 @@ class Backup(ct.TestCase):
         def put(key, value):
             encoded = {'key': ct.PREFIX + key, 'value': value}
             new.etcd_any('/v3/kv/put', {name: base64.b64encode(data).decode() for name, data in encoded.items()})
-        put(b'repo/partial', b'{"f":1}')
+        put(b'repository/partial', b'{"f":1}')
         self.assertIn("another registry's records", refusal('restore', backup, first.config))
         put(b'restore', b'{"f":1}')
         self.assertIn('has not finished', refusal('serve', second.config))
 
         hansa('restore', backup, first.config)
-        self.assertNotIn(b'repo/partial', new.etcd_records())
+        self.assertNotIn(b'repository/partial', new.etcd_records())
         for node in new.nodes:
             new.start(node.number)
         bk.pull_all(new.urls, images)

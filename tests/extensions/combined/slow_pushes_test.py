@@ -92,7 +92,7 @@ class OneNode(ht.TestCase):
 
         def is_forgotten_despite_uploads():
             node.push_blob('app', b'%d' % next(numbers))
-            return bt.hansa(server, 'metadata', 'show', f'grave/app@{ht.sha256(platform)}', check=False).returncode
+            return bt.hansa(server, 'metadata', 'show', f'image-tombstone/app@{ht.sha256(platform)}', check=False).returncode
 
         ht.wait_for(is_forgotten_despite_uploads, SECONDS, 'the removal of the tombstone')
         self.assertEqual(put_index(node, 'app', platform).status, 400)

@@ -68,7 +68,7 @@ Result<std::set<oci::Digest>> unreferenced_blobs(const oci::RepositoryName& name
     for (const oci::Digest& blob : references->blobs) HANSA_RETURN_IF_ERROR(examine(blob));
     return {};
   };
-  for (const char* kind : {"link/", "grave/"})  // Stored names.
+  for (const char* kind : {"link/", "image-tombstone/"})
     HANSA_RETURN_IF_ERROR(catalog::for_each_value(view, kind + name.text() + "@", examine_record));
   return blobs;
 }

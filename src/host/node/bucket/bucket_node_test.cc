@@ -213,11 +213,11 @@ TEST_F(StatelessNodes, FormerNodesLeaveNoRecords) {
   world.run_for(5s);
   EXPECT_EQ(status(stays)["members"].size(), 2U) << "a clean stop takes effect at once";
   EXPECT_THAT(status(stays)["degraded"].dump(), HasSubstr("does not respond at c:5000"));
-  EXPECT_GT(count_keys(stays, "folded/") + count_keys(stays, "pulls/"), 0U);
+  EXPECT_GT(count_keys(stays, "folded-batches/") + count_keys(stays, "pulls/"), 0U);
   world.run_for(7min);
   EXPECT_EQ(status(stays)["health"], "healthy");
-  EXPECT_EQ(count_keys(stays, "node/") + count_keys(stays, "alive/"), 2U);
-  EXPECT_EQ(count_keys(stays, "folded/") + count_keys(stays, "pulls/"), 0U);
+  EXPECT_EQ(count_keys(stays, "node/") + count_keys(stays, "liveness/"), 2U);
+  EXPECT_EQ(count_keys(stays, "folded-batches/") + count_keys(stays, "pulls/"), 0U);
   EXPECT_EQ(stays.node->catalog().snapshot().value().stats(name("app")).value()->record.pulls, 2U);
 }
 

@@ -13,6 +13,7 @@
 #include "base/io/wait.h"
 #include "base/json_fields.h"
 #include "catalog/jobs/parallel.h"
+#include "catalog/records/format_record.h"
 
 namespace hansa::node {
 
@@ -28,7 +29,6 @@ void for_fields(Is<Descriptor> auto& descriptor, auto field) {
 
 namespace {
 
-constexpr std::uint64_t descriptor_format = 1;
 constexpr std::size_t max_descriptor_bytes = 64 * KiB;
 constexpr std::size_t max_cluster_id_length = 64;
 constexpr std::size_t access_probe_id_bytes = 8;
@@ -39,16 +39,14 @@ constexpr std::size_t writers_per_race = 2;
 constexpr std::string_view hansa_directory = "_hansa/";
 
 std::string encode_descriptor(const Descriptor& descriptor) {
-  return format_json_file(with_fields({{"format", descriptor_format}}, descriptor));
+  return format_json_file(with_fields({{catalog::format_field, catalog::first_format}}, descriptor));
 }
 
 Result<Descriptor> decode_descriptor(const std::string& text, const std::string& location) {
   const Error damaged = make_error(ErrorCode::corrupt, location + " is damaged; replace it with its copy, which is " +
                                                            "cluster.json in the cluster's directory beside it");
   const auto json = parse_json(text);
-  if (json_number(json, "format") > descriptor_format) {
-    return make_error(ErrorCode::unsupported, location + " was written by a newer version of Hansa; upgrade this node");
-  }
+  HANSA_RETURN_IF_ERROR(catalog::check_format_of_file(location, json));
   Descriptor out;
   if (!read_fields(json, out, Strictness::lenient)) return damaged;
   const bool valid_id = !out.cluster.empty() && out.cluster.size() <= max_cluster_id_length &&

@@ -1,7 +1,7 @@
 // The objects by which stateless nodes find their cluster (docs/design/stateless-nodes.md). None of them is ever
 // changed. Keys are relative to a store's root directory.
 //
-//   in the default store   _hansa/cluster.json            {"format":1, "cluster":ID, "metadata":{"kind", "name"}}
+//   in the default store   _hansa/cluster.json            {"released_format", "cluster", "metadata":{"kind", "name"}}
 //                          _hansa/ID/cluster.json         a copy, for the operator to restore
 //                          _hansa/ID/routes/NAME          the cluster has the store NAME of storage.subPaths
 //   in every store         _hansa/ID/store/NAME           this bucket and root directory are the store NAME

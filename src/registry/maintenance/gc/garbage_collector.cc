@@ -239,7 +239,7 @@ io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName na
     HANSA_CO_TRY(auto view, deps_.catalog.snapshot());
     HANSA_CO_TRY(const auto pages, view.range(catalog::pull_pages_of(name), "", 1));
     if (pages.empty()) co_return {};
-    for (const char* kind : {"manifest/", "grave/"}) {  // Stored names.
+    for (const char* kind : {"manifest/", "image-tombstone/"}) {
       HANSA_CO_TRY(const auto rows, view.range(kind + name.text() + "@", "", 1));
       if (!rows.empty()) co_return {};
     }

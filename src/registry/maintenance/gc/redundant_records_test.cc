@@ -211,7 +211,7 @@ TEST_F(RedundantRecords, RepositoriesThatHaveLongBeenEmptyLeaveNoRecord) {
   EXPECT_EQ(count("description/"), emptied.size());
   collect_after(2 * long_empty_ticks);  // The pulls are added up minutes later, which counts as a change.
   for (const char* kind : {"description/", "stats/", "pulled/"}) EXPECT_EQ(count(kind), 0U) << kind;
-  for (const char* kind : {"repo/", "in/"}) EXPECT_EQ(count(kind), 1U) << kind;
+  for (const char* kind : {"repository/", "push-guard/"}) EXPECT_EQ(count(kind), 1U) << kind;
   EXPECT_EQ(now().all_repositories("", 100)->names, std::vector<std::string>{"app"});
   fixture.push_image("app/0", "v2", {});
   EXPECT_EQ(fixture.pull("app/0", "v2"), body);
@@ -222,7 +222,7 @@ TEST_F(RedundantRecords, RemovalOfARepositoryConflictsWithAPush) {
   fixture.push_blob("app", "loose");
   collect_after(12);
   fixture.ticks(12);
-  const meta::Commit removal = removal_of("repo/app");
+  const meta::Commit removal = removal_of("repository/app");
   fixture.push_image("app", "v1", {});
   EXPECT_FALSE(applies(removal));
 }
@@ -234,7 +234,7 @@ TEST_F(RedundantRecords, UploadThatOverlapsTheRemovalOfItsRepositoryIsKeptAndLat
   ASSERT_TRUE(applies(creation));
   collect_after(12);
   fixture.ticks(12);
-  const meta::Commit removal = removal_of("repo/app");
+  const meta::Commit removal = removal_of("repository/app");
   fixture.push_blob("app", "two");
   ASSERT_TRUE(applies(removal));
   EXPECT_FALSE(applies(creation)) << "the keys that it expects to be absent are absent again (H8)";

@@ -130,7 +130,7 @@ bool Counters::take_early_report(const PullEntry& entry, const LastReport& now) 
   return true;
 }
 
-// Ids ascend, so the batch in flight is folded last and is among those that folded/<node> remembers.
+// Ids ascend, so the batch in flight is folded last and is among those that folded-batches/<node> remembers.
 void Counters::next_batch() {
   constexpr std::size_t digits = 10;
   const std::string number = std::to_string(++last_batch_);

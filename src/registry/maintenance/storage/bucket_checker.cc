@@ -12,7 +12,7 @@
 namespace hansa::maintenance {
 namespace {
 
-constexpr std::string_view scrubbed_key = "scrubbed";  // Stored name.
+constexpr std::string_view scrubbed_key = "scrubbed";
 // A scrub ends after this many unreadable objects in a row, because the bucket as a whole is probably unavailable.
 constexpr std::size_t max_failures_in_a_row = 10;
 

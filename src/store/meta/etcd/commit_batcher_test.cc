@@ -23,10 +23,11 @@ TEST(CommitBatchRules, OnlyAdditionsOfContentShareRevision) {
     commit.puts.push_back({key, "v"});
     return may_share_revision(commit);
   };
-  for (const char* key : {"manifest/app@2", "tag/app:v1", "in/app", "repo/app"})
+  for (const char* key : {"manifest/app@2", "tag/app:v1", "push-guard/app", "repository/app"})
     EXPECT_TRUE(shares_with(key, 0)) << key;
-  for (const char* key : {"event/1", "tick", "grave/app@2", "alive/n1"}) EXPECT_FALSE(shares_with(key, 0)) << key;
-  EXPECT_FALSE(shares_with("repo/app", 7)) << "a blob DELETE writes the link and the delete guard";
+  for (const char* key : {"event/1", "tick", "image-tombstone/app@2", "liveness/n1"})
+    EXPECT_FALSE(shares_with(key, 0)) << key;
+  EXPECT_FALSE(shares_with("repository/app", 7)) << "a blob DELETE writes the link and the delete guard";
   Commit removal = creation_of("link/app@1");
   removal.deletes.emplace_back("tag/app:v1");
   EXPECT_FALSE(may_share_revision(removal));
@@ -41,10 +42,10 @@ TEST(CommitBatchRules, DependentCommitsAreNotCombined) {
   EXPECT_FALSE(fits_transaction({&mount, 1}, link));
   Commit first = creation_of("manifest/app@1");
   Commit second = creation_of("manifest/app@2");
-  for (Commit* push : {&first, &second}) push->puts.push_back({"in/app", "v"});
+  for (Commit* push : {&first, &second}) push->puts.push_back({"push-guard/app", "v"});
   EXPECT_TRUE(fits_transaction({&first, 1}, second));
   EXPECT_TRUE(check_limits(combine_commits({first, second}, "both"))) << "the push guard is written once";
-  second.compares.push_back({"in/app", 0});
+  second.compares.push_back({"push-guard/app", 0});
   EXPECT_FALSE(fits_transaction({&first, 1}, second));
 }
 

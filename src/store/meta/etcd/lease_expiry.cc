@@ -45,7 +45,7 @@ io::Task<void> EtcdStore::lease_expiry_loop() {
 // Returns the leased keys that are in the view but no longer in etcd, with their mod revisions.
 io::Task<Result<std::map<std::string, Revision>>> EtcdStore::find_expired_keys() {
   std::map<std::string, Revision> ended;
-  for (const std::string kind : {"alive/", "task/"}) {
+  for (const std::string kind : {"liveness/", "task/"}) {
     std::map<std::string, Revision> shown;
     {
       HANSA_CO_TRY(auto view, read());

@@ -19,7 +19,7 @@ namespace hansa::meta::etcd {
 namespace {
 
 // A change of these kinds, the marks or the dictionary needs a new format of the registry.
-constexpr std::string_view packed_kinds[] = {"manifest/", "tag/",    "link/",   "activity/",    "grave/",
+constexpr std::string_view packed_kinds[] = {"manifest/", "tag/",    "link/",   "activity/",    "image-tombstone/",
                                              "expired/",  "pulled/", "object/", "scan/result/", writer_prefix};
 
 // JSON contains none of the three marks.
@@ -43,7 +43,7 @@ constexpr std::string_view dictionary_text =
     R"("org.opencontainers.image.created":"20","org.opencontainers.image.source":"https://github.com/)"
     R"({"action":"push","changes":[{"from":"sha256:<32>","keeps":true,"tags":["<20>"],"to":"sha256:<32>"}],)"
     R"("credential":"","f":1,"in":"","method":"","swept":true,"was":{"createdBy":"","pushed":1,"rank":)"
-    R"({"f":1,"of":{":<20>":[1,<6>],"sha256:<8>":[1,<6>{"f":1,"on":["<8>#<16>"],"op":"<12>","size":)"
+    R"({"f":1,"of":{":<20>":[1,<6>],"sha256:<8>":[1,<6>{"f":1,"op":"<12>","replicas":["<8>#<16>"],"size":)"
     R"({"ann":{"org.opencontainers.image.revision":"<20>"},"by":"","f":1,"first":<6>,"firstBy":"<12>",)"
     R"("mt":"application/vnd.oci.image.manifest.v1+json","op":"<12>","refs":[[0,"sha256:<32>",)"
     R"("application/vnd.oci.image.config.v1+json"],[1,"sha256:<32>",)"

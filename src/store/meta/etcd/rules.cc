@@ -79,11 +79,11 @@ TxnRequest to_transaction(const Commit& commit, std::string_view prefix,
 
 namespace {
 
-// A stateless node attaches node/<id> to the same lease as alive/<id>, so both expire in one revision.
+// A stateless node attaches node/<id> to the same lease as liveness/<id>, so both expire in one revision.
 bool is_expired_registration(const Change& change, const ChangeSet& changes) {
   constexpr std::string_view prefix = "node/";
   if (!change.deleted || !change.now.key.starts_with(prefix)) return false;
-  const std::string alive = "alive/" + change.now.key.substr(prefix.size());
+  const std::string alive = "liveness/" + change.now.key.substr(prefix.size());
   return std::ranges::any_of(changes.changes, [&](const Change& other) { return other.now.key == alive; });
 }
 

@@ -47,9 +47,9 @@ TEST(EtcdRules, SequenceCheckDistinguishesLostEventsFromForeignWrites) {
   EXPECT_EQ(judge(set({"a"}, 4, 1)), Sequence::follows);
   EXPECT_EQ(judge(set({"a"}, 5, 1)), Sequence::gap) << "a version is missing";
   EXPECT_EQ(judge(set({"a"}, 4, 2)), Sequence::gap) << "an event is missing";
-  EXPECT_EQ(judge(set({"alive/x", "task/y"}, 0, 0)), Sequence::follows) << "expired leases";
-  EXPECT_EQ(judge(set({"alive/x", "tag/y"}, 0, 0)), Sequence::foreign);
-  ChangeSet expiry = set({"alive/x", "node/x"}, 0, 0);
+  EXPECT_EQ(judge(set({"liveness/x", "task/y"}, 0, 0)), Sequence::follows) << "expired leases";
+  EXPECT_EQ(judge(set({"liveness/x", "tag/y"}, 0, 0)), Sequence::foreign);
+  ChangeSet expiry = set({"liveness/x", "node/x"}, 0, 0);
   for (Change& change : expiry.changes) change.deleted = true;
   EXPECT_EQ(judge(expiry), Sequence::follows) << "the lease of a stateless node";
   expiry.changes.erase(expiry.changes.begin());

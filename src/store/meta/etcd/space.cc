@@ -13,9 +13,9 @@ namespace {
 
 // A name that ends with '/' is a prefix.
 constexpr std::string_view membership_keys[] = {"node/",
-                                                "alive/",
+                                                "liveness/",
                                                 "task/",
-                                                "seat/",
+                                                "voter/",
                                                 "reader/",
                                                 "alarm/",
                                                 "addresses",
@@ -26,20 +26,12 @@ constexpr std::string_view membership_keys[] = {"node/",
 // New records that a client needs in order to log in and delete, and those of a member's background work.
 constexpr std::string_view routine_keys[] = {"account/session/", "account/user/",     "account/totals/",
                                              "account/key/",     "account/key-hash/", "event/",
-                                             "event-progress",   "reader/",           "holds/"};
+                                             "event-progress",   "reader/",           "watermark/"};
 // New records that accompany a removal, or protect content from one. Pulls must be recorded for as long as anything is
 // removed, or retention would take images that are in use for unused.
-constexpr std::string_view accompanying_keys[] = {"activity/",
-                                                  "activity-dropped",
-                                                  "namespace-pending/",
-                                                  "in/",
-                                                  "tick",
-                                                  "horizon",
-                                                  "pulls/",
-                                                  "pulled/",
-                                                  "folded/",
-                                                  "stats/",
-                                                  "site/"};
+constexpr std::string_view accompanying_keys[] = {
+    "activity/", "activity-dropped", "namespace-pending/", "push-guard/", "tick", "horizon",
+    "pulls/",    "pulled/",          "folded-batches/",    "stats/",      "site/"};
 constexpr std::string_view tag_keys[] = {"tag/"};
 constexpr std::string_view visible_keys[] = {"tag/", "manifest/"};
 
@@ -60,7 +52,9 @@ bool is_link_key(std::string_view key) {
 // The DELETE of a blob without a link creates one. Unlike an upload, it also rewrites the delete guard.
 bool deletes_unlinked_blob(const Commit& commit) {
   const auto creates_link = [&](const Put& put) { return is_link_key(put.key) && !replaces_record(commit, put); };
-  const auto guards = [&](const Put& put) { return put.key.starts_with("repo/") && replaces_record(commit, put); };
+  const auto guards = [&](const Put& put) {
+    return put.key.starts_with("repository/") && replaces_record(commit, put);
+  };
   return std::ranges::count_if(commit.puts, creates_link) == 1 && std::ranges::any_of(commit.puts, guards);
 }
 
@@ -105,8 +99,8 @@ Purpose purpose_of(const Commit& commit) {
     const bool of_member = is_one_of(put.key, membership_keys);
     membership = membership && of_member;
     if (replaces_record(commit, put)) {
-      routine = routine || put.key.starts_with("alive/") || put.key.starts_with("holds/");
-      removes = removes || put.key.starts_with("grave/") || put.key.starts_with("activity/");
+      routine = routine || put.key.starts_with("liveness/") || put.key.starts_with("watermark/");
+      removes = removes || put.key.starts_with("image-tombstone/") || put.key.starts_with("activity/");
     } else if (is_one_of(put.key, routine_keys)) {
       routine = true;
     } else if (is_one_of(put.key, accompanying_keys)) {

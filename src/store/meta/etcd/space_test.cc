@@ -28,20 +28,22 @@ SpaceState filled_to(std::uint64_t percent, bool managed = true) {
 
 TEST(EtcdSpace, PurposeFollowsFromTheKeys) {
   EXPECT_EQ(purpose_of(commit_that({"link/a"}, {})), Purpose::addition);
-  EXPECT_EQ(purpose_of(commit_that({"link/a", "repo/a"}, {})), Purpose::addition);
-  EXPECT_EQ(purpose_of(commit_that({"link/a"}, {"repo/a"})), Purpose::deletion);
+  EXPECT_EQ(purpose_of(commit_that({"link/a", "repository/a"}, {})), Purpose::addition);
+  EXPECT_EQ(purpose_of(commit_that({"link/a"}, {"repository/a"})), Purpose::deletion);
   EXPECT_EQ(purpose_of(commit_that({}, {}, {"link/a"})), Purpose::pruning);
-  EXPECT_EQ(purpose_of(commit_that({}, {"repo/a"}, {"link/a"})), Purpose::cleanup);
-  EXPECT_EQ(purpose_of(commit_that({"activity/1"}, {"manifest/a", "tag/a", "in/a"})), Purpose::addition);
-  EXPECT_EQ(purpose_of(commit_that({"grave/a", "activity/1"}, {"repo/a"}, {"manifest/a"})), Purpose::deletion);
+  EXPECT_EQ(purpose_of(commit_that({}, {"repository/a"}, {"link/a"})), Purpose::cleanup);
+  EXPECT_EQ(purpose_of(commit_that({"activity/1"}, {"manifest/a", "tag/a", "push-guard/a"})), Purpose::addition);
+  EXPECT_EQ(purpose_of(commit_that({"image-tombstone/a", "activity/1"}, {"repository/a"}, {"manifest/a"})),
+            Purpose::deletion);
   EXPECT_EQ(purpose_of(commit_that({"expired/a", "activity/1"}, {}, {"tag/a"})), Purpose::deletion);
   EXPECT_EQ(purpose_of(commit_that({"account/session/1", "account/user/u"}, {})), Purpose::routine);
-  EXPECT_EQ(purpose_of(commit_that({}, {"alive/n"})), Purpose::routine);
+  EXPECT_EQ(purpose_of(commit_that({}, {"liveness/n"})), Purpose::routine);
   EXPECT_EQ(purpose_of(commit_that({"pulls/n/1"}, {})), Purpose::update);
   EXPECT_EQ(purpose_of(commit_that({"activity/1"}, {"account/local-user/u"})), Purpose::update);
-  EXPECT_EQ(purpose_of(commit_that({"activity/2"}, {"activity/1", "grave/a", "repo/a"})), Purpose::cleanup);
-  EXPECT_EQ(purpose_of(commit_that({"grave/a"}, {"repo/a"}, {"manifest/a"})), Purpose::cleanup);
-  EXPECT_EQ(purpose_of(commit_that({"alive/n"}, {"node/n", "addresses"}, {"holds/n"})), Purpose::membership);
+  EXPECT_EQ(purpose_of(commit_that({"activity/2"}, {"activity/1", "image-tombstone/a", "repository/a"})),
+            Purpose::cleanup);
+  EXPECT_EQ(purpose_of(commit_that({"image-tombstone/a"}, {"repository/a"}, {"manifest/a"})), Purpose::cleanup);
+  EXPECT_EQ(purpose_of(commit_that({"liveness/n"}, {"node/n", "addresses"}, {"watermark/n"})), Purpose::membership);
   EXPECT_EQ(purpose_of(commit_that({}, {}, {"reader/b"})), Purpose::membership);
 }
 

@@ -88,7 +88,7 @@ TEST_F(EtcdStoreTest, EventLostBeforeLeaseExpiryIsNotMistakenForRollback) {
   start();
   auto lease = run(store_->lease(3s)).value();
   (void)run(
-      store_->commit({.operation = "op", .compares = {}, .puts = {{"alive/x", "1", lease->id()}}, .deletes = {}}));
+      store_->commit({.operation = "op", .compares = {}, .puts = {{"liveness/x", "1", lease->id()}}, .deletes = {}}));
   etcd_.lose(etcd_.state().revision + 1);
   (void)put("a", "lost");
   lease.reset();
@@ -106,11 +106,11 @@ TEST_F(EtcdStoreTest, LostLeaseExpiryIsFoundByPeriodicCheck) {
   start();
   auto lease = run(store_->lease(3s)).value();
   (void)run(
-      store_->commit({.operation = "op", .compares = {}, .puts = {{"alive/x", "1", lease->id()}}, .deletes = {}}));
+      store_->commit({.operation = "op", .compares = {}, .puts = {{"liveness/x", "1", lease->id()}}, .deletes = {}}));
   etcd_.set_faults({.lost_lease_expiry = 1000});
   lease.reset();
   world_.run_for(1s);
-  EXPECT_EQ(get("alive/x"), "1") << "the view has received no event";
+  EXPECT_EQ(get("liveness/x"), "1") << "the view has received no event";
   world_.run_for(10s);
   pass();
   expect_view_matches_etcd();
@@ -123,7 +123,7 @@ TEST_F(EtcdStoreTest, LiveLeasedKeysCauseNoReload) {
   auto lease = run(store_->lease(3s)).value();
   for (int i = 0; i < 30; ++i) {
     (void)run(store_->commit(
-        {.operation = "op", .compares = {}, .puts = {{"alive/x", std::to_string(i), lease->id()}}, .deletes = {}}));
+        {.operation = "op", .compares = {}, .puts = {{"liveness/x", std::to_string(i), lease->id()}}, .deletes = {}}));
     world_.run_for(2s);
   }
   EXPECT_EQ(store_->health().resyncs, 0U);

@@ -40,7 +40,7 @@
 namespace hansa::meta::log {
 
 // The newest format of entries and checkpoints that this version can read and write.
-inline constexpr std::uint32_t newest_format = 4;
+inline constexpr std::uint32_t newest_format = 1;
 inline constexpr std::size_t max_cluster_id_bytes = 128;
 
 // The verbs of the peer protocol that Store::handle_peer() serves. Requests and responses have binary bodies of at most

@@ -15,7 +15,7 @@ namespace hansa::meta::sqlite {
 
 class RecordSums {
  public:
-  bool add(const KeyValue& record);  // Adds a record. Skips leased keys (alive/, task/) and returns false for them.
+  bool add(const KeyValue& record);  // Adds a record. Skips leased keys (liveness/, task/) and returns false for them.
   // Returns pairs of path component and hexadecimal sum, sorted by component.
   std::vector<std::pair<std::string, std::string>> take() const;
 

@@ -105,7 +105,7 @@ class Replica {
   // Copies the replica to a new file that can itself be opened as a replica. Reads and writes may continue meanwhile.
   // Fails with ErrorCode::exists if `path` exists.
   virtual Result<void> copy_to(const std::string& path) = 0;
-  // Computes checksums of a key range (see meta::ViewSums). Skips leased keys (alive/, task/).
+  // Computes checksums of a key range (see meta::ViewSums). Skips leased keys (liveness/, task/).
   virtual Result<ReplicaSums> sums(const SumRange& range) = 0;
 };
 

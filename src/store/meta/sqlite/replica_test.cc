@@ -189,11 +189,11 @@ TYPED_TEST(ReplicaTest, SkipsChangeSetsAlreadyApplied) {
 }
 
 TYPED_TEST(ReplicaTest, AChangeSetWithoutHeadMovesTheRevisionOnly) {
-  this->apply({this->origin.change({{"alive/n1", "1"}})});
+  this->apply({this->origin.change({{"liveness/n1", "1"}})});
   const auto before = this->replica->position();
   ChangeSet expired{.revision = ++this->origin.revision, .changes = {}};
-  expired.changes.push_back({.now = {.key = "alive/n1", .value = {}, .create = 0, .mod = 12}, .deleted = true});
-  this->origin.records.erase("alive/n1");
+  expired.changes.push_back({.now = {.key = "liveness/n1", .value = {}, .create = 0, .mod = 12}, .deleted = true});
+  this->origin.records.erase("liveness/n1");
   this->apply({expired});
   EXPECT_EQ(this->replica->position().head_version, before.head_version);
   EXPECT_EQ(this->replica->position().revision, before.revision + 1);
@@ -355,7 +355,7 @@ TYPED_TEST(ReplicaTest, SumsDifferExactlyWhereRecordsDiffer) {
   const std::string other_path = this->harness.directory() + "/other.db";
   const auto other = this->open(other_path);
   const auto first = this->origin.change({{"tag/a", "1"}, {"link/a", "1"}, {"layout", "1"}});
-  const auto second = this->origin.change({{"tag/b", "2"}, {"alive/n", "1"}, {"task/t", "1"}});
+  const auto second = this->origin.change({{"tag/b", "2"}, {"liveness/n", "1"}, {"task/t", "1"}});
   this->apply({first, second});
   ASSERT_TRUE(other->begin_load());
   ASSERT_TRUE(other->load(this->origin.all()));
