@@ -63,7 +63,7 @@ def repository_of(client):
 
 
 def without_heartbeats(calls):
-    """Adds up calls by verb. Pings and probes of the link are left out, because they follow the time and not the load."""
+    """Adds up calls by verb. Pings and probes of the link are omitted, because they follow the time and not the load."""
     return sum(count for verb, count in calls.items() if verb not in ('ping', 'echo'))
 
 

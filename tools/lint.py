@@ -13,6 +13,7 @@ import documented_limits
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 MAX_FILE_LINES, MAX_FUNCTION_LINES = 500, 70  # Lines that hold only a comment do not count.
 MAX_LINE_WIDTH = 120
+KEY_NAMES = 'src/catalog/records/key_names.h'
 MAX_CLASS_METHODS = 30  # Methods that are defined outside the class body.
 
 # Classes that were too large when the limit was introduced. These numbers may only go down.
@@ -162,6 +163,19 @@ def large_classes(sources):
             yield f'tools/lint.py: class {name} now defines {methods[name]} methods; lower its entry in LARGE_CLASSES'
 
 
+def spelled_keys(sources):
+    """A key of the metadata store is spelled only in KEY_NAMES. A key that is a plain word, such as "tick", is also the
+    name of fields and tasks, so only its use as the argument of a lookup is reported."""
+    keys = re.findall(r' = "(.+)";', '\n'.join(sources[KEY_NAMES]))
+    words, others = ('|'.join(key for key in keys if key.isalpha() == plain) for plain in (True, False))
+    literal = re.compile(rf'"({others})|(?:mod_of\(|view\.get\(|\(view, |key ==? )"({words})"')
+    for name, lines in sources.items():
+        if name.startswith('src/') and name != KEY_NAMES and not is_test(name):
+            for number, line in enumerate(lines, 1):
+                if not line.startswith('#') and literal.search(line.split('//')[0]):
+                    yield f'{name}:{number}: spells a key of the metadata store; use a constant of {KEY_NAMES}'
+
+
 def unused_headers(sources):
     included = {match[1] for lines in sources.values() for line in lines
                 if (match := re.match(r'\s*#include "([^"]+)"', line))}
@@ -212,6 +226,7 @@ def all_problems():
     for name, lines in sources.items():
         yield from cpp_problems(name, lines)
     yield from large_classes(sources)
+    yield from spelled_keys(sources)
     yield from unused_headers(sources)
     yield from undefined_tags(texts)
     yield from broken_links(texts)

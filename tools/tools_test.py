@@ -64,6 +64,14 @@ def test_lint_finds_retired_words_in_prose_and_identifiers(line, problems):
     assert len(list(lint.retired_words('src/a.h', [line]))) == problems
 
 
+@pytest.mark.parametrize('line, problems', [
+    ('view.range("link/" + name)', 1), ('"link/app@"', 1), ('view.mod_of("tick")', 1), ('field("tick", tick);', 0),
+    ('// Such as "link/app".', 0)])
+def test_lint_finds_keys_outside_the_catalog(line, problems):
+    sources = {lint.KEY_NAMES: ['link = "link/";', 'tick = "tick";'], 'src/host/a.cc': [line]}
+    assert len(list(lint.spelled_keys(sources))) == problems
+
+
 def test_lint_finds_a_long_method_inside_a_class_and_ignores_comments():
     def method(body_line):
         return ['class A {', '  A(int b,', '    int c)', '      : b_(b) {', '  }', '  void f() {', *[body_line] * 80, '  }', '};']

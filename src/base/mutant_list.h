@@ -9,7 +9,7 @@ HANSA_MUTANT(expired_receipt_accepted, "sim --cluster", 1000,
              "P1, P5 (H1): A receipt counts regardless of its age and the commit does not compare the tick, so a "
              "blob can be referenced after the sweep has removed its second copy.")
 HANSA_MUTANT(push_guard_not_written, "sim", 1000,
-             "P2, P7 (H5): A manifest push does not write the push guard (push-guard/), so a concurrent delete does not "
+             "P2, P7 (H5): A manifest push does not write the push guard, so a concurrent delete does not "
              "conflict and removes content that the new manifest references.")
 HANSA_MUTANT(head_without_renewal, "sim", 1000,
              "P7 (H6): HEAD reports that a blob exists but does not renew its link, so the blob is swept before its "
@@ -87,7 +87,7 @@ HANSA_MUTANT(one_receipt_too_few, "sim --cluster", 1000,
 HANSA_MUTANT(drained_too_early, "sim --cluster", 1000,
              "P5: A draining member is removed before the other members hold all of its blobs.")
 HANSA_MUTANT(push_guard_not_compared, "sim", 1000,
-             "P2, P7 (H5): A delete does not compare the push guard (push-guard/), so it removes content that a concurrently "
+             "P2, P7 (H5): A delete does not compare the push guard, so it removes content that a concurrently "
              "pushed manifest references.")
 HANSA_MUTANT(unbounded_staleness, "inprocess_test --gtest_filter=ClusterOutage.*", 1000,
              "P6 (H10): A member that cannot reach the metadata store answers from its view regardless of how old "

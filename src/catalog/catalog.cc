@@ -8,6 +8,7 @@
 #include "catalog/node_turns.h"
 #include "catalog/plan/shared_commit.h"
 #include "catalog/records/backup_records.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/record_kinds.h"
 #include "catalog/submission.h"
 
@@ -44,8 +45,8 @@ Result<bool> can_never_apply(Snapshot& now, const meta::Commit& commit) {
 }
 
 std::string tombstone_of(std::string_view manifest_key) {
-  std::string key("image-tombstone/");
-  key.append(manifest_key.substr(std::string_view("manifest/").size()));
+  std::string key(key_name::tombstone);
+  key.append(manifest_key.substr(std::string_view(key_name::manifest).size()));
   return key;
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "catalog/plan/pull_editor.h"
+#include "catalog/records/key_names.h"
 
 namespace hansa::catalog {
 namespace {
@@ -14,7 +15,7 @@ constexpr std::size_t repository_overhead = 16;  // JSON bytes per repository.
 constexpr std::size_t swept_pull_pages = 32;     // Pages that one commit examines.
 
 std::string pull_import_key(std::string_view source) {
-  return "imported-pulls/" + std::string(source);
+  return key_name::imported_pulls + std::string(source);
 }
 
 // Returns the end of the current tick on the GC clock, which is an upper bound for the time of any earlier pull.

@@ -2,8 +2,9 @@
 // A single task folds (merges) batches into the statistics (pull_editor.h) and deletes them in the same commit, so no
 // pull is counted twice.
 //
-// After an unknown outcome, a node writes the batch again under the same id. folded-batches/<node> lists the batches that were
-// already folded. Every batch write compares that key and every fold writes it, so a delayed first attempt fails.
+// After an unknown outcome, a node writes the batch again under the same id. folded-batches/<node> lists the batches
+// that were already folded. Every batch write compares that key and every fold writes it, so a delayed first attempt
+// fails.
 #pragma once
 
 #include <map>

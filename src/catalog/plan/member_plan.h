@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "catalog/plan/plan.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/member_records.h"
 #include "catalog/records/records.h"
 
@@ -15,8 +16,8 @@ namespace hansa::catalog {
 
 inline constexpr std::uint64_t durable_copies = 2;  // The write quorum of a cluster with two or more members (P1).
 
-// Updates liveness/<id>, or recreates it under a new lease. Fails with ErrorCode::conflict if node/<id> belongs to a run
-// other than `alive.boot`. Another process is then running as this node, and the caller must stop.
+// Updates liveness/<id>, or recreates it under a new lease. Fails with ErrorCode::conflict if node/<id> belongs to a
+// run other than `alive.boot`. Another process is then running as this node, and the caller must stop.
 Result<Plan> plan_alive(const Planning& planning, std::string_view id, const AliveRecord& alive, meta::LeaseId lease);
 
 // Replaces NodeRecord::settings, and attaches the record to `lease` unless that is 0. The plan is empty if the settings
@@ -70,7 +71,7 @@ Result<Plan> plan_layout_change(const Planning& planning, const TaskLeadership& 
 
 // A node compares and writes this key when it registers its addresses, so that two nodes cannot register the same
 // address concurrently.
-inline constexpr std::string_view address_guard = "addresses";
+inline constexpr std::string_view address_guard = key_name::addresses;
 
 // Returns true if `a` and `b` are the same non-empty URL or host:port. Ignores case, trailing slashes and a port that
 // is the default of the scheme. Does not resolve names.

@@ -6,12 +6,13 @@
 
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/history.h"
+#include "catalog/records/key_names.h"
 
 namespace hansa::catalog {
 namespace {
 
-constexpr std::string_view eviction_prefix = "eviction/";
-constexpr std::string_view evicted_file_prefix = "eviction/file/";
+constexpr std::string_view eviction_prefix = key_name::eviction;
+const std::string evicted_file_prefix = key_name::eviction + std::string("file/");
 
 Plan plan_if_writing(Draft draft) {
   if (draft.writes() == 0) return Plan{};
@@ -62,7 +63,7 @@ std::string keys::evicted(const oci::Digest& digest) {
 }
 
 std::string keys::confirmed(const oci::Digest& digest) {
-  return "eviction/confirmed/" + digest.text();
+  return key_name::eviction + std::string("confirmed/") + digest.text();
 }
 
 Result<std::vector<oci::Digest>> list_evicted(Snapshot& view, const std::optional<oci::Digest>& after,
@@ -95,7 +96,7 @@ Result<std::optional<DeletedCopy>> find_deleted_copy(Snapshot& view, const oci::
 }
 
 Result<std::vector<DeletedCopy>> list_deleted_copies(Snapshot& view, std::string& cursor, std::size_t scan) {
-  HANSA_TRY(const auto rows, view.range("image-tombstone/", cursor, scan));
+  HANSA_TRY(const auto rows, view.range(key_name::tombstone, cursor, scan));
   cursor = rows.size() == scan ? rows.back().key : std::string();
   std::vector<DeletedCopy> copies;
   for (const meta::KeyValue& row : rows) {

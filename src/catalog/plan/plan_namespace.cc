@@ -2,10 +2,12 @@
 
 #include <utility>
 
+#include "catalog/records/key_names.h"
+
 namespace hansa::catalog {
 
 std::string open_marker_key(std::string_view name_space) {
-  return std::string("namespace-open/").append(name_space);
+  return std::string(key_name::open_namespace).append(name_space);
 }
 
 Result<void> require_open(Snapshot& view, std::string_view name_space, meta::Commit& commit) {

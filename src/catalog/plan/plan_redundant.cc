@@ -6,6 +6,7 @@
 #include "base/mutant.h"
 #include "catalog/plan/record_writes.h"
 #include "catalog/query/covered_links.h"
+#include "catalog/records/key_names.h"
 
 namespace hansa::catalog {
 namespace {
@@ -41,9 +42,10 @@ Result<void> add_ended_push(Snapshot& view, const oci::RepositoryName& /*name*/,
 Result<bool> has_content_records(Snapshot& view, const oci::RepositoryName& name) {
   HANSA_TRY(const auto state, view.repository_state(name));
   if (state && state->populated()) return true;
-  constexpr std::pair<const char*, char> stored_names[] = {
-      {"manifest/", '@'}, {"image-tombstone/", '@'}, {"link/", '@'},   {"incomplete/", '@'}, {"pulled/", '@'},
-      {"tag/", ':'},      {"expired/", ':'},         {"pending/", ':'}};
+  constexpr std::pair<const char*, char> stored_names[] = {{key_name::manifest, '@'},    {key_name::tombstone, '@'},
+                                                           {key_name::link, '@'},        {key_name::incomplete, '@'},
+                                                           {key_name::pull_page, '@'},   {key_name::tag, ':'},
+                                                           {key_name::expired_tag, ':'}, {key_name::pending_tag, ':'}};
   for (const auto& [prefix, separator] : stored_names) {
     HANSA_TRY(const bool found, has_records(view, prefix + name.text() + separator));
     if (found) return true;
@@ -59,7 +61,7 @@ Result<void> add_empty_repository(Snapshot& view, const oci::RepositoryName& nam
   meta::Compare records[] = {{.key = keys::delete_guard(name)},
                              {.key = keys::push_guard(name)},
                              {.key = keys::stats(name)},
-                             {.key = "description/" + name.text()}};
+                             {.key = key_name::description + name.text()}};
   Revision changed = 0;
   for (meta::Compare& record : records) {
     HANSA_TRY(record.equals, view.mod_of(record.key));
@@ -79,10 +81,11 @@ Result<void> add_empty_repository(Snapshot& view, const oci::RepositoryName& nam
 constexpr std::size_t empty_repositories_per_commit = 25;  // Each takes four compares and up to four deletes.
 
 constexpr RedundantKind all_redundant_kinds[] = {
-    {"link/", max_sweep_records, add_covered_link},
-    {"pushing/", max_sweep_records, add_ended_push},
-    {"repository/", empty_repositories_per_commit, add_empty_repository},
-    {"stats/", empty_repositories_per_commit, add_empty_repository},  // Pull counts can arrive after the removal.
+    {key_name::link, max_sweep_records, add_covered_link},
+    {key_name::pushing, max_sweep_records, add_ended_push},
+    {key_name::repository, empty_repositories_per_commit, add_empty_repository},
+    {key_name::stats, empty_repositories_per_commit,
+     add_empty_repository},  // Pull counts can arrive after the removal.
 };
 
 }  // namespace

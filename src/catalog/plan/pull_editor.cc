@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "catalog/records/key_names.h"
 #include "catalog/records/mirror_records.h"
 
 namespace hansa::catalog {
@@ -25,7 +26,7 @@ Result<bool> needs_last_pull(Snapshot& view, const oci::RepositoryName& name, co
     return false;
   }
   const std::string rest = name.text() + "@" + (id == any_reference ? std::string() : id);
-  for (const char* kind : {"manifest/", "image-tombstone/", "incomplete/"}) {
+  for (const char* kind : {key_name::manifest, key_name::tombstone, key_name::incomplete}) {
     HANSA_TRY(const auto rows, view.range(kind + rest, "", 1));
     if (!rows.empty()) return true;
   }

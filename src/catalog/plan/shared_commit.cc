@@ -7,6 +7,7 @@
 
 #include "base/mutant.h"
 #include "catalog/query/history.h"
+#include "catalog/records/key_names.h"
 
 namespace hansa::catalog {
 namespace {
@@ -18,7 +19,7 @@ const meta::Put* put_with_key(const meta::Commit& commit, std::string_view key) 
 
 bool is_shown_while_pending(std::string_view key) {
   const KeyKind kind = split_key(key).kind;
-  return kind == KeyKind::tag || kind == KeyKind::manifest || key.starts_with("quota/");
+  return kind == KeyKind::tag || kind == KeyKind::manifest || key.starts_with(key_name::quota);
 }
 
 // Returns true if `plan` writes the same as `earlier`, or is an upload or a mount that writes the same link. Such a

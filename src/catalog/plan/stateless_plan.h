@@ -26,8 +26,8 @@ Result<Plan> plan_bucket_bootstrap(const Planning& planning, BucketClusterRecord
 // live one registers again with `keep`, so two nodes never keep removing each other.
 enum class SameAddress : std::uint8_t { replace, keep };
 
-// Writes node/<id> and liveness/<id> under `lease`. Fails with ErrorCode::denied unless this node and each registered one
-// accept the secret with which the other signs.
+// Writes node/<id> and liveness/<id> under `lease`. Fails with ErrorCode::denied unless this node and each registered
+// one accept the secret with which the other signs.
 Result<Plan> plan_register(const Planning& planning, std::string_view id, NodeRecord node, meta::LeaseId lease,
                            SameAddress same_address);
 

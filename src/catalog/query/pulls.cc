@@ -1,5 +1,7 @@
 #include "catalog/query/pulls.h"
 
+#include "catalog/records/key_names.h"
+
 namespace hansa::catalog {
 namespace {
 
@@ -12,7 +14,7 @@ Result<PullCounts> with_unfolded_pulls(Snapshot& view, const oci::RepositoryName
     if (found != batch.repositories.end()) merge_pulls(pulls, found->second);
     return {};
   };
-  HANSA_RETURN_IF_ERROR(for_each_value(view, "pulls/", add_batch));
+  HANSA_RETURN_IF_ERROR(for_each_value(view, key_name::pull_batch, add_batch));
   return pulls;
 }
 

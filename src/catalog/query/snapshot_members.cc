@@ -1,5 +1,6 @@
 // Queries about cluster members and the digests that they must store.
 #include "catalog/query/snapshot.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/member_records.h"
 #include "catalog/view/interning.h"
 
@@ -29,7 +30,7 @@ constexpr std::string_view since_estimate_query =
 }  // namespace
 
 Result<std::vector<Member>> Snapshot::nodes() {
-  constexpr std::string_view prefix = "node/";
+  constexpr std::string_view prefix = key_name::node;
   HANSA_TRY(const auto records, read_->range(prefix, {}, max_node_records));
   std::vector<Member> members;
   for (const meta::KeyValue& entry : records) {
@@ -48,7 +49,7 @@ Result<std::optional<Stored<AliveRecord>>> Snapshot::alive(std::string_view id) 
 }
 
 Result<std::vector<PullBatch>> Snapshot::pull_batches(std::size_t limit) {
-  constexpr std::string_view prefix = "pulls/";
+  constexpr std::string_view prefix = key_name::pull_batch;
   HANSA_TRY(const auto records, read_->range(prefix, {}, limit));
   std::vector<PullBatch> batches;
   for (const meta::KeyValue& entry : records) {

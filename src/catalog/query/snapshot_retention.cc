@@ -1,5 +1,6 @@
 // Queries for retention and restore.
 #include "catalog/query/snapshot.h"
+#include "catalog/records/key_names.h"
 #include "catalog/view/interning.h"
 
 namespace hansa::catalog {
@@ -28,7 +29,7 @@ Result<std::vector<TagDetail>> Snapshot::tag_details(const oci::RepositoryName& 
 Result<std::vector<TagDetail>> Snapshot::expired_tags(const oci::RepositoryName& name, std::string_view after,
                                                       std::size_t limit) {
   std::vector<TagDetail> tags;
-  const std::string prefix = "expired/" + name.text() + ":";
+  const std::string prefix = key_name::expired_tag + name.text() + ":";
   const std::string from = after.empty() ? std::string() : prefix + std::string(after);
   HANSA_TRY(const auto rows, read_->range(prefix, from, limit));
   for (const meta::KeyValue& row : rows) {

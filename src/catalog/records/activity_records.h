@@ -8,12 +8,13 @@
 #include <string_view>
 #include <vector>
 
+#include "catalog/records/key_names.h"
 #include "catalog/records/records.h"
 
 namespace hansa::catalog {
 
 // A key continues with the id of its entry. Ids sort by time, and keep the changes of one tag in order.
-inline constexpr std::string_view activity_prefix = "activity/";
+inline constexpr std::string_view activity_prefix = key_name::activity;
 
 // The actions that change tags or delete manifests. They are stored, and the API shows them.
 namespace cause {
@@ -77,7 +78,7 @@ struct ActivityRecord : RecordBase {
 };
 
 // Stored at activity_dropped_key. The history may lack earlier values of tags up to this time.
-inline constexpr std::string_view activity_dropped_key = "activity-dropped";
+inline constexpr std::string_view activity_dropped_key = key_name::activity_dropped;
 struct DroppedActivity : RecordBase {
   static const Codec<DroppedActivity> codec;
   std::int64_t until_ms = 0;

@@ -1,5 +1,6 @@
 #include "catalog/records/adoption_records.h"
 
+#include "catalog/records/key_names.h"
 #include "catalog/records/object_records.h"
 #include "catalog/records/record_json.h"
 
@@ -9,7 +10,7 @@ std::string keys::adoption(std::string_view store) {
   return in_store(adoptions, store);
 }
 std::string keys::adopted(std::string_view store, const oci::RepositoryName& name) {
-  return in_store("adopted/", store) + name.text();
+  return in_store(key_name::adopted, store) + name.text();
 }
 
 void for_fields(Is<AdoptionRecord> auto& record, auto field) {

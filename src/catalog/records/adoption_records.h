@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "catalog/records/key_names.h"
 #include "catalog/records/records.h"
 
 namespace hansa::catalog {
@@ -29,7 +30,7 @@ struct AdoptedRecord : RecordBase {
 };
 
 namespace keys {
-inline constexpr std::string_view adoptions = "adoption/";  // The prefix of all adoption records.
+inline constexpr std::string_view adoptions = key_name::adoption;  // The prefix of all adoption records.
 std::string adoption(std::string_view store);
 std::string adopted(std::string_view store, const oci::RepositoryName& name);
 }  // namespace keys

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "catalog/query/snapshot.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/records.h"
 
 namespace hansa::catalog {
@@ -15,7 +16,7 @@ inline constexpr std::string_view backup_task_prefix = "backup/";
 // Returns true while a backup runs. A sweep must then keep the data of blobs that `view` shows as unreferenced.
 Result<bool> backup_is_running(Snapshot& view);
 
-inline constexpr std::string_view restore_key = "restore";
+inline constexpr std::string_view restore_key = key_name::restore;
 
 // Exists from the first write of a restore to its last. No node serves a catalog that has it.
 struct RestoreRecord : RecordBase {

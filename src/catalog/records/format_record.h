@@ -2,10 +2,11 @@
 #pragma once
 
 #include <cstdint>
-#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <string_view>
 
+#include "base/json.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/records.h"
 
 namespace hansa::catalog {
@@ -13,7 +14,7 @@ namespace hansa::catalog {
 // The newest format that this version supports.
 inline constexpr std::uint32_t newest_format = 1;
 
-inline constexpr std::string_view format_key = "format";
+inline constexpr std::string_view format_key = key_name::format;
 
 // The field that has the number, in the record and in files. Builds from before the first release used other fields, so
 // their numbers are never taken for those of a later release. All their data counts as unreleased_format.
@@ -26,9 +27,10 @@ struct FormatRecord : RecordBase {
   std::uint32_t number = unreleased_format;
 };
 
-// Fails with ErrorCode::unsupported if `format` is unreleased or newer than `supported`. `what` names the data in the message.
+// Fails with ErrorCode::unsupported if `format` is unreleased or newer than `supported`. `what` names the data in the
+// message.
 Result<void> check_format(std::string_view what, std::uint64_t format, std::uint32_t supported = newest_format);
 // Checks the format that a JSON file names. A file that names none passes, so that its decoder reports the damage.
-Result<void> check_format_of_file(std::string_view location, const nlohmann::json& content);
+Result<void> check_format_of_file(std::string_view location, const Json& content);
 
 }  // namespace hansa::catalog

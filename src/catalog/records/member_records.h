@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/io/clock.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/records.h"
 
 namespace hansa::catalog {
@@ -95,7 +96,7 @@ bool watermark_covers(std::string_view id, const NodeRecord& node, const Replica
 
 // The registration of a process that may answer reads under a lease (docs/design/read-leases.md).
 
-inline constexpr std::string_view reader_prefix = "reader/";  // Followed by the boot nonce of the process.
+inline constexpr std::string_view reader_prefix = key_name::reader;  // Followed by the boot nonce of the process.
 
 inline constexpr io::Duration default_read_lease = std::chrono::seconds(2);
 inline constexpr io::Duration min_read_lease = std::chrono::milliseconds(100);
@@ -112,7 +113,7 @@ struct ReaderRecord : RecordBase {
 
 // The record that marks a catalog as that of a cluster on a bucket. Such a catalog has no layout.
 
-inline constexpr std::string_view bucket_cluster_key = "bucket-cluster";
+inline constexpr std::string_view bucket_cluster_key = key_name::bucket_cluster;
 
 struct BucketClusterRecord : RecordBase {
   static const Codec<BucketClusterRecord> codec;

@@ -1,5 +1,6 @@
 #include "catalog/records/mirror_records.h"
 
+#include "catalog/records/key_names.h"
 #include "catalog/records/record_json.h"
 
 namespace hansa::catalog {
@@ -13,7 +14,7 @@ std::string incomplete(const oci::RepositoryName& name, const oci::Digest& diges
   return incomplete_of(name) + digest.text();
 }
 std::string pending_tags_of(const oci::RepositoryName& name) {
-  return "pending/" + name.text() + ":";
+  return key_name::pending_tag + name.text() + ":";
 }
 std::string pending_tag(const oci::RepositoryName& name, const oci::Tag& tag) {
   return pending_tags_of(name) + tag.text();

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "catalog/records/key_names.h"
 #include "catalog/records/records.h"
 
 namespace hansa::catalog {
@@ -21,7 +22,7 @@ inline constexpr std::size_t max_incomplete_scanned = 4096;
 inline constexpr std::chrono::milliseconds incomplete_lifetime = std::chrono::hours(24);  // On the GC clock.
 
 namespace keys {
-inline constexpr std::string_view incomplete_prefix = "incomplete/";
+inline constexpr std::string_view incomplete_prefix = key_name::incomplete;
 std::string incomplete_of(const oci::RepositoryName& name);  // The prefix of the repository's keys.
 std::string incomplete(const oci::RepositoryName& name, const oci::Digest& digest);
 std::string pending_tags_of(const oci::RepositoryName& name);  // The prefix of the repository's keys.

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "catalog/records/key_names.h"
 #include "catalog/records/records.h"
 
 namespace hansa::catalog {
@@ -50,9 +51,9 @@ struct HorizonRecord : RecordBase {
 };
 
 namespace keys {
-inline constexpr std::string_view horizon = "horizon";
-inline constexpr std::string_view objects = "object/";  // The prefix of all object records.
-inline constexpr std::string_view trashed = "trash/";   // The prefix of all trash records.
+inline constexpr std::string_view horizon = key_name::horizon;
+inline constexpr std::string_view objects = key_name::object;  // The prefix of all object records.
+inline constexpr std::string_view trashed = key_name::trash;   // The prefix of all trash records.
 // Returns `prefix`, the store's name and '/'. In the name, '/' and '%' are percent-encoded.
 std::string in_store(std::string_view prefix, std::string_view store);
 std::string object(std::string_view store, const oci::Digest& digest);

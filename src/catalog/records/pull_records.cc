@@ -2,10 +2,12 @@
 
 #include <algorithm>
 
+#include "catalog/records/key_names.h"
+
 namespace hansa::catalog {
 
 std::string pull_pages_of(const oci::RepositoryName& name) {
-  return "pulled/" + name.text() + "@";
+  return key_name::pull_page + name.text() + "@";
 }
 
 std::string pull_id(std::string_view reference) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/json.h"
+#include "catalog/records/key_names.h"
 
 namespace hansa::catalog {
 namespace {
@@ -61,7 +62,7 @@ Result<std::optional<RankedRecord>> with_ranks(std::string_view key, std::string
                                                std::uint64_t rank_base) {
   Ranker ranker(rank_base);
   const KeyKind kind = split_key(key).kind;
-  if (kind == KeyKind::tag || key.starts_with("expired/")) {
+  if (kind == KeyKind::tag || key.starts_with(key_name::expired_tag)) {
     HANSA_TRY(TagRecord tag, decode<TagRecord>(value));
     set_push_order(tag, ranker.convert(push_order_of(tag, mod)));
     if (history_restore_revision(tag) != 0) set_history_restore_revision(tag, 0);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/oci/attachment.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/record_kinds.h"
 
 namespace hansa::catalog {
@@ -22,49 +23,49 @@ std::string join(std::string_view prefix, std::string_view name, char separator,
 }  // namespace
 
 std::string delete_guard(const oci::RepositoryName& name) {
-  return "repository/" + name.text();
+  return key_name::repository + name.text();
 }
 std::string push_guard(const oci::RepositoryName& name) {
-  return "push-guard/" + name.text();
+  return key_name::push_guard + name.text();
 }
 std::string manifest(const oci::RepositoryName& name, const oci::Digest& digest) {
-  return join("manifest/", name.text(), '@', digest.text());
+  return join(key_name::manifest, name.text(), '@', digest.text());
 }
 std::string tag(const oci::RepositoryName& name, const oci::Tag& tag) {
-  return join("tag/", name.text(), ':', tag.text());
+  return join(key_name::tag, name.text(), ':', tag.text());
 }
 std::string expired(const oci::RepositoryName& name, const oci::Tag& tag) {
-  return join("expired/", name.text(), ':', tag.text());
+  return join(key_name::expired_tag, name.text(), ':', tag.text());
 }
 std::string link(const oci::RepositoryName& name, const oci::Digest& digest) {
-  return join("link/", name.text(), '@', digest.text());
+  return join(key_name::link, name.text(), '@', digest.text());
 }
 std::string tombstone(const oci::RepositoryName& name, const oci::Digest& digest) {
-  return join("image-tombstone/", name.text(), '@', digest.text());
+  return join(key_name::tombstone, name.text(), '@', digest.text());
 }
 std::string node(std::string_view id) {
-  return std::string("node/").append(id);
+  return std::string(key_name::node).append(id);
 }
 std::string alive(std::string_view id) {
-  return std::string("liveness/").append(id);
+  return std::string(key_name::liveness).append(id);
 }
 std::string watermark(std::string_view id) {
-  return std::string("watermark/").append(id);
+  return std::string(key_name::watermark).append(id);
 }
 std::string pulls(std::string_view id, std::string_view batch) {
-  return join("pulls/", id, '/', batch);
+  return join(key_name::pull_batch, id, '/', batch);
 }
 std::string folded(std::string_view id) {
-  return std::string("folded-batches/").append(id);
+  return std::string(key_name::folded_batches).append(id);
 }
 std::string running_push(const oci::RepositoryName& name) {
-  return "pushing/" + name.text();
+  return key_name::pushing + name.text();
 }
 std::string stats(const oci::RepositoryName& name) {
-  return "stats/" + name.text();
+  return key_name::stats + name.text();
 }
 std::string task(std::string_view name) {
-  return std::string("task/").append(name);
+  return std::string(key_name::task).append(name);
 }
 
 }  // namespace keys

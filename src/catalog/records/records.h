@@ -20,6 +20,7 @@
 #include "base/oci/name.h"
 #include "base/result.h"
 #include "catalog/records/codec.h"
+#include "catalog/records/key_names.h"
 #include "store/meta/store.h"
 
 namespace hansa::catalog {
@@ -36,8 +37,8 @@ inline constexpr std::size_t max_record_details = 32 * 1024;
 
 // Functions that build the key of each record.
 namespace keys {
-inline constexpr std::string_view tick = "tick";
-inline constexpr std::string_view layout = "layout";
+inline constexpr std::string_view tick = key_name::tick;
+inline constexpr std::string_view layout = key_name::layout;
 // The two conflict keys of a repository, which serialize deletes against pushes (H5). Deletes write the delete guard,
 // repository/<name>, which also stores the RepositoryRecord. Pushes write the push guard, push-guard/<name>.
 std::string delete_guard(const oci::RepositoryName& name);

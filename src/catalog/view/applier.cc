@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "catalog/plan/plan_adoption.h"
+#include "catalog/records/key_names.h"
 #include "catalog/view/activity_tables.h"
 #include "catalog/view/interning.h"
 #include "catalog/view/release.h"
@@ -159,8 +160,8 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     ManifestTombstone unreadable;
     unreadable.manifest = unreadable_manifest();
     const ManifestTombstone record = decode<ManifestTombstone>(change.now.value).value_or(std::move(unreadable));
-    std::string manifest_key("manifest/");
-    manifest_key.append(std::string_view(change.now.key).substr(std::string_view("image-tombstone/").size()));
+    std::string manifest_key(key_name::manifest);
+    manifest_key.append(std::string_view(change.now.key).substr(std::string_view(key_name::tombstone).size()));
     released = deleted_revision = record.deleted_at(change.now.mod);
     HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest, deleted_revision));
     if (parent.tombstone_mod == 0) deltas_[repository].tombstones += 1;

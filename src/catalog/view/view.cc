@@ -29,7 +29,8 @@ CREATE INDEX catalog_repo_listed ON catalog_repo(name) WHERE manifests+links>0;
 CREATE TABLE catalog_digest(id INTEGER PRIMARY KEY, name BLOB NOT NULL UNIQUE);
 CREATE TABLE catalog_media(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
 CREATE TABLE catalog_parent(id INTEGER PRIMARY KEY, repo INTEGER NOT NULL, digest INTEGER NOT NULL,
-  manifest_create INTEGER NOT NULL, manifest_mod INTEGER NOT NULL, tombstone_mod INTEGER NOT NULL, lost INTEGER NOT NULL,
+  manifest_create INTEGER NOT NULL, manifest_mod INTEGER NOT NULL, tombstone_mod INTEGER NOT NULL,
+  lost INTEGER NOT NULL,
   loaded INTEGER NOT NULL, subject INTEGER NOT NULL, is_index INTEGER NOT NULL, media INTEGER NOT NULL,
   tag_lost INTEGER NOT NULL DEFAULT 0, is_cache INTEGER NOT NULL DEFAULT 0,
   size INTEGER NOT NULL, origin INTEGER NOT NULL DEFAULT 0, counted INTEGER NOT NULL DEFAULT 0,

@@ -10,6 +10,7 @@
 
 #include "base/io/wait.h"
 #include "catalog/plan/record_writes.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/push_order.h"
 #include "catalog/records/records.h"
 #include "store/meta/etcd/packed_values.h"
@@ -22,7 +23,7 @@ namespace {
 constexpr std::size_t batch_records = 100;
 constexpr std::size_t batch_bytes = 512 * 1024;
 constexpr io::Duration batch_deadline = std::chrono::seconds(30);
-constexpr std::string_view tag_prefix = "tag/";
+constexpr std::string_view tag_prefix = catalog::key_name::tag;
 
 // Returns the value to store in the cluster. Revisions inside a record refer to the old store, so they are reset.
 Result<std::string> migrated_value(const meta::KeyValue& record, std::uint64_t rank_base) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/io/every.h"
+#include "catalog/records/key_names.h"
 
 namespace hansa::managed_etcd {
 namespace {
@@ -21,10 +22,10 @@ constexpr io::Duration catch_up_time = std::chrono::seconds(1);
 
 bool removes_content(const meta::Change& change) {
   const std::string& key = change.now.key;
-  if (key.starts_with("image-tombstone/")) return true;
-  if (key.starts_with("activity/")) return change.now.version != 1;
-  return change.deleted && (key.starts_with("tag/") || key.starts_with("link/") || key.starts_with("expired/") ||
-                            key.starts_with("scan/"));
+  if (key.starts_with(catalog::key_name::tombstone)) return true;
+  if (key.starts_with(catalog::key_name::activity)) return change.now.version != 1;
+  return change.deleted && (key.starts_with(catalog::key_name::tag) || key.starts_with(catalog::key_name::link) ||
+                            key.starts_with(catalog::key_name::expired_tag) || key.starts_with("scan/"));
 }
 
 }  // namespace

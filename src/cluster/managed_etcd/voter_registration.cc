@@ -1,12 +1,13 @@
 #include "cluster/managed_etcd/voter_registration.h"
 
 #include "catalog/plan/record_writes.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/record_json.h"
 
 namespace hansa::managed_etcd {
 namespace {
 
-constexpr std::string_view registration_prefix = "voter/";
+constexpr std::string_view registration_prefix = catalog::key_name::voter;
 
 // The stored name of each state.
 constexpr std::pair<RegistrationState, std::string_view> state_names[] = {{RegistrationState::requested, "requested"},

@@ -46,8 +46,8 @@ class MemberDriver {
   MemberDriver(meta::MetadataStore& store, catalog::Catalog& catalog, Logger& log, std::string id, Load load, Lead lead,
                io::Duration repair_delay = {});
 
-  // Registers this run by writing node/<id> and liveness/<id>. Waits for the liveness lease of a previous run to expire.
-  // Fails with ErrorCode::conflict if another process is running with this node's id.
+  // Registers this run by writing node/<id> and liveness/<id>. Waits for the liveness lease of a previous run to
+  // expire. Fails with ErrorCode::conflict if another process is running with this node's id.
   io::Task<Result<void>> start(catalog::NodeRecord record);
   void run(io::TaskScope& scope);
   // See OwnRecord::update_settings(). Call it on the executor of the loops.

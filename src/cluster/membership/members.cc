@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "catalog/records/key_names.h"
+
 namespace hansa::cluster {
 
 Result<std::unique_ptr<Members>> Members::open(meta::MetadataStore& store, catalog::Catalog& catalog, io::NodeId self) {
@@ -20,9 +22,9 @@ void Members::note(const meta::ChangeSet& set) {
   if (set.more) outdated_.all = true;
   for (const meta::Change& change : set.changes) {
     const std::string_view key = change.now.key;
-    if (key.starts_with("node/") || key == catalog::keys::layout) {
+    if (key.starts_with(catalog::key_name::node) || key == catalog::keys::layout) {
       outdated_.all = true;
-    } else if (key.starts_with("liveness/") || key.starts_with("watermark/")) {
+    } else if (key.starts_with(catalog::key_name::liveness) || key.starts_with(catalog::key_name::watermark)) {
       outdated_.members.emplace(key.substr(key.find('/') + 1));
     }
   }

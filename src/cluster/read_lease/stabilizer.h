@@ -1,5 +1,7 @@
 // Stabilizer makes revisions stable for the writes and answers that wait for them. It asks the readers for
-// confirmations, with at most one call in progress per reader, however many tasks wait. If there are many readers, it leaves that to one of them, the coordinator, so that the writes of all nodes share those calls. Private to this module.
+// confirmations, with at most one call in progress per reader, however many tasks wait. If there are many readers, it
+// leaves that to one of them, the coordinator, so that the writes of all nodes share those calls. Private to this
+// module.
 //
 // Thread safety: call run() on the node's executor. The other methods may be called from any executor.
 #pragma once

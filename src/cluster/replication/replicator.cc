@@ -485,29 +485,24 @@ void Replicator::start_backfills() {
 
 io::Task<void> Replicator::run_backfill(oci::Digest digest, std::size_t weight) {
   const auto done = co_await backfill(digest);
-  if (done) consecutive_failures_ = 0;
-  if (!done) co_await note_failed_backfill(digest, done.error().code);
-  backfill_weight_ -= weight;
-  if (!(co_await io::current_context()).cancelled()) start_backfills();
-}
-
-io::Task<void> Replicator::note_failed_backfill(oci::Digest digest, ErrorCode code) {
-  if (code == ErrorCode::unavailable && !missing_.is_unobtainable(digest)) {
+  const bool unavailable = !done && done.error().code == ErrorCode::unavailable;
+  if (unavailable && !missing_.is_unobtainable(digest)) {
     const bool unobtainable = co_await no_live_peer_has(&ports_, digest);
     if (unobtainable) missing_.mark_unobtainable(digest);
   }
   const io::MonotonicTime now = ports_.clock.monotonic();
-  const bool pending = missing_.fail(digest, now);
-  if (code == ErrorCode::unavailable && pending && ++consecutive_failures_ >= outage_failures) {
+  if (done) {
+    consecutive_failures_ = 0;
+  } else if (missing_.fail(digest, now) && unavailable && ++consecutive_failures_ >= outage_failures) {
     consecutive_failures_ = 0;
     backfill_paused_until_ = std::max(backfill_paused_until_, now + outage_pause);
-  }
-  if (code != ErrorCode::out_of_space) co_return;
-  if (now >= backfill_paused_until_) {
+  } else if (done.error().code == ErrorCode::out_of_space && now >= backfill_paused_until_) {
     ports_.log.error("failed to backfill missing blobs because the disk is full; free some disk space",
                      {{"disk", ports_.disk}});
+    backfill_paused_until_ = now + full_disk_pause;
   }
-  backfill_paused_until_ = now + full_disk_pause;
+  backfill_weight_ -= weight;
+  if (!(co_await io::current_context()).cancelled()) start_backfills();
 }
 
 io::Task<Result<void>> Replicator::backfill(oci::Digest digest) {

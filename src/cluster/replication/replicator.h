@@ -142,7 +142,6 @@ class Replicator {
   io::Task<Result<void>> do_mid_scan_work();
   void start_backfills();
   io::Task<void> run_backfill(oci::Digest digest, std::size_t weight);
-  io::Task<void> note_failed_backfill(oci::Digest digest, ErrorCode code);
   io::Task<Result<void>> backfill(oci::Digest digest);
   void update_progress();
   io::Task<Result<void>> publish(bool verified);

@@ -8,10 +8,12 @@
 #include <vector>
 
 #include "catalog/query/snapshot.h"
+#include "catalog/records/key_names.h"
 
 namespace hansa::accounts {
 
-inline constexpr std::string_view description_prefix = "description/";  // The name of the repository follows.
+inline constexpr std::string_view description_prefix =
+    catalog::key_name::description;  // The name of the repository follows.
 
 struct Description : catalog::RecordBase {
   static const catalog::Codec<Description> codec;

@@ -16,11 +16,12 @@
 
 #include "base/oci/name.h"
 #include "catalog/catalog.h"
+#include "catalog/records/key_names.h"
 
 namespace hansa::accounts {
 
 inline constexpr std::size_t max_marks_per_user = 500;  // Of each kind. With the longest names, both fit in a commit.
-inline constexpr std::string_view star_count_prefix = "account/stars/";
+inline constexpr std::string_view star_count_prefix = catalog::key_name::account_stars;
 
 enum class Mark : std::uint8_t { star, bookmark };
 

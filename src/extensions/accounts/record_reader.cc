@@ -3,6 +3,7 @@
 #include "base/io/scope.h"
 #include "base/io/wait.h"
 #include "base/json.h"
+#include "catalog/records/key_names.h"
 #include "cluster/membership/scaling.h"
 
 namespace hansa::accounts {
@@ -150,7 +151,7 @@ io::Task<std::optional<std::string>> RecordReader::ask_peers(const std::string& 
 
 io::Task<Result<io::PeerResponse>> RecordReader::on_get(io::PeerRequest request) {
   const auto key = find_json_string(parse_json(request.arguments), "key");
-  if (!key || !(key->starts_with("account/") || key->starts_with("namespace/"))) {
+  if (!key || !(key->starts_with(catalog::key_name::any_account) || key->starts_with(catalog::key_name::name_space))) {
     co_return make_error(ErrorCode::invalid, Subject::request, "malformed account.get request");
   }
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/crypto/digest.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/record_json.h"
 
 namespace hansa::accounts {
@@ -137,27 +138,27 @@ std::string keys::api_key(std::string_view id) {
   return std::string(api_key_prefix).append(id);
 }
 std::string keys::key_hash(std::string_view hash) {
-  return std::string("account/key-hash/").append(hash);
+  return std::string(catalog::key_name::api_key_hash).append(hash);
 }
 std::string keys::import_marker(std::string_view source) {
-  return std::string("account/imported/").append(source);
+  return std::string(catalog::key_name::account_imported).append(source);
 }
 std::string keys::user(std::string_view name) {
-  return "account/user/" + crypto::sha256_hex(name);
+  return catalog::key_name::user + crypto::sha256_hex(name);
 }
 std::string keys::revocation(std::string_view name) {
-  return "site/revoked/" + crypto::sha256_hex(name);
+  return catalog::key_name::site_revoked + crypto::sha256_hex(name);
 }
 
 std::string keys::marks(std::string_view name) {
-  return "account/marks/" + crypto::sha256_hex(name);
+  return catalog::key_name::account_marks + crypto::sha256_hex(name);
 }
 std::string keys::totals(std::string_view name) {
   return totals_of_user_key(user(name));
 }
 std::string keys::totals_of_user_key(std::string_view key) {
   static_assert(totals_shards == 16, "the shard is one hexadecimal digit");
-  return std::string("account/totals/").append(key.substr(key.rfind('/') + 1, 1));
+  return std::string(catalog::key_name::account_totals).append(key.substr(key.rfind('/') + 1, 1));
 }
 
 static Result<void> compile_stored_scopes(ApiKeyRecord& record) {

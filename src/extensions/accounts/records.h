@@ -10,18 +10,19 @@
 #include <vector>
 
 #include "base/result.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/records.h"
 #include "extensions/accounts/scopes.h"
 
 namespace hansa::accounts {
 
 namespace keys {
-inline constexpr std::string_view session_prefix = "account/session/";
-inline constexpr std::string_view api_key_prefix = "account/key/";
-inline constexpr std::string_view cache_credential_prefix = "account/cache/";
-inline constexpr std::string_view robot_prefix = "account/robot/";  // A key continues with RobotRecord::id.
-inline constexpr std::string_view signing_keys = "account/signing-keys";
-inline constexpr std::string_view login_requirement = "account/logins-required";
+inline constexpr std::string_view session_prefix = catalog::key_name::session;
+inline constexpr std::string_view api_key_prefix = catalog::key_name::api_key;
+inline constexpr std::string_view cache_credential_prefix = catalog::key_name::cache_credential;
+inline constexpr std::string_view robot_prefix = catalog::key_name::robot;  // A key continues with RobotRecord::id.
+inline constexpr std::string_view signing_keys = catalog::key_name::signing_keys;
+inline constexpr std::string_view login_requirement = catalog::key_name::logins_required;
 std::string session(std::string_view id);
 std::string api_key(std::string_view id);
 std::string key_hash(std::string_view hash);

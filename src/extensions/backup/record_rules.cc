@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "catalog/records/format_record.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/push_order.h"
 #include "catalog/records/record_kinds.h"
 #include "extensions/accounts/records.h"
@@ -11,13 +12,13 @@ namespace hansa::backup {
 namespace {
 
 Result<RestoredRecord> without_sessions(const RecordEntry& record) {
-  if (record.key.starts_with("account/user/")) {
+  if (record.key.starts_with(catalog::key_name::user)) {
     HANSA_TRY(auto user, catalog::decode<accounts::UserRecord>(record.value));
     if (user.api_keys.empty() && user.bindings.empty()) return RestoredRecord{};
     user.sessions.clear();
     return RestoredRecord{.value = catalog::encode(user)};
   }
-  if (record.key.starts_with("account/totals/")) {
+  if (record.key.starts_with(catalog::key_name::account_totals)) {
     HANSA_TRY(auto totals, catalog::decode<accounts::TotalsRecord>(record.value));
     totals.sessions = 0;
     return RestoredRecord{.value = catalog::encode(totals)};

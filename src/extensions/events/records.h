@@ -15,13 +15,14 @@
 
 #include "base/io/clock.h"
 #include "base/result.h"
+#include "catalog/records/key_names.h"
 #include "extensions/events/recorder.h"
 #include "store/meta/store.h"
 
 namespace hansa::events {
 
-inline constexpr std::string_view record_prefix = "event/";
-inline constexpr std::string_view progress_key = "event-progress";
+inline constexpr std::string_view record_prefix = catalog::key_name::event;
+inline constexpr std::string_view progress_key = catalog::key_name::event_progress;
 
 enum class Kind : std::uint8_t { updated, deleted, lint_failed, scanned };
 // Returns the end of the CloudEvents type, such as "image.updated". Records store the same text.

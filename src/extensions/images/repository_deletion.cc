@@ -13,6 +13,7 @@
 #include "catalog/query/history.h"
 #include "catalog/query/image_parts.h"
 #include "catalog/query/usage.h"
+#include "catalog/records/key_names.h"
 #include "extensions/images/deletion.h"
 #include "extensions/images/deletion_parts.h"
 #include "extensions/namespaces/repositories.h"
@@ -165,7 +166,9 @@ class DeletionStep {
 
   Result<std::optional<NextRecord>> next_record(catalog::Snapshot& view) const {
     const oci::RepositoryName& name = at_.repository;
-    const char* const kind = at_.pass < blob_pass ? "manifest/" : at_.pass == blob_pass ? "link/" : "image-tombstone/";
+    const char* const kind = at_.pass < blob_pass    ? catalog::key_name::manifest
+                             : at_.pass == blob_pass ? catalog::key_name::link
+                                                     : catalog::key_name::tombstone;
     const std::string prefix = kind + name.text() + "@";
     HANSA_TRY(const auto found, view.range(prefix, prefix + at_.after, 1));
     if (found.empty()) return std::nullopt;

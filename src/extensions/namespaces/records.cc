@@ -1,5 +1,6 @@
 #include "extensions/namespaces/records.h"
 
+#include "catalog/records/key_names.h"
 #include "catalog/records/record_json.h"
 
 namespace hansa::namespaces {
@@ -21,7 +22,7 @@ std::string keys::robot(std::string_view name, std::string_view robot) {
 }
 
 std::string keys::robot_uses(std::string_view name) {
-  return std::string("robot-uses/").append(name);
+  return std::string(catalog::key_name::robot_uses).append(name);
 }
 
 std::string keys::description(std::string_view repository) {

@@ -13,6 +13,7 @@
 
 #include "base/io/clock.h"
 #include "base/json.h"
+#include "catalog/records/key_names.h"
 #include "extensions/accounts/descriptions.h"
 #include "extensions/accounts/records.h"
 #include "registry/auth/namespaces.h"
@@ -20,10 +21,10 @@
 namespace hansa::namespaces {
 
 namespace keys {
-inline constexpr std::string_view namespace_prefix = "namespace/";
-inline constexpr std::string_view pending_prefix = "namespace-pending/";
+inline constexpr std::string_view namespace_prefix = catalog::key_name::name_space;
+inline constexpr std::string_view pending_prefix = catalog::key_name::pending_namespace;
 using accounts::description_prefix;
-inline constexpr std::string_view index = "account/namespaces";
+inline constexpr std::string_view index = catalog::key_name::namespace_index;
 std::string name_space(std::string_view name);
 std::string pending(std::string_view name);
 std::string robots_of(std::string_view name);  // A prefix.

@@ -8,6 +8,7 @@
 #include "catalog/plan/plan_namespace.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/history.h"
+#include "catalog/records/key_names.h"
 #include "extensions/namespaces/repositories.h"
 #include "extensions/policy/quotas.h"
 #include "registry/auth/audited_change.h"
@@ -80,7 +81,7 @@ Result<void> draft_blob_deletions(const catalog::Planning& planning, const oci::
                                   catalog::Draft& draft) {
   HANSA_RETURN_IF_ERROR(require_no_manifest(planning.view, repository));
   HANSA_RETURN_IF_ERROR(catalog::add_delete_guards(planning, repository, draft));
-  for (catalog::RecordScan pages("link/" + repository.text() + "@"); !pages.done();) {
+  for (catalog::RecordScan pages(catalog::key_name::link + repository.text() + "@"); !pages.done();) {
     HANSA_TRY(const auto page, pages.next(planning.view));
     for (const meta::KeyValue& stored : page) {
       HANSA_TRY(catalog::LinkRecord link, catalog::decode<catalog::LinkRecord>(stored.value));

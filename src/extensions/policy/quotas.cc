@@ -22,13 +22,13 @@ namespace hansa::policy {
 namespace {
 
 // The conflict key of the pushes that put the first manifest into a repository.
-constexpr std::string_view repository_count_guard = "quota/repositories";
+const std::string repository_count_guard = catalog::key_name::quota + std::string("repositories");
 
 // A larger growth counts as this, so that the sums of a shared commit cannot overflow.
 constexpr std::uint64_t max_counted_growth = std::uint64_t{1} << 57U;
 
 std::string repository_quota_guard(const oci::RepositoryName& name) {
-  return fmt::format("quota/bytes/{}", rendezvous::seed(name.text()) % repository_quota_guards);
+  return fmt::format("{}bytes/{}", catalog::key_name::quota, rendezvous::seed(name.text()) % repository_quota_guards);
 }
 
 // Makes the commit conflict with every other that does the same, so the snapshot has all the earlier ones.

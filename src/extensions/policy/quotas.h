@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "catalog/records/key_names.h"
 #include "extensions/policy/current_settings.h"
 #include "registry/hooks.h"
 
@@ -36,7 +37,7 @@ inline constexpr std::uint64_t repository_quota_guards = 1024;
 
 // Returns the conflict key of the pushes that add manifests to a namespace with a quota.
 inline std::string namespace_quota_guard(std::string_view name) {
-  return "quota/namespace/" + std::string(name);
+  return std::string(catalog::key_name::quota).append(catalog::key_name::name_space).append(name);
 }
 
 class Quotas final : public registry::WriteHook {

@@ -3,13 +3,14 @@
 #include <utility>
 
 #include "catalog/internal_repository.h"
+#include "catalog/records/key_names.h"
 #include "extensions/scan/results/status.h"
 #include "extensions/scan/sbom.h"
 
 namespace hansa::scan {
 namespace {
 
-constexpr std::string_view manifest_key_prefix = "manifest/";
+constexpr std::string_view manifest_key_prefix = catalog::key_name::manifest;
 constexpr std::size_t targets_per_page = 256;
 
 }  // namespace

@@ -12,12 +12,15 @@
 #include <utility>
 
 #include "catalog/query/snapshot.h"
+#include "catalog/records/key_names.h"
 #include "extensions/search/table.h"
 
 namespace hansa::search {
 
-inline constexpr std::string_view pull_batch_keys = "pulls/";  // The prefix of catalog::keys::pulls().
-inline constexpr std::string_view pull_page_keys = "pulled/";  // The prefix of catalog::pull_pages_of().
+inline constexpr std::string_view pull_batch_keys =
+    catalog::key_name::pull_batch;  // The prefix of catalog::keys::pulls().
+inline constexpr std::string_view pull_page_keys =
+    catalog::key_name::pull_page;                         // The prefix of catalog::pull_pages_of().
 inline constexpr std::size_t max_unmerged_batches = 256;  // Further batches are counted once they have been merged.
 
 using PulledManifest = std::pair<std::string, std::string>;  // A repository and a catalog::pull_id().

@@ -14,13 +14,15 @@
 #include <string_view>
 #include <vector>
 
+#include "catalog/records/key_names.h"
 #include "extensions/search/content.h"
 #include "store/meta/sqlite/database.h"
 
 namespace hansa::search {
 
-inline constexpr std::string_view tag_keys = "tag/";            // The prefix of catalog::keys::tag().
-inline constexpr std::string_view manifest_keys = "manifest/";  // The prefix of catalog::keys::manifest().
+inline constexpr std::string_view tag_keys = catalog::key_name::tag;  // The prefix of catalog::keys::tag().
+inline constexpr std::string_view manifest_keys =
+    catalog::key_name::manifest;  // The prefix of catalog::keys::manifest().
 // Images with more layers have no base images and no derived images.
 inline constexpr std::size_t max_related_layers = 256;
 

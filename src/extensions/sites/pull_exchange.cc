@@ -8,6 +8,7 @@
 #include "base/mutant.h"
 #include "catalog/jobs/task_leader.h"
 #include "catalog/query/pulls.h"
+#include "catalog/records/key_names.h"
 
 namespace hansa::sites {
 
@@ -43,7 +44,8 @@ void for_fields(Is<PullsAnswer> auto& answer, auto field) {
 
 namespace {
 
-constexpr std::string_view statistics_prefix = "stats/";  // Each change of a repository's pulls writes its record.
+constexpr std::string_view statistics_prefix =
+    catalog::key_name::stats;  // Each change of a repository's pulls writes its record.
 constexpr io::Duration pulls_answer_timeout = std::chrono::seconds(45);
 
 Result<PullsAnswer> read_pulled_repositories(catalog::Snapshot& view, const PullsQuestion& question) {

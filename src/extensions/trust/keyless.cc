@@ -10,13 +10,14 @@
 #include "base/io/wait.h"
 #include "base/json.h"
 #include "catalog/jobs/task_leader.h"
+#include "catalog/records/key_names.h"
 #include "extensions/trust/cosign.h"
 #include "net/pki/files.h"
 
 namespace hansa::trust {
 namespace {
 
-constexpr std::string_view result_prefix = "trust/keyless/";
+constexpr std::string_view result_prefix = catalog::key_name::trust_keyless;
 constexpr io::Duration result_poll_interval = std::chrono::milliseconds(100);
 constexpr std::size_t results_per_commit = 32;
 constexpr std::size_t max_logged_bytes = 500;

@@ -9,6 +9,7 @@
 #include "base/crypto/base64.h"
 #include "base/json_fields.h"
 #include "catalog/plan/record_writes.h"
+#include "catalog/records/key_names.h"
 #include "net/cloud/timestamp.h"
 
 namespace hansa::trust {
@@ -27,9 +28,9 @@ void for_fields(Is<Key> auto& key, auto field) {
 
 namespace {
 
-constexpr std::string_view removed_prefix = "trust/removed/";
-constexpr std::string_view imported_prefix = "trust/imported/";
-constexpr std::string_view version_key = "trust/version";
+constexpr std::string_view removed_prefix = catalog::key_name::trust_removed;
+constexpr std::string_view imported_prefix = catalog::key_name::trust_imported;
+constexpr std::string_view version_key = catalog::key_name::trust_version;
 constexpr int key_record_format = 1;
 
 std::string path_of(std::string_view prefix, const Key& key) {

@@ -12,11 +12,12 @@
 #include <vector>
 
 #include "catalog/plan/plan.h"
+#include "catalog/records/key_names.h"
 #include "extensions/trust/keys.h"
 
 namespace hansa::trust {
 
-inline constexpr std::string_view key_prefix = "trust/key/";
+inline constexpr std::string_view key_prefix = catalog::key_name::trust_key;
 
 // Returns nullopt if this version cannot decode the record.
 std::optional<Key> decode_key(std::string_view value);

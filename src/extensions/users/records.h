@@ -7,12 +7,13 @@
 #include <string_view>
 #include <vector>
 
+#include "catalog/records/key_names.h"
 #include "extensions/accounts/records.h"
 
 namespace hansa::users {
 
-inline constexpr std::string_view user_prefix = "account/local-user/";
-inline constexpr std::string_view administrators_key = "account/local-admins";
+inline constexpr std::string_view user_prefix = catalog::key_name::local_user;
+inline constexpr std::string_view administrators_key = catalog::key_name::local_admins;
 inline std::string key_of(std::string_view name) {
   return std::string(user_prefix).append(name);
 }

@@ -7,6 +7,7 @@
 #include "base/io/asio/event_loops.h"
 #include "base/io/wait.h"
 #include "catalog/query/record_reads.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/record_kinds.h"
 #include "catalog/records/records.h"
 #include "host/server/main_thread.h"
@@ -85,7 +86,7 @@ Result<ViewSummary> summarize_view(meta::sqlite::Replica& replica, std::uint64_t
     summary.last_push_ms = std::max(summary.last_push_ms, tag.pushed_ms);
     return {};
   };
-  HANSA_RETURN_IF_ERROR(catalog::for_each_record<catalog::TagRecord>(*view, "tag/", count));
+  HANSA_RETURN_IF_ERROR(catalog::for_each_record<catalog::TagRecord>(*view, catalog::key_name::tag, count));
   return summary;
 }
 

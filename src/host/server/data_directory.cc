@@ -12,6 +12,7 @@
 #include "base/io/asio/user_name.h"
 #include "base/oci/import_marker.h"
 #include "catalog/records/backup_records.h"
+#include "catalog/records/key_names.h"
 #include "host/node/identity.h"
 #include "store/meta/sqlite/store.h"
 
@@ -136,7 +137,7 @@ Result<void> check_no_local_images(io::Disk& disk, io::Clock& clock, Logger& log
   bool restoring = false;
   {
     HANSA_TRY(const auto view, store->snapshot());
-    HANSA_TRY(has_images, catalog::has_records(*view, "repository/"));
+    HANSA_TRY(has_images, catalog::has_records(*view, catalog::key_name::repository));
     HANSA_TRY(restoring, catalog::has_record(*view, catalog::restore_key));
   }
   store->close();

@@ -5,6 +5,7 @@
 
 #include "catalog/internal_repository.h"
 #include "catalog/plan/plan_eviction.h"
+#include "catalog/records/key_names.h"
 #include "registry/plane/space_requests.h"
 #include "store/blob/fetch/transfer.h"
 #include "store/blob/store.h"
@@ -35,7 +36,8 @@ Result<std::optional<catalog::Mount>> find_reusable(const Ports& ports, const Bl
     const bool same_upstream = link && !link->record.gone && link->record.upstream == target.client().identity();
     if (!same_upstream) {
       // The configuration does not decide inside a namespace.
-      HANSA_TRY(const auto name_space, view.mod_of("namespace/" + std::string(auth::namespace_of(source))));
+      HANSA_TRY(const auto name_space,
+                view.mod_of(catalog::key_name::name_space + std::string(auth::namespace_of(source))));
       if (name_space != 0 || !ports.is_public || !ports.is_public(source)) continue;
     }
     return std::optional(catalog::Mount{.repository = target.local,

@@ -10,6 +10,7 @@
 #include "base/json_fields.h"
 #include "base/rendezvous.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/records/key_names.h"
 #include "extensions/mirror/periodic/report_json.h"
 
 namespace hansa::mirror::periodic {
@@ -27,7 +28,7 @@ void for_fields(Is<RoundRecord> auto& record, auto field) {
 
 namespace {
 
-constexpr std::string_view round_prefix = "sync/";
+constexpr std::string_view round_prefix = catalog::key_name::sync;
 constexpr std::size_t round_id_digits = 32;
 constexpr io::Duration unused_record_lifetime = std::chrono::days(7);
 constexpr std::size_t max_records_examined = 100;  // For expiry, in one commit.

@@ -9,6 +9,7 @@
 #include "catalog/query/history.h"
 #include "catalog/query/image_parts.h"
 #include "catalog/records/activity_records.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/push_order.h"
 #include "extensions/mirror/on_demand/route.h"
 #include "extensions/mirror/periodic/rounds.h"
@@ -346,7 +347,8 @@ io::Task<Result<std::set<ItemId>>> list_items(const Rule& rule, const oci::Repos
   HANSA_CO_RETURN_IF_ERROR(
       co_await scan_records(catalog, items_prefix(rule.settings.name) + repository.text() + ":", add));
   HANSA_CO_RETURN_IF_ERROR(co_await scan_records(catalog, catalog::keys::tag(repository, {}), add));
-  HANSA_CO_RETURN_IF_ERROR(co_await scan_records(catalog, "manifest/" + repository.text() + "@", add_referrer));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await scan_records(catalog, catalog::key_name::manifest + repository.text() + "@", add_referrer));
   co_return ids;
 }
 

@@ -1,5 +1,6 @@
 #include "extensions/push_mirror/state/records.h"
 
+#include "catalog/records/key_names.h"
 #include "catalog/records/record_json.h"
 
 namespace hansa::push_mirror {
@@ -39,11 +40,11 @@ void for_fields(Is<ItemRecord> auto& record, auto field) {
 }
 
 std::string rule_key(std::string_view rule) {
-  return std::string("push-mirror/rule/").append(rule);
+  return std::string(catalog::key_name::push_mirror).append("rule/").append(rule);
 }
 
 std::string items_prefix(std::string_view rule) {
-  return std::string("push-mirror/item/").append(rule).append("/");
+  return std::string(catalog::key_name::push_mirror).append("item/").append(rule).append("/");
 }
 
 std::string item_key(std::string_view rule, const ItemId& id) {

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "catalog/records/key_names.h"
 #include "extensions/push_mirror/state/backlog.h"
 #include "extensions/push_mirror/transfer/sender.h"
 
@@ -11,7 +12,7 @@ namespace hansa::push_mirror {
 
 // Returns the name for jobs::TaskLeader.
 inline std::string task_of(const std::string& rule) {
-  return "push-mirror/" + rule;
+  return catalog::key_name::push_mirror + rule;
 }
 
 // Works whenever this node is the leader, until the task is cancelled. It must run on the executor of

@@ -11,6 +11,7 @@
 
 #include "base/oci/digest.h"
 #include "catalog/query/snapshot.h"
+#include "catalog/records/key_names.h"
 #include "extensions/scan/results/report.h"
 
 namespace hansa::scan {
@@ -20,14 +21,14 @@ std::string_view to_string(DatabaseKind kind);  // Returns the name of the enume
 
 namespace keys {
 inline constexpr std::string_view prefix = "scan/";
-inline constexpr std::string_view result_prefix = "scan/result/";
-inline constexpr std::string_view database_prefix = "scan/database/";
+inline constexpr std::string_view result_prefix = catalog::key_name::scan_result;
+inline constexpr std::string_view database_prefix = catalog::key_name::scan_database;
 // The fingerprint of the trivy options that the most recently configured node has.
-inline constexpr std::string_view options = "scan/options";
+inline constexpr std::string_view options = catalog::key_name::scan_options;
 // Failures that were recorded before the last change of this key are tried again.
-inline constexpr std::string_view retry = "scan/retry";
+inline constexpr std::string_view retry = catalog::key_name::scan_retry;
 // Databases that were last checked before the last change of this key are checked again.
-inline constexpr std::string_view update = "scan/update";
+inline constexpr std::string_view update = catalog::key_name::scan_update;
 std::string result(const oci::Digest& manifest);
 std::string database(DatabaseKind kind);
 // Returns the manifest digest in a key that result() has made, or nullopt for any other key.

@@ -10,6 +10,7 @@
 #include "catalog/plan/plan_retention.h"
 #include "catalog/query/history.h"
 #include "catalog/query/reachability.h"
+#include "catalog/records/key_names.h"
 #include "extensions/sites/copy/access.h"
 #include "extensions/sites/state/grants.h"
 
@@ -68,7 +69,7 @@ Result<std::set<oci::Digest>> unreferenced_blobs(const oci::RepositoryName& name
     for (const oci::Digest& blob : references->blobs) HANSA_RETURN_IF_ERROR(examine(blob));
     return {};
   };
-  for (const char* kind : {"link/", "image-tombstone/"})
+  for (const char* kind : {catalog::key_name::link, catalog::key_name::tombstone})
     HANSA_RETURN_IF_ERROR(catalog::for_each_value(view, kind + name.text() + "@", examine_record));
   return blobs;
 }

@@ -14,15 +14,16 @@
 
 #include "base/json_fields.h"
 #include "catalog/catalog.h"
+#include "catalog/records/key_names.h"
 
 namespace hansa::sites {
 
 inline constexpr std::size_t max_sites = 16;
 inline constexpr std::size_t random_id_bytes = 8;
 inline constexpr std::size_t site_secret_bytes = 32;
-inline constexpr std::string_view group_key = "site/members";
-inline constexpr std::string_view self_key = "site/role";
-inline constexpr std::string_view progress_key = "site/progress";
+inline constexpr std::string_view group_key = catalog::key_name::site_members;
+inline constexpr std::string_view self_key = catalog::key_name::site_role;
+inline constexpr std::string_view progress_key = catalog::key_name::site_progress;
 
 struct Member {
   std::string name = {};

@@ -7,6 +7,7 @@
 #include "base/crypto/digest.h"
 #include "catalog/internal_repository.h"
 #include "catalog/query/history.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/push_order.h"
 #include "catalog/records/record_json.h"
 #include "extensions/accounts/records.h"
@@ -137,7 +138,7 @@ std::string namespace_in(std::string_view key) {
 }
 
 std::string primary_identity_key(std::string_view key) {
-  return "site/identity/" + name_in(key);
+  return catalog::key_name::site_identity + name_in(key);
 }
 
 Result<ImageKey> parse_image_key(std::string_view key) {

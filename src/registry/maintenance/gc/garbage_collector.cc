@@ -6,6 +6,7 @@
 #include "base/io/wait.h"
 #include "catalog/plan/counter_plan.h"
 #include "catalog/query/push_parts.h"
+#include "catalog/records/key_names.h"
 #include "catalog/records/pull_records.h"
 #include "catalog/records/route.h"
 #include "registry/maintenance/gc/redundant_records.h"
@@ -239,7 +240,7 @@ io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName na
     HANSA_CO_TRY(auto view, deps_.catalog.snapshot());
     HANSA_CO_TRY(const auto pages, view.range(catalog::pull_pages_of(name), "", 1));
     if (pages.empty()) co_return {};
-    for (const char* kind : {"manifest/", "image-tombstone/"}) {
+    for (const char* kind : {catalog::key_name::manifest, catalog::key_name::tombstone}) {
       HANSA_CO_TRY(const auto rows, view.range(kind + name.text() + "@", "", 1));
       if (!rows.empty()) co_return {};
     }

@@ -8,11 +8,12 @@
 #include "bucket/verify.h"
 #include "catalog/plan/plan_objects.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/records/key_names.h"
 
 namespace hansa::maintenance {
 namespace {
 
-constexpr std::string_view scrubbed_key = "scrubbed";
+constexpr std::string_view scrubbed_key = catalog::key_name::scrubbed;
 // A scrub ends after this many unreadable objects in a row, because the bucket as a whole is probably unavailable.
 constexpr std::size_t max_failures_in_a_row = 10;
 

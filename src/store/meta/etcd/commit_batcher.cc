@@ -4,6 +4,8 @@
 #include <string_view>
 #include <utility>
 
+#include "catalog/records/key_names.h"
+
 namespace hansa::meta::etcd {
 namespace {
 
@@ -15,7 +17,7 @@ bool expects_absent(const Commit& commit, std::string_view key) {
 
 // Only the revision of a push guard matters, so one write stands for those of all pushes to the repository.
 bool is_push_guard(const Put& put) {
-  return put.key.starts_with("push-guard/");
+  return put.key.starts_with(catalog::key_name::push_guard);
 }
 
 bool writes_key_of(const Commit& writer, const Commit& other) {
@@ -39,9 +41,10 @@ bool may_share_revision(const Commit& commit) {
   const auto adds_content = [&commit](const Put& put) {
     const std::string_view key = put.key;
     // A push only creates the record of a repository. A removal writes it again.
-    if (key.starts_with("repository/")) return expects_absent(commit, key);
-    return key.starts_with("link/") || key.starts_with("manifest/") || key.starts_with("tag/") ||
-           key.starts_with("push-guard/") || key.starts_with("activity/");
+    if (key.starts_with(catalog::key_name::repository)) return expects_absent(commit, key);
+    return key.starts_with(catalog::key_name::link) || key.starts_with(catalog::key_name::manifest) ||
+           key.starts_with(catalog::key_name::tag) || key.starts_with(catalog::key_name::push_guard) ||
+           key.starts_with(catalog::key_name::activity);
   };
   return commit.deletes.empty() && !commit.puts.empty() && std::ranges::all_of(commit.puts, adds_content);
 }

@@ -17,8 +17,8 @@ namespace pb = etcdserverpb;
 // then. The option has an effect only before the first use of OpenSSL.
 [[maybe_unused]] const int openssl_outlives_exit = ::OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 
-// Debian 12 builds Abseil with its detector of deadlocks switched on. The detector makes each of gRPC's locks update one
-// global graph, and aborts the process at the mere possibility of a deadlock.
+// Debian 12 builds Abseil with its detector of deadlocks switched on. The detector makes each of gRPC's locks update
+// one global graph, and aborts the process at the mere possibility of a deadlock.
 [[maybe_unused]] const bool locks_are_not_traced =
     (absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore), true);
 

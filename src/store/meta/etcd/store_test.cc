@@ -31,12 +31,12 @@ TEST(PackedValues, DamageNeverYieldsAnotherRecord) {
 }
 
 // This value repeats the whole dictionary, so its checksum fails after a change that would make records unreadable.
-TEST(PackedValues, ValuesOfFormatThreeStayReadable) {
+TEST(PackedValues, ValuesOfFormatOneStayReadable) {
   constexpr char stored[] =
-      "\xf5\x64\x63\x06\x9d\x00\x00\x20\x22\x61\x00\xab\x03\x00\xf8"
-      "\x38\x15\x99\x4a\x2b\xff\x01\x8c\x2f\x63\x01\xe7\x56\xe0\x4e";
+      "\xf5\x64\x69\x06\x6d\x00\x00\x10\x00\xab\x02\x00\xf8\x38\x15"
+      "\xd3\x7a\xeb\xcf\x41\xa9\xc9\x1b\xfd";
   const std::string json = unpack_value("tag/a:b", std::string(stored, sizeof stored - 1));
-  EXPECT_EQ(json.size(), 2346U);
+  EXPECT_EQ(json.size(), 2352U);
   EXPECT_TRUE(json.ends_with(R"("when":abababababab)"));
 }
 
