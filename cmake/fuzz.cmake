@@ -1,4 +1,4 @@
-# Fuzz targets are stored beside the code as <name>_fuzz.cc, with their corpora in tests/corpora/<name>/. The fuzz preset
+# Fuzz targets are stored beside the code as <name>_fuzz.cc, with their corpora in tests/data/corpora/<name>/. The fuzz preset
 # builds each as the libFuzzer program <name>_fuzz. Other presets build <name>_replay, which runs the corpus as a test.
 
 # Returns the object library of one source file. Many fuzz targets list the same files, and each is compiled only once.
@@ -16,20 +16,20 @@ function(hansa_fuzz_object source out)
   set(${out} ${target} PARENT_SCOPE)
 endfunction()
 
-# Compiles only the sources that tests/corpora/targets.txt lists, because instrumenting whole modules takes minutes.
+# Compiles only the sources that tests/data/corpora/targets.txt lists, because instrumenting whole modules takes minutes.
 function(hansa_add_fuzz_target name file)
-  set(list_file ${CMAKE_SOURCE_DIR}/tests/corpora/targets.txt)
+  set(list_file ${CMAKE_SOURCE_DIR}/tests/data/corpora/targets.txt)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${list_file})
   file(STRINGS ${list_file} line REGEX "^${name} *:")
   if(NOT line)
-    message(FATAL_ERROR "tests/corpora/targets.txt does not list the sources of ${name}")
+    message(FATAL_ERROR "tests/data/corpora/targets.txt does not list the sources of ${name}")
   endif()
   string(REGEX MATCHALL "[^ :]+/[^ ]+" patterns "${line}")
   set(sources "")
   foreach(pattern IN LISTS patterns)
     file(GLOB_RECURSE matches CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${pattern}.cc)
     if(NOT matches)
-      message(FATAL_ERROR "tests/corpora/targets.txt: ${name} lists ${pattern}, which matches no source file")
+      message(FATAL_ERROR "tests/data/corpora/targets.txt: ${name} lists ${pattern}, which matches no source file")
     endif()
     list(APPEND sources ${matches})
   endforeach()
@@ -60,9 +60,9 @@ foreach(module IN LISTS HANSA_MODULES)
       if(module STREQUAL "app")  # Its target has only weak references to the extensions.
         target_link_libraries(${name}_replay PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,hansa_extensions>)
       endif()
-      add_test(NAME "fuzz corpus: ${name}" COMMAND ${name}_replay ${CMAKE_SOURCE_DIR}/tests/corpora/${name})
+      add_test(NAME "fuzz corpus: ${name}" COMMAND ${name}_replay ${CMAKE_SOURCE_DIR}/tests/data/corpora/${name})
       set_tests_properties("fuzz corpus: ${name}" PROPERTIES LABELS fast)
     endif()
   endforeach()
 endforeach()
-add_library(hansa_replay_main OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/tests/replay_main.cc)
+add_library(hansa_replay_main OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/tests/tools/replay_main.cc)

@@ -11,11 +11,11 @@ import pytest
 import hansa_testing as ht
 
 FIRST_PORT, PORTS_PER_WORKER, MAX_WORKERS = 15_000, 500, 32
-BASIC = pathlib.Path(__file__).with_name('basic.txt').read_text().splitlines()
+BASIC = pathlib.Path(__file__).parent.joinpath('system/basic.txt').read_text().splitlines()
 
 
 def is_basic(item):
-    name = item.nodeid.removeprefix('tests/')
+    name = item.nodeid.removeprefix('tests/system/')
     return any(line and name.startswith(line) for line in BASIC) and not any(
         line and f'!{name}'.startswith(line) for line in BASIC)
 

@@ -29,7 +29,7 @@ class Target:
     def __init__(self, root, name, patterns):
         self.name = name
         self.program = root / 'build' / 'fuzz' / f'{name}_fuzz'
-        self.corpus = root / 'tests' / 'corpora' / name
+        self.corpus = root / 'tests/data/corpora' / name
         self.new_inputs = root / 'build' / 'fuzz-inputs' / name
         self.report = root / 'build' / 'fuzz-findings' / f'{name}.log'
         self.sources = [file for pattern in [*patterns, f'**/{name}_fuzz'] for suffix in ('.h', '.cc')
@@ -68,7 +68,7 @@ class Target:
 
 
 def read_targets(root):
-    lines = re.findall(r'^(\w+) *:(.*)', (root / 'tests' / 'corpora' / 'targets.txt').read_text(), re.MULTILINE)
+    lines = re.findall(r'^(\w+) *:(.*)', (root / 'tests/data/corpora' / 'targets.txt').read_text(), re.MULTILINE)
     return {name: Target(root, name, patterns.split()) for name, patterns in lines}
 
 
@@ -93,7 +93,7 @@ def main():
     parser = argparse.ArgumentParser(prog='./dev fuzz', description=__doc__)
     parser.add_argument('seconds', nargs='?', type=int, default=60, help='CPU seconds per target (default 60)')
     parser.add_argument('names', nargs='*', metavar='NAME', help='run only some of: ' + ', '.join(targets))
-    parser.add_argument('--update-corpus', action='store_true', help='add inputs that reach new code to tests/corpora')
+    parser.add_argument('--update-corpus', action='store_true', help='add inputs that reach new code to tests/data/corpora')
     options = parser.parse_args()
     if options.seconds < 1:
         parser.error('the number of seconds must be at least 1')

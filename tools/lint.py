@@ -33,7 +33,7 @@ BANNED = [
     (r'std::filesystem::', ('src/base/io/asio/', 'src/app/', 'src/host/admin/', 'src/host/config/', 'src/host/server/',
                            'src/host/cli/', 'src/extensions/migrate/', 'src/extensions/backup/setup/',
                            'src/extensions/mirror/setup/command.cc',
-                           'tests/replay_main.cc'), 'io::Disk'),
+                           'tests/tools/replay_main.cc'), 'io::Disk'),
     (r'co_await[^;]*\?[^;]*co_await', (), 'one co_await per statement'),
     (r'\bstd::mutex\b', ('src/base/mutex.h',), 'hansa::Mutex, which -Wthread-safety can check'),
 ]
@@ -62,7 +62,7 @@ ANY_RETIRED = re.compile(rf'\b(?:{"|".join(RETIRED_WORDS)})\b')
 STORED_NAMES = re.compile('CURLOPT_NOBODY')  # The names of libraries are not ours to choose.
 STORED_NAME_MARKER = 'stored name'  # A line that contains this text, in a comment, is exempt from the vocabulary.
 VOCABULARY_EXEMPT = ('tools/lint.py', 'tools/tools_test.py', 'docs/design/glossary.md', 'LICENSE',
-                     'tests/zot-configs/')
+                     'tests/data/zot-configs/')
 TEXT_SUFFIXES = ('.h', '.cc', '.py', '.md', '.js', '.ts', '.tsx', '.html', '.css', '.cmake', '.txt', '.go',
                  '.sh', '.ini', '.svg', '')
 GENERATED_DIRECTORIES = {'__pycache__', 'node_modules'}
@@ -215,7 +215,7 @@ def broken_links(texts):
 
 def read(paths):
     return {name_of(file): file.read_text().splitlines() for file in text_files(paths)
-            if not name_of(file).startswith('tests/corpora/')}
+            if not name_of(file).startswith('tests/data/corpora/')}
 
 
 def all_problems():

@@ -1,4 +1,4 @@
-// The tests in tests/extensions/ui start the servers and run these tests.
+// The tests in tests/system/extensions/ui start the servers and run these tests.
 import { defineConfig } from '@playwright/test';
 
 export default defineConfig({

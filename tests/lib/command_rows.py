@@ -1,6 +1,6 @@
-"""Describes the commands that tests/cli/transports_test.py runs over the socket and over TLS.
+"""Describes the commands that tests/system/cli/transports_test.py runs over the socket and over TLS.
 
-A file in tests/cli/rows has a list ROWS, and gets a Site of its own. It may define configure(config, site), which runs
+A file in tests/system/cli/rows has a list ROWS, and gets a Site of its own. It may define configure(config, site), which runs
 before the start, and prepare(site), which runs before the first row. SITE names a subclass of Site to use, and
 MARKS lists marks of pytest.
 """

@@ -38,7 +38,7 @@ PEOPLE = {'alice': person('alice', groups=['developers']), 'bob': person('bob')}
 class Provider:
     """A provider with which the `registries`, given by their URLs, are registered. Can be used as a context manager.
 
-    `people` maps each login name to its claims. tests/openid-provider/provider.mjs lists the clients.
+    `people` maps each login name to its claims. tests/tools/openid-provider/provider.mjs lists the clients.
     """
 
     def __init__(self, directory, registries, people=PEOPLE):
@@ -62,7 +62,7 @@ class Provider:
     def start(self):
         log_file = self.directory / 'provider.log'
         with open(log_file, 'ab') as log:
-            self.process = subprocess.Popen(['node', ht.ROOT / 'tests/openid-provider/provider.mjs', PACKAGES,
+            self.process = subprocess.Popen(['node', ht.ROOT / 'tests/tools/openid-provider/provider.mjs', PACKAGES,
                                              json.dumps(self.options)], stdout=log, stderr=log)
 
         def answers():

@@ -1,4 +1,4 @@
-"""Checks tag histories with Porcupine, an independent checker that `./dev clients` builds from tests/porcupine."""
+"""Checks tag histories with Porcupine, an independent checker that `./dev clients` builds from tests/tools/porcupine."""
 import dataclasses
 import json
 import subprocess

@@ -1,4 +1,4 @@
-"""Replays what real builders have pushed. tests/recorded/README.md lists the recordings."""
+"""Replays what real builders have pushed. tests/data/recorded/README.md lists the recordings."""
 import base64
 import json
 import re
@@ -6,7 +6,7 @@ import urllib.parse
 
 import hansa_testing as ht
 
-DIRECTORY = ht.ROOT / 'tests/recorded'
+DIRECTORY = ht.ROOT / 'tests/data/recorded'
 ATTESTATION = 'application/vnd.docker.attestation.manifest.v1+json'
 SECRET = 'secret-build-argument'  # The provenance of buildkit-rebuild has it.
 

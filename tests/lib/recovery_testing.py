@@ -1,4 +1,4 @@
-"""What the tests of tests/recovery share.
+"""What the tests of tests/system/recovery share.
 
 Each of them crashes a registry under pushes, follows a guide with the commands that the guide has, and then goes on: it
 moves etcd's leadership to each voter, pushes, and checks a ledger of the acknowledged changes.

@@ -1,4 +1,4 @@
-"""Unusual requests for the comparison with other registries in tests/clients/differential_test.py.
+"""Unusual requests for the comparison with other registries in tests/system/clients/differential_test.py.
 
 Every request is a variation of an ordinary one. Its name is "GROUP: VARIATION", followed by " in REQUEST" if the same
 variation applies to several requests.

@@ -1,4 +1,4 @@
-"""States who may use each route, independently of what the server declares. tests/host/routes_test.py checks it.
+"""States who may use each route, independently of what the server declares. tests/system/host/routes_test.py checks it.
 
 The requests concern the repository team/app in the private namespace "team". The reader, the writer, the owner and the
 robot, which is a writer, belong to it. The neighbour owns another namespace. The two keys are the administrator's, with

@@ -39,13 +39,13 @@ clients() {
   porcupine
 }
 
-# Builds the second linearizability checker, from tests/porcupine.
+# Builds the second linearizability checker, from tests/tools/porcupine.
 porcupine() {
   local version
-  version=$(cat tests/porcupine/main.go tests/porcupine/go.sum | sha256sum)
+  version=$(cat tests/tools/porcupine/main.go tests/tools/porcupine/go.sum | sha256sum)
   if [ -x "$CLIENTS/porcupine-check" ] && [ "$(cat "$CLIENTS/porcupine-check.version" 2>/dev/null)" = "$version" ]; then return; fi
   say "building porcupine-check"
-  (cd tests/porcupine && go_compile build -o "$CLIENTS/porcupine-check" .) || die "go build of tests/porcupine failed"
+  (cd tests/tools/porcupine && go_compile build -o "$CLIENTS/porcupine-check" .) || die "go build of tests/tools/porcupine failed"
   echo "$version" >"$CLIENTS/porcupine-check.version"
 }
 
@@ -127,16 +127,16 @@ conda_program() { # directory name, program, package
 
 install_seaweedfs() { conda_program seaweedfs weed "$SEAWEEDFS_PACKAGE"; }
 
-# Installs the npm packages that tests/NAME/package-lock.json pins.
+# Installs the npm packages that tests/tools/NAME/package-lock.json pins.
 install_npm_packages() { # name, what the packages are
   local directory=$CLIENTS/$1 version
-  version=$(sha256sum <"tests/$1/package-lock.json")
+  version=$(sha256sum <"tests/tools/$1/package-lock.json")
   if [ "$(cat "$directory.version" 2>/dev/null)" = "$version" ] && [ -d "$directory" ]; then return; fi
   rm -rf "$directory"
   need_node
   say "installing $2"
   mkdir -p "$directory"
-  cp "tests/$1/package.json" "tests/$1/package-lock.json" "$directory"
+  cp "tests/tools/$1/package.json" "tests/tools/$1/package-lock.json" "$directory"
   if (cd "$directory" && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error); then
     echo "$version" >"$directory.version"
   else
@@ -199,7 +199,7 @@ install_rare_clients() {
   /usr/bin/python3 -m venv "$CLIENTS/oras-py"
   "$CLIENTS/oras-py/bin/pip" install --quiet "$ORAS_PY_PACKAGE" || die "pip could not install $ORAS_PY_PACKAGE"
   if ! go_is_new_enough; then return; fi
-  (cd tests/stargz-reader && go_compile build -o "$CLIENTS/stargz-reader" .) || die "go build stargz-reader failed"
+  (cd tests/tools/stargz-reader && go_compile build -o "$CLIENTS/stargz-reader" .) || die "go build stargz-reader failed"
 }
 
 # Debian's Docker is only unpacked, because its installation would start a daemon and replace another Docker.
@@ -220,7 +220,7 @@ install_builders() {
 }
 
 install_schemathesis() {
-  local directory=$CLIENTS/schemathesis requirements=tests/schemathesis/requirements.txt
+  local directory=$CLIENTS/schemathesis requirements=tests/tools/schemathesis/requirements.txt
   if cmp -s $requirements "$directory.version" && [ -d "$directory" ]; then return; fi
   need "schemathesis" python3-venv
   say "installing schemathesis"

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The versions of all test tools that do not come from the distribution. Those of npm packages are in the files
-# tests/*/package-lock.json, and those of schemathesis in tests/schemathesis/requirements.txt.
+# tests/tools/*/package-lock.json, and those of schemathesis in tests/tools/schemathesis/requirements.txt.
 
 GO_MINIMUM=1.26
 GO_CLIENTS=(

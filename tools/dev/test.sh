@@ -145,7 +145,7 @@ run_nightly_stage() { # stage, pattern
       need "the power cuts" xfsprogs e2fsprogs
       etcd_releases
       build release hansa
-      HANSA_RECOVERIES=${HANSA_RECOVERIES:-20} run_pytest release --nightly -n "$PYTEST_WORKERS" --dist load tests/recovery \
+      HANSA_RECOVERIES=${HANSA_RECOVERIES:-20} run_pytest release --nightly -n "$PYTEST_WORKERS" --dist load tests/system/recovery \
         -k "${2//[^[:alnum:]_.-]/_}"
       ;;
     kubernetes)
@@ -155,37 +155,37 @@ run_nightly_stage() { # stage, pattern
       conda_program coredns coredns "$COREDNS_PACKAGE"
       go_programs "$VERSITYGW_MODULE"
       build release hansa
-      run_pytest release --nightly tests/kubernetes -k "${2//[^[:alnum:]_.-]/_}"
+      run_pytest release --nightly tests/system/kubernetes -k "${2//[^[:alnum:]_.-]/_}"
       ;;
     keycloak)
       install_keycloak
       build release hansa
-      run_pytest release --nightly tests/extensions/openid/keycloak_test.py -k "${2//[^[:alnum:]_.-]/_}"
+      run_pytest release --nightly tests/system/extensions/openid/keycloak_test.py -k "${2//[^[:alnum:]_.-]/_}"
       ;;
     builders)
       install_builders
       build release hansa
-      run_pytest release --nightly tests/clients/builders_test.py -k "${2//[^[:alnum:]_.-]/_}"
+      run_pytest release --nightly tests/system/clients/builders_test.py -k "${2//[^[:alnum:]_.-]/_}"
       ;;
     proxies)
       install_proxies
       build release hansa
-      run_pytest release --nightly tests/deploy/proxies_test.py -k "${2//[^[:alnum:]_.-]/_}"
+      run_pytest release --nightly tests/system/deploy/proxies_test.py -k "${2//[^[:alnum:]_.-]/_}"
       ;;
     openapi)
       install_schemathesis
       build release hansa
-      run_pytest release --nightly -s tests/host/openapi_test.py -k schemathesis
+      run_pytest release --nightly -s tests/system/host/openapi_test.py -k schemathesis
       ;;
     hosts)
       need "the tests of file systems and systemd" "${HOSTS_PACKAGES[@]}"
       build release hansa
-      run_pytest release --nightly tests/machines/{file_systems,systemd}_test.py -k "${2//[^[:alnum:]_.-]/_}"
+      run_pytest release --nightly tests/system/machines/{file_systems,systemd}_test.py -k "${2//[^[:alnum:]_.-]/_}"
       ;;
     arm64)
       build release hansa
       build arm64 hansa {base,base_oci,store_blob,store_blob_disk,store_meta_sqlite,catalog}_test
-      run_pytest release --nightly tests/machines/arm64_test.py -k "${2//[^[:alnum:]_.-]/_}"
+      run_pytest release --nightly tests/system/machines/arm64_test.py -k "${2//[^[:alnum:]_.-]/_}"
       ;;
     mutants) mutants ;;
     seeds)
@@ -233,14 +233,14 @@ nemesis() {
     control)
       clients
       build mutants hansa
-      HANSA_MUTANT=nemesis_control HANSA_UNGUARDED=1 run_pytest mutants -s tests/cluster/races_test.py
+      HANSA_MUTANT=nemesis_control HANSA_UNGUARDED=1 run_pytest mutants -s tests/system/cluster/races_test.py
       ;;
     voters | outage | resize) run_scenario "$1" ;;
     *) die "./dev nemesis takes --faults N, clients, control, tags, catch-up, voters, outage or resize, not '${1:-}'" ;;
   esac
 }
 
-run_scenario() { run_pytest release --nightly -s --timeout 0 "tests/nemesis/$1_test.py"; }
+run_scenario() { run_pytest release --nightly -s --timeout 0 "tests/system/nemesis/$1_test.py"; }
 
 nemesis_faults() { # --faults N [--json FILE]
   local count=${2:-} file=
@@ -257,7 +257,7 @@ upgrade_test() { # a commit, or a binary
   need "the upgrade test" "${PYTEST_PACKAGES[@]}" etcd-server haproxy
   install_seaweedfs
   build release hansa
-  HANSA_PREVIOUS_BINARY=$(realpath "$PREVIOUS") run_pytest release -s tests/cluster/upgrade_test.py
+  HANSA_PREVIOUS_BINARY=$(realpath "$PREVIOUS") run_pytest release -s tests/system/cluster/upgrade_test.py
 }
 
 simulate() {

@@ -1,4 +1,4 @@
-// The steps in a browser of tests/extensions/ui/sites_ui_test.py, which stops and promotes sites between them.
+// The steps in a browser of tests/system/extensions/ui/sites_ui_test.py, which stops and promotes sites between them.
 import type { Page } from '@playwright/test';
 import { button, expect, field, inspect, link, logIn, tab, test } from './fixtures';
 

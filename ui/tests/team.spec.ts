@@ -1,4 +1,4 @@
-// The steps in a browser of the journey in tests/extensions/ui/namespaces_ui_test.py, which runs clients between them.
+// The steps in a browser of the journey in tests/system/extensions/ui/namespaces_ui_test.py, which runs clients between them.
 import type { Page } from '@playwright/test';
 import { writeFileSync } from 'node:fs';
 import { button, expect, field, fillNewPassword, link, logIn, submit, tab, test } from './fixtures';

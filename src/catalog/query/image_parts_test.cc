@@ -1,4 +1,4 @@
-// Tests to whom referrers belong. tests/extensions/images/parts_test.py does so with the pushes of BuildKit.
+// Tests to whom referrers belong. tests/system/extensions/images/parts_test.py does so with the pushes of BuildKit.
 #include "catalog/query/image_parts.h"
 
 #include <gtest/gtest.h>

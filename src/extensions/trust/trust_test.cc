@@ -1,5 +1,5 @@
-// tests/extensions/trust/trust_test.py and tests/extensions/trust/cluster_trust_test.py compare the verdicts with those
-// of the real tools.
+// tests/system/extensions/trust/trust_test.py and tests/system/extensions/trust/cluster_trust_test.py compare the
+// verdicts with those of the real tools.
 #include <gtest/gtest.h>
 
 #include <memory>

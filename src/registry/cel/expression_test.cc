@@ -37,8 +37,8 @@ std::string repeated(std::string_view text, std::size_t count) {
 }
 
 TEST(Expression, GivesTheOutcomesOfTheTable) {
-  const char* generated = std::getenv("HANSA_CEL_CASES");  // Set by tests/cel/cel_go_test.py.
-  std::ifstream table(generated != nullptr ? generated : HANSA_SOURCE_DIRECTORY "/tests/cel/cases.txt");
+  const char* generated = std::getenv("HANSA_CEL_CASES");  // Set by tests/system/clients/cel_go_test.py.
+  std::ifstream table(generated != nullptr ? generated : HANSA_SOURCE_DIRECTORY "/tests/tools/cel/cases.txt");
   Value claims;
   std::size_t cases = 0;
   for (std::string line; std::getline(table, line);) {

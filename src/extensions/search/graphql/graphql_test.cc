@@ -1,4 +1,5 @@
-// tests/extensions/search/graphql_reference_test.py compares the verdicts of validation with those of graphql-js.
+// tests/system/extensions/search/graphql_reference_test.py compares the verdicts of validation with those of
+// graphql-js.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

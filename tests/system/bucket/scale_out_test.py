@@ -1,0 +1,83 @@
+"""Runs zot's three scale-out configurations together, behind a round-robin load balancer."""
+import json
+
+import pytest
+
+import bucket_testing as bt
+import cluster_testing as ct
+import conformance
+import hansa_testing as ht
+
+ZB = ht.CLIENTS / 'zb'
+
+
+class ZotMember(ct.tool.BucketNode):
+    """A node with one of the files. As in the files, all nodes have the same rootDirectory."""
+
+    def base_config(self):
+        config = json.loads((ht.ROOT / f'tests/data/zot-configs/scale-out-cluster-member{self.number - 1}.json').read_text())
+        config['http']['port'] = str(self.ports['http'])
+        config['storage']['rootDirectory'] = str(self.directory.parent / 'data')
+        return config
+
+
+class ScaleOut:
+    """Changes only addresses in the files: ports, endpoints, and the place on the disk and in the bucket."""
+
+    @classmethod
+    def setUpClass(cls):
+        conformance.require_program()
+        store = bt.Store()
+        driver = store.driver(store.url.removeprefix('http://'))
+        driver = {key: driver[key] for key in ('regionendpoint', 'secure', 'bucket', 'rootdirectory')}
+        cls.options = {'extra': {'storage': {'storageDriver': driver, 'cacheDriver': cls.cache_driver()}}}
+        cls.store = store
+        super().setUpClass()
+
+    class kind(bt.Cluster):
+        def begin(self):
+            self.tool.prepare(self.count, self.extra, ZotMember)
+            self.extra['cluster'] = {'members': [node.name for node in self.nodes]}
+            for node in self.nodes:
+                node.write_config()
+            self.tool.up()
+
+    def run_profile(self, profile):
+        with ct.Balancer(self.directory, self.cluster.urls) as balancer:
+            passed = conformance.passes(profile, balancer.port)
+        self.assertTrue(passed, self.cluster.log())
+
+    def test_profile_1_1(self):
+        self.run_profile('1.1')
+
+    @pytest.mark.nightly
+    def test_development_profile(self):
+        self.run_profile('dev')
+
+    @pytest.mark.nightly
+    @pytest.mark.release_only
+    def test_zb_has_no_failed_request(self):
+        if not ZB.exists():
+            self.skipTest('zb was not found; build it with ./dev zot')
+        with ct.Balancer(self.directory, self.cluster.urls) as balancer:
+            ht.run(ZB, '-c', 2, '-n', 2, '-d', self.directory, f'http://127.0.0.1:{balancer.port}', cwd=self.directory)
+
+
+@pytest.mark.slow
+class OnDynamoDb(ScaleOut, ct.SharedCluster):
+    @staticmethod
+    def cache_driver():
+        return {'endpoint': bt.server_url('dynamodb')}
+
+    def test_log_is_not_in_the_bucket(self):
+        self.assertEqual(self.store.own('log'), {})
+
+
+@pytest.mark.slow
+class OnTheBucketLog(ScaleOut, ct.SharedCluster):
+    @staticmethod
+    def cache_driver():
+        return None
+
+    def test_log_is_in_the_bucket(self):
+        self.assertNotEqual(self.store.own('log'), {})
