@@ -69,17 +69,17 @@ test('the pull command fits the kind of content and can be copied', async ({ pag
 test('layers are drawn to scale beside their steps, and nothing suggests a scan', async ({ page }) => {
   await page.goto('image/shop/orders/tag/2.4.1'); // The form of zot's links.
   await expect(page.locator('.step-group')).toHaveText([
-    /^From library\/python:3.13-slim46.2 kB/,
+    /^From library\/python:3.13-slim45.1 KiB/,
     /^Added by this image/,
   ]);
   const step = (text: string) => page.locator('.step > summary', { hasText: text });
   const width = async (text: string) => (await step(text).locator('.bar > div').boundingBox())!.width;
-  await expect(step('RUN pip install')).toContainText('24.2 kB');
+  await expect(step('RUN pip install')).toContainText('23.6 KiB');
   expect((await width('ADD file:debian')) / (await width('RUN ./configure'))).toBeCloseTo(29.1 / 13.6, 1);
   await expect(page.locator('.tiles')).toContainText('VulnerabilitiesNot scanned');
   await expect(page.locator('.tiles')).toContainText('SignatureNot verified');
   await page.getByRole('link', { name: 'linux/arm64' }).click();
-  await expect(step('RUN pip install')).toContainText('23.2 kB');
+  await expect(step('RUN pip install')).toContainText('22.7 KiB');
   await page.goto('image/library/alpine:3.22');
   await expect(page.getByText('linux/s390x not stored')).toBeVisible();
 });
@@ -119,7 +119,7 @@ test('two tags are compared by their layers and settings', async ({ page }) => {
     'added',
     'added',
   ]);
-  await expect(page.locator('.tiles')).toContainText('+2.1 kB');
+  await expect(page.locator('.tiles')).toContainText('+2.1 KiB');
   await expect(page.getByRole('row', { name: 'WORKERS' }).getByRole('cell')).toHaveText(['2', '4']);
   await page.goto('compare/shop/orders?from=2.4.1&to=latest');
   await expect(page.getByText('Both tags name the same content')).toBeVisible();

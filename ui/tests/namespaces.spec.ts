@@ -46,7 +46,7 @@ test('a namespace over existing repositories needs a confirmation', async ({ pag
   await field(page, 'Name').fill('Shop');
   await field(page, 'Description').fill('The services of the web shop');
   await field(page, 'Quota').fill('10');
-  await field(page, 'Unit').selectOption('kB');
+  await field(page, 'Unit').selectOption('KiB');
   await button(page, 'Create the namespace').click();
   await expectRefusalAt(page, 'Name', /lower-case letters/);
   await field(page, 'Name').fill('shop');
@@ -55,7 +55,7 @@ test('a namespace over existing repositories needs a confirmation', async ({ pag
   await expectUsable(page);
   await page.getByLabel('Let the roles').check();
   await submit(page, 'Create the namespace');
-  await expect(main(page)).toContainText(/[1-9][\d.]* kB of 10.0 kB/);
+  await expect(main(page)).toContainText(/[1-9][\d.]* KiB of 10.0 KiB/);
 
   await button(page, 'Describe shop/orders').click();
   await field(page, 'Description').fill('Takes and tracks the orders');
@@ -67,7 +67,7 @@ test('a namespace over existing repositories needs a confirmation', async ({ pag
   await page.getByRole('region', { name: 'About' }).getByRole('link', { name: 'shop' }).click();
   await expect(heading(page)).toHaveText('shop');
   await link(page, 'Namespaces').click();
-  await expect(page.getByRole('row').last()).toContainText(/shop.*private.*owner.* of 10.0 kB/);
+  await expect(page.getByRole('row').last()).toContainText(/shop.*private.*owner.* of 10.0 KiB/);
   await expectUsable(page);
 });
 
@@ -210,7 +210,7 @@ test('each caller sees only what it may do', async ({ page }) => {
   await field(page, 'Visibility').selectOption('public');
   await page.getByLabel('Keep overwritten').fill('30d');
   await submit(page, 'Save');
-  await expect(main(page)).toContainText(/Kept for 30 days.*10.0 kB/);
+  await expect(main(page)).toContainText(/Kept for 30 days.*10.0 KiB/);
 
   await page.context().clearCookies();
   await page.goto('namespaces/shop');

@@ -32,7 +32,7 @@ test('an administrator creates a namespace, and its owner sets up the team', asy
   await button(page, 'New namespace').click();
   await field(page, 'Name').fill('team');
   await field(page, 'Quota').fill('1');
-  await field(page, 'Unit').selectOption('MB');
+  await field(page, 'Unit').selectOption('MiB');
   await submit(page, 'Create the namespace');
   await tab(page, 'Members').click();
   await addMember(page, 'ann', 'owner');
@@ -55,8 +55,8 @@ test('an administrator creates a namespace, and its owner sets up the team', asy
 
 test('the owner changes the retention, the members and the secret', async ({ page }) => {
   await logIn(page, 'ann', 'ann-secret', '/namespaces/team');
-  await expect(page.getByRole('region', { name: 'Storage' })).toContainText(/[1-9][\d.]* kB of 1.0 MB/);
-  await expect(page.getByRole('region', { name: 'Storage' })).toContainText(/Kept by the history.* of 4.0 MB/);
+  await expect(page.getByRole('region', { name: 'Storage' })).toContainText(/[1-9][\d.]* KiB of 1.0 MiB/);
+  await expect(page.getByRole('region', { name: 'Storage' })).toContainText(/Kept by the history.* of 4.0 MiB/);
   await tab(page, 'Retention').click();
   await button(page, 'New policy').click();
   await field(page, 'Repositories').fill('app');

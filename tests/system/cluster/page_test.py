@@ -224,7 +224,7 @@ class FakeStatusPage(PageCase):
         digests = [f'sha256:{i:064x}' for i in range(20)]
         status['members'][1]['watermark'].update(exceptions=31, exception_digests=digests)
         status['members'][2]['watermark']['full'] = False
-        status['members'][2]['repair'] = {'pending': 412, 'pending_bytes': 3 * 10**9, 'fetched_bytes': 10**9, 'seconds_left': 200}
+        status['members'][2]['repair'] = {'pending': 412, 'pending_bytes': 3 * 2**30, 'fetched_bytes': 2**30, 'seconds_left': 200}
         status['drift'] = [{'rule': 'storage.gcDelay', 'groups': [['n1', 'n2'], ['n3']]}]
         self.respond_with(status)
         self.open()
@@ -232,7 +232,7 @@ class FakeStatusPage(PageCase):
         self.assertIn('n1 complete', lacks)
         self.assertIn('n2 lacks 31 blobs', lacks)
         self.assertIn('the first 20 of 31 digests', lacks)
-        self.assertIn('n3 412 blobs missing (3.0 GB), 1.0 GB fetched since startup, about 3 min left', lacks)
+        self.assertIn('n3 412 blobs missing (3.0 GiB), 1.0 GiB fetched since startup, about 3 min left', lacks)
         self.assertEqual(self.browser.run('return [...document.querySelectorAll("#replication code")].map((d) => d.textContent)'), digests)
         self.assertEqual(self.browser.run('return document.querySelectorAll("#replication progress")[0].value'), 0.25)
         self.assertIn('storage.gcDelay: n1, n2 | n3', self.text('#drift'))
@@ -268,16 +268,16 @@ class FakeStatusPage(PageCase):
         self.assertIsNone(self.text('#shares'))
         status['layout']['replicas'] = 2
         for member, zone in zip(status['members'], 'baba'):
-            member.update(zone=zone, share={'blobs': 500, 'bytes': 4 * 10**9})
-        status['members'][0]['repair']['surplus_bytes'] = 10**9
+            member.update(zone=zone, share={'blobs': 500, 'bytes': 4 * 2**30})
+        status['members'][0]['repair']['surplus_bytes'] = 2**30
         status['members'][1]['disk_full'] = True
         status['members'][3]['watermark']['full'] = False
-        status['members'][3]['repair'].update(pending=250, pending_bytes=2 * 10**9, seconds_left=200)
+        status['members'][3]['repair'].update(pending=250, pending_bytes=2 * 2**30, seconds_left=200)
         self.respond_with(status)
         self.browser.wait('return document.getElementById("shares") !== null', what='the shares appear')
         self.assertIn('2 replicas of each blob in 2 zones', self.text('#tile-content'))
-        self.assertEqual(self.text('#rebalancing'), 'Rebalancing: 2.0 GB to fetch, 1.0 GB to drop, about 3 min left.')
-        self.assertEqual(' '.join(self.text('#shares tbody tr:nth-child(2)').split()), 'n4 a 100 4.0 GB in 500 blobs 2.0 GB –')
+        self.assertEqual(self.text('#rebalancing'), 'Rebalancing: 2.0 GiB to fetch, 1.0 GiB to drop, about 3 min left.')
+        self.assertEqual(' '.join(self.text('#shares tbody tr:nth-child(2)').split()), 'n4 a 100 4.0 GiB in 500 blobs 2.0 GiB –')
         self.assertEqual([self.browser.run(MEMBERS)[name][1] for name in ('n2', 'n4')], ['disk full', 'rebalancing'])
 
     def test_page_lists_the_cache_nodes(self):

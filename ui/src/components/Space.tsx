@@ -28,7 +28,7 @@ interface AmountProps {
   text?: (amount: number) => string;
 }
 
-export function Amount({ used, limit, text = (bytes) => sizeText(bytes, limit) }: AmountProps) {
+export function Amount({ used, limit, text = sizeText }: AmountProps) {
   if (!limit) return <>{text(used)}</>;
   return (
     <span class={toneOf(used / limit)}>
@@ -45,10 +45,13 @@ function Remedy({ text }: { text: string }) {
   );
 }
 
-export function SpaceFacts({ space: { bytes, remedies, limits, allUploads, metadata } }: { space: Space }) {
+/** Says how to free space only if a limit is near or the cluster `isDegraded`, as with a full disk. */
+export function SpaceFacts({ space, isDegraded = false }: { space: Space; isDegraded?: boolean }) {
+  const { bytes, remedies, limits, allUploads, metadata } = space;
   const largest = parts.reduce((one, other) => (bytes[other] > bytes[one] ? other : one));
   // Only images count for a quota, so freeing a larger part of another kind would not help.
   const advised: SpacePart[] = isNear(limits.quota) ? [largest, 'tagged', 'untagged'] : [largest];
+  const isShort = isDegraded || [...Object.values(limits), metadata].some(isNear);
   const limitOf: Partial<Record<SpacePart, LimitUse>> = { kept: limits.history };
   if (isNear(limits.waiting)) limitOf.waiting = limits.waiting;
   return (
@@ -57,12 +60,8 @@ export function SpaceFacts({ space: { bytes, remedies, limits, allUploads, metad
         .filter((part) => part !== 'mirrored' || bytes.mirrored > 0)
         .map((part) => (
           <Fact key={part} name={labels[part] + (part === 'uploads' && !allUploads ? ' on this node' : '')}>
-            <Amount
-              used={bytes[part]}
-              limit={limitOf[part]?.limit}
-              text={(size) => sizeText(size, limits.quota?.limit)}
-            />
-            {advised.includes(part) && remedies[part] && <Remedy text={remedies[part]} />}
+            <Amount used={bytes[part]} limit={limitOf[part]?.limit} />
+            {isShort && advised.includes(part) && remedies[part] && <Remedy text={remedies[part]} />}
           </Fact>
         ))}
       {isNear(limits.uploads) && (

@@ -11,13 +11,10 @@ export const counted = (count: number, one: string, many = `${one}s`) =>
 export const percentText = (part: number) => `${(part * 100).toFixed(2)}%`;
 export const sum = (values: number[]) => values.reduce((total, value) => total + value, 0);
 
-/** Returns whether a limit was evidently set in binary units, such as 1 GiB. */
-export const isBinary = (limit: number) => limit % 2 ** 20 === 0 && limit % 1e6 !== 0;
-
-/** Returns a number of bytes in decimal units, as docker shows it, or else in the binary ones of its `limit`. */
-export function sizeText(size: number | string, limit = 0): string {
-  const base = isBinary(limit) ? 1024 : 1000;
-  const units = base === 1024 ? ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] : ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
+/** Returns a number of bytes in binary units, like the command and the server's messages. */
+export function sizeText(size: number | string): string {
+  const base = 1024;
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
   let value = Number(size);
   let unit = 0;
   for (; value >= base - 0.5 && unit < units.length - 1; unit += 1) value /= base;

@@ -76,7 +76,7 @@ void print_namespace(const Json& name_space) {
   for (const Json& entry : json_member(name_space, "retention")) print_line("retention: " + restriction_text(entry));
   for (const Json& entry : json_member(name_space, "rules")) print_line("rule: " + restriction_text(entry));
   print_line();
-  print_space(json_member(name_space, "space"));
+  print_space(json_member(name_space, "space"), SpaceAdvice::near_a_limit);
   print_line();
   print_namespace_members(name_space);
 }

@@ -17,8 +17,9 @@ Result<void> export_namespaces(Call& call);
 // Returns a file for `hansa apply` as the body of its request. "-" names standard input.
 Result<Json> read_namespaces_file(const std::string& file);
 
+enum class SpaceAdvice : std::uint8_t { always, near_a_limit };  // When to say how space can be freed.
 // These take an account of space, and ignore null. The second returns its texts for a row of a table.
-void print_space(const Json& space);
+void print_space(const Json& space, SpaceAdvice advice);
 Json space_cells(const Json& space);
 
 // Prints the name and the secret of a robot for `docker login`.

@@ -29,6 +29,14 @@ std::string limit_use_text(const Json& json, bool in_bytes = true) {
   return fmt::format("{} of {} ({:.0f}%)", amount(use.used), amount(use.limit), 100 * use.ratio());
 }
 
+bool is_near_a_limit(const Json& space) {
+  constexpr double nearly_full = 0.8;
+  for (const Json& use : json_member(space, "limits")) {
+    if (namespaces::LimitUse{json_number(use, "used"), json_number(use, "limit")}.ratio() >= nearly_full) return true;
+  }
+  return false;
+}
+
 void print_space_in_status(const Json& status) {
   const Json& space = json_member(status, "space");
   if (!space.is_object()) return;
@@ -47,7 +55,7 @@ void print_space_in_status(const Json& status) {
 }
 
 void print_space_overview(const Json& space) {
-  print_space(space);
+  print_space(space, SpaceAdvice::always);
   Json rows = Json::array();
   for (const Json& one : json_member(space, "namespaces")) {
     rows.push_back(space_cells(one));
@@ -158,7 +166,7 @@ Json space_cells(const Json& space) {
           {"unattached", format_size(bytes("unattached"))}};
 }
 
-void print_space(const Json& space) {
+void print_space(const Json& space, SpaceAdvice advice) {
   if (!space.is_object()) return;
   Json rows = Json::array();
   for (const registry::SpacePart part : registry::all_space_parts) {
@@ -169,7 +177,9 @@ void print_space(const Json& space) {
   }
   rows.push_back({{"part", "total"}, {"size", format_size(json_number(space, "total"))}});
   if (space.contains("metadata")) rows.push_back({{"part", "metadata"}, {"size", limit_use_text(space["metadata"])}});
-  print_table(rows, {{"PART", "part"}, {"SIZE", "size"}, {"TO FREE IT", "remedy"}});
+  Columns columns = {{"PART", "part"}, {"SIZE", "size"}, {"TO FREE IT", "remedy"}};
+  if (advice == SpaceAdvice::near_a_limit && !is_near_a_limit(space)) columns.pop_back();
+  print_table(rows, columns);
   constexpr std::array<const char*, namespaces::space_limit_names.size()> labels{
       "images (the quota)", "images and unfinished pushes", "blobs waiting for collection", "the history",
       "changes that keep content"};

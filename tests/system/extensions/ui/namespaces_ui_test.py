@@ -13,7 +13,7 @@ from ui_testing import run_playwright, with_ui
 
 CONFIG = {'http': {'auth': {'localUsers': True}}}
 SMALL = {'layers': 1, 'files': 1, 'file_size': 1000}
-QUOTA_BYTES = 1_000_000  # As in team.spec.ts.
+QUOTA_BYTES = 1 << 20  # As in team.spec.ts.
 TOOLS = ('crane', 'skopeo')
 
 

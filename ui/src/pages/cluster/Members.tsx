@@ -116,7 +116,7 @@ export function Members() {
           {status.space && (
             <Card title="Space" id="space">
               <div class="card-body">
-                <SpaceFacts space={status.space} />
+                <SpaceFacts space={status.space} isDegraded={status.health !== 'healthy'} />
               </div>
             </Card>
           )}

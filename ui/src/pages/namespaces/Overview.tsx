@@ -15,9 +15,9 @@ function Usage({ space }: { space: Space }) {
     <Card title="Storage">
       <div class="card-body lines">
         <p>
-          <span class={`figure ${tone}`}>{sizeText(bytes, maxBytes)}</span>{' '}
+          <span class={`figure ${tone}`}>{sizeText(bytes)}</span>{' '}
           <span class="quiet">
-            {maxBytes ? `of ${sizeText(maxBytes, maxBytes)} (${Math.floor(part * 100)}%)` : 'without a quota'}
+            {maxBytes ? `of ${sizeText(maxBytes)} (${Math.floor(part * 100)}%)` : 'without a quota'}
           </span>
         </p>
         {maxBytes ? <Bar part={Math.min(part, 1)} tone={tone} /> : null}

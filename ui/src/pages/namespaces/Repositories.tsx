@@ -51,7 +51,6 @@ function DescribeDialog({ repository, onClose }: { repository: DescribedReposito
 }
 
 function RepositoryTable({ repositories, namespace }: SectionProps & { repositories: Row[] }) {
-  const quota = namespace.quota?.maxBytes;
   const mayDescribe = namespace.may.describe;
   const [dialog, open] = useDialog();
   // The search does not have the version of a description, which protects it from a concurrent change.
@@ -73,10 +72,10 @@ function RepositoryTable({ repositories, namespace }: SectionProps & { repositor
         </th>
         <td class="number wide-only">{figures ? numberText(figures.TagCount) : '–'}</td>
         <td class="number">
-          {figures ? sizeText(figures.Size, quota) : '–'}
+          {figures ? sizeText(figures.Size) : '–'}
           {figures && Number(figures.UntaggedSize) > 0 && (
             <span class="detail untagged-size">
-              <span>+ {sizeText(figures.UntaggedSize, quota)}</span> untagged
+              <span>+ {sizeText(figures.UntaggedSize)}</span> untagged
             </span>
           )}
         </td>

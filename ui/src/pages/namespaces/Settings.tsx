@@ -76,7 +76,7 @@ export function Settings({ namespace }: SectionProps) {
             {history?.keepContentFor === '0s' ? 'Not kept' : `Kept for ${periodText(history?.keepContentFor)}`}
           </Fact>
           <Fact name="Quota">
-            {quota?.maxBytes ? sizeText(quota.maxBytes, quota.maxBytes) : 'No limit'}
+            {quota?.maxBytes ? sizeText(quota.maxBytes) : 'No limit'}
             {!may.setQuota && <span class="detail">Only administrators change it.</span>}
           </Fact>
           <Fact name="Created">

@@ -2,7 +2,6 @@
 import type { Namespace, Role, Visibility } from '../../api/namespaces';
 import { Field, Select, textIn } from '../../components/Form';
 import { visibilityTexts } from '../../components/VisibilityBadge';
-import { isBinary } from '../../lib/format';
 
 export const roleRights: Record<Role, string> = {
   reader: 'pull',
@@ -40,11 +39,11 @@ export const generalIn = (fields: FormData) => ({
   visibility: fields.get('visibility') as Visibility,
 });
 
-const bytesPer = { TB: 1e12, GB: 1e9, MB: 1e6, kB: 1e3, TiB: 2 ** 40, GiB: 2 ** 30, MiB: 2 ** 20 };
+const bytesPer = { TiB: 2 ** 40, GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10 };
 
 export function QuotaFields({ maxBytes }: { maxBytes?: number }) {
-  const units = Object.values(bytesPer).filter((bytes) => isBinary(bytes) === isBinary(maxBytes ?? 0));
-  const unit = maxBytes ? (units.find((bytes) => maxBytes >= bytes) ?? bytesPer.kB) : bytesPer.GB;
+  const units = Object.values(bytesPer);
+  const unit = maxBytes ? (units.find((bytes) => maxBytes >= bytes) ?? bytesPer.KiB) : bytesPer.GiB;
   return (
     <div class="field-row">
       <Field name="quota.maxBytes" label="Quota">
