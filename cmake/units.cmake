@@ -1,4 +1,4 @@
-# Groups the modules into translation units, and chooses how much each is optimised (ADR 83).
+# Groups the modules into translation units, and chooses how much each is optimised (ADR 68).
 #
 # Most compile time goes into templates that every unit instantiates and optimises again, so a few large units build
 # much faster than many small ones. A file-local name must therefore be unique within its C++ namespace.

@@ -1,5 +1,5 @@
 // The additional clients of `--busy`. They push in bursts that meet at one link, one tag or the last bytes of a quota,
-// so that nodes share commits (ADR 84). They have their own repositories and random stream, and check that
+// so that nodes share commits (ADR 46). They have their own repositories and random stream, and check that
 // - no two pushes with If-Match replace the same digest,
 // - every member shows an acknowledged digest, and no longer shows a value of the tag from an earlier burst,
 // - the acknowledged images fit the quota of their repository or namespace.

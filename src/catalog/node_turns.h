@@ -1,4 +1,4 @@
-// NodeTurns makes the nodes of a cluster take turns at a busy record (ADR 84). Otherwise the node that is nearest to
+// NodeTurns makes the nodes of a cluster take turns at a busy record (ADR 46). Otherwise the node that is nearest to
 // the metadata store would win every race. A node that has written such a record waits until the record has been
 // written once for each other node, or until the others have stopped writing it. This needs no message, and safety does
 // not depend on it.

@@ -1,4 +1,4 @@
-// WriteQueue orders this node's operations that meet at a record (ADR 84). Each group of them forms a line. The first
+// WriteQueue orders this node's operations that meet at a record (ADR 46). Each group of them forms a line. The first
 // operation *leads*: it plans those behind it too, commits them with its own, and passes the lead on when it leaves.
 // There is no background task, and an operation that meets no other never waits.
 //

@@ -1,4 +1,4 @@
-// Tests of operations that meet at a record: their order, their shared commits, and the turns of the nodes (ADR 84).
+// Tests of operations that meet at a record: their order, their shared commits, and the turns of the nodes (ADR 46).
 #include "catalog/write_queue.h"
 
 #include <gtest/gtest.h>

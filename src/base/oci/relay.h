@@ -1,4 +1,4 @@
-// How a registry tells another one why it pushes or deletes a manifest there (ADR 76). The receiver stores the cause in
+// How a registry tells another one why it pushes or deletes a manifest there (ADR 67). The receiver stores the cause in
 // its activity log, and its own push mirrors read it. A client can claim any cause, so none grants a right.
 #pragma once
 

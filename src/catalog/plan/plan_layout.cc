@@ -212,7 +212,7 @@ Result<Plan> plan_forget(const Planning& planning, std::string_view id) {
   HANSA_TRY(const auto nodes, planning.view.nodes());
   for (const Member& member : nodes) {
     if (member.id == id || member.record.state != NodeState::active) continue;
-    // A live node serves requests before it is added to the layout, which is then certain to follow (ADR 11).
+    // A live node serves requests before it is added to the layout, which is then certain to follow.
     HANSA_TRY(const Revision alive_mod, planning.view.mod_of(keys::alive(member.id)));
     const bool joining = alive_mod != 0 && may_join(member, layout.record);
     if (!joining && !lists_member(layout.record.members, member.id)) continue;
@@ -238,7 +238,7 @@ struct LayoutChange {  // At most one of `leaves` and `joins` is set.
 };
 
 // Returns a live node outside the layout if too few members can issue receipts, and null otherwise. Waiting would not
-// help, because the layout never settles if a member died before writing its watermark (ADR 11).
+// help, because the layout never settles if a member died before writing its watermark.
 Result<const Member*> member_needed_for_quorum(const Planning& planning, const std::vector<Member>& nodes,
                                                const ClusterLayout& layout) {
   std::uint64_t serving = 0;

@@ -1,4 +1,4 @@
-// SharedCommit combines the plans of operations that meet at a record into one commit (ADR 84). The result equals that
+// SharedCommit combines the plans of operations that meet at a record into one commit (ADR 46). The result equals that
 // of committing them one by one. For example, two pushes move a tag from A to B and from B to C. The commit compares
 // the tag's revision at A, and writes both manifests, both history entries, both events and the tag with C.
 //

@@ -44,7 +44,7 @@ struct PushOrder {
   auto operator<=>(const PushOrder&) const = default;
 };
 
-// When a client pushed a tag. Unlike a PushOrder, it has a meaning at other sites (ADR 82).
+// When a client pushed a tag. Unlike a PushOrder, it has a meaning at other sites (ADR 65).
 struct PushTime {
   std::int64_t wall_ms = 0;  // By the clock of the site that received the push.
   bool is_copied = false;    // True if another site received the push, and its push mirror has stated the time.

@@ -1,4 +1,4 @@
-// The records that hold the last pull of every manifest and tag (docs/adr/0070-last-pulls-in-pages.md).
+// The records that hold the last pull of every manifest and tag (docs/adr/0065-history-keeps-tombstones.md).
 //
 // The entries of a repository are sorted by their ids and divided into pages at pulled/<name>@<bound>. An entry is in
 // the first page whose bound is greater than its id. With the pages "@:v5" and "@~", the first has ":v4" and the second

@@ -1,5 +1,5 @@
 // The place of a tag or a manifest in the order of pushes, by which retention ranks it and tells its age. A record
-// keeps its place when it is restored from the history, from a backup or by `hansa gc --undo` (ADR 71).
+// keeps its place when it is restored from the history, from a backup or by `hansa gc --undo` (ADR 65).
 //
 // Thread safety: the functions are pure.
 #pragma once

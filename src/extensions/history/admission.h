@@ -1,5 +1,5 @@
 // Admission refuses a push if the content that was replaced or deleted within the minimum time reaches a limit of the
-// history (ADR 73). Older content never causes a refusal, because Manager::trim() can release it.
+// history (ADR 65). Older content never causes a refusal, because Manager::trim() can release it.
 //
 // Thread safety: all methods may be called concurrently. They have the errors of catalog::Snapshot too.
 #pragma once

@@ -1,4 +1,4 @@
-// The limits of what the history keeps, and the decisions that follow from them (ADR 73). All functions are pure.
+// The limits of what the history keeps, and the decisions that follow from them (ADR 65). All functions are pure.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Ends the oldest holds before their time when a limit is reached, but none within the minimum time (ADR 73).
+// Ends the oldest holds before their time when a limit is reached, but none within the minimum time (ADR 65).
 //
 // The functions follow the rules of catalog/plan/plan.h. Each commit is chosen from the present amounts, so nodes that
 // shorten the same history at once end no more holds than one of them would.

@@ -72,7 +72,7 @@ Result<Json> describe_deleted(const Ports& ports, const RepositoryDeletion& requ
   return answer;
 }
 
-// The history never refuses a delete, but it refuses the pushes that follow too many of them (ADR 73).
+// The history never refuses a delete, but it refuses the pushes that follow too many of them (ADR 65).
 Result<bool> fills_history(const Ports& ports, const oci::RepositoryName& name) {
   HANSA_TRY(auto view, ports.catalog.snapshot());
   HANSA_TRY(const auto state, view.repository_state(name));

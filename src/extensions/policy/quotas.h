@@ -3,7 +3,7 @@
 //
 // The usage is computed from the planner's snapshot and never stored. The commit compares a key that every competing
 // push writes, so two pushes on different nodes cannot both take the last of a quota. A push that is far from its quota
-// skips that key (ADR 84).
+// skips that key (ADR 46).
 //
 // Thread safety: as for registry::WriteHook. The settings must outlive it.
 #pragma once

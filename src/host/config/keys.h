@@ -1,4 +1,4 @@
-// The rows from which the reader of a configuration section is written (ADR 81). One row gives a key's member, name,
+// The rows from which the reader of a configuration section is written. One row gives a key's member, name,
 // default and description, and returns a Setting for the rules that concern the key:
 //
 //   const Keys in = parent.section("ldap", "Authentication with LDAP").if_present();

@@ -1,6 +1,6 @@
 // Takes sockets from a service manager such as systemd, and notifies it (Type=notify) with one datagram to
 // NOTIFY_SOCKET, as described in sd_notify(3). It avoids libsystemd, which would add five libraries and a megabyte to a
-// network-facing process (ADR 9).
+// network-facing process.
 #pragma once
 
 #include <cstdint>

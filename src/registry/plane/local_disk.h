@@ -40,7 +40,7 @@ class StagedFile final : public StagedContent {
  private:
   const std::shared_ptr<blob::StagedBlob> file_;
   UploadBuffers& buffers_;
-  // A small blob that arrives entirely in the last body is written and synced in one step, by store() (ADR 13).
+  // A small blob that arrives entirely in the last body is written and synced in one step, by store().
   std::string deferred_;
 };
 
@@ -103,7 +103,7 @@ class LocalDisk : public BlobPlane {
   io::Task<Opened> open_range(BlobRead read) override;
   io::Task<Result<bool>> is_available(const oci::RepositoryName& repository, const oci::Digest& digest) override;
 
-  // The file is created with the first bytes (ADR 13).
+  // The file is created with the first bytes.
   io::Task<Staged> stage(std::string id, const oci::RepositoryName&, oci::Algorithm algorithm) override {
     return as_staged(blobs_.reserve_staged(std::move(id), algorithm));
   }

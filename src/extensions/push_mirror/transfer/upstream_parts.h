@@ -1,5 +1,5 @@
 // A repository that caches an upstream on demand serves platforms and attachments that it has not stored. The target
-// must get those too (ADR 97).
+// must get those too (ADR 67).
 //
 // Thread safety: may be called on any executor. The arguments must outlive the task.
 #pragma once

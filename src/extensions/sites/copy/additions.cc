@@ -26,7 +26,7 @@ Result<catalog::Plan> plan_copied_tag(const catalog::Planning& planning, const I
   HANSA_TRY(auto record, catalog::decode<catalog::TagRecord>(item.record));
   HANSA_TRY(const auto manifest, planning.view.manifest(image.repository, record.digest));
   if (!manifest) return waits();
-  // The primary's revisions mean nothing here, so the time of the push ranks the tag (ADR 82).
+  // The primary's revisions mean nothing here, so the time of the push ranks the tag (ADR 65).
   const catalog::PushTime pushed{.wall_ms = catalog::push_time_of(record).wall_ms, .is_copied = true};
   record.pushed_mod = 0;
   record.extra.clear();

@@ -149,7 +149,7 @@ ResponseTask put_manifest(Call& call) {
   response.headers.add(std::string(digest_header), pushed.digest.text());
   response.headers.add("ETag", entity_tag(pushed.digest.text()));
   if (pushed.subject) response.headers.add("OCI-Subject", pushed.subject->text());
-  // The push mirror learns from this that its tags need not arrive in order (ADR 97).
+  // The push mirror learns from this that its tags need not arrive in order (ADR 67).
   if (call.request.headers.get(oci::push_time_header)) response.headers.add(std::string(oci::push_time_header), "kept");
   // OCI-Tag is sent only if the tag parameter was used (spec.md, "Pushing Manifests with tags").
   if (call.request.query.has("tag")) {

@@ -1,5 +1,5 @@
 // BlobUploader sends blobs to one registry (distribution specification, "Pushing blobs"). A blob goes in one request
-// until that fails. It then goes in chunks, from the offset that the registry reports (ADR 97).
+// until that fails. It then goes in chunks, from the offset that the registry reports (ADR 67).
 //
 // Thread safety: may be used from any executor. Await each task before its reference parameters end.
 #pragma once

@@ -1,5 +1,5 @@
 // PullJournal keeps the first pulls of references on the node's disk until Counters has committed them, so that
-// retention sees them after a crash or a power failure (ADR 82). One task writes each pull at once, another syncs
+// retention sees them after a crash or a power failure (ADR 65). One task writes each pull at once, another syncs
 // the files, and no pull waits for either. Two files take turns, so that one can be emptied while pulls keep arriving.
 //
 // Thread safety: note() is thread-safe. Call the others on one executor. The ports must outlive this object.

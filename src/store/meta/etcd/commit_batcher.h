@@ -1,5 +1,5 @@
 // CommitBatcher sends the commits of concurrent pushes to etcd as one transaction. They then share a Raft proposal, its
-// fsyncs, a watch event and a transaction in the view of each member. See docs/adr/0049-batched-pushes.md.
+// fsyncs, a watch event and a transaction in the view of each member. See docs/adr/0046-read-leases.md.
 //
 // The transaction has all compares and all writes of its commits. Commits are combined only if none writes a key that
 // another compares or writes, so the result equals that of applying them one by one, in any order. Several may

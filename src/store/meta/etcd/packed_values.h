@@ -1,4 +1,4 @@
-// Converts between the JSON of a record and the smaller, packed value that etcd stores for it (ADR 85). Unpacking
+// Converts between the JSON of a record and the smaller, packed value that etcd stores for it (ADR 74). Unpacking
 // restores every byte, so views, planners and backups see only JSON, including fields that this version does not know.
 //
 // Only the kinds of records whose number grows with the images are packed. Code that reads `head`, `format` or a
