@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import http.client
 import json
+import math
 import pathlib
 import ssl
 import time
@@ -84,12 +85,15 @@ class Registry:
                         for number in range(clients)]
         self.images = 0
 
-    def push(self, each, clients=None, first_repository=0):
-        """Pushes `each` new images from each client. Returns the images by client."""
+    def push(self, each, clients=None, first_repository=0, per_second=math.inf):
+        """Pushes `each` new images from each client, and at most `per_second` in all. Returns the images by client."""
         images = [[ci_images.new_image() for _ in range(each)] for _ in self.pushers[:clients]]
+        began = time.monotonic()
 
         def push(number):
-            for image in images[number]:
+            for turn, image in enumerate(images[number]):
+                if (early := began + (turn * len(images) + number) / per_second - time.monotonic()) > 0:
+                    time.sleep(early)
                 self.pushers[number].push(repository_of(first_repository + number), image)
         in_parallel(len(images), push)
         self.images += each * len(images)

@@ -317,6 +317,7 @@ TEST_P(CoordinatedReaders, ReaderThatLagsBehindTheStoreDelaysNoWriteByALease) {
   take_leases();
   cluster.cut_from_metadata(faulty);
   EXPECT_LT(time_of_push(writer), span / 2);
+  EXPECT_LT(time_of([&] { EXPECT_TRUE(push(writer, "other", "new")); }), prompt);
   EXPECT_EQ(version(faulty), "new");
 }
 

@@ -43,7 +43,10 @@ class Batcher {
   // Returns one outcome per item, in order, or an error for all. It runs in the task of the batch's first caller.
   using Send = std::function<Task<Result<std::vector<Outcome>>>(std::vector<Item> batch)>;
 
-  Batcher(Clock& clock, Fits fits, Send send) : clock_(clock), fits_(std::move(fits)), send_(std::move(send)) {}
+  // With a `fixed_wait`, every batch waits for that time or until it is full. That suits background work, whose items
+  // come in bursts that no earlier batch predicts.
+  Batcher(Clock& clock, Fits fits, Send send, std::optional<Duration> fixed_wait = std::nullopt)
+      : clock_(clock), fits_(std::move(fits)), send_(std::move(send)), fixed_wait_(fixed_wait) {}
 
   // Returns the outcome of `item`. Fails with ErrorCode::cancelled if this caller or the first caller of its batch is
   // cancelled. The item may have been sent, or may still be.
@@ -83,13 +86,14 @@ class Batcher {
     if (clock_.monotonic() - ended_ > pause_that_ends_batching) recent_callers_ = {1};
     close_if_complete();
     if (open_ == own) {
-      const Duration limit = std::min(max_batch_wait, batch_wait_factor * duration_);
+      const Duration limit = fixed_wait_.value_or(std::min(max_batch_wait, batch_wait_factor * duration_));
       own->timer = own->executor->start_timer(limit, [caller] { caller.complete(std::nullopt); });
     }
     return first;
   }
 
   void close_if_complete() HANSA_REQUIRES(mutex_) {
+    if (fixed_wait_) return;
     if (open_ && in_progress_ == 0 && open_->items.size() >= std::ranges::max(recent_callers_)) close_open_batch();
   }
 
@@ -132,6 +136,7 @@ class Batcher {
   Clock& clock_;
   const Fits fits_;
   const Send send_;
+  const std::optional<Duration> fixed_wait_;
   Mutex mutex_;
   std::shared_ptr<Batch> open_ HANSA_GUARDED_BY(mutex_);  // The batch that new items join, or null.
   std::size_t in_progress_ HANSA_GUARDED_BY(mutex_) = 0;  // Closed batches that have not ended.

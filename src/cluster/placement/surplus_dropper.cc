@@ -6,6 +6,7 @@
 
 #include "base/io/every.h"
 #include "base/mutant.h"
+#include "cluster/membership/scaling.h"
 
 namespace hansa::cluster {
 namespace {
@@ -26,7 +27,12 @@ std::shared_ptr<const catalog::Placement> SurplusDropper::placement() const {
 // If the placement is outdated, the listing for the next one finds the file.
 void SurplusDropper::note_receipt(const oci::Digest& digest) {
   const auto current = placement();
-  if (current && is_surplus(*current, self(), digest)) surplus_.add({.digest = digest}, now() + delay_);
+  if (!current || !is_surplus(*current, self(), digest)) return;
+  // The uploads of one period become due together, so that they share the requests to each peer.
+  const auto peers = static_cast<int>(std::min(current->layout().members.size() - 1, max_fan_out));
+  const io::Duration period = std::max(drop_round_interval, delay_ * peers / static_cast<int>(max_fan_out));
+  const io::MonotonicTime earliest = now() + delay_;
+  surplus_.add({.digest = digest}, earliest + (period - (earliest - io::MonotonicTime()) % period));
 }
 
 io::Task<void> SurplusDropper::loop() {

@@ -25,7 +25,7 @@ struct Reader {
   Revision confirmed = 0;                                      // It answers from no view older than this.
 };
 
-inline constexpr Revision revisions_per_coordinator = 64;
+inline constexpr Revision revisions_per_coordinator = 256;
 // Returns the reader that collects the confirmations of `revision` for all nodes, or nullopt if all are revoked. The
 // readers take turns. Nodes that disagree about the readers only make more calls.
 std::optional<Reader> coordinator_of(std::vector<Reader> readers, Revision revision);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/wait.h"
 #include "cluster/read_lease/peer_calls.h"
 #include "cluster/read_lease/registration.h"
 
@@ -13,7 +14,7 @@ namespace hansa::read_lease {
 namespace {
 
 constexpr io::Duration max_wait_for_feed = std::chrono::milliseconds(50);
-constexpr io::Duration max_wait_for_coordinator = std::chrono::milliseconds(250);
+constexpr io::Duration max_wait_for_coordinator = std::chrono::milliseconds(500);
 // With so few readers, the further call to a coordinator would cost more than it saves.
 constexpr std::size_t max_readers_asked_directly = 3;
 constexpr std::size_t max_readers_asked_directly_on_log = 8;
@@ -21,6 +22,16 @@ constexpr io::Duration confirm_retry_pause = std::chrono::milliseconds(50);
 constexpr io::Duration stability_check_interval = std::chrono::milliseconds(100);
 constexpr int max_failed_confirmations = 3;
 constexpr io::Duration idle_stabilizer_interval = std::chrono::hours(1);
+constexpr io::Duration pause_after_failed_coordinator = std::chrono::seconds(3);
+constexpr io::Duration overlap_memory = std::chrono::milliseconds(300);
+constexpr io::Duration confirmation_period_per_reader = std::chrono::milliseconds(15);
+constexpr io::Duration max_confirmation_period = std::chrono::milliseconds(100);
+
+// A round calls every reader, so the rounds of a larger cluster are rarer: 45 ms apart with six, and 90 ms with nine.
+io::Duration confirmation_period(std::size_t readers) {
+  const int further = std::max(1, static_cast<int>(readers) - static_cast<int>(max_readers_asked_directly));
+  return std::min(max_confirmation_period, further * confirmation_period_per_reader);
+}
 
 }  // namespace
 
@@ -30,12 +41,25 @@ io::Task<Result<void>> Stabilizer::await_snapshot(std::string_view scope, Revisi
 
 // A commit log has no watch that would bring the commit to a coordinator at once.
 io::Task<Result<void>> Stabilizer::await_commit(Revision revision) {
-  if (ports_.on_commit_log) return coordinate(revision);
-  return wait(tracker_.verified(), catalog::all_records, revision, Route::through_coordinator);
+  return wait(tracker_.verified(), catalog::all_records, revision,
+              ports_.on_commit_log ? Route::direct : Route::through_coordinator);
 }
 
+// While the waits for different revisions overlap, they begin together at fixed times, and so share one call to each
+// reader. The writes of a lone client never overlap.
 io::Task<Result<void>> Stabilizer::coordinate(Revision revision) {
-  return wait(tracker_.verified(), catalog::all_records, revision, Route::direct);
+  if (tracker_.verified().value() >= revision && tracker_.is_stable(catalog::all_records, revision)) co_return {};
+  const io::MonotonicTime now = ports_.clock.monotonic();
+  const bool is_other = last_coordinated_.exchange(revision) != revision;
+  if (++coordinating_ > 1 && is_other) busy_until_ = now + overlap_memory;
+  Result<void> done;
+  if (now < busy_until_.load()) {
+    const io::Duration period = confirmation_period(tracker_.reader_count());
+    done = co_await io::sleep_for(period - (now - io::MonotonicTime()) % period);
+  }
+  if (done) done = co_await wait(tracker_.verified(), catalog::all_records, revision, Route::direct);
+  --coordinating_;
+  co_return done;
 }
 
 // The tracker knows the readers and the changes up to `revision` once `position` has reached it.
@@ -61,7 +85,7 @@ io::Task<Result<void>> Stabilizer::wait_for_readers(Revision revision, Route rou
   if (left == io::Duration::zero()) co_return {};
   bool stable = false;
   const std::size_t few = ports_.on_commit_log ? max_readers_asked_directly_on_log : max_readers_asked_directly;
-  if (route == Route::through_coordinator && tracker_.reader_count() > few) {
+  if (route == Route::through_coordinator && tracker_.reader_count() > few && began >= direct_until_.load()) {
     request(revision, route);
     HANSA_CO_TRY(stable, co_await tracker_.stable().wait(revision, std::min(left, max_wait_for_coordinator)));
   }
@@ -144,11 +168,14 @@ io::Task<void> Stabilizer::ask_coordinator() {
     if (auto own = tracker_.own_record()) readers.push_back(*std::move(own));
     const std::optional<Reader> coordinator = coordinator_of(std::move(readers), wanted.revision);
     bool stable = false;
-    if (coordinator && coordinator->boot != ports_.boot) {
+    if (coordinator && coordinator->boot == ports_.boot) {
+      stable = (co_await io::with_deadline(max_wait_for_coordinator, coordinate(wanted.revision))).has_value();
+    } else if (coordinator) {
       auto call = call_peer(ports_, coordinator->node, await_verb, wanted.revision, max_wait_for_coordinator);
       stable = (co_await std::move(call)).has_value();
     }
     if (!stable) {
+      direct_until_ = ports_.clock.monotonic() + pause_after_failed_coordinator;
       request(demand(Route::through_coordinator).revision, Route::direct);
       break;
     }

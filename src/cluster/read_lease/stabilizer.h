@@ -77,6 +77,10 @@ class Stabilizer {
   Mutex mutex_;
   Demand direct_ HANSA_GUARDED_BY(mutex_);
   Demand indirect_ HANSA_GUARDED_BY(mutex_);
+  std::atomic<int> coordinating_ = 0;  // The running calls of coordinate().
+  std::atomic<Revision> last_coordinated_ = 0;
+  std::atomic<io::MonotonicTime> busy_until_;
+  std::atomic<io::MonotonicTime> direct_until_;  // A coordinator has failed, and must not delay every write.
   std::atomic<std::uint64_t> waits_ = 0;
   std::atomic<std::uint64_t> expired_waits_ = 0;
   std::atomic<io::Duration::rep> waited_ = 0;

@@ -16,6 +16,8 @@ namespace {
 
 // It is short, because it adds to the time in which the verbs for single blobs notice that a peer is frozen.
 constexpr io::Duration batch_timeout = std::chrono::seconds(1);
+// Only backfills and the search index fetch in batches, so no push or pull waits for this.
+constexpr io::Duration fetch_batch_wait = std::chrono::milliseconds(10);
 // How long a peer receives no batches after one has failed.
 constexpr io::Duration pause_after_failed_batch = std::chrono::seconds(10);
 // How long the batches of pushes go to the same peer before the ranking of the peers decides again.
@@ -55,8 +57,9 @@ class SmallBlobClient::Peer {
   Peer(const ReplicationPorts& ports, io::NodeId id)
       : puts(ports.clock, fits_request<OutgoingBlob>,
              [this](auto batch) { return guard(put(std::move(batch)), put_timeout()); }),
-        gets(ports.clock, fits_request<wire::SizedBlob>,
-             [this](auto batch) { return guard(get(std::move(batch)), batch_timeout); }),
+        gets(
+            ports.clock, fits_request<wire::SizedBlob>,
+            [this](auto batch) { return guard(get(std::move(batch)), batch_timeout); }, fetch_batch_wait),
         ports_(ports),
         id_(std::move(id)) {}
 

@@ -29,7 +29,8 @@ io::Task<Result<void>> ContentLoader::load(std::vector<ManifestChange>& changes,
 }
 
 io::Task<Result<void>> ContentLoader::load_one(ManifestChange& change, std::uint64_t& bytes) {
-  HANSA_CO_TRY(std::string body, co_await read(change.repository, change.digest, change.fields.size));
+  std::optional<io::Semaphore::Permit> permit;
+  HANSA_CO_TRY(std::string body, co_await read(change.repository, change.digest, change.fields.size, permit));
   bytes += body.size();
   auto parse_body = [&] {
     read_manifest_body(std::exchange(body, {}), change.fields);
@@ -39,7 +40,7 @@ io::Task<Result<void>> ContentLoader::load_one(ManifestChange& change, std::uint
   const Summary& summary = change.content->summary;
   if (summary.config_state == ConfigState::pending) {
     HANSA_CO_TRY(const auto digest, oci::Digest::parse(summary.config.digest));
-    HANSA_CO_TRY(const std::string config, co_await read(change.repository, digest, summary.config.size));
+    HANSA_CO_TRY(const std::string config, co_await read(change.repository, digest, summary.config.size, permit));
     bytes += config.size();
     auto parse_config = [&] {
       add_config(config, *change.content);
@@ -53,11 +54,15 @@ io::Task<Result<void>> ContentLoader::load_one(ManifestChange& change, std::uint
 // An imported manifest may state a wrong size, so `size` is only a hint. A blob beyond the limit is returned as empty,
 // which is not valid JSON.
 io::Task<Result<std::string>> ContentLoader::read(const oci::RepositoryName& repository, oci::Digest digest,
-                                                  std::uint64_t size) {
+                                                  std::uint64_t size, std::optional<io::Semaphore::Permit>& permit) {
   constexpr std::uint64_t limit = std::max(oci::max_manifest_size, max_config_bytes);
   HANSA_CO_TRY(const auto reader,
                co_await plane_.open_range(
                    {.repository = repository, .digest = digest, .size = size, .length = limit, .once = true}));
+  if (reader->size() > large_read_bytes && !permit) {
+    HANSA_CO_TRY(auto taken, co_await large_reads_.take(std::chrono::hours(1)));  // The caller's deadline is earlier.
+    permit.emplace(std::move(taken));
+  }
   std::string blob(reader->size() <= limit ? reader->size() : 0, '\0');
   // A blob that is still arriving from another member is read in pieces.
   for (std::size_t at = 0; at < blob.size();) {

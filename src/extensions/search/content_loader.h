@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/io/semaphore.h"
 #include "base/log.h"
 #include "extensions/search/index_writer.h"
 #include "registry/plane/blob_plane.h"
@@ -16,7 +17,9 @@
 
 namespace hansa::search {
 
-inline constexpr std::size_t max_concurrent_reads = 8;
+inline constexpr std::size_t max_concurrent_reads = 64;  // Small blobs of other members then share requests.
+inline constexpr std::size_t max_concurrent_large_reads = 8;
+inline constexpr std::uint64_t large_read_bytes = 64 * KiB;
 inline constexpr std::uint64_t max_step_bytes = 16 * MiB;  // After one call has read this much, it starts no new read.
 
 class ContentLoader {
@@ -31,11 +34,14 @@ class ContentLoader {
 
  private:
   io::Task<Result<void>> load_one(ManifestChange& change, std::uint64_t& bytes);
-  io::Task<Result<std::string>> read(const oci::RepositoryName& repository, oci::Digest digest, std::uint64_t size);
+  // Takes `permit` before it reads a large blob. The caller keeps the permit while it has the bytes.
+  io::Task<Result<std::string>> read(const oci::RepositoryName& repository, oci::Digest digest, std::uint64_t size,
+                                     std::optional<io::Semaphore::Permit>& permit);
 
   registry::BlobPlane& plane_;
   meta::FeedThread& thread_;
   Logger& log_;
+  io::Semaphore large_reads_{"large reads of the search index", max_concurrent_large_reads};
 };
 
 }  // namespace hansa::search

@@ -13,7 +13,7 @@ namespace {
 constexpr io::Duration check_interval = std::chrono::seconds(1);  // For a faulty file, and for retries that are due.
 // The pause after an update lets further pushes share a transaction and the reads from peers. A query ends it early.
 constexpr io::Duration batching_delay = std::chrono::milliseconds(5);
-constexpr io::Duration unqueried_batching_delay = std::chrono::milliseconds(500);
+constexpr io::Duration unqueried_batching_delay = std::chrono::seconds(2);
 constexpr io::Duration min_backoff = std::chrono::milliseconds(10);
 constexpr io::Duration max_backoff = std::chrono::seconds(10);
 // Shorter failures are normal, for example while queries still read a file that is being replaced.

@@ -5,6 +5,7 @@
 #include "base/io/asio/scheduling.h"
 #include "base/oci/digest.h"
 #include "host/server/open_files.h"
+#include "net/peer/http_peers.h"
 #include "net/pki/cluster_directory.h"
 #include "net/pki/files.h"
 
@@ -107,6 +108,7 @@ Result<std::unique_ptr<http::Server>> listen_for_peers(const ClusterEnvironment&
   options.tls = std::move(tls);
   options.traffic = &environment.traffic;
   options.limits.connections = server::member_connections(server::raise_open_files());
+  options.limits.idle_timeout = 2 * peer::peer_idle_timeout;  // The caller closes first.
   options.limits.connections_per_client = default_client_quota(options.limits.connections);
   auto listening = http::listen(environment.loops, std::move(options), std::move(handler), environment.log);
   if (!listening) return std::move(listening).error().with_context("cluster.node.peer " + config.cluster.peer);

@@ -37,8 +37,9 @@ inline constexpr std::size_t max_join_bytes = 64 * 1024;  // Maximum size of a j
 inline constexpr std::size_t max_idle_peer_connections = 512;
 // A pool smaller than the number of concurrent calls would close and open connections with every burst.
 inline constexpr std::size_t max_idle_connections_per_peer = 64;
-// The connections for a burst stay open until the next burst, but close before the listener's limit of two minutes.
-inline constexpr io::Duration peer_idle_timeout = std::chrono::seconds(110);
+// The connections for a burst stay open until the next burst, but not for as long as a NAT gateway takes to forget
+// them.
+inline constexpr io::Duration peer_idle_timeout = std::chrono::seconds(230);
 // An answer up to this size is read to its end even if the caller has left, because that is cheaper than a handshake.
 inline constexpr std::size_t max_abandoned_answer_bytes = 64 * 1024;
 

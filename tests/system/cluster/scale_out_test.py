@@ -10,6 +10,7 @@ import cluster_testing as ct
 import hansa_testing as ht
 
 pytestmark = [pytest.mark.nightly, pytest.mark.release_only, pytest.mark.exclusive]
+IMAGES_PER_SECOND = 4  # Nine members on two cores keep up with this rate.
 
 
 @contextlib.contextmanager
@@ -17,7 +18,7 @@ def warm_cluster(members, clients):
     with contextlib.ExitStack() as stack:
         directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
         cluster = ci_clusters.Cluster(stack, directory, ht.BINARY, clients, members, replicas=3)
-        cluster.pull(cluster.push(3))
+        cluster.pull(cluster.push(2))
         cluster.settle()
         yield cluster
 
@@ -34,10 +35,12 @@ class ScaleOut(ct.TestCase):
             self.assertEqual(connections() - before, 0)
 
     def test_calls_of_a_member_per_image_do_not_grow_from_six_members_to_nine(self):
-        def calls_per_image(members, clients=36, each=8):
+        """Both clusters get the same rate. Batches follow the time, so a load that runs as fast as one shared machine
+        allows would charge the larger cluster for being slower there."""
+        def calls_per_image(members, clients=18, each=7):
             with warm_cluster(members, clients) as cluster:
                 before = cluster.peer_calls()
-                cluster.push(each)
+                cluster.push(each, per_second=IMAGES_PER_SECOND)
                 cluster.settle()
                 calls = cluster.peer_calls() - before
             shares = {verb: round(count / members / (clients * each), 2) for verb, count in calls.items()}
