@@ -201,7 +201,7 @@ TEST(NodeTest, VerificationOfNewDiskCompletesAcrossRestart) {
   fixture.stop();
   write_file(fixture, "/data/disk.json", old);
   fixture.disk.flip(file_of(digest("two")), 1);
-  const auto unchecked = [&] { return read_file(fixture, "/data/disk.json").contains("\"unchecked\": true"); };
+  const auto unchecked = [&] { return read_file(fixture, "/data/disk.json").contains("\"unverified\": true"); };
   fixture.start();
   EXPECT_TRUE(unchecked());
   fixture.kill();

@@ -117,8 +117,7 @@ TEST_F(SmallBlobs, BlobsThatOneSourceLacksComeFromAnother) {
   }
   run_all("n3", backfill);
   for (const auto& content : contents) EXPECT_TRUE(fixture["n3"].has_file(digest(content)));
-  EXPECT_GT(fixture.asked("blob.get"), 0);
-  EXPECT_LT(fixture.asked("blob.get"), 2 * count);
+  EXPECT_EQ(fixture.asked("blob.get"), 0) << "the misses go to the next source together";
 }
 
 TEST_F(SmallBlobs, WrongBytesInBatchAreNotStored) {

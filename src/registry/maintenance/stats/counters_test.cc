@@ -144,6 +144,19 @@ struct CountersFixture {
     }
     return pulls;
   }
+  // Only an image that exists keeps its last pull.
+  void add_image(const std::string& repository, const std::string& manifest = "m") {
+    catalog::TagRecord tagged;
+    tagged.digest = digest(manifest);
+    const meta::Commit push{
+        repository + manifest,
+        {},
+        {{catalog::keys::manifest(name(repository), tagged.digest), encode(catalog::ManifestRecord())},
+         {catalog::keys::tag(name(repository), tag("v1")), encode(tagged)}},
+        {}};
+    sim::SimExecutor client(world, "client");
+    EXPECT_TRUE(sim::run(world, client, shared.commit(push)));
+  }
   std::size_t waiting() { return shared.snapshot().value()->range("pulls/", "", 10'000).value().size(); }
   NodeProcess& start(const std::string& node, std::size_t early_reports = 0, io::Disk* lasting_disk = nullptr) {
     processes[node].reset();
@@ -304,6 +317,7 @@ TEST(Counters, UnderFaultsAndCrashesEveryBatchCountsOnce) {
 
 TEST(Counters, PullsBeyondMemoryLimitMarkTheirRepository) {
   CountersFixture fixture(5);
+  fixture.add_image("r" + std::to_string(max_counted));
   const NodeProcess& process = fixture.start("n1");
   for (std::size_t i = 0; i < max_counted + 10; ++i) process.pull("r" + std::to_string(i), "m");
   EXPECT_EQ(process.counters->not_counted(), 10U);
@@ -318,6 +332,7 @@ TEST(Counters, PullsBeyondMemoryLimitMarkTheirRepository) {
 
 TEST(Counters, PullsOfAnOutageSurviveACrashAFullDiskAndDamage) {
   CountersFixture fixture(7);
+  for (const char* repository : {"before", "early", "late"}) fixture.add_image(repository);
   ASSERT_TRUE(fixture.disk.make_directories("/data"));
   const NodeProcess& first = fixture.start("n1", 0, &fixture.disk);
   first.pull("before", "m");
@@ -351,6 +366,7 @@ TEST(Counters, PullsOfAnOutageSurviveACrashAFullDiskAndDamage) {
 TEST(Counters, FirstPullSurvivesAKillAndDisplacesNothingAfterALongStop) {
   for (const int stopped_minutes : {1, 90}) {
     CountersFixture fixture(8);
+    fixture.add_image("app");
     ASSERT_TRUE(fixture.disk.make_directories("/data"));
     const NodeProcess& first = fixture.start("n1", 0, &fixture.disk);
     fixture.world.run_for(std::chrono::seconds(1));  // A start commits whatever is in the journal, so let it finish.
@@ -372,6 +388,7 @@ TEST(Counters, FirstPullSurvivesAKillAndDisplacesNothingAfterALongStop) {
 TEST(Counters, FirstPullsSurviveAPowerFailureAndShareSyncs) {
   for (const int count : {1, 50, 200}) {
     CountersFixture fixture(10);
+    for (int i = 0; i < count; ++i) fixture.add_image("app", std::to_string(i));
     ASSERT_TRUE(fixture.disk.make_directories("/data"));
     const NodeProcess& first = fixture.start("n1", 0, &fixture.disk);
     fixture.world.run_for(std::chrono::seconds(1));

@@ -248,10 +248,10 @@ TEST_F(BucketMaintenance, IdleClusterCommitsOnlyTicksAndOneNodeListsRarely) {
   push_blob("app", "layer");
   push_manifest("app", "layer", {"v1"});
   for (int i = 0; i < 3; ++i) add_node().run(scope);
-  f.world.run_for(10 * tick);
+  f.world.run_for(30 * tick);  // The removal of the covered link is the last work.
   const auto other_commits = [this] { return f.now().revision() - f.catalog->newest_tick(); };
   const auto before = other_commits();
-  f.world.run_for(150 * tick);
+  f.world.run_for(130 * tick);
   EXPECT_EQ(other_commits(), before);
   EXPECT_EQ(main.requests, (std::map<std::string, std::size_t>{{"list", 2}, {"list_uploads", 2}}));
 }

@@ -5,6 +5,7 @@
 #include "sim/ports/clock.h"
 #include "sim/ports/disk.h"
 #include "sim/ports/etcd_model.h"
+#include "store/meta/etcd/packed_values.h"
 #include "store/meta/etcd/store.h"
 
 namespace hansa::meta::etcd::testing::peer_view_test {
@@ -74,7 +75,8 @@ class PeerViewTest : public ::testing::Test {
     std::map<std::string, std::pair<std::string, Revision>> truth;
     const auto all = view->range("", "", 1000).value();
     for (const auto& record : all) shown[record.key] = {record.value, record.mod};
-    for (const auto& [key, record] : etcd_.state().keys) truth[key.substr(6)] = {record.value, record.mod};
+    for (const auto& [key, record] : etcd_.state().keys)
+      truth[key.substr(6)] = {unpack_value(key.substr(6), record.value), record.mod};
     EXPECT_EQ(shown, truth);
   }
 

@@ -147,9 +147,11 @@ TEST_F(LogStoreTest, CallersThatReturnAtAlmostTheSameTimeShareAnEntryAndALoneOne
 }
 
 TEST_F(LogCluster, ALargeCheckpointIsReadInRanges) {
-  a.options.checkpoint_part_bytes = MiB;
+  a.options.checkpoint_part_bytes = 2 * MiB;
   ASSERT_TRUE(a.start());
-  for (const char letter : {'a', 'b', 'c'}) a.put({letter}, std::string(250 * KiB, letter));
+  sim::SimRandom random(world.random("values"));
+  std::map<std::string, std::string> values;  // Compression halves them.
+  for (const char* key : {"a", "b", "c", "d", "e"}) a.put(key, values[key] = random.hex(125 * KiB));
   a.checkpoint();
   int reads = 0;
   bucket.before = [&reads](std::string, std::string key) -> io::Task<Result<void>> {
@@ -158,7 +160,7 @@ TEST_F(LogCluster, ALargeCheckpointIsReadInRanges) {
   };
   ASSERT_TRUE(b.start());
   EXPECT_EQ(reads, 3);
-  for (const char letter : {'a', 'b', 'c'}) EXPECT_TRUE(b.get({letter}).value == std::string(250 * KiB, letter));
+  for (const auto& [key, value] : values) EXPECT_TRUE(b.get(key).value == value);
   bucket.before = nullptr;
 }
 

@@ -24,7 +24,7 @@ std::unique_ptr<Replica> replica_with(sim::SimHarness& harness, Logger& log, con
 TEST(ReplicaSums, LeasedKeysDoNotAffectRangesOrSums) {
   sim::SimHarness harness;
   NullLogger log;
-  const auto one = replica_with(harness, log, "one.db", {"a", "liveness/n", "b", "c", "tag/a", "tag/b", "task/t"});
+  const auto one = replica_with(harness, log, "one.db", {"a", "b", "c", "liveness/n", "tag/a", "tag/b", "task/t"});
   const auto other = replica_with(harness, log, "other.db", {"a", "b", "c", "tag/a", "tag/b"});
   std::string after;
   for (const std::string last : {"b", "tag/a", ""}) {

@@ -6,6 +6,7 @@
 #include "sim/ports/clock.h"
 #include "sim/ports/disk.h"
 #include "sim/ports/etcd_model.h"
+#include "store/meta/etcd/packed_values.h"
 #include "store/meta/etcd/store.h"
 
 namespace hansa::meta::etcd::testing {
@@ -68,7 +69,7 @@ class EtcdStoreTest : public ::testing::Test {
     std::map<std::string, std::pair<std::string, Revision>> truth;
     for (const auto& record : all) view["hansa/" + record.key] = {record.value, record.mod};
     for (const auto& [key, record] : etcd_.state().keys) {
-      if (key.starts_with("hansa/")) truth[key] = {record.value, record.mod};
+      if (key.starts_with("hansa/")) truth[key] = {unpack_value(key.substr(6), record.value), record.mod};
     }
     EXPECT_EQ(view, truth);
   }
