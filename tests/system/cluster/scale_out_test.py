@@ -30,9 +30,10 @@ class ScaleOut(ct.TestCase):
         # A pool grows whenever more calls overlap than before. Warm means that the cluster has had a higher peak.
         with warm_cluster(6, clients=96) as cluster:
             before = connections()
-            cluster.pull(cluster.push(167, clients=6))
-            cluster.settle()
-            self.assertEqual(connections() - before, 0)
+            for _ in range(8):  # In one round, the clients that pull would be idle until the members disconnect them.
+                cluster.pull(cluster.push(21, clients=6))
+                cluster.settle()
+                self.assertEqual(connections() - before, 0, f'after {cluster.images} images')
 
     def test_calls_of_a_member_per_image_do_not_grow_from_six_members_to_nine(self):
         """Both clusters get the same rate. Batches follow the time, so a load that runs as fast as one shared machine
