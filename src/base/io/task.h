@@ -34,29 +34,49 @@ struct PromiseBase {
   std::exception_ptr exception;
 
   struct Final {
+    std::coroutine_handle<> continuation;
     bool await_ready() const noexcept { return false; }
-    template <class P>
-    std::coroutine_handle<> await_suspend(std::coroutine_handle<P> self) const noexcept {
-      return self.promise().continuation;
-    }
+    std::coroutine_handle<> await_suspend(std::coroutine_handle<>) const noexcept { return continuation; }
     void await_resume() const noexcept {}
   };
   std::suspend_always initial_suspend() const noexcept { return {}; }
-  Final final_suspend() const noexcept { return {}; }
-  void unhandled_exception() { exception = std::current_exception(); }
+  Final final_suspend() const noexcept { return {continuation}; }
+  void unhandled_exception() noexcept;
+  void check() const {
+    if (exception) rethrow();
+  }
+  [[noreturn]] void rethrow() const;
+};
+
+// Space for a value that is set at most once. It takes much less time to instantiate than std::optional.
+template <class T>
+struct Slot {
+  union {
+    T value;
+  };
+  bool is_set = false;
+
+  Slot() {}
+  Slot(const Slot&) = delete;
+  ~Slot() {
+    if (is_set) value.~T();
+  }
+  template <class U>
+  void set(U&& source) {
+    ::new (static_cast<void*>(&value)) T(static_cast<T>(std::forward<U>(source)));
+    is_set = true;
+  }
 };
 
 template <class T>
 struct Promise : PromiseBase {
-  std::optional<T> value;
-  Task<T> get_return_object();
+  Slot<T> result;
+
+  Promise() = default;  // Otherwise the coroutine's arguments would initialise the members.
+  Task<T> get_return_object() { return {std::coroutine_handle<Promise>::from_promise(*this), *this}; }
   template <class U = T>  // The default allows `co_return {};`.
-  void return_value(U&& result) {
-    value.emplace(std::forward<U>(result));
-  }
-  T take() {
-    if (exception) std::rethrow_exception(exception);
-    return std::move(*value);
+  void return_value(U&& value) {
+    result.set(std::forward<U>(value));
   }
 };
 
@@ -64,66 +84,60 @@ template <>
 struct Promise<void> : PromiseBase {
   Task<void> get_return_object();
   void return_void() const noexcept {}
-  void take() const {
-    if (exception) std::rethrow_exception(exception);
+};
+
+// The parts of a task and of its awaiter that do not depend on the type of the result. They are compiled only once.
+struct AwaiterBase {
+  std::coroutine_handle<> handle;
+  PromiseBase* promise;
+  TaskContext* context;  // Null means the context of the awaiting task.
+
+  bool await_ready() const noexcept { return false; }
+  template <class P>
+  std::coroutine_handle<> await_suspend(std::coroutine_handle<P> parent) noexcept {
+    promise->context = context != nullptr ? context : parent.promise().context;
+    promise->continuation = parent;
+    return handle;
   }
+};
+
+class TaskBase {
+ public:
+  TaskBase() = default;
+  TaskBase(std::coroutine_handle<> handle, PromiseBase& promise) : handle_(handle), promise_(&promise) {}
+  TaskBase(TaskBase&& other) noexcept : handle_(std::exchange(other.handle_, nullptr)), promise_(other.promise_) {}
+  TaskBase& operator=(TaskBase&& other) noexcept;
+  ~TaskBase();
+
+ protected:
+  std::coroutine_handle<> handle_;
+  PromiseBase* promise_ = nullptr;
 };
 
 }  // namespace detail
 
 template <class T>
-class [[nodiscard]] Task {
+class [[nodiscard]] Task : detail::TaskBase {
  public:
   using promise_type = detail::Promise<T>;
-  using Handle = std::coroutine_handle<promise_type>;
-
-  Task() = default;
-  explicit Task(Handle handle) : handle_(handle) {}
-  Task(Task&& other) noexcept : handle_(std::exchange(other.handle_, nullptr)) {}
-  Task& operator=(Task&& other) noexcept {
-    if (this != &other) {
-      destroy();
-      handle_ = std::exchange(other.handle_, nullptr);
+  struct Awaiter : detail::AwaiterBase {
+    T await_resume() {
+      promise->check();
+      if constexpr (!std::is_void_v<T>) return std::move(static_cast<promise_type*>(promise)->result.value);
     }
-    return *this;
-  }
-  Task(const Task&) = delete;
-  Task& operator=(const Task&) = delete;
-  ~Task() { destroy(); }
-
-  // Awaits the task in `context` instead of the awaiter's context. Used to implement deadlines.
-  auto in(TaskContext& context) && { return Awaiter{handle_, &context}; }
-
-  auto operator co_await() && { return Awaiter{handle_, nullptr}; }
-
- private:
-  struct Awaiter {
-    Handle handle;
-    TaskContext* context;
-    bool await_ready() const noexcept { return false; }
-    template <class P>
-    std::coroutine_handle<> await_suspend(std::coroutine_handle<P> parent) noexcept {
-      handle.promise().context = context != nullptr ? context : parent.promise().context;
-      handle.promise().continuation = parent;
-      return handle;
-    }
-    T await_resume() { return handle.promise().take(); }
   };
 
-  void destroy() {
-    if (handle_) handle_.destroy();
-    handle_ = nullptr;
-  }
+  Task() = default;
+  Task(std::coroutine_handle<> handle, detail::PromiseBase& promise) : TaskBase(handle, promise) {}
 
-  Handle handle_ = nullptr;
+  // Awaits the task in `context` instead of the awaiter's context. Used to implement deadlines.
+  Awaiter in(TaskContext& context) && { return {{handle_, promise_, &context}}; }
+
+  Awaiter operator co_await() && { return {{handle_, promise_, nullptr}}; }
 };
 
-template <class T>
-Task<T> detail::Promise<T>::get_return_object() {
-  return Task<T>(std::coroutine_handle<Promise<T>>::from_promise(*this));
-}
 inline Task<void> detail::Promise<void>::get_return_object() {
-  return Task<void>(std::coroutine_handle<Promise<void>>::from_promise(*this));
+  return {std::coroutine_handle<Promise>::from_promise(*this), *this};
 }
 
 // `co_await current_context()` returns the context of the calling task without suspending.

@@ -16,6 +16,18 @@ Task<Result<void>> sleep_for(Duration duration) {
   co_return co_await wait;
 }
 
+Task<void> detail::run_blocking(Pool pool, void (*run)(void*), void* state) {
+  TaskContext& context = co_await current_context();
+  auto wait = wait_for<bool>([&](Completion<bool> completion) -> Work {
+    context.executor().run_blocking(pool, [run, state, completion] {
+      run(state);
+      completion.complete(true);
+    });
+    return nullptr;
+  });
+  co_await wait;
+}
+
 Task<void> yield() {
   auto wait = wait_for<bool>([](Completion<bool> completion) -> Work {
     completion.complete(true);

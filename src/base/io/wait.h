@@ -25,7 +25,7 @@ class Completion {
   void complete(T value) const {
     auto state = state_;
     if (state->done.exchange(true)) return;
-    state->value.emplace(std::move(value));
+    state->result.set(std::move(value));
     Executor& executor = *state->executor;
     executor.post([state = std::move(state)] { state->resume(); });
   }
@@ -38,7 +38,7 @@ class Completion {
     TaskContext* context = nullptr;
     std::coroutine_handle<> handle;
     std::atomic<bool> done = false;
-    std::optional<T> value;
+    detail::Slot<T> result;
     Work on_cancel;
 
     void cancel_wait() override {
@@ -74,7 +74,7 @@ class CallbackWait {
     state_->on_cancel = start_(Completion<T>(state_));
     if (context.cancelled()) state_->cancel_wait();
   }
-  T await_resume() { return std::move(*state_->value); }
+  T await_resume() { return std::move(state_->result.value); }
 
  private:
   Start start_;
@@ -88,26 +88,22 @@ CallbackWait<T> wait_for(Start start) {
   return CallbackWait<T>(typename CallbackWait<T>::Start(std::move(start)));
 }
 
+namespace detail {
+// Calls `run(state)` on a thread of `pool`. It is not a template, because blocking() has hundreds of instances.
+Task<void> run_blocking(Pool pool, void (*run)(void*), void* state);
+}  // namespace detail
+
 // Runs `function` on a thread of `pool` and returns its result. Waits for it even if the task is cancelled.
 template <class F>
-auto blocking(Pool pool, F function) -> Task<std::invoke_result_t<F&>> {
-  using R = std::invoke_result_t<F&>;
-  TaskContext& context = co_await current_context();
+auto blocking(Pool pool, F function) -> Task<decltype(function())> {
+  using R = decltype(function());
   if constexpr (std::is_void_v<R>) {
-    auto wait = wait_for<bool>([&](Completion<bool> completion) -> Work {
-      context.executor().run_blocking(pool, [&function, completion] {
-        function();
-        completion.complete(true);
-      });
-      return nullptr;
-    });
-    co_await wait;
+    co_await detail::run_blocking(pool, [](void* state) { (*static_cast<F*>(state))(); }, &function);
   } else {
-    auto wait = wait_for<R>([&](Completion<R> completion) -> Work {
-      context.executor().run_blocking(pool, [&function, completion] { completion.complete(function()); });
-      return nullptr;
-    });
-    co_return co_await wait;
+    detail::Slot<R> result;
+    auto fill = [&] { result.set(function()); };
+    co_await detail::run_blocking(pool, [](void* state) { (*static_cast<decltype(fill)*>(state))(); }, &fill);
+    co_return std::move(result.value);
   }
 }
 

@@ -37,7 +37,8 @@ TEST(CommandValues, TimesSurviveTheRoundTrip) {
 
 TEST(CommandValues, ATimeIsADateAnInstantOrADistance) {
   const auto parsed = [](const char* text, Tense tense) {
-    return parse_time(text, noon, tense).transform(format_time).value_or("refused");
+    const auto time = parse_time(text, noon, tense);
+    return time ? format_time(*time) : "refused";
   };
   EXPECT_EQ(parsed("2026-12-29", Tense::future), "2026-12-29T00:00:00Z");
   EXPECT_EQ(parsed("2026-12-29T14:30:00.25+02:00", Tense::past), "2026-12-29T12:30:00.25Z");
