@@ -171,28 +171,13 @@ bool Catalog::passed_within(io::Duration span) const {
   return began != never && clock_.boot().since_boot.count() - began <= span.count();
 }
 
-io::Task<Result<std::optional<Submitted>>> Catalog::speculate(const Planner& planner) {
-  std::string operation = random_.hex(operation_id_bytes);
-  auto plan = speculation_.plan([&](Snapshot& guess) { return planner(Planning{guess, operation, clock_.wall()}); });
-  if (plan) {
-    HANSA_CO_TRY(const meta::CommitOutcome outcome, co_await commit(*std::move(plan), 0));
-    if (outcome.status == meta::CommitStatus::unknown) co_return unconfirmed_commit();
-    if (outcome.status == meta::CommitStatus::committed) {
-      co_return std::optional(Submitted{outcome.revision, true, std::move(operation)});
-    }
-  }
-  speculation_.forget();
-  co_return std::optional<Submitted>();
+io::Task<Result<Submitted>> Catalog::submit(Change change) {
+  Submission submission(*this, change);
+  co_return co_await submission.run();
 }
 
 io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight, std::string_view scope) {
-  // Speculate only on a single node. In a cluster, a wrong guess would cost a consensus round.
-  if (weight == Weight::predictable && changes_ != nullptr) {
-    HANSA_CO_TRY(auto done, co_await speculate(planner));
-    if (done) co_return *std::move(done);
-  }
-  Submission submission(*this, planner, weight, scope);
-  co_return co_await submission.run();
+  return submit(Change{.planner = std::move(planner), .weight = weight, .scope = scope});
 }
 
 io::Task<Result<meta::CommitOutcome>> Catalog::commit(Plan plan, Revision planned_at) {

@@ -1,6 +1,6 @@
 // The catalog stores the registry's metadata: repositories, manifests, tags, blob links and cluster members. Callers
-// read through read_current(), read_view() or read(), and write through submit(), which turns a planner into exactly
-// one commit or one rejection.
+// read through read(), and write through submit(), which turns a change (change.h) into exactly one commit or one
+// rejection.
 //
 //   auto plan = [=](const Planning& p) { return plan_delete_blob(p, name, digest); };
 //   HANSA_CO_TRY(auto done, co_await catalog.submit(plan));
@@ -25,9 +25,8 @@
 #include "base/io/task.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "catalog/plan/plan.h"
+#include "catalog/change.h"
 #include "catalog/plan/record_writes.h"
-#include "catalog/plan/speculation.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/view/view.h"
 #include "store/meta/sqlite/store.h"
@@ -38,12 +37,7 @@ namespace hansa::catalog {
 // The interface through which the catalog uses read leases (docs/design/read-leases.md). The module read_lease
 // implements it. Callers use the methods of Catalog, which also work without an implementation.
 //
-// A *scope* names the records on which an answer depends: it is the name of a repository, the key of one record that
-// belongs to no repository, or all_records. The text of a scope must outlive the task that receives it.
-//
 // Thread safety: all methods may be called from any executor.
-
-inline constexpr std::string_view all_records;
 
 // Set in meta::BarrierResult::round if a lease took the place of the barrier. Reads of one scope have the same round
 // until that scope changes.
@@ -74,20 +68,6 @@ inline constexpr io::Duration settle_within = std::chrono::seconds(2);
 inline constexpr io::Duration base_backoff = std::chrono::milliseconds(1);  // Doubles with each attempt, with jitter.
 inline constexpr io::Duration max_backoff = std::chrono::milliseconds(200);
 
-// Computes a commit from a snapshot. See plan/plan.h.
-using Planner = std::function<Result<Plan>(const Planning&)>;
-// Describes how much a planner reads.
-// - predictable: a link that is usually new, and records that rarely change. It may run without a snapshot
-//   (speculation.h).
-// - light: a few records. It runs on the caller's thread.
-// - heavy: hundreds of records. It runs on a pool thread so that it does not block an event loop.
-enum class Weight : std::uint8_t { predictable, light, heavy };
-
-// Adds to a plan that has a commit, or rejects it. The rules for planners apply.
-using Amendment = Result<void> (*)(const Planning&, Plan&);
-
-struct HistoryRules;  // plan/plan_history.h
-
 struct Submitted {
   Revision revision = 0;  // Revision of the commit, or of the snapshot if there was nothing to do.
   bool changed = false;
@@ -116,7 +96,7 @@ io::Task<Answer> answer_of(decltype(&visit_view) visit, Catalog& catalog, io::Po
 
 class Catalog {
  public:
-  using Read = Speculation::Read;
+  using Read = std::function<Result<std::unique_ptr<meta::sqlite::ReadTransaction>>()>;
 
   // Opens a single-node catalog, whose records and view share one SQLite file.
   static Result<std::unique_ptr<Catalog>> open(meta::sqlite::Store& store, View& view, io::Clock& clock,
@@ -178,15 +158,15 @@ class Catalog {
   // Makes submit() add each change of a tag to the history. Null turns that off. `rules` must exist until it has been
   // replaced and all calls have returned.
   void set_history(const HistoryRules* rules) { history_ = rules; }
-  // Makes submit() pass each plan to `amendment`, which may be null. Plans of Weight::predictable may skip it.
-  void set_amendment(Amendment amendment) { amendment_ = amendment; }
+  // Makes submit() pass each plan to `guard`, which may be null.
+  void set_site_guard(SiteGuard guard) { site_guard_ = guard; }
   // Returns true if any barrier that this process started within the last `span` (of boot time) has succeeded.
   bool passed_within(io::Duration span) const;
   io::BootTime boot_time() const { return clock_.boot(); }
   io::WallTime wall_time() const { return clock_.wall(); }
   io::Duration max_clock_skew() const { return clock_.max_skew(); }
 
-  // Runs `planner` and commits its plan.
+  // Plans `change` and commits it.
   // - If the planner rejects the operation, it runs once more after a barrier (H9) before the error is returned.
   // - A plan with Plan::queues waits behind this node's others that write one of its records, and may share their
   //   commit. Fails with ErrorCode::unavailable after max_queue_wait (write_queue.h).
@@ -194,10 +174,11 @@ class Catalog {
   //   max_plan_attempts.
   // - If the outcome is unknown, resubmits the identical commit (H8). Fails with ErrorCode::ambiguous if the outcome
   //   cannot be determined.
-  // - Returns a commit once it is stable, and a rejection or an empty plan once the records in `scope` are. The scope
-  //   must cover what the planner reads for such a result.
+  // - Returns a commit once it is stable, and a rejection or an empty plan once the records in Change::scope are.
   //
   // The planner may be called several times, each time with a new operation id.
+  io::Task<Result<Submitted>> submit(Change change);
+  // The same for a change that consists of a planner alone.
   io::Task<Result<Submitted>> submit(Planner planner, Weight weight = Weight::light,
                                      std::string_view scope = all_records);
 
@@ -219,8 +200,6 @@ class Catalog {
   Catalog(meta::MetadataStore& store, Read read, View& view, io::Clock& clock, io::Random& random, Logger& log);
   Result<void> start();
   Result<Revision> learn_tick();  // Reads the tick from the view and returns the view's revision.
-  // Returns nullopt if nothing was committed.
-  io::Task<Result<std::optional<Submitted>>> speculate(const Planner& planner);
   io::Task<Result<meta::CommitOutcome>> after_refusal(meta::Commit commit, Revision planned_at, Error refusal);
   // Determines the outcome of a commit whose first submission had an unknown result. Returns `committed`, `conflict`
   // (the operation can safely be planned again) or `unknown`.
@@ -235,7 +214,7 @@ class Catalog {
   const Changes* changes_ = nullptr;
   std::atomic<ReadLeases*> leases_ = nullptr;
   std::atomic<const HistoryRules*> history_ = nullptr;
-  std::atomic<Amendment> amendment_ = nullptr;
+  std::atomic<SiteGuard> site_guard_ = nullptr;
   io::Clock& clock_;
   io::Random& random_;
   Logger& log_;
@@ -243,7 +222,6 @@ class Catalog {
   const std::unique_ptr<NodeTurns> turns_;
   io::PeerRecords peer_records_;
   DecodeCaches decoded_;
-  Speculation speculation_{read_, decoded_};
   std::atomic<TickNumber> newest_tick_ = 0;
   std::atomic<bool> tick_stale_ = false;  // The view was reloaded, so newest_tick_ must be read from it again.
   // Boot time, in nanoseconds, at which the latest successful barrier started.

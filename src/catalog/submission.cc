@@ -12,6 +12,8 @@
 namespace hansa::catalog {
 namespace {
 
+constexpr std::size_t operation_id_bytes = 12;
+
 Error too_many_changes() {
   return make_error(ErrorCode::unavailable, "too many concurrent changes to the same records; try again later");
 }
@@ -33,51 +35,53 @@ std::optional<Error> outage_after(const CommitShare& share, io::Duration took, i
   return make_error(ErrorCode::unavailable, "the metadata store does not confirm changes; try again later");
 }
 
-// Returns the plan that commits only the preparation of `whole`. It shares no commit, because its operation goes on.
-Plan preparing_plan(Plan whole) {
-  return {.commit = whole.preparation,
-          .supply = std::nullopt,
-          .repeatable = true,
-          .skips_amendment = whole.skips_amendment,
-          .preparation = std::move(whole.preparation)};
-}
-
-}  // namespace
-
 Error unconfirmed_commit() {
   return make_error(
       ErrorCode::ambiguous,
       "the metadata store did not confirm whether the change was applied; check the current state before retrying");
 }
 
+}  // namespace
+
+// Main path: the life of a commit.
 io::Task<Result<Submitted>> Submission::run() {
   while (conflicts_ < max_plan_attempts) {
+    // Nodes that write the same records take turns.
     if (const io::Duration pause = pause_for_other_nodes(); pause > io::Duration::zero()) {
       HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pause));
       continue;
     }
+
+    // 1. Plan the change with plan_change(), and combine it with the changes that wait behind it on this node.
     HANSA_CO_TRY(Attempt attempt, co_await plan());
-    if (attempt.plan && attempt.plan->commit) {
-      const bool only_prepares = attempt.plan->preparation.has_value();
-      HANSA_CO_TRY(auto share, co_await queue_or_commit(std::move(attempt)));
-      if (!share) continue;
-      if (ended_as(*share, meta::CommitStatus::conflict)) {
-        HANSA_CO_RETURN_IF_ERROR(co_await catch_up(share->planned_at));
+
+    // 2. Answer a refusal or an empty plan without a commit. A refusal is planned once more on a current view (H9).
+    if (!attempt.plan || !attempt.plan->commit) {
+      place_.leave();
+      if (!attempt.plan && !barrier_passed_ && !mutant(Mutant::rejection_without_barrier)) {
+        HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
+        barrier_passed_ = true;
         continue;
       }
-      auto submitted = co_await acknowledge(*std::move(share));
-      if (!submitted || !only_prepares) co_return submitted;
+      HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable(change_.scope, attempt.own.planned_at));
+      if (!attempt.plan) co_return std::move(attempt.plan).error();
+      co_return Submitted{attempt.own.planned_at, false, attempt.own.operation};
+    }
+
+    // 3. Send the commit to the metadata store, or wait while an earlier change of the same records sends it.
+    const bool only_prepares = attempt.plan->preparation.has_value();
+    HANSA_CO_TRY(auto share, co_await queue_or_commit(std::move(attempt)));
+    if (!share) continue;
+
+    // 4. If a compare has failed, let the view catch up and start again.
+    if (ended_as(*share, meta::CommitStatus::conflict)) {
+      HANSA_CO_RETURN_IF_ERROR(co_await catch_up(share->planned_at));
       continue;
     }
-    place_.leave();
-    if (!attempt.plan && !barrier_passed_ && !mutant(Mutant::rejection_without_barrier)) {
-      HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-      barrier_passed_ = true;
-      continue;
-    }
-    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable(scope_, attempt.own.planned_at));
-    if (!attempt.plan) co_return std::move(attempt.plan).error();
-    co_return Submitted{attempt.own.planned_at, false, attempt.own.operation};
+
+    // 5. Wait until every node with a read lease has applied the commit.
+    auto submitted = co_await acknowledge(*std::move(share));
+    if (!submitted || !only_prepares) co_return submitted;
   }
   co_return too_many_changes();
 }
@@ -94,10 +98,10 @@ io::Duration Submission::pause_for_other_nodes() {
 io::Task<Result<Submission::Attempt>> Submission::plan() {
   Attempt attempt;
   attempt.own.operation = operation_at(catalog_.random_.hex(operation_id_bytes), 0);
-  const std::vector<const Planner*> followers = place_.borrow();
+  const std::vector<const Change*> followers = place_.borrow();
   auto run_planners = [&] { return plan_on_view(followers, attempt); };
   Result<void> planned;
-  if (weight_ == Weight::heavy || !followers.empty()) {
+  if (change_.weight == Weight::heavy || !followers.empty()) {
     planned = co_await io::blocking(io::Pool::commit, std::move(run_planners));
   } else {
     planned = run_planners();
@@ -108,21 +112,17 @@ io::Task<Result<Submission::Attempt>> Submission::plan() {
   co_return std::move(attempt);
 }
 
-Result<Plan> Submission::plan_one(const Planner& planner, const Planning& planning, CommitShare& share) const {
+Result<Plan> Submission::plan_one(const Change& change, Planning planning, CommitShare& share) const {
   share.planned_at = planning.view.revision();
-  HANSA_TRY(Plan planned, planner(planning));
-  if (planned.commit && planned.preparation) planned = preparing_plan(std::move(planned));
-  if (const Amendment amend = catalog_.amendment_; amend != nullptr && planned.commit && !planned.skips_amendment)
-    HANSA_RETURN_IF_ERROR(amend(planning, planned));
-  if (history_ == nullptr) return planned;
-  HANSA_TRY(share.entry, add_tag_history(planning, *history_, planned));
-  return planned;
+  HANSA_TRY(PlannedChange planned, plan_change(std::move(planning), change, {catalog_.site_guard_, history_}));
+  share.entry = std::move(planned.history_entry);
+  return std::move(planned.plan);
 }
 
-Result<void> Submission::plan_on_view(std::span<const Planner* const> followers, Attempt& attempt) {
+Result<void> Submission::plan_on_view(std::span<const Change* const> followers, Attempt& attempt) {
   HANSA_TRY(Snapshot view, catalog_.snapshot());
   const io::WallTime wall = catalog_.clock_.wall();
-  attempt.plan = plan_one(planner_, {view, attempt.own.operation, wall}, attempt.own);
+  attempt.plan = plan_one(change_, {view, attempt.own.operation, wall}, attempt.own);
   if (!attempt.plan || !attempt.plan->commit || !attempt.plan->queues) return {};
   contested_ = contested_keys(*attempt.plan->commit);
   if (followers.empty()) return {};

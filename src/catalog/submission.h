@@ -15,15 +15,10 @@
 
 namespace hansa::catalog {
 
-inline constexpr std::size_t operation_id_bytes = 12;
-
-// Returns the error for a commit whose outcome stays unknown.
-Error unconfirmed_commit();
-
 class Submission {
  public:
-  Submission(Catalog& catalog, const Planner& planner, Weight weight, std::string_view scope)
-      : catalog_(catalog), planner_(planner), weight_(weight), scope_(scope), place_(*catalog.queue_, planner) {}
+  Submission(Catalog& catalog, const Change& change)
+      : catalog_(catalog), change_(change), place_(*catalog.queue_, change) {}
 
   io::Task<Result<Submitted>> run();
 
@@ -35,8 +30,8 @@ class Submission {
   };
 
   io::Task<Result<Attempt>> plan();
-  Result<void> plan_on_view(std::span<const Planner* const> followers, Attempt& attempt);
-  Result<Plan> plan_one(const Planner& planner, const Planning& planning, CommitShare& share) const;
+  Result<void> plan_on_view(std::span<const Change* const> followers, Attempt& attempt);
+  Result<Plan> plan_one(const Change& change, Planning planning, CommitShare& share) const;
   // Returns nullopt if the operation has waited and must be planned again.
   io::Task<Result<std::optional<CommitShare>>> queue_or_commit(Attempt attempt);
   io::Task<Result<std::optional<CommitShare>>> follow();
@@ -47,9 +42,7 @@ class Submission {
   bool is_cluster() const { return catalog_.changes_ == nullptr; }
 
   Catalog& catalog_;
-  const Planner& planner_;
-  const Weight weight_;
-  const std::string_view scope_;
+  const Change& change_;
   const HistoryRules* const history_ = catalog_.history_;
   WriteQueue::Place place_;
   std::vector<std::string> contested_;  // Of this operation's latest plan, if that queues.

@@ -6,7 +6,7 @@ namespace hansa::catalog {
 
 struct WriteQueue::Writer {
   enum class State : std::uint8_t { waiting, borrowed, sent, served, leading };
-  const Planner* planner = nullptr;
+  const Change* change = nullptr;
   State state = State::waiting;
   bool is_cancelled = false;
   std::optional<CommitShare> share;
@@ -32,7 +32,7 @@ void WriteQueue::Place::enter(const std::vector<std::string>& contested) {
     if (found == queue_.lines_.end()) continue;
     line_ = found->second;
     writer_ = line_->followers.emplace_back(std::make_shared<Writer>());
-    writer_->planner = &planner_;
+    writer_->change = &change_;
     return;
   }
   line_ = std::make_shared<Line>();
@@ -78,19 +78,19 @@ void WriteQueue::Place::leave() {
   line_->followers.pop_front();
 }
 
-std::vector<const Planner*> WriteQueue::Place::borrow() {
+std::vector<const Change*> WriteQueue::Place::borrow() {
   borrowed_.clear();
-  std::vector<const Planner*> planners;
-  if (!leads_) return planners;
+  std::vector<const Change*> changes;
+  if (!leads_) return changes;
   const MutexLock guard(queue_.mutex_);
   for (const auto& writer : line_->followers) {
-    if (planners.size() + 1 == max_shared_operations) break;
+    if (changes.size() + 1 == max_shared_operations) break;
     if (writer->is_cancelled) continue;
     writer->state = Writer::State::borrowed;
     borrowed_.push_back(writer);
-    planners.push_back(writer->planner);
+    changes.push_back(writer->change);
   }
-  return planners;
+  return changes;
 }
 
 void WriteQueue::Place::give_back(const CommitShares& shares) {

@@ -35,7 +35,7 @@ struct CommitShare {
   // Set if the leader was cancelled before it knew the outcome. The operation must then settle this commit (H8).
   std::shared_ptr<const meta::Commit> unsettled;
 };
-// Has one element for each planner that the leader has borrowed, which is empty if the commit lacks that operation.
+// Has one element for each change that the leader has borrowed, which is empty if the commit lacks that operation.
 using CommitShares = std::vector<std::optional<CommitShare>>;
 
 class WriteQueue {
@@ -45,8 +45,8 @@ class WriteQueue {
  public:
   class Place {
    public:
-    // `planner` must outlive the place. Another task may call it, on any thread, but only during wait().
-    Place(WriteQueue& queue, const Planner& planner) : queue_(queue), planner_(planner) {}
+    // `change` must outlive the place. Another task may plan it, on any thread, but only during wait().
+    Place(WriteQueue& queue, const Change& change) : queue_(queue), change_(change) {}
     Place(const Place&) = delete;
     Place& operator=(const Place&) = delete;
     ~Place() { leave(); }
@@ -60,9 +60,9 @@ class WriteQueue {
     // Does nothing if the operation is in no line.
     void leave();
 
-    // The rest is for the leader. borrow() returns the planners that are next in line, whose tasks cannot end until
+    // The rest is for the leader. borrow() returns the changes that are next in line, whose tasks cannot end until
     // give_back() has said which of them the commit includes.
-    std::vector<const Planner*> borrow();
+    std::vector<const Change*> borrow();
     void give_back(const CommitShares& shares);
     // Makes these the keys by which other operations join the line.
     void claim(const std::vector<std::string>& contested);
@@ -77,7 +77,7 @@ class WriteQueue {
     Step next_step(bool is_cancelled);
 
     WriteQueue& queue_;
-    const Planner& planner_;
+    const Change& change_;
     bool leads_ = false;
     std::shared_ptr<Line> line_;
     std::shared_ptr<Writer> writer_;  // Null unless it has had to wait.

@@ -45,7 +45,7 @@ io::Task<Result<FoundBlob>> find_blob(ConsistentReader& reader, const auth::Acce
     HANSA_RETURN_IF_ERROR(catalog::CoveredLinks(view.snapshot).require_known_absence(repository, digest));
     return found;
   };
-  return reader.read(repository.text(), Freshness::lease, query, who.barrier());
+  return reader.read(repository.text(), Freshness::lease, query, who.options.barrier);
 }
 
 // A renewal depends on the GC clock, of which a lease may hide `ticks_per_lease` ticks. So the lease is enough only
@@ -60,7 +60,7 @@ io::Task<Result<FoundBlob>> find_blob_for_push(ConsistentReader& reader, const a
     HANSA_TRY(found.may_need_renewal, may_need_renewal(view.snapshot, repository, digest, found.state, missed_ticks));
     return found;
   };
-  HANSA_CO_TRY(FoundBlob found, co_await reader.read(repository.text(), Freshness::lease, query, who.barrier()));
+  HANSA_CO_TRY(FoundBlob found, co_await reader.read(repository.text(), Freshness::lease, query, who.options.barrier));
   if (!found.leased || !found.may_need_renewal) co_return found;
   co_return co_await reader.read(repository.text(), Freshness::barrier_or_stale, query);
 }
@@ -215,7 +215,7 @@ io::Task<Result<void>> BlobService::remove(auth::Access who, oci::RepositoryName
   catalog::Planner plan = [repository, digest](const catalog::Planning& planning) {
     return plan_delete_blob(planning, repository, digest);
   };
-  auto done = co_await deps_.deleter.submit(repository, std::move(plan));
+  auto done = co_await deps_.deleter.submit(repository, {std::move(plan)});
   if (done) co_return {};
   if (done.error().code != ErrorCode::not_found) co_return done.error();
   co_return co_await deps_.reader.fresh_not_found_error(repository, no_blob(repository, digest));
@@ -257,9 +257,11 @@ io::Task<Result<bool>> BlobService::mount_from(const auth::Access& who, const oc
       const UploadGrowth growth{.repository = repository, .size = size, .digest = digest};
       HANSA_CO_RETURN_IF_ERROR(co_await hook->before_growth(growth));
     }
-    catalog::Mount change{.repository = repository, .from = source, .digest = digest};
-    catalog::Planner plan = [change](const catalog::Planning& planning) { return plan_mount(planning, change); };
-    auto mounted = co_await deps_.catalog.submit(fenced(std::move(plan), repository, allowed_by(who, repository)));
+    const catalog::Mount mount{.repository = repository, .from = source, .digest = digest};
+    catalog::Change change{
+        .planner = [&mount](const catalog::Planning& planning) { return plan_mount(planning, mount); },
+        .name_space = allowing_namespace(repository, allowed_by(who, repository))};
+    auto mounted = co_await deps_.catalog.submit(std::move(change));
     if (mounted) {
       deps_.pushes.note_arrival(repository);
       co_return true;

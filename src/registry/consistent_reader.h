@@ -42,7 +42,7 @@ class ConsistentReader {
       : catalog_(catalog), max_staleness_(max_staleness) {}
 
   // Calls `query` with a ReadView and returns its Result once the changes of `scope` (catalog/catalog.h) in that
-  // view are stable. `passed` replaces the barrier (auth::Access::barrier()).
+  // view are stable. `passed` replaces the barrier (auth::RequestOptions::barrier).
   template <class Query>
   auto read(std::string_view scope, Freshness freshness, Query query, std::optional<auth::PassedBarrier> passed = {})
       -> io::Task<std::invoke_result_t<Query&, ReadView&>> {

@@ -4,11 +4,11 @@
 
 namespace hansa::registry {
 
-io::Task<Result<void>> Deleter::submit(oci::RepositoryName repository, catalog::Planner plan) {
-  auto done = co_await catalog_.submit(plan);
+io::Task<Result<void>> Deleter::submit(oci::RepositoryName repository, catalog::Change change) {
+  auto done = co_await catalog_.submit(change);
   if (!done && done.error().code == ErrorCode::unavailable && done.error().subject == Subject::repository) {
     HANSA_CO_TRY(const bool loaded, co_await load_missing_references(std::move(repository)));
-    if (loaded) done = co_await catalog_.submit(std::move(plan));
+    if (loaded) done = co_await catalog_.submit(std::move(change));
   }
   if (!done) co_return std::move(done).error();
   co_return {};

@@ -18,8 +18,8 @@ class Deleter {
   Deleter(catalog::Catalog& catalog, BlobPlane& plane, ManifestLoader& loader, Logger& log)
       : catalog_(catalog), plane_(plane), loader_(loader), log_(log) {}
 
-  // Submits `plan`. If the plan fails because references are missing, loads them and submits it once more.
-  io::Task<Result<void>> submit(oci::RepositoryName repository, catalog::Planner plan);
+  // Submits `change`. If its plan fails because references are missing, loads them and submits it once more.
+  io::Task<Result<void>> submit(oci::RepositoryName repository, catalog::Change change);
 
  private:
   // Loads a batch of missing references, skipping unreadable manifests. Returns false if nothing was loaded.

@@ -49,16 +49,6 @@ PullHook* Hooks::pull_hook(const oci::RepositoryName& repository) const {
   return hook != nullptr && hook->applies_to(repository) ? hook : nullptr;
 }
 
-catalog::Planner amended(catalog::Planner planner, Amendment amendment) {
-  if (!amendment) return planner;
-  return [planner = std::move(planner),
-          amendment = std::move(amendment)](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    HANSA_TRY(catalog::Plan plan, planner(planning));
-    HANSA_RETURN_IF_ERROR(amendment(planning, plan));
-    return plan;
-  };
-}
-
 Error policy_refusal(std::string reason) {
   return make_error(ErrorCode::denied, Subject::reference, std::move(reason)).with_details({{"refusedBy", "policy"}});
 }

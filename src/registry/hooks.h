@@ -59,9 +59,7 @@ struct ManifestRead {
   oci::Digest digest;
 };
 
-// Adds compares and writes to a plan, or refuses the operation with an error. It runs after the planner and on the same
-// snapshot, once for each attempt, so it must keep no state. The plan has no commit if the operation changes nothing.
-using Amendment = std::function<Result<void>(const catalog::Planning&, catalog::Plan&)>;
+using catalog::Amendment;
 
 // An error refuses the operation. An empty amendment leaves its plan unchanged.
 class WriteHook {
@@ -141,9 +139,6 @@ class Hooks {
   std::atomic<MirrorHook*> mirror_ = nullptr;
   std::atomic<SignatureSource*> signatures_ = nullptr;
 };
-
-// Returns a planner that applies `amendment`, which may be empty, to the plans of `planner`.
-catalog::Planner amended(catalog::Planner planner, Amendment amendment);
 
 // The errors with which hooks refuse a request. Their detail "refusedBy" is "policy", "quota" or "lint". The other
 // details are those that zot's clients expect.

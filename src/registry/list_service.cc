@@ -102,7 +102,7 @@ io::Task<Result<ReferrerList>> ListService::referrers(auth::Access who, oci::Rep
       list.stale = view.outage.has_value();
       return view.snapshot.list_referrers(repository, subject, types, after, limit, max_annotation_bytes);
     };
-    HANSA_CO_TRY(found, co_await reader_.read(repository.text(), Freshness::lease, query, who.barrier()));
+    HANSA_CO_TRY(found, co_await reader_.read(repository.text(), Freshness::lease, query, who.options.barrier));
   }
   list.more = found.more;
   std::size_t bytes = 0;

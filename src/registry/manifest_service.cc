@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "registry/permissions.h"
-#include "registry/preview_reads.h"
 
 namespace hansa::registry {
 namespace {
@@ -52,11 +51,6 @@ Result<void> require_unmodified(const catalog::Planning& planning, const oci::Re
       oci::to_string(reference) + " of " + repository.text() + " has just been pushed, tagged or used; check it again");
 }
 
-Result<catalog::Plan> made_by(const catalog::Author& author, Result<catalog::Plan> plan) {
-  if (plan) plan->author = author;
-  return plan;
-}
-
 // Computes the digest of `body`. For a push by digest, fails if the two digests differ.
 Result<oci::Digest> verified_digest(const ManifestPush& push, const std::string& body) {
   const auto* expected = std::get_if<oci::Digest>(&push.reference);
@@ -87,7 +81,7 @@ io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Acc
                                                                        oci::Reference reference, Freshness freshness) {
   HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::read, repository));
   Result<meta::BarrierResult> begun = meta::BarrierResult{};
-  if (const auto& passed = who.barrier()) {
+  if (const auto& passed = who.options.barrier) {
     begun = meta::BarrierResult{.revision = passed->revision, .round = passed->round};
   } else {
     begun = co_await (freshness == Freshness::lease ? deps_.catalog.begin_read(repository.text())
@@ -148,7 +142,7 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
     HANSA_CO_RETURN_IF_ERROR(co_await deps_.reader.once_stable(hook->check(std::move(read))));
   }
   // Another registry's periodic sync asks for all tags, which would make them look equally popular.
-  if (deps_.pulls != nullptr && !renews && who.mirror_hints().via.empty() && !is_preview(who)) {
+  if (deps_.pulls != nullptr && !renews && who.options.mirror.via.empty() && !who.options.is_preview) {
     deps_.pulls->note_use(repository, found.state->digest, std::get_if<oci::Tag>(&reference));
   }
   if (found.renewable && renews) {
@@ -174,7 +168,7 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
 io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::RepositoryName repository,
                                                        oci::Reference reference) {
   std::string client = quota_key(who.identity().user, who.client());
-  const bool is_use = !is_preview(who);
+  const bool is_use = !who.options.is_preview;
   PullHook* const hook = pull_hook(repository);
   HANSA_CO_TRY(const auto found, co_await find(who, repository, reference, Freshness::lease));
   if (hook != nullptr) {
@@ -192,8 +186,10 @@ io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::Re
   co_return ManifestContent{.head = make_manifest_head(*found.state, found.stale), .body = std::move(body)};
 }
 
+// Main path: the push of a manifest.
 io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::RepositoryName repository,
                                                       ManifestPush push) {
+  // 1. Check the caller, and parse and hash the body.
   HANSA_CO_RETURN_IF_ERROR(require_push(who, repository));
   auto tags = distinct_tags(push);
   if (tags.size() > max_tags_per_push) {
@@ -210,6 +206,8 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
   };
   HANSA_CO_TRY(auto parsed, co_await offload_if_large(size, std::move(parse)));
   auto manifest = std::make_shared<const oci::Manifest>(std::move(parsed));
+
+  // 2. Ask the features. They may refuse the push now, or return an amendment for its commit.
   Amendment amendment;
   if (deps_.hooks != nullptr) {
     ManifestWrite write{
@@ -218,38 +216,41 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
     write.end_state = push.end_state;
     HANSA_CO_TRY(amendment, co_await stable_refusal(deps_.hooks->before_push(std::move(write))));
   }
+
+  // 3. Store the body as a blob.
   HANSA_CO_TRY(auto stored, co_await deps_.plane.put(repository, digest, *body));
 
-  catalog::ManifestPut change{.repository = repository,
-                              .digest = digest,
-                              .manifest = manifest,
-                              .tags = tags,
-                              .receipts = {},
-                              .user = who.identity().user,
-                              .if_match = push.if_match,
-                              .if_none_match = push.if_none_match,
-                              .may_put_tag = nullptr,
-                              .may_put_manifest = nullptr,
-                              .check_sizes = push.check_sizes};
-  change.credential = credential_of(who.identity());
-  change.from_history = push.from_history;
-  change.origin_ms = push.origin_ms;
-  set_permission_checks(change, who);
-  PlannerFactory make_planner = [change = std::move(change), amendment, allowed = allowed_by(who, repository),
-                                 author = author_of_write(who)](const Durability& durability) {
-    auto put = change;
-    put.receipts = durability.receipts;
-    put.object = durability.object;
-    catalog::Planner planner = [put = std::move(put), author](const catalog::Planning& planning) {
-      auto plan = made_by(author, plan_put_manifest(planning, put));
-      if (plan) plan->queues = !put.from_history;  // A restore reads the history, which lacks pending writes.
-      return plan;
-    };
-    return amended(fenced(std::move(planner), change.repository, allowed), amendment);
+  // 4. Describe the change. plan_change() in catalog/change.cc lists what its commit will contain.
+  catalog::ManifestPut put{.repository = repository,
+                           .digest = digest,
+                           .manifest = manifest,
+                           .tags = tags,
+                           .receipts = {},
+                           .user = who.identity().user,
+                           .if_match = push.if_match,
+                           .if_none_match = push.if_none_match,
+                           .may_put_tag = nullptr,
+                           .may_put_manifest = nullptr,
+                           .check_sizes = push.check_sizes};
+  put.credential = credential_of(who.identity());
+  put.from_history = push.from_history;
+  put.origin_ms = push.origin_ms;
+  set_permission_checks(put, who);
+  const auto plan_push = [&put](const catalog::Planning& planning) {
+    auto plan = plan_put_manifest(planning, planning.with_durability(put));
+    if (plan) plan->queues = !put.from_history;  // A restore reads the history, which lacks pending writes.
+    return plan;
   };
   // An amendment may read the whole repository, as a quota does.
   const catalog::Weight weight = amendment ? catalog::Weight::heavy : planning_weight(*manifest);
-  HANSA_CO_RETURN_IF_ERROR(co_await deps_.plane.commit(std::move(stored), std::move(make_planner), weight));
+  catalog::Change change{.planner = plan_push,
+                         .author = author_of_write(who),
+                         .name_space = allowing_namespace(repository, allowed_by(who, repository)),
+                         .hooks = std::move(amendment),
+                         .weight = weight};
+
+  // 5. Replicate the body, and commit.
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.plane.commit(std::move(stored), std::move(change)));
   deps_.loader.cache(digest, std::move(body));
   ManifestPushed pushed{.digest = digest, .subject = std::nullopt, .tags = std::move(tags)};
   if (manifest->subject) pushed.subject = manifest->subject->digest;
@@ -260,22 +261,20 @@ io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::Repository
                                                oci::Reference reference) {
   HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::remove, repository));
   const bool detect = who.detects_collisions(repository);
-  catalog::Planner plan = [repository, reference, detect, since = who.unmodified_since(),
-                           author = author_of_write(who)](const catalog::Planning& planning) -> Result<catalog::Plan> {
+  const catalog::Revision since = who.options.unmodified_since;
+  const auto plan = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     if (since != 0) HANSA_RETURN_IF_ERROR(require_unmodified(planning, repository, reference, since));
-    if (const auto* tag = std::get_if<oci::Tag>(&reference)) {
-      return made_by(author, plan_delete_tag(planning, repository, *tag));
-    }
+    if (const auto* tag = std::get_if<oci::Tag>(&reference)) return plan_delete_tag(planning, repository, *tag);
     const auto& digest = std::get<oci::Digest>(reference);
     if (detect) HANSA_RETURN_IF_ERROR(require_no_tag_collision(planning, repository, digest));
-    return made_by(author, plan_delete_manifest(planning, repository, digest));
+    return plan_delete_manifest(planning, repository, digest);
   };
+  catalog::Change change{.planner = plan, .author = author_of_write(who)};
   if (deps_.hooks != nullptr) {
     ManifestDeletion deletion{.who = who, .repository = repository, .reference = reference};
-    HANSA_CO_TRY(auto amendment, co_await stable_refusal(deps_.hooks->before_deletion(std::move(deletion))));
-    plan = amended(std::move(plan), std::move(amendment));
+    HANSA_CO_TRY(change.hooks, co_await stable_refusal(deps_.hooks->before_deletion(std::move(deletion))));
   }
-  auto done = co_await deps_.deleter.submit(repository, std::move(plan));
+  auto done = co_await deps_.deleter.submit(repository, std::move(change));
   if (done) co_return {};
   if (done.error().code != ErrorCode::not_found) co_return done.error();
   co_return co_await deps_.reader.fresh_not_found_error(repository, no_manifest(repository, reference));

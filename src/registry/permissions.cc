@@ -6,13 +6,12 @@
 
 #include "base/oci/digest.h"
 #include "catalog/internal_repository.h"
-#include "catalog/plan/plan_namespace.h"
 #include "registry/auth/audit.h"
 
 namespace hansa::registry {
 namespace {
 
-Error permission_error(const auth::Access& who, std::string_view action, const oci::RepositoryName& repository) {
+Error permission_error(const auth::Permissions& who, std::string_view action, const oci::RepositoryName& repository) {
   const std::string what = "\"" + std::string(action) + "\" in the repository " + repository.text();
   if (who.identity().anonymous()) {
     return make_error(ErrorCode::unauthenticated, Subject::repository, "log in: " + what + " requires authentication");
@@ -28,30 +27,24 @@ Error reserved_name_error(const oci::RepositoryName& repository) {
 
 }  // namespace
 
-Result<void> require(const auth::Access& who, auth::Action action, const oci::RepositoryName& repository) {
+Result<void> require(const auth::Permissions& who, auth::Action action, const oci::RepositoryName& repository) {
   if (catalog::is_internal(repository)) return reserved_name_error(repository);
   if (who.may(action, repository)) return {};
   return permission_error(who, auth::to_string(action), repository);
 }
 
-Result<void> require_push(const auth::Access& who, const oci::RepositoryName& repository) {
+Result<void> require_push(const auth::Permissions& who, const oci::RepositoryName& repository) {
   if (catalog::is_internal(repository)) return reserved_name_error(repository);
   if (who.may_push(repository)) return {};
   return permission_error(who, auth::to_string(auth::Action::create), repository);
 }
 
-AllowedBy allowed_by(const auth::Access& who, const oci::RepositoryName& repository) {
+AllowedBy allowed_by(const auth::Permissions& who, const oci::RepositoryName& repository) {
   return who.policy()->has_namespace(auth::namespace_of(repository)) ? AllowedBy::name_space : AllowedBy::configuration;
 }
 
-catalog::Planner fenced(catalog::Planner planner, const oci::RepositoryName& repository, AllowedBy allowed) {
-  if (allowed != AllowedBy::name_space) return planner;
-  return [planner = std::move(planner), name = std::string(auth::namespace_of(repository))](
-             const catalog::Planning& planning) -> Result<catalog::Plan> {
-    HANSA_TRY(catalog::Plan plan, planner(planning));
-    if (plan.commit) HANSA_RETURN_IF_ERROR(catalog::require_open(planning.view, name, *plan.commit));
-    return plan;
-  };
+std::string allowing_namespace(const oci::RepositoryName& repository, AllowedBy allowed) {
+  return allowed == AllowedBy::name_space ? std::string(auth::namespace_of(repository)) : std::string();
 }
 
 std::string quota_key(std::string_view user, std::string_view address) {
@@ -66,7 +59,7 @@ catalog::Author author_of(const auth::Identity& caller, std::string_view address
 
 catalog::Author author_of_write(const auth::Access& who) {
   catalog::Author author = author_of(who.identity(), who.client());
-  if (who.origin() != nullptr) author.relayed = who.origin()->relayed;
+  if (who.options.origin) author.relayed = who.options.origin->relayed;
   return author;
 }
 

@@ -14,20 +14,19 @@ namespace hansa::registry {
 // Succeeds if the caller may perform `action` in the repository. Otherwise fails with ErrorCode::unauthenticated for an
 // anonymous caller and with ErrorCode::denied for a user. A repository that is reserved for Hansa's own data is denied
 // to every caller.
-Result<void> require(const auth::Access& who, auth::Action action, const oci::RepositoryName& repository);
+Result<void> require(const auth::Permissions& who, auth::Action action, const oci::RepositoryName& repository);
 
 // Succeeds if the caller may push to the repository. Fails like require().
-Result<void> require_push(const auth::Access& who, const oci::RepositoryName& repository);
+Result<void> require_push(const auth::Permissions& who, const oci::RepositoryName& repository);
 
 // Says whether the configuration or a role in a namespace allowed a write. The permission is not checked again at the
 // commit, because the digest has already fixed what is written. Only the deletion of the namespace must still stop the
-// write, which fenced() ensures.
+// write, which catalog::Change::name_space ensures.
 enum class AllowedBy : std::uint8_t { configuration, name_space };
-AllowedBy allowed_by(const auth::Access& who, const oci::RepositoryName& repository);
+AllowedBy allowed_by(const auth::Permissions& who, const oci::RepositoryName& repository);
 
-// For AllowedBy::name_space, returns a planner whose commits apply only while the repository's namespace exists and is
-// not being deleted (catalog::require_open()). Otherwise returns `planner` unchanged.
-catalog::Planner fenced(catalog::Planner planner, const oci::RepositoryName& repository, AllowedBy allowed);
+// Returns the value for catalog::Change::name_space.
+std::string allowing_namespace(const oci::RepositoryName& repository, AllowedBy allowed);
 
 // Returns the key under which per-client quotas count a request: "user NAME", or "client ADDRESS" for an anonymous
 // request. Returns an empty string if both are unknown.

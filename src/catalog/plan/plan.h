@@ -38,11 +38,45 @@ inline constexpr std::uint64_t sweep_age = 10;  // Age in ticks at which a sweep
 inline constexpr std::size_t ticks_per_grace = 8;
 inline constexpr std::size_t recent_ticks = 16;  // Number of recent ticks whose history is never thinned out.
 
+// The bytes of a push to a bucket, which take the place of receipts. The layout and the write quorum play no part.
+//
+// The commit names `uploaded` unless the store has a sound object of a digest that is already referenced. A key that it
+// replaces goes to the trash. Call object_use() (catalog/object_use.h) before discarding `uploaded`. The planner fails
+// with ErrorCode::conflict if it has no object to name, and the content must then be uploaded again: `uploaded` is
+// older than the horizon (see HorizonRecord) or in the trash, or it is absent and the store's record is absent or
+// damaged.
+struct ObjectSource {
+  std::string store;
+  // A complete object whose content matched the digest. nullopt selects the object that the store already has.
+  std::optional<BucketObject> uploaded;
+};
+
+// The proof that new content is stored durably: the receipts of disks, or an object in a bucket.
+struct Durability {
+  // The version of the content's record eviction/file/ from before the receipts were issued. `mod` is 0 if it was absent.
+  struct Eviction {
+    oci::Digest digest;
+    Revision mod = 0;
+  };
+  std::vector<ReplicaReceipt> receipts = {};
+  std::optional<Eviction> eviction = std::nullopt;
+  std::optional<ObjectSource> object = std::nullopt;
+};
+
 // The input of a planner.
 struct Planning {
   Snapshot& view;
-  std::string operation;   // Id of this attempt's commit.
-  io::WallTime wall = {};  // Informational only.
+  std::string operation;       // Id of this attempt's commit.
+  io::WallTime wall = {};      // Informational only.
+  Durability durability = {};  // Empty unless the operation refers to new content.
+
+  // Returns a LinkUpload or a ManifestPut with the receipts or the object of this attempt.
+  template <class Push>
+  Push with_durability(Push push) const {
+    push.receipts = durability.receipts;
+    push.object = durability.object;
+    return push;
+  }
 };
 
 struct Plan {
@@ -64,28 +98,15 @@ struct Plan {
   // Its planner and all amendments may then run on any thread, and must be right for a view with pending writes.
   bool queues = false;
   std::uint64_t growth = 0;  // The most bytes that it adds to what any of its quotas counts.
-  // For Catalog::set_amendment(), through which paired sites see every plan.
-  bool skips_amendment = false;  // It is a standby's copy or a part of a restore, which no role of the site refuses.
-  std::string purges = {};       // The repository whose history it purges, or empty.
+  // For Catalog::set_site_guard(), through which paired sites see every plan.
+  bool skips_site_guard = false;  // It is a standby's copy or a part of a restore, which no role of the site refuses.
+  std::string purges = {};        // The repository whose history it purges, or empty.
   // Writes that must precede `commit` and do not fit in it. Catalog::submit() commits them and then plans again, so
   // they must be harmless without `commit`.
   std::optional<meta::Commit> preparation = std::nullopt;
 };
 
 // ---- pushes -----------------------------------------------------------------------------------------------------
-
-// The bytes of a push to a bucket, which take the place of receipts. The layout and the write quorum play no part.
-//
-// The commit names `uploaded` unless the store has a sound object of a digest that is already referenced. A key that it
-// replaces goes to the trash. Call object_use() (catalog/object_use.h) before discarding `uploaded`. The planner fails
-// with ErrorCode::conflict if it has no object to name, and the content must then be uploaded again: `uploaded` is
-// older than the horizon (see HorizonRecord) or in the trash, or it is absent and the store's record is absent or
-// damaged.
-struct ObjectSource {
-  std::string store;
-  // A complete object whose content matched the digest. nullopt selects the object that the store already has.
-  std::optional<BucketObject> uploaded;
-};
 
 // Links an uploaded blob into a repository. A receipt counts if it is at most one tick old and its node is active with
 // the same disk. Fails with ErrorCode::conflict if fewer than the write quorum count; the caller should then renew the

@@ -211,15 +211,14 @@ class BlobRestorer {
     HANSA_CO_RETURN_IF_ERROR(co_await staged->append(*content, std::move(whole)));
     HANSA_CO_TRY(auto stored, co_await plane_.store(*staged, blob.digest));
     if (!ports_.bucket_routes) co_return {};
-    registry::PlannerFactory name_object = [&blob](const registry::Durability& durability) -> catalog::Planner {
-      return [&blob, object = *durability.object](const catalog::Planning& planning) -> Result<catalog::Plan> {
-        catalog::Draft draft(planning.operation);
-        HANSA_RETURN_IF_ERROR(catalog::compare_tick(planning, draft));
-        HANSA_RETURN_IF_ERROR(catalog::guard_object(planning, blob.repository, blob.digest, object, draft));
-        return std::move(draft).plan();
-      };
+    const auto name_object = [&blob](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      catalog::Draft draft(planning.operation);
+      HANSA_RETURN_IF_ERROR(catalog::compare_tick(planning, draft));
+      HANSA_RETURN_IF_ERROR(
+          catalog::guard_object(planning, blob.repository, blob.digest, *planning.durability.object, draft));
+      return std::move(draft).plan();
     };
-    co_return co_await plane_.commit(std::move(stored), std::move(name_object), catalog::Weight::light);
+    co_return co_await plane_.commit(std::move(stored), {.planner = name_object});
   }
 
   const RestorePorts& ports_;

@@ -81,8 +81,12 @@ class EventsTest : public ::testing::Test {
     const registry::ManifestWrite write{
         auth::Access({}, auth::allow_everything()),          put.repository, put.digest, put.tags, put.manifest,
         std::make_shared<const std::string>(std::move(body))};
-    return registry::amended(fixture.putting(repository, id, put.manifest, tags),
-                             sim::run(fixture.world, fixture.executor, outbox.before_push(write)).value());
+    const catalog::Change change{.planner = fixture.putting(repository, id, put.manifest, tags),
+                                 .hooks = sim::run(fixture.world, fixture.executor, outbox.before_push(write)).value()};
+    return [change](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      HANSA_TRY(auto planned, plan_change(planning, change));
+      return std::move(planned.plan);
+    };
   }
   void push(const std::string& tag) { fixture.must(pushing("r", tag, {tag})); }
   catalog::Plan plan_now(const catalog::Planner& planner, const std::string& operation) {

@@ -56,8 +56,8 @@ class Recorder {
 
 // Describes the request of a client as the cause of an event.
 inline Cause cause_of(const auth::Access& who) {
-  const auth::RequestOrigin* origin = who.origin();
-  if (origin == nullptr) return {};
+  const auto& origin = who.options.origin;
+  if (!origin) return {};
   return {.actor = who.identity().user,
           .address = origin->address,
           .method = origin->method,

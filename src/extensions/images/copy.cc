@@ -12,7 +12,6 @@
 #include "extensions/images/pulled_image.h"
 #include "registry/manifest_loader.h"
 #include "registry/permissions.h"
-#include "registry/preview_reads.h"
 
 namespace hansa::images {
 namespace {
@@ -90,7 +89,7 @@ Result<void> with_policy_reason(Result<void> allowed, const auth::Access& who, a
 
 io::Task<Result<auth::Access>> access_in_preview(const Agent& agent, std::string method, std::string reference) {
   HANSA_CO_TRY(auth::Access who, co_await agent.access_for(method, std::move(reference)));
-  if (method == "GET" || method == "HEAD") registry::mark_as_preview(who);
+  if (method == "GET" || method == "HEAD") who.options.is_preview = true;
   co_return who;
 }
 

@@ -38,7 +38,7 @@ io::Task<Result<void>> check_deletion(const Agent& agent, const oci::RepositoryN
 io::Task<Result<bool>> delete_seen(const Agent& agent, const oci::RepositoryName& name, oci::Reference reference,
                                    catalog::Revision seen) {
   HANSA_CO_TRY(auth::Access who, co_await agent.access_for("DELETE", oci::to_string(reference)));
-  who.set_unmodified_since(seen);
+  who.options.unmodified_since = seen;
   const Result<void> deleted = co_await agent.registry.delete_manifest(std::move(who), name, std::move(reference));
   if (!deleted && deleted.error().code != ErrorCode::not_found) co_return deleted.error();
   co_return static_cast<bool>(deleted);

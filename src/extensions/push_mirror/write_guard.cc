@@ -8,7 +8,7 @@ namespace hansa::push_mirror {
 
 io::Task<Result<registry::Amendment>> WriteGuard::check(auth::Access who, oci::RepositoryName repository) {
   const registry::Amendment unchanged;
-  if (who.origin() == nullptr || !who.policy()->has_namespace(auth::namespace_of(repository))) co_return unchanged;
+  if (!who.options.origin || !who.policy()->has_namespace(auth::namespace_of(repository))) co_return unchanged;
   bool is_reverse_user = false;
   for (const auto& mirror : mirrors_.all()) {
     const RuleSettings& settings = mirror->rule.settings;
@@ -16,7 +16,8 @@ io::Task<Result<registry::Amendment>> WriteGuard::check(auth::Access who, oci::R
     if (shares_privately(settings, repository)) co_return unchanged;
     is_reverse_user = true;
   }
-  if (!is_reverse_user && (who.origin()->relayed.empty() || who.origin()->sends_private)) co_return unchanged;
+  if (!is_reverse_user && (who.options.origin->relayed.empty() || who.options.origin->sends_private))
+    co_return unchanged;
   HANSA_CO_TRY(const auto visibility, co_await visibility_of(ports_, repository));
   if (!visibility || visibility == auth::Visibility::everyone) co_return unchanged;
   co_return registry::policy_refusal(

@@ -82,12 +82,8 @@ io::Task<Result<void>> commit_manifest(const Ports& ports, oci::RepositoryName r
   HANSA_CO_TRY(auto manifest, oci::parse_manifest(oci::media_type::image_manifest, as_bytes(body)));
   put.manifest = std::make_shared<const oci::Manifest>(std::move(manifest));
   HANSA_CO_TRY(auto stored, co_await ports.plane.put(put.repository, put.digest, std::move(body)));
-  registry::PlannerFactory make_planner = [&](const registry::Durability& durability) -> catalog::Planner {
-    put.receipts = durability.receipts;
-    put.object = durability.object;
-    return [put, plan](const catalog::Planning& planning) { return plan(planning, put); };
-  };
-  co_return co_await ports.plane.commit(std::move(stored), std::move(make_planner), catalog::Weight::light);
+  const auto planner = [&](const catalog::Planning& planning) { return plan(planning, planning.with_durability(put)); };
+  co_return co_await ports.plane.commit(std::move(stored), {.planner = planner});
 }
 
 KeptContent keep_for(std::string_view key, const oci::Digest& digest, std::uint64_t size) {

@@ -121,7 +121,7 @@ io::Task<Result<void>> announce_namespaces(catalog::Catalog& catalog) {
     HANSA_TRY(const bool exists, catalog::has_record(planning.view, namespaces::keys::index));
     if (exists) return catalog::Plan{};
     catalog::Plan plan = catalog::plan_replace(planning, namespaces::keys::index, 0, namespaces::Index{});
-    plan.skips_amendment = true;
+    plan.skips_site_guard = true;
     return plan;
   };
   HANSA_CO_TRY(const auto submitted, co_await catalog.submit(planner));

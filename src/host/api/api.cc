@@ -283,12 +283,12 @@ class Api {
       info.user = call.access.identity().user;
       if (route.need == Need::push) {
         call.access.set_client(call.credentials.client);
-        call.access.set_upload_hints({.token_fingerprint = auth::fingerprint_of_own_token(call.credentials),
-                                      .through_proxy = http::shows_sign_of_proxy(request)});
+        call.access.options.upload = {.token_fingerprint = auth::fingerprint_of_own_token(call.credentials),
+                                      .through_proxy = http::shows_sign_of_proxy(request)};
       }
       if (route.need == Need::read || route.need == Need::read_or_ticket) {
-        call.access.set_mirror_hints({.registry = std::string(request.query.get("ns").value_or("")),
-                                      .via = std::string(request.headers.get("Hansa-Via").value_or(""))});
+        call.access.options.mirror = {.registry = std::string(request.query.get("ns").value_or("")),
+                                      .via = std::string(request.headers.get("Hansa-Via").value_or(""))};
       }
     }
     // This also applies to anonymous requests, because a browser can reach registries that the page's author cannot.

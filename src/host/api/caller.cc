@@ -16,7 +16,7 @@ bool permitted(const Call& call, const Route& route) {
       if (!call.ticket.empty()) return true;
       [[fallthrough]];
     case Need::read:
-      if (!route.mirrored || call.access.mirror_hints().registry.empty())
+      if (!route.mirrored || call.access.options.mirror.registry.empty())
         return call.access.may(auth::Action::read, call.repository);
       return call.access.may(auth::Action::read, call.services.registry.local_name(call.access, call.repository));
     case Need::push: return call.access.may_push(call.repository);

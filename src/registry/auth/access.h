@@ -114,10 +114,26 @@ struct PassedBarrier {
   std::uint64_t round = 0;
 };
 
-// A caller's identity, together with the policy that was in force when its request arrived.
-class Access {
+// Says how a request wants to be served. No option grants a right.
+struct RequestOptions {
+  MirrorHints mirror;
+  UploadHints upload;
+  std::optional<RequestOrigin> origin;  // Set for a client's push or deletion of a manifest.
+  // A barrier that began after the request arrived. The lookup of a manifest or a blob then needs no other. Code that must
+  // see changes made during the request resets it first.
+  std::optional<PassedBarrier> barrier;
+  // A revision, or 0. The delete of a manifest fails if its record is newer, as after a new tag.
+  std::uint64_t unmodified_since = 0;
+  // The reads of a preview obey all rules of a pull, but are not recorded as a use. Otherwise a dry run would change the
+  // download counts, and thereby the images that retention keeps.
+  bool is_preview = false;
+};
+
+// A caller's identity, together with the policy that was in force when its request arrived. Permission checks take this
+// type, so they cannot depend on the options of a request.
+class Permissions {
  public:
-  Access(Identity caller, std::shared_ptr<const AccessPolicy> policy)
+  Permissions(Identity caller, std::shared_ptr<const AccessPolicy> policy)
       : identity_(std::move(caller)), policy_(std::move(policy)) {}
   const Identity& identity() const { return identity_; }
   const std::shared_ptr<const AccessPolicy>& policy() const { return policy_; }
@@ -133,39 +149,25 @@ class Access {
     return policy_->detects_collisions(identity_, repository);
   }
 
+ private:
+  Identity identity_;
+  std::shared_ptr<const AccessPolicy> policy_;
+};
+
+// One request to the registry: the caller's permissions, and beside them the request's options.
+class Access : public Permissions {
+ public:
+  using Permissions::Permissions;
+
   // Returns the caller's network (http::client_network), or an empty string if it is unknown. It grants no rights.
   // Per-client limits use it for anonymous callers.
   const std::string& client() const { return client_; }
   void set_client(std::string client) { client_ = std::move(client); }
 
-  const MirrorHints& mirror_hints() const { return mirror_hints_; }
-  void set_mirror_hints(MirrorHints hints) { mirror_hints_ = std::move(hints); }
-
-  const UploadHints& upload_hints() const { return upload_hints_; }
-  void set_upload_hints(UploadHints hints) { upload_hints_ = std::move(hints); }
-
-  // Returns null except for a client's push or deletion of a manifest.
-  const RequestOrigin* origin() const { return origin_.get(); }
-  void set_origin(RequestOrigin origin) { origin_ = std::make_shared<const RequestOrigin>(std::move(origin)); }
-
-  // Returns a barrier that began after the request arrived, if there was one. The lookup of a manifest or a blob then
-  // needs no other. Code that must see changes made during the request resets it first.
-  const std::optional<PassedBarrier>& barrier() const { return barrier_; }
-  void set_barrier(std::optional<PassedBarrier> barrier) { barrier_ = barrier; }
-
-  // Returns a revision, or 0. The caller's delete of a manifest fails if its record is newer, as after a new tag.
-  std::uint64_t unmodified_since() const { return unmodified_since_; }
-  void set_unmodified_since(std::uint64_t revision) { unmodified_since_ = revision; }
+  RequestOptions options;
 
  private:
-  std::optional<PassedBarrier> barrier_;
-  std::uint64_t unmodified_since_ = 0;
-  Identity identity_;
   std::string client_;
-  MirrorHints mirror_hints_;
-  UploadHints upload_hints_;
-  std::shared_ptr<const RequestOrigin> origin_;
-  std::shared_ptr<const AccessPolicy> policy_;
 };
 
 // What the conditions of an access policy know about a request, apart from its caller, action and repository.

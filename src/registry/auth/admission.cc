@@ -156,7 +156,7 @@ Admission admit(const AuthSettings& settings, const Credentials& credentials, Lo
     policy = std::make_shared<NarrowedPolicy>(std::move(policy), scope);
   }
   Admission admission{.access = Access(std::move(caller), std::move(policy))};
-  admission.access.set_barrier(login.barrier);
+  admission.access.options.barrier = login.barrier;
   admission.own_token = scope != nullptr;
   admission.needs_wider_token = !covered || login.rights == Rights::replaced;
   admission.login = std::move(login);

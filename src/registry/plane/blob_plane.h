@@ -15,12 +15,14 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "base/mutex.h"
 #include "catalog/catalog.h"
 #include "registry/permissions.h"
 #include "registry/registry.h"
@@ -92,15 +94,6 @@ struct StoredBlob {
   std::variant<DiskCopies, std::shared_ptr<PendingObject>> where;
 };
 
-// What a planner needs in order to refer to stored content.
-struct Durability {
-  std::vector<catalog::ReplicaReceipt> receipts = {};
-  std::optional<catalog::ObjectSource> object = std::nullopt;
-};
-
-// Builds the planner for one commit attempt.
-using PlannerFactory = std::function<catalog::Planner(const Durability&)>;
-
 // The components with which upload sessions are relayed to a second node, so that it can take them over.
 struct UploadRelaying {
   blob::BlobStore& blobs;
@@ -124,6 +117,7 @@ class BlobPlane {
   using Opened = Result<std::shared_ptr<blob::BlobReader>>;
   using Staged = Result<std::shared_ptr<StagedContent>>;
 
+  explicit BlobPlane(catalog::Catalog& catalog) : catalog_(catalog) {}
   virtual ~BlobPlane() = default;
   virtual PlaneTraits traits() const = 0;
 
@@ -164,9 +158,10 @@ class BlobPlane {
   // Stores small content, such as a manifest, whose digest the caller has verified.
   virtual io::Task<Result<StoredBlob>> put(const oci::RepositoryName& repository, oci::Digest digest,
                                            std::string content) = 0;
-  // Submits a plan that refers to the content, and passes on the planner's errors. After ErrorCode::unavailable or
-  // ErrorCode::ambiguous, the caller may call renew() and try again.
-  virtual io::Task<Result<void>> commit(StoredBlob stored, PlannerFactory make_planner, catalog::Weight weight) = 0;
+  // Makes the content durable, and submits `change` with the proof in Change::durability. Passes on the planner's errors.
+  // After ErrorCode::unavailable or ErrorCode::ambiguous, the caller may call renew() and try again.
+  io::Task<Result<void>> commit(StoredBlob stored, catalog::Change change);
+  bool is_committing(const oci::Digest& digest) const;  // Returns true while a commit() of this content runs.
   // Prepares content for another commit(). Fails with ErrorCode::not_found if the content is gone.
   virtual io::Task<Result<StoredBlob>> renew(StoredBlob stored) = 0;
 
@@ -177,6 +172,21 @@ class BlobPlane {
   // Commits a link from the repository to the blob. `upstream` is for catalog::LinkUpload. Fails like commit().
   io::Task<Result<void>> link(oci::RepositoryName repository, StoredBlob stored, std::string upstream = {},
                               AllowedBy allowed = AllowedBy::configuration);
+
+ protected:
+  // Returns the proof for one attempt of commit(). `is_retry` means that the catalog has rejected the previous proof.
+  virtual io::Task<Result<catalog::Durability>> make_durable(StoredBlob& stored, bool is_retry) = 0;
+  // Releases what the attempt has left unused. An error replaces the outcome of commit().
+  virtual io::Task<Result<void>> end_attempt(StoredBlob& stored, const catalog::Durability& durability,
+                                             const Result<catalog::Submitted>& outcome);
+
+  catalog::Catalog& catalog_;
+
+ private:
+  class Committing;
+
+  mutable Mutex committing_mutex_;
+  std::multiset<oci::Digest> committing_ HANSA_GUARDED_BY(committing_mutex_);
 };
 
 }  // namespace hansa::registry

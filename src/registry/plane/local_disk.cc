@@ -1,17 +1,13 @@
 #include "registry/plane/local_disk.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "catalog/plan/plan_eviction.h"
-#include "registry/hooks.h"
 #include "store/blob/append_pipeline.h"
 
 namespace hansa::registry {
 namespace {
 
-constexpr int max_commit_attempts = 5;
 // This many bytes are verified before the response header is sent, so that damage at the start of a blob results in a
 // 503 and not in a dropped connection.
 constexpr std::uint64_t verified_prefix_size = 512 * KiB;
@@ -96,50 +92,21 @@ io::Task<Result<std::vector<catalog::ReplicaReceipt>>> LocalDisk::collect_receip
       {.node = std::move(local.node), .disk = std::move(local.disk), .tick = local.tick}};
 }
 
-bool LocalDisk::is_committing(const oci::Digest& digest) const {
-  const MutexLock guard(mutex_);
-  return committing_.contains(digest);
-}
-
-io::Task<Result<void>> LocalDisk::commit(StoredBlob stored, PlannerFactory make_planner, catalog::Weight weight) {
-  const oci::Digest digest = stored.digest;
-  {
-    const MutexLock guard(mutex_);
-    committing_.insert(digest);
-  }
-  auto committed = co_await commit_with_renewals(std::move(stored), make_planner, weight);
-  const MutexLock guard(mutex_);
-  committing_.erase(committing_.find(digest));
-  co_return committed;
-}
-
-io::Task<Result<void>> LocalDisk::commit_with_renewals(StoredBlob stored, const PlannerFactory& make_planner,
-                                                       catalog::Weight weight) {
-  for (int attempt = 0; attempt < max_commit_attempts; ++attempt) {
-    // Only receipts from after the latest eviction of this digest count (H1).
-    HANSA_CO_TRY(const auto evicted, catalog_.read(&catalog::Snapshot::mod_of, catalog::keys::evicted(stored.digest)));
-    if (attempt > 0 || evicted != 0) {
-      auto renewed = co_await renew(stored);
-      if (!renewed && renewed.error().code == ErrorCode::not_found) {
-        // Nothing referenced the blob yet, so the sweep or an eviction removed it.
-        co_return make_error(ErrorCode::unavailable, Subject::blob,
-                             "the push of " + stored.digest.text() +
-                                 " took so long that its data was garbage-collected; retry the push");
-      }
-      HANSA_CO_TRY(stored, std::move(renewed));
+io::Task<Result<catalog::Durability>> LocalDisk::make_durable(StoredBlob& stored, bool is_retry) {
+  // Only receipts from after the latest eviction of this digest count (H1).
+  HANSA_CO_TRY(const auto evicted, catalog_.read(&catalog::Snapshot::mod_of, catalog::keys::evicted(stored.digest)));
+  if (is_retry || evicted != 0) {
+    auto renewed = co_await renew(stored);
+    if (!renewed && renewed.error().code == ErrorCode::not_found) {
+      // Nothing referenced the blob yet, so the sweep or an eviction removed it.
+      co_return make_error(
+          ErrorCode::unavailable, Subject::blob,
+          "the push of " + stored.digest.text() + " took so long that its data was garbage-collected; retry the push");
     }
-    HANSA_CO_TRY(auto receipts, co_await collect_receipts(stored));
-    Amendment fence = [digest = stored.digest, evicted](const catalog::Planning& planning, catalog::Plan& plan) {
-      return catalog::compare_eviction(planning, digest, evicted, plan);
-    };
-    catalog::Planner planner = amended(make_planner({.receipts = std::move(receipts)}), std::move(fence));
-    auto submitted = co_await catalog_.submit(std::move(planner), weight);
-    if (submitted) co_return {};
-    if (submitted.error().code != ErrorCode::conflict) co_return submitted.error();
+    HANSA_CO_TRY(stored, std::move(renewed));
   }
-  co_return make_error(ErrorCode::unavailable,
-                       fmt::format("push not committed: replica acknowledgements expired {} times; retry the push",
-                                   max_commit_attempts));
+  HANSA_CO_TRY(auto receipts, co_await collect_receipts(stored));
+  co_return catalog::Durability{.receipts = std::move(receipts), .eviction = {{stored.digest, evicted}}};
 }
 
 }  // namespace hansa::registry

@@ -95,7 +95,7 @@ class DiskFetchStore final : public blob::FetchStore {
 
 class LocalDisk : public BlobPlane {
  public:
-  LocalDisk(catalog::Catalog& catalog, blob::BlobStore& blobs) : catalog_(catalog), blobs_(blobs), fetches_(blobs) {}
+  LocalDisk(catalog::Catalog& catalog, blob::BlobStore& blobs) : BlobPlane(catalog), blobs_(blobs), fetches_(blobs) {}
 
   PlaneTraits traits() const override { return {}; }
 
@@ -123,10 +123,7 @@ class LocalDisk : public BlobPlane {
   }
   io::Task<Result<StoredBlob>> put(const oci::RepositoryName& repository, oci::Digest digest,
                                    std::string content) override;
-  // Fails with ErrorCode::unavailable if the receipts expire repeatedly or the blob is collected before the commit.
-  io::Task<Result<void>> commit(StoredBlob stored, PlannerFactory make_planner, catalog::Weight weight) override;
   io::Task<Result<StoredBlob>> renew(StoredBlob stored) override;
-  bool is_committing(const oci::Digest& digest) const;  // Returns true while a commit() of this content runs.
 
  protected:
   UploadBuffers& buffers() { return buffers_; }
@@ -137,15 +134,12 @@ class LocalDisk : public BlobPlane {
   virtual io::Task<Result<std::vector<catalog::ReplicaReceipt>>> collect_receipts(StoredBlob stored);
 
  private:
-  io::Task<Result<void>> commit_with_renewals(StoredBlob stored, const PlannerFactory& make_planner,
-                                              catalog::Weight weight);
+  // Fails with ErrorCode::unavailable if the blob was collected before its commit.
+  io::Task<Result<catalog::Durability>> make_durable(StoredBlob& stored, bool is_retry) override;
 
-  catalog::Catalog& catalog_;
   blob::BlobStore& blobs_;
   UploadBuffers buffers_;
   DiskFetchStore fetches_;
-  mutable Mutex mutex_;
-  std::multiset<oci::Digest> committing_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::registry

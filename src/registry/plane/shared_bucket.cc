@@ -71,7 +71,7 @@ bool is_loopback_address(std::string_view address) {
 
 SharedBucket::SharedBucket(catalog::Catalog& catalog, bucket::Storage& storage, Logger& log,
                            std::map<std::string, BucketStoreOptions> stores)
-    : catalog_(catalog), storage_(storage), log_(log), stores_(std::move(stores)) {}
+    : BlobPlane(catalog), storage_(storage), log_(log), stores_(std::move(stores)) {}
 
 PlaneTraits SharedBucket::traits() const {
   return {.redirects = std::ranges::any_of(stores_, [](const auto& store) { return store.second.redirect; }),
@@ -231,38 +231,37 @@ io::Task<Result<StoredBlob>> SharedBucket::renew(StoredBlob stored) {
   co_return stored;
 }
 
-io::Task<Result<void>> SharedBucket::commit(StoredBlob stored, PlannerFactory make_planner, catalog::Weight weight) {
+// A retry means that the store's object has been collected or found damaged since the first attempt.
+io::Task<Result<catalog::Durability>> SharedBucket::make_durable(StoredBlob& stored, bool is_retry) {
   PendingObject& pending = *std::get<std::shared_ptr<PendingObject>>(stored.where);
+  catalog::ObjectSource source{.store = pending.store, .uploaded = std::nullopt};
   HANSA_CO_TRY(const bool reusable, has_reusable_object(pending.store, stored.digest));
-  if (reusable && !pending.object) {
-    const catalog::ObjectSource existing{.store = pending.store, .uploaded = std::nullopt};
-    const auto submitted = co_await catalog_.submit(make_planner({.object = existing}), weight);
-    if (submitted) {
-      take_staged(pending.id);
-      if (pending.upload && stored.size > max_awaited_abort_size) storage_.start_abort(std::move(pending.upload));
-      co_await end_pending(storage_, pending);
-      co_return {};
-    }
-    // After a conflict, the object has been collected or found damaged in the meantime.
-    if (submitted.error().code != ErrorCode::conflict) co_return submitted.error();
+  if (!reusable || is_retry || pending.object) {
+    HANSA_CO_RETURN_IF_ERROR(co_await create_object(storage_, pending, stored.digest));
+    source.uploaded = bucket::record_of(*pending.object);
   }
-  co_return co_await commit_new_object(pending, stored.digest, make_planner, weight);
+  co_return catalog::Durability{.object = std::move(source)};
 }
 
-io::Task<Result<void>> SharedBucket::commit_new_object(PendingObject& pending, const oci::Digest& digest,
-                                                       const PlannerFactory& make_planner, catalog::Weight weight) {
-  HANSA_CO_RETURN_IF_ERROR(co_await create_object(storage_, pending, digest));
-  const catalog::ObjectSource source{.store = pending.store, .uploaded = bucket::record_of(*pending.object)};
-  const auto submitted = co_await catalog_.submit(make_planner({.object = source}), weight);
-  const catalog::ObjectUse use = catalog::object_use(catalog_, submitted, digest, source);
+io::Task<Result<void>> SharedBucket::end_attempt(StoredBlob& stored, const catalog::Durability& durability,
+                                                 const Result<catalog::Submitted>& outcome) {
+  PendingObject& pending = *std::get<std::shared_ptr<PendingObject>>(stored.where);
+  if (!durability.object->uploaded) {
+    if (!outcome) co_return {};
+    take_staged(pending.id);
+    if (pending.upload && stored.size > max_awaited_abort_size) storage_.start_abort(std::move(pending.upload));
+    co_await end_pending(storage_, pending);
+    co_return {};
+  }
+  const catalog::ObjectUse use = catalog::object_use(catalog_, outcome, stored.digest, *durability.object);
   if (use != catalog::ObjectUse::unused) pending.may_be_named = true;
-  const bool expired = !submitted && submitted.error().code == ErrorCode::conflict;
-  if (submitted || expired || use == catalog::ObjectUse::unused) {
+  const bool expired = !outcome && outcome.error().code == ErrorCode::conflict;
+  if (outcome || expired || use == catalog::ObjectUse::unused) {
     take_staged(pending.id);
     co_await end_pending(storage_, pending);
   }
-  if (expired) co_return make_error(ErrorCode::unavailable, Subject::blob, submitted.error().message);
-  if (!submitted) co_return submitted.error();
+  // Only the client can upload an expired object again.
+  if (expired) co_return make_error(ErrorCode::unavailable, Subject::blob, outcome.error().message);
   co_return {};
 }
 

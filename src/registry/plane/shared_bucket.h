@@ -50,7 +50,6 @@ class SharedBucket final : public BlobPlane {
   io::Task<Result<StoredBlob>> store(StagedContent& staged, oci::Digest digest) override;
   io::Task<Result<StoredBlob>> put(const oci::RepositoryName& repository, oci::Digest digest,
                                    std::string content) override;
-  io::Task<Result<void>> commit(StoredBlob stored, PlannerFactory make_planner, catalog::Weight weight) override;
   io::Task<Result<StoredBlob>> renew(StoredBlob stored) override;
 
  private:
@@ -63,10 +62,10 @@ class SharedBucket final : public BlobPlane {
   std::shared_ptr<PendingObject> take_staged(const std::string& id);  // Returns null if there is none.
   // Returns true if a push may refer to the store's object for this digest instead of creating one.
   Result<bool> has_reusable_object(const std::string& store, const oci::Digest& digest);
-  io::Task<Result<void>> commit_new_object(PendingObject& pending, const oci::Digest& digest,
-                                           const PlannerFactory& make_planner, catalog::Weight weight);
+  io::Task<Result<catalog::Durability>> make_durable(StoredBlob& stored, bool is_retry) override;
+  io::Task<Result<void>> end_attempt(StoredBlob& stored, const catalog::Durability& durability,
+                                     const Result<catalog::Submitted>& outcome) override;
 
-  catalog::Catalog& catalog_;
   bucket::Storage& storage_;
   Logger& log_;
   const std::map<std::string, BucketStoreOptions> stores_;

@@ -9,7 +9,7 @@ TEST(ProxiedUploads, WaitForTheirFirstByteUnlessManyAreOpen) {
   options.max_uploads = 8;
   Fixture fixture(options);
   auth::Access proxied = fixture.alice();
-  proxied.set_upload_hints({.through_proxy = true});
+  proxied.options.upload = {.through_proxy = true};
   const auto open = [&] {
     return fixture.run(fixture.registry().begin_upload(proxied, name("app"), oci::Algorithm::sha256)).value().session;
   };
@@ -31,7 +31,7 @@ TEST(ProxiedUploads, WaitForTheirFirstByteUnlessManyAreOpen) {
 TEST(ProxiedUploads, KeepTheEarlierPartsOfTheirPush) {
   Fixture fixture;
   auth::Access proxied = fixture.alice();
-  proxied.set_upload_hints({.through_proxy = true});
+  proxied.options.upload = {.through_proxy = true};
   for (const char* repository : {"app", "abandoned"}) fixture.push_blob(repository, "first layer");
   ASSERT_TRUE(fixture.run(fixture.registry().begin_upload(proxied, name("app"), oci::Algorithm::sha256)));
   fixture.ticks(40);

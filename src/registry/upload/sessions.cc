@@ -131,9 +131,9 @@ Result<void> UploadSessions::admit(const std::string& client) {
 io::Task<Result<UploadSessions::Handle>> UploadSessions::begin(oci::RepositoryName repository, auth::Access who,
                                                                oci::Algorithm algorithm) {
   const std::string& user = who.identity().user;
-  const std::string id = ids_.make(deps_.random, repository, user, algorithm, who.upload_hints().token_fingerprint);
+  const std::string id = ids_.make(deps_.random, repository, user, algorithm, who.options.upload.token_fingerprint);
   auto session = std::make_shared<UploadSession>(*this, deps_, id, quota_key(user, who.client()));
-  session->usage_.began_through_proxy = who.upload_hints().through_proxy;
+  session->usage_.began_through_proxy = who.options.upload.through_proxy;
   session->usage_.repository = repository;
   session->usage_.acquired = true;
   session->usage_.last_used = deps_.catalog.newest_tick();

@@ -93,7 +93,7 @@ struct BodyProgress {
 // Translates the error of a forwarded request for the client. Failures between nodes, including authentication
 // failures, are not the client's fault and become ErrorCode::unavailable.
 Error to_client_error(Error error, const io::NodeId& owner) {
-  if (error.code == ErrorCode::denied && error.subject == Subject::repository) return error;  // See fenced().
+  if (error.code == ErrorCode::denied && error.subject == Subject::repository) return error;  // See require_open().
   switch (error.code) {
     case ErrorCode::unavailable:
     case ErrorCode::timeout:

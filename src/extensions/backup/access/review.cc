@@ -19,7 +19,7 @@ io::Task<Result<GrantPage>> toggle_page(catalog::Catalog& catalog, std::string a
   GrantPage page;
   catalog::Planner planner = [&](const catalog::Planning& now) {
     auto plan = plan_toggle(now, after, toggles, page);
-    if (plan) plan->skips_amendment = is_restore;
+    if (plan) plan->skips_site_guard = is_restore;
     return plan;
   };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(planner), catalog::Weight::heavy));

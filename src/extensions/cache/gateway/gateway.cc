@@ -38,7 +38,7 @@ http::Response with_verdict(http::Response response, std::string_view verdict) {
 // The rights of the client were checked when the grant was issued, and the access serves only the blob of the grant.
 auth::Access access_of(const Grant& grant) {
   auth::Access access({.user = "cache:" + grant.site, .groups = {}}, auth::allow_everything());
-  access.set_mirror_hints({.registry = grant.registry, .via = grant.via});
+  access.options.mirror = {.registry = grant.registry, .via = grant.via};
   return access;
 }
 

@@ -42,9 +42,11 @@ io::Task<void> work_on_batch(MirroredBlobs& blobs, const MirroredRepository& tar
   }
 }
 
-catalog::Planner with_mirror_hook(const Ports& ports, registry::MirroredWrite write, catalog::Planner planner) {
-  if (ports.hooks == nullptr) return planner;
-  return registry::amended(std::move(planner), ports.hooks->before_mirroring(std::move(write)));
+catalog::Change with_mirror_hook(const Ports& ports, registry::MirroredWrite write, catalog::Planner planner) {
+  catalog::Change change{.planner = std::move(planner)};
+  if (write.manifest) change.weight = registry::planning_weight(*write.manifest);
+  if (ports.hooks != nullptr) change.hooks = ports.hooks->before_mirroring(std::move(write));
+  return change;
 }
 
 Result<void> require_incomplete(const catalog::Planning& planning, const catalog::MirrorChange& change) {
@@ -135,8 +137,8 @@ io::Task<Result<bool>> MirroredManifests::add_incomplete(const MirroredRepositor
     HANSA_RETURN_IF_ERROR(require_record_space(planning, change));
     return plan_add_incomplete(planning, change, document.manifest->media_type, *document.body);
   };
-  plan = with_mirror_hook(context_.ports, {target.local, document.digest}, std::move(plan));
-  const auto added = co_await context_.ports.catalog.submit(std::move(plan));
+  auto hooked = with_mirror_hook(context_.ports, {target.local, document.digest}, std::move(plan));
+  const auto added = co_await context_.ports.catalog.submit(std::move(hooked));
   if (!added && added.error().code != ErrorCode::too_many) co_return added.error();
   co_return added.has_value();
 }
@@ -162,23 +164,17 @@ io::Task<Result<void>> MirroredManifests::store(const MirroredRepository& target
   registry::BlobPlane& plane = context_.ports.plane;
   HANSA_CO_TRY(auto stored, co_await plane.put(target.local, document.digest, *document.body));
   const catalog::MirrorChange change{target.local, document.digest, target.name(), claim};
-  registry::PlannerFactory make_planner = [&](const registry::Durability& durability) -> catalog::Planner {
-    catalog::ManifestPut put;
-    put.repository = target.local;
-    put.digest = document.digest;
-    put.manifest = document.manifest;
-    put.receipts = durability.receipts;
-    put.object = durability.object;
-    auto plan = [change, put = std::move(put),
-                 if_incomplete](const catalog::Planning& planning) -> Result<catalog::Plan> {
-      if (if_incomplete) HANSA_RETURN_IF_ERROR(require_incomplete(planning, change));
-      return plan_mirror_manifest(planning, change, put);
-    };
-    return with_mirror_hook(context_.ports, {target.local, document.digest, document.manifest, document.body},
-                            std::move(plan));
+  catalog::ManifestPut put;
+  put.repository = target.local;
+  put.digest = document.digest;
+  put.manifest = document.manifest;
+  const auto plan = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    if (if_incomplete) HANSA_RETURN_IF_ERROR(require_incomplete(planning, change));
+    return plan_mirror_manifest(planning, change, planning.with_durability(put));
   };
-  const catalog::Weight weight = registry::planning_weight(*document.manifest);
-  co_return co_await plane.commit(std::move(stored), std::move(make_planner), weight);
+  auto hooked =
+      with_mirror_hook(context_.ports, {target.local, document.digest, document.manifest, document.body}, plan);
+  co_return co_await plane.commit(std::move(stored), std::move(hooked));
 }
 
 io::Task<Result<bool>> MirroredManifests::admit(MirroredRepository target, Document document, Claim claim) {
@@ -225,8 +221,8 @@ io::Task<Result<void>> MirroredManifests::complete(MirroredRepository target, Do
 io::Task<Result<bool>> MirroredManifests::set_tag(MirroredRepository target, oci::Digest digest, Claim claim) {
   const catalog::MirrorChange change{target.local, digest, target.name(), std::move(claim)};
   catalog::Planner plan = [change](const catalog::Planning& planning) { return plan_mirror_tag(planning, change); };
-  plan = with_mirror_hook(context_.ports, {target.local, digest}, std::move(plan));
-  HANSA_CO_TRY(const auto submitted, co_await context_.ports.catalog.submit(std::move(plan)));
+  auto hooked = with_mirror_hook(context_.ports, {target.local, digest}, std::move(plan));
+  HANSA_CO_TRY(const auto submitted, co_await context_.ports.catalog.submit(std::move(hooked)));
   co_return submitted.changed;
 }
 

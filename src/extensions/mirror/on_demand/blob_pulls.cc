@@ -136,7 +136,7 @@ io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route rou
   HANSA_CO_TRY(const bool confirmed, co_await confirm_for_push(context_, who, route, digest));
   HANSA_CO_TRY(const bool evicted, was_evicted(context_, route.local, digest));
   if (!confirmed || !evicted) co_return found;
-  who.set_barrier(std::nullopt);
+  who.options.barrier.reset();
   co_return co_await find(who, route, digest);
 }
 
@@ -144,11 +144,11 @@ io::Task<Result<registry::BlobHead>> BlobPulls::find(auth::Access who, const Rou
   registry::Registry& registry = context_.ports.registry;
   const auto stored = co_await registry.head_blob(who, route.local, digest);
   if (stored || stored.error().code != ErrorCode::not_found) co_return stored;
-  who.set_barrier(std::nullopt);  // Another node may fetch the blob from now on.
+  who.options.barrier.reset();  // Another node may fetch the blob from now on.
   HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
   const bool is_checked = !who.may_push(route.local) &&
                           needs_pull_hook(context_, route, sources.awaited ? sources.awaited->size : std::nullopt);
-  if (!who.mirror_hints().via.empty() || is_checked) {
+  if (!who.options.mirror.via.empty() || is_checked) {
     HANSA_CO_RETURN_IF_ERROR(co_await store_from_any(blobs_, sources, blob_text(route, digest)));
     co_return co_await registry.head_blob(who, route.local, digest);
   }
@@ -184,7 +184,7 @@ io::Task<Result<registry::BlobHead>> BlobPulls::find(auth::Access who, const Rou
 io::Task<Result<registry::BlobContent>> BlobPulls::get(auth::Access who, Route route, oci::Digest digest,
                                                        registry::BlobPull pull) {
   auto stored = co_await context_.ports.registry.get_blob(who, route.local, digest, pull);
-  who.set_barrier(std::nullopt);  // Another node may fetch the blob from now on.
+  who.options.barrier.reset();  // Another node may fetch the blob from now on.
   if (stored && !route.targets.empty() && pull.ticket.empty()) {
     context_.count(route.targets.front().name(), &Counters::blob_hits);
     context_.count(route.targets.front().name(), &Counters::saved_bytes, requested_bytes(pull, stored->head.size));

@@ -10,7 +10,7 @@ namespace hansa::mirror {
 // come first. Fails with the errors of a commit, except that a pull must work while the metadata store is full.
 inline io::Task<Result<bool>> confirm_for_push(Context& context, const auth::Access& who, const Route& route,
                                                oci::Digest digest) {
-  const auth::MirrorHints& hints = who.mirror_hints();  // Either of them marks a pull.
+  const auth::MirrorHints& hints = who.options.mirror;  // Either of them marks a pull.
   if (context.ports.space == nullptr || !who.may_push(route.local) || !hints.via.empty() || !hints.registry.empty())
     co_return false;
   const catalog::Planner plan = [&](const catalog::Planning& planning) {

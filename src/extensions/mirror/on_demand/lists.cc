@@ -131,7 +131,7 @@ io::Task<Result<registry::ReferrerList>> Lists::referrers(auth::Access who, Rout
                            [this, route, subject, types, key] { return copy_referrers(route, subject, types, key); });
     copied = co_await io::with_deadline(max_list_wait, std::move(copy));
   }
-  who.set_barrier(std::nullopt);  // Referrers may have been fetched since.
+  who.options.barrier.reset();  // Referrers may have been fetched since.
   HANSA_CO_TRY(auto list, co_await context_.ports.registry.list_referrers(who, route.local, subject, types, page));
   if (copied || copied.error().code == ErrorCode::not_found) co_return list;
   // A list that is still being copied would make a signed image look unsigned.

@@ -9,7 +9,6 @@
 #include "registry/consistent_reader.h"
 #include "registry/hooks.h"
 #include "registry/permissions.h"
-#include "registry/preview_reads.h"
 
 namespace hansa::mirror {
 namespace {
@@ -68,7 +67,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::by_reference(const Pull& pull, con
     const oci::Digest& digest = std::get<oci::Digest>(reference);
     // A pusher skips a child of its index, and the child's layers, if this HEAD succeeds. `?ns=` marks a pull.
     const bool may_skip = !pull.with_body && may_be_pushing(pull.who, pull.route);
-    if (may_skip && pull.who.mirror_hints().registry.empty()) co_return co_await complete_by_digest(pull, digest);
+    if (may_skip && pull.who.options.mirror.registry.empty()) co_return co_await complete_by_digest(pull, digest);
     co_return co_await by_digest(pull, digest);
   }
   if (tag->text().starts_with(scoped_tag_prefix)) co_return co_await stored(pull, *tag);
@@ -150,7 +149,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::complete_by_digest(const Pull& pul
 io::Task<ManifestPulls::Found> ManifestPulls::stored(const Pull& pull, oci::Reference reference) {
   registry::Registry& registry = context_.ports.registry;
   auth::Access who = pull.who;
-  who.set_barrier(std::nullopt);  // The manifest may have been fetched since.
+  who.options.barrier.reset();  // The manifest may have been fetched since.
   if (pull.with_body) {
     Found found = co_await registry.get_manifest(who, pull.route.local, reference);
     if (found || found.error().code != ErrorCode::unavailable || found.error().subject == Subject::none)
@@ -181,7 +180,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::incomplete(const Pull& pull, const
                              ", which have not arrived from the upstream; try again");
   }
   catalog::IncompleteManifest& record = found->record;
-  if (pull.with_body && context_.ports.pulls != nullptr && !registry::is_preview(pull.who))
+  if (pull.with_body && context_.ports.pulls != nullptr && !pull.who.options.is_preview)
     context_.ports.pulls->count_pull(pull.route.local, digest, tag);
   registry::ManifestHead head{.digest = digest, .media_type = std::move(record.media_type), .size = record.body.size()};
   co_return registry::ManifestContent{std::move(head), std::make_shared<const std::string>(std::move(record.body))};

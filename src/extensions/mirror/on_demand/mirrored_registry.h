@@ -126,8 +126,8 @@ class MirroredRegistry final : public registry::Registry {
  private:
   std::optional<Route> route_of(const auth::Access& who, const oci::RepositoryName& repository) const {
     if (!context_.has_upstreams()) return std::nullopt;
-    auto route = find_route(*context_.upstreams(), repository, who.mirror_hints(), context_.id);
-    if (!route || !who.mirror_hints().registry.empty()) return route;
+    auto route = find_route(*context_.upstreams(), repository, who.options.mirror, context_.id);
+    if (!route || !who.options.mirror.registry.empty()) return route;
     // An upstream without content rules matches every name, but must not learn those of local repositories.
     const auto matches_all = [](const MirroredRepository& target) { return target.upstream->settings.content.empty(); };
     if (std::ranges::none_of(route->targets, matches_all)) return route;

@@ -122,7 +122,7 @@ std::optional<Route> find_route(const Upstreams& upstreams, const oci::Repositor
 
 // Some clients send their credentials only when they are challenged. Another mirror never pushes.
 bool may_be_pushing(const auth::Access& who, const Route& route) {
-  return (who.may_push(route.local) || who.identity().anonymous()) && who.mirror_hints().via.empty();
+  return (who.may_push(route.local) || who.identity().anonymous()) && who.options.mirror.via.empty();
 }
 
 Result<LocalTag> locate_tag(catalog::Snapshot& view, const Route& route, const oci::Tag& tag) {

@@ -16,7 +16,7 @@ std::string signatures_key(const MirroredRepository& target, const oci::Digest& 
 }  // namespace
 
 io::Task<Result<void>> Signatures::fetch_signatures(registry::ManifestRead read) {
-  const auto route = find_route(*context_.upstreams(), read.repository, read.who.mirror_hints(), context_.id);
+  const auto route = find_route(*context_.upstreams(), read.repository, read.who.options.mirror, context_.id);
   if (!route || route->local != read.repository) co_return {};
   HANSA_CO_TRY(const auto stored,
                context_.ports.catalog.read(&catalog::Snapshot::manifest_record, read.repository, read.digest));

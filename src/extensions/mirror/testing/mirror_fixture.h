@@ -95,7 +95,7 @@ class MirrorWorld {
   void configure(UpstreamSettings settings) { configure(Upstreams{make_upstream(hub, std::move(settings))}); }
   auth::Access as(std::string user, auth::MirrorHints hints = {}) const {
     auth::Access who({.user = std::move(user), .groups = {}}, rights);
-    who.set_mirror_hints(std::move(hints));
+    who.options.mirror = std::move(hints);
     return who;
   }
 

@@ -145,20 +145,16 @@ io::Task<Result<void>> Additions::store_manifest(const Change& change, const Con
     if (backlog_.will_add(key) && !ports_.catalog.read(catalog::has_record, key).value_or(false)) co_return waits();
   }
   HANSA_CO_TRY(auto stored, co_await ports_.plane.put(image.repository, image.digest, *content.body));
-  const auto make_planner = [&](const registry::Durability& durability) {
-    catalog::ManifestPut put;
-    put.repository = image.repository;
-    put.digest = image.digest;
-    put.manifest = content.manifest;
-    put.receipts = durability.receipts;
-    put.object = durability.object;
-    put.check_sizes = false;
-    put.is_standby_copy = true;
-    return writer_.guarded({&change, 1}, [&change, put](const catalog::Planning& planning) {
-      return plan_copied_manifest(planning, *change.item, put);
-    });
-  };
-  co_return co_await ports_.plane.commit(std::move(stored), make_planner, catalog::Weight::heavy);
+  catalog::ManifestPut put;
+  put.repository = image.repository;
+  put.digest = image.digest;
+  put.manifest = content.manifest;
+  put.check_sizes = false;
+  put.is_standby_copy = true;
+  const catalog::Planner planner = writer_.guarded({&change, 1}, [&](const catalog::Planning& planning) {
+    return plan_copied_manifest(planning, *change.item, planning.with_durability(put));
+  });
+  co_return co_await ports_.plane.commit(std::move(stored), {.planner = planner, .weight = catalog::Weight::heavy});
 }
 
 }  // namespace hansa::sites

@@ -18,11 +18,11 @@ io::Task<Result<void>> stage_and_link(const Link& from, const BlobDownload& blob
     if (!staged->usable() || staged->size() == offset) co_return appended;
   }
   HANSA_CO_TRY(registry::StoredBlob stored, co_await plane.store(*staged, blob.digest));
-  const auto link = [&blob, size = stored.size](const registry::Durability& durability) {
-    const catalog::LinkUpload upload{blob.repository, blob.digest, size, durability.receipts, durability.object};
-    return blob.guard([upload](const catalog::Planning& planning) { return catalog::plan_link(planning, upload); });
-  };
-  co_return co_await plane.commit(std::move(stored), link, catalog::Weight::light);
+  const catalog::LinkUpload upload{blob.repository, blob.digest, stored.size, {}};
+  const catalog::Planner link = blob.guard([&upload](const catalog::Planning& planning) {
+    return catalog::plan_link(planning, planning.with_durability(upload));
+  });
+  co_return co_await plane.commit(std::move(stored), {.planner = link});
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ catalog::Planner Writer::guarded(std::span<const Change> changes, catalog::Plann
     HANSA_TRY(catalog::Plan plan, planner(planning));
     if (!plan.commit) return plan;
     HANSA_RETURN_IF_ERROR(add_conditions(changes, planning.view, *plan.commit));
-    plan.skips_amendment = true;
+    plan.skips_site_guard = true;
     if (changes.empty()) return plan;
     const Item& item = *changes.front().item;
     plan.author = item.author;

@@ -19,7 +19,7 @@ namespace {
 // The guard is a part of the node, so that it also covers the commands that work without a server.
 class SiteGuard final : public node::Part {
  public:
-  explicit SiteGuard(catalog::Catalog& catalog) { catalog.set_amendment(sites::guard_changes); }
+  explicit SiteGuard(catalog::Catalog& catalog) { catalog.set_site_guard(sites::guard_changes); }
 };
 
 // Garbage collection starts before the extensions, and also runs without a server. The pulls are unknown then.

@@ -12,8 +12,9 @@ constexpr io::Duration max_age_of_step_rights = std::chrono::seconds(1);
 auth::Access with_origin_of(const Call& call, auth::Access who, std::string method) {
   const auth::Credentials& credentials = call.credentials;
   who.set_client(credentials.client);
-  who.set_barrier(std::nullopt);
-  who.set_origin({.address = credentials.address, .method = std::move(method), .user_agent = credentials.user_agent});
+  who.options.barrier.reset();
+  who.options.origin = {
+      .address = credentials.address, .method = std::move(method), .user_agent = credentials.user_agent};
   return who;
 }
 

@@ -139,7 +139,7 @@ ResponseTask put_manifest(Call& call) {
     call.access = call.caller.access;
     call.access.set_client(call.credentials.client);
   }
-  call.access.set_origin(origin_of(call));
+  call.access.options.origin = origin_of(call);
   HANSA_CO_TRY(const auto pushed,
                co_await call.services.registry.put_manifest(call.access, call.repository, std::move(push)));
   call.services.metrics.upload(call.repository.text());
@@ -161,7 +161,7 @@ ResponseTask put_manifest(Call& call) {
 }
 
 ResponseTask delete_manifest(Call& call) {
-  call.access.set_origin(origin_of(call));
+  call.access.options.origin = origin_of(call);
   HANSA_CO_TRY(auto reference, existing_reference(call.parameter));
   HANSA_CO_RETURN_IF_ERROR(
       co_await call.services.registry.delete_manifest(call.access, call.repository, std::move(reference)));
