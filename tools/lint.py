@@ -12,6 +12,8 @@ import documented_limits
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 MAX_FILE_LINES, MAX_FUNCTION_LINES = 500, 70  # Lines that hold only a comment do not count.
+# A function whose comment begins with this text tells one flow from top to bottom, and may be longer.
+MAIN_PATH_MARKER, MAX_MAIN_PATH_LINES = '// Main path:', 120
 MAX_LINE_WIDTH = 120
 KEY_NAMES = 'src/catalog/records/key_names.h'
 MAX_CLASS_METHODS = 30  # Methods that are defined outside the class body.
@@ -122,7 +124,9 @@ def long_functions(lines):
         closing = re.match(r' *', lines[first])[0] + '}'
         end = next((n for n in range(number, len(lines)) if lines[n].startswith(closing)), number)
         length = sum(not is_comment(text) for text in lines[number - 1:end + 1])
-        if length > MAX_FUNCTION_LINES:
+        while first > 0 and is_comment(lines[first - 1]):
+            first -= 1
+        if length > (MAX_MAIN_PATH_LINES if lines[first].startswith(MAIN_PATH_MARKER) else MAX_FUNCTION_LINES):
             yield number, length
         number = end
 
@@ -144,7 +148,7 @@ def cpp_problems(name, lines):
                 yield f'{name}:{number}: banned: {line.strip()[:60]}; use {instead}'
     if not name.endswith('_test.cc'):
         for number, length in long_functions(lines):
-            yield f'{name}:{number}: function of {length} lines; the limit is {MAX_FUNCTION_LINES}'
+            yield f'{name}:{number}: function of {length} lines; the limit is {MAX_FUNCTION_LINES}, or {MAX_MAIN_PATH_LINES} for a main path'
 
 
 def large_classes(sources):

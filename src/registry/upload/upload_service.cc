@@ -104,44 +104,70 @@ io::Task<Result<UploadStatus>> UploadService::append(const UploadRequest& reques
   co_return session_status(*session);
 }
 
+// Main path: the PUT that ends the upload of a blob.
 io::Task<Result<void>> UploadService::finish(const UploadRequest& request, io::ByteSource& body) {
-  const oci::Digest digest = *request.digest;
+  // 1. Find the session.
   auto acquired = co_await deps_.sessions.acquire(request.repository, request.user, request.session);
-  if (!acquired && acquired.error().code == ErrorCode::not_found && !mutant(Mutant::finished_upload_forgotten) &&
-      deps_.sessions.ids().verify(request.repository, request.user, request.session)) {
-    // The upload may have finished before a restart.
-    HANSA_CO_TRY(const bool committed, co_await is_already_committed(request));
-    if (committed) co_return {};
+  if (!acquired) co_return co_await finish_without_session(request, std::move(acquired).error());
+  UploadSession& session = **acquired;
+  if (!session.is_staged()) co_return co_await finish_again(session, request);
+  HANSA_CO_RETURN_IF_ERROR(co_await check_still_owner(session, request));
+
+  // 2. Hash and stage the rest of the bytes with UploadSession::append(), which also relays them to a second member.
+  const UploadSession::AppendOptions last_body{.repository = request.repository,
+                                               .range = request.range,
+                                               .final_digest = request.digest,
+                                               .declared_size = request.declared_size};
+  auto appended = co_await append_in_one_namespace(deps_.catalog, session, last_body, request.allowed, body);
+  if (!appended) co_return co_await handle_append_failure(session, request, std::move(appended).error());
+
+  // 3. Verify and sync the replicas, and link the blob into the repository. The client then gets its 201.
+  auto committed = co_await session.commit(request.repository, *request.digest, request.allowed);
+  if (committed || !session.is_staged()) co_return committed;
+  co_return co_await handle_store_failure(session, request, std::move(committed).error());
+}
+
+io::Task<Result<void>> UploadService::cancel(const UploadRequest& request) {
+  HANSA_CO_TRY(const auto session, co_await deps_.sessions.acquire(request.repository, request.user, request.session));
+  if (session->state() == SessionState::finished) co_return already_finished();
+  co_return co_await session->discard();
+}
+
+// ---- Repeated requests, failures, and sessions that another node has taken over ----
+
+// The upload may have finished before a restart.
+io::Task<Result<void>> UploadService::finish_without_session(const UploadRequest& request, Error error) {
+  if (error.code != ErrorCode::not_found || mutant(Mutant::finished_upload_forgotten) ||
+      !deps_.sessions.ids().verify(request.repository, request.user, request.session)) {
+    co_return error;
   }
-  HANSA_CO_TRY(const auto session, std::move(acquired));
-  if (session->is_staged()) {
-    HANSA_CO_RETURN_IF_ERROR(co_await check_still_owner(*session, request));
-    auto appended = co_await append_in_one_namespace(deps_.catalog, *session,
-                                                     {.repository = request.repository,
-                                                      .range = request.range,
-                                                      .final_digest = digest,
-                                                      .declared_size = request.declared_size},
-                                                     request.allowed, body);
-    if (!appended && appended.error().code == ErrorCode::range &&
-        session->state() == SessionState::offset_unconfirmed) {
-      // This session may be the leftover replica of a finished upload whose PUT the client is repeating (H12).
-      HANSA_CO_TRY(const bool committed, co_await is_already_committed(request));
-      if (committed) co_return co_await session->discard();
-    }
-    HANSA_CO_RETURN_IF_ERROR(std::move(appended));
-  } else if (session->digest() != digest) {
+  HANSA_CO_TRY(const bool committed, co_await is_already_committed(request));
+  if (committed) co_return {};
+  co_return error;
+}
+
+// The client repeats its PUT, because the commit failed or the response was lost (H12).
+io::Task<Result<void>> UploadService::finish_again(UploadSession& session, const UploadRequest& request) {
+  if (session.digest() != *request.digest) {
     co_return make_error(ErrorCode::not_found, Subject::upload,
-                         "this upload already finished with the digest " + session->digest().text());
-  } else if (session->state() == SessionState::finished) {
-    // The client did not receive the response and is repeating the PUT (H12).
-    HANSA_CO_TRY(const bool committed, co_await is_already_committed(request));
-    if (committed) co_return {};
-    co_return make_error(ErrorCode::not_found, Subject::upload,
-                         "this upload is already finished, and its blob has since been deleted");
+                         "this upload already finished with the digest " + session.digest().text());
   }
-  auto outcome = co_await session->commit(request.repository, digest, request.allowed);
-  if (outcome || !session->is_staged()) co_return outcome;
-  co_return co_await handle_store_failure(*session, request, std::move(outcome).error());
+  if (session.state() != SessionState::finished) {
+    co_return co_await session.commit(request.repository, *request.digest, request.allowed);
+  }
+  HANSA_CO_TRY(const bool committed, co_await is_already_committed(request));
+  if (committed) co_return {};
+  co_return make_error(ErrorCode::not_found, Subject::upload,
+                       "this upload is already finished, and its blob has since been deleted");
+}
+
+// The session may be the leftover replica of a finished upload whose PUT the client is repeating (H12).
+io::Task<Result<void>> UploadService::handle_append_failure(UploadSession& session, const UploadRequest& request,
+                                                            Error error) {
+  if (error.code != ErrorCode::range || session.state() != SessionState::offset_unconfirmed) co_return error;
+  HANSA_CO_TRY(const bool committed, co_await is_already_committed(request));
+  if (committed) co_return co_await session.discard();
+  co_return error;
 }
 
 io::Task<Result<void>> UploadService::handle_store_failure(UploadSession& session, const UploadRequest& request,
@@ -164,12 +190,6 @@ io::Task<Result<void>> UploadService::handle_store_failure(UploadSession& sessio
   }
   if (committed) co_return {};
   co_return co_await session.end_if_refused(std::move(error));
-}
-
-io::Task<Result<void>> UploadService::cancel(const UploadRequest& request) {
-  HANSA_CO_TRY(const auto session, co_await deps_.sessions.acquire(request.repository, request.user, request.session));
-  if (session->state() == SessionState::finished) co_return already_finished();
-  co_return co_await session->discard();
 }
 
 // A working relay would report a takeover. Without one, this node may have been partitioned and must ask its peers.

@@ -81,6 +81,9 @@ class UploadService {
   io::Task<Result<void>> cancel(const UploadRequest& request);
   // Abandons the session and fails if another node has taken it over.
   io::Task<Result<void>> check_still_owner(UploadSession& session, const UploadRequest& request);
+  io::Task<Result<void>> finish_without_session(const UploadRequest& request, Error error);
+  io::Task<Result<void>> finish_again(UploadSession& session, const UploadRequest& request);
+  io::Task<Result<void>> handle_append_failure(UploadSession& session, const UploadRequest& request, Error error);
   // Decides on the response, and on whether to keep the session, after the staged bytes could not be stored.
   io::Task<Result<void>> handle_store_failure(UploadSession& session, const UploadRequest& request, Error error);
 

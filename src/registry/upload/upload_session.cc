@@ -24,6 +24,12 @@ io::Task<Result<void>> outlasting_client(std::uint64_t size, io::Task<Result<voi
   return io::with_late_cancellation(io::max_unattended_work, std::move(work));
 }
 
+Error wrong_length_error(const ChunkRange& range) {
+  return make_error(ErrorCode::range, Subject::upload,
+                    fmt::format("the chunk does not have the {} bytes that its Content-Range declares",
+                                range.last - range.first + 1));
+}
+
 io::Task<void> finish_relay(std::shared_ptr<cluster::Relay> relay, oci::Digest digest, std::uint64_t size,
                             std::optional<catalog::ReplicaReceipt>* receipt) {
   auto finished = co_await relay->finish(std::move(digest), size);
@@ -62,6 +68,93 @@ class UploadSession::ChargedBody final : public io::ByteSource {
   const std::uint64_t declared_end_;
 };
 
+// Main path: one request body.
+io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSource& body) {
+  // 1. Check where the body starts, and that it fits into the quotas and onto the disk.
+  HANSA_CO_RETURN_IF_ERROR(co_await prepare_offset(options));
+  const std::uint64_t start = size();
+  options.declared_size = std::min(options.declared_size, declared_size_ceiling);
+  if (options.declared_size > 0 && state_ != State::offset_unconfirmed) {
+    auto admitted = co_await check_growth(options, start + options.declared_size);
+    if (admitted) admitted = co_await deps_.space.admit(options.declared_size);
+    if (!admitted) co_return co_await end_if_refused(std::move(admitted).error());
+  }
+
+  // 2. Open a relay to a second member. The 202 for a chunk promises that two nodes have its bytes, however few they are.
+  //    A short final body is cheaper to replicate during the commit.
+  const bool is_final = options.final_digest.has_value();
+  const bool has_relay = co_await begin_relay(options);
+  io::TaskContext& context = co_await io::current_context();
+  UploadReplica::Stream relay(replica_, relayed_upload(options.resumable), deps_.catalog, context.executor(), start,
+                              is_final ? cluster::min_relay_size : 1);
+
+  // 3. Write each piece to the staged file and to the relay. Neither replica is durable before commit(). With a range,
+  //    the size is checked below, so the plane must not hold bytes back for the final digest.
+  StagedContent::Append staging{.final_digest = options.range ? std::nullopt : options.final_digest};
+  if (has_relay) staging.relay = [&relay](ConstBytes bytes, std::uint64_t size) { return relay.write(bytes, size); };
+  ChargedBody charged(*this, options, body);
+  Result<void> outcome = co_await staged_->append(charged, std::move(staging));
+
+  // 4. Wait until the peer has received the bytes. It needs them after an error too, because the client may resume.
+  auto received = co_await outlasting_client(size(), await_replica(relay, outcome && !is_final));
+  if (!received) outcome = std::move(received);
+  if (outcome && options.range && size() != options.range->last + 1) outcome = wrong_length_error(*options.range);
+  if (outcome) co_return {};
+  co_return co_await note_failed_body(options, start, std::move(outcome).error());
+}
+
+io::Task<Result<void>> UploadSession::commit(oci::RepositoryName repository, oci::Digest digest, AllowedBy allowed) {
+  return outlasting_client(size(), store_and_link(std::move(repository), std::move(digest), allowed));
+}
+
+// Main path: from the last byte to the commit.
+io::Task<Result<void>> UploadSession::store_and_link(oci::RepositoryName repository, oci::Digest digest,
+                                                     AllowedBy allowed) {
+  // 1. This node and the relay's peer each verify the digest, sync their file and issue a receipt.
+  auto obtain = state_ == State::stored ? renew_stored() : store(std::move(digest));
+  HANSA_CO_TRY(auto stored, co_await std::move(obtain));
+
+  // 2. If there was no relay or it has failed, the plane sends the blob to a peer now. It then commits the link with both
+  //    receipts. See BlobPlane::commit() in registry/plane/blob_plane.cc.
+  HANSA_CO_RETURN_IF_ERROR(co_await deps_.plane.link(std::move(repository), std::move(stored), {}, allowed));
+  if (mutant(Mutant::finished_upload_forgotten)) co_return co_await discard();
+  state_ = State::finished;
+  table_.remember_finished(*this);
+  co_return {};
+}
+
+io::Task<Result<StoredBlob>> UploadSession::store(oci::Digest digest) {
+  const auto relay = replica_.release();
+  std::optional<catalog::ReplicaReceipt> relay_receipt;
+  io::TaskContext& context = co_await io::current_context();
+  io::TaskScope scope(context.executor());
+  if (relay && relay->good()) scope.spawn("finish a relay", finish_relay(relay, digest, size(), &relay_receipt));
+  auto stored = co_await deps_.plane.store(*staged_, std::move(digest));
+  co_await scope.join();
+  if (!stored) co_return stored;
+  staged_.reset();
+  stored_ = *stored;
+  state_ = State::stored;
+  if (relay_receipt) std::get<DiskCopies>(stored->where).relayed = std::move(relay_receipt);
+  co_return stored;
+}
+
+// ---- Details of the steps ----
+
+io::Task<bool> UploadSession::begin_relay(const AppendOptions& options) {
+  if (replica_.healthy()) co_return true;
+  replica_.release();
+  if (!relayed()) co_return false;
+  if (options.final_digest && size() == 0) {
+    // A relay would never start for a short blob in one body, and without one a small blob is written in one step.
+    if (options.declared_size > 0 && options.declared_size < cluster::min_relay_size) co_return false;
+    // If this node already has the blob, its peers usually have it too. The commit will ask them.
+    if (co_await deps_.relaying->blobs.stat(*options.final_digest)) co_return false;
+  }
+  replica_.begin(relayed_upload(options.resumable));
+  co_return true;
+}
+
 void UploadSession::open(std::shared_ptr<StagedContent> staged) {
   staged_ = std::move(staged);
   state_ = State::receiving;
@@ -85,46 +178,6 @@ Error UploadSession::offset_unconfirmed_error() const {
 
 cluster::RelayedUpload UploadSession::relayed_upload(bool resumable) const {
   return {.id = id_, .algorithm = staged_->algorithm(), .term = term_, .keep = resumable};
-}
-
-io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSource& body) {
-  const bool has_range = options.range.has_value();
-  if (state_ == State::first_body_interrupted) {
-    if (!has_range) HANSA_CO_RETURN_IF_ERROR(co_await restart(options.repository, algorithm()));
-    state_ = State::receiving;
-  } else if (state_ == State::later_body_interrupted) {
-    state_ = has_range ? State::receiving : State::offset_unconfirmed;
-  }
-  const std::uint64_t start = size();
-  if (has_range) {
-    if (options.range->first != start) {
-      co_return make_error(ErrorCode::range, Subject::upload,
-                           fmt::format("the next byte of this upload is {}, not {}", start, options.range->first));
-    }
-    confirm_offset();
-  }
-  // Otherwise the blob would be hashed a second time after its last byte.
-  if (const auto& digest = options.final_digest;
-      digest && digest->algorithm() != algorithm() && start == 0 && state_ == State::receiving) {
-    HANSA_CO_RETURN_IF_ERROR(co_await restart(options.repository, digest->algorithm()));
-  }
-  options.declared_size = std::min(options.declared_size, declared_size_ceiling);
-  if (options.declared_size > 0 && state_ != State::offset_unconfirmed) {
-    auto admitted = co_await check_growth(options, start + options.declared_size);
-    if (admitted) admitted = co_await deps_.space.admit(options.declared_size);
-    if (!admitted) co_return co_await end_if_refused(std::move(admitted).error());
-  }
-  auto appended = co_await replicate_body(std::move(options), body);
-  if (!appended && is_staged() && !staged_->usable() && !deps_.plane.traits().staging_survives_restart) {
-    // Bytes that the client need not send again are lost, so it cannot resume.
-    HANSA_CO_RETURN_IF_ERROR(co_await discard());
-  }
-  if (!appended && !has_range && is_staged() && size() != start) {
-    state_ = start == 0 ? State::first_body_interrupted : State::later_body_interrupted;
-  }
-  if (appended) co_return appended;
-  if (appended.error().code == ErrorCode::out_of_space) deps_.space.note_shortage();
-  co_return co_await end_if_refused(std::move(appended).error());
 }
 
 io::Task<Result<void>> UploadSession::check_growth(const AppendOptions& options, std::uint64_t size) {
@@ -159,40 +212,6 @@ io::Task<Error> UploadSession::end_if_refused(Error error) {
   co_return error;
 }
 
-io::Task<Result<void>> UploadSession::replicate_body(AppendOptions options, io::ByteSource& body) {
-  // A relay would never start for a short blob in one body, and without one a small blob is written in one step.
-  const bool is_short = options.final_digest && size() == 0 && options.declared_size > 0 &&
-                        options.declared_size < cluster::min_relay_size && !replica_.healthy();
-  if (!replica_.healthy()) replica_.release();
-  bool wants_relay = relayed() && !is_short;
-  if (wants_relay && !replica_.healthy()) {
-    // If this node already has the blob, its peers usually have it too. The commit will ask them.
-    const bool exists =
-        options.final_digest && size() == 0 && (co_await deps_.relaying->blobs.stat(*options.final_digest));
-    wants_relay = !exists;
-    if (wants_relay) replica_.begin(relayed_upload(options.resumable));
-  }
-  // The 202 for a chunk promises that two nodes have its bytes, however few they are. A short final body is cheaper to
-  // replicate during the commit.
-  const bool is_final = options.final_digest.has_value();
-  io::TaskContext& context = co_await io::current_context();
-  UploadReplica::Stream relay(replica_, relayed_upload(options.resumable), deps_.catalog, context.executor(), size(),
-                              is_final ? cluster::min_relay_size : 1);
-  // With a range, the size is checked below and must therefore be exact.
-  StagedContent::Append staging{.final_digest = options.range ? std::nullopt : options.final_digest};
-  if (wants_relay) staging.relay = [&relay](ConstBytes bytes, std::uint64_t size) { return relay.write(bytes, size); };
-  ChargedBody charged(*this, options, body);
-  auto outcome = co_await staged_->append(charged, std::move(staging));
-  // The peer needs the bytes after an error too, because the client may resume from them.
-  HANSA_CO_RETURN_IF_ERROR(co_await outlasting_client(size(), await_replica(relay, outcome && !is_final)));
-  if (const auto& range = options.range; outcome && range && size() != range->last + 1) {
-    co_return make_error(ErrorCode::range, Subject::upload,
-                         fmt::format("the chunk does not have the {} bytes that its Content-Range declares",
-                                     range->last - range->first + 1));
-  }
-  co_return outcome;
-}
-
 io::Task<Result<void>> UploadSession::await_replica(UploadReplica::Stream& relay, bool catch_up) {
   co_await relay.close();
   if (!relayed()) co_return {};
@@ -213,35 +232,42 @@ io::Task<Result<std::size_t>> UploadSession::read_within_quota(io::ByteSource& b
   co_return std::move(charged).error();
 }
 
-io::Task<Result<void>> UploadSession::commit(oci::RepositoryName repository, oci::Digest digest, AllowedBy allowed) {
-  return outlasting_client(size(), store_and_link(std::move(repository), std::move(digest), allowed));
-}
+// ---- Interrupted bodies, repeated commits, and sessions that another node has taken over ----
 
-io::Task<Result<void>> UploadSession::store_and_link(oci::RepositoryName repository, oci::Digest digest,
-                                                     AllowedBy allowed) {
-  auto obtain = state_ == State::stored ? renew_stored() : store(std::move(digest));
-  HANSA_CO_TRY(auto stored, co_await std::move(obtain));
-  HANSA_CO_RETURN_IF_ERROR(co_await deps_.plane.link(std::move(repository), std::move(stored), {}, allowed));
-  if (mutant(Mutant::finished_upload_forgotten)) co_return co_await discard();
-  state_ = State::finished;
-  table_.remember_finished(*this);
+io::Task<Result<void>> UploadSession::prepare_offset(const AppendOptions& options) {
+  const bool has_range = options.range.has_value();
+  if (state_ == State::first_body_interrupted) {
+    if (!has_range) HANSA_CO_RETURN_IF_ERROR(co_await restart(options.repository, algorithm()));
+    state_ = State::receiving;
+  } else if (state_ == State::later_body_interrupted) {
+    state_ = has_range ? State::receiving : State::offset_unconfirmed;
+  }
+  const std::uint64_t start = size();
+  if (has_range) {
+    if (options.range->first != start) {
+      co_return make_error(ErrorCode::range, Subject::upload,
+                           fmt::format("the next byte of this upload is {}, not {}", start, options.range->first));
+    }
+    confirm_offset();
+  }
+  // Otherwise the blob would be hashed a second time after its last byte.
+  if (const auto& digest = options.final_digest;
+      digest && digest->algorithm() != algorithm() && start == 0 && state_ == State::receiving) {
+    HANSA_CO_RETURN_IF_ERROR(co_await restart(options.repository, digest->algorithm()));
+  }
   co_return {};
 }
 
-io::Task<Result<StoredBlob>> UploadSession::store(oci::Digest digest) {
-  const auto relay = replica_.release();
-  std::optional<catalog::ReplicaReceipt> relay_receipt;
-  io::TaskContext& context = co_await io::current_context();
-  io::TaskScope scope(context.executor());
-  if (relay && relay->good()) scope.spawn("finish a relay", finish_relay(relay, digest, size(), &relay_receipt));
-  auto stored = co_await deps_.plane.store(*staged_, std::move(digest));
-  co_await scope.join();
-  if (!stored) co_return stored;
-  staged_.reset();
-  stored_ = *stored;
-  state_ = State::stored;
-  if (relay_receipt) std::get<DiskCopies>(stored->where).relayed = std::move(relay_receipt);
-  co_return stored;
+io::Task<Result<void>> UploadSession::note_failed_body(const AppendOptions& options, std::uint64_t start, Error error) {
+  if (is_staged() && !staged_->usable() && !deps_.plane.traits().staging_survives_restart) {
+    // Bytes that the client need not send again are lost, so it cannot resume.
+    HANSA_CO_RETURN_IF_ERROR(co_await discard());
+  }
+  if (!options.range && is_staged() && size() != start) {
+    state_ = start == 0 ? State::first_body_interrupted : State::later_body_interrupted;
+  }
+  if (error.code == ErrorCode::out_of_space) deps_.space.note_shortage();
+  co_return co_await end_if_refused(std::move(error));
 }
 
 io::Task<Result<StoredBlob>> UploadSession::renew_stored() {

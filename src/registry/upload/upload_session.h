@@ -145,8 +145,12 @@ class UploadSession {
   io::Task<Result<void>> restart(const oci::RepositoryName& repository, oci::Algorithm algorithm);
   // Asks the UploadHook whether the upload may reach `size` bytes.
   io::Task<Result<void>> check_growth(const AppendOptions& options, std::uint64_t size);
-  // Stages the body, and relays it to a peer if the plane does that.
-  io::Task<Result<void>> replicate_body(AppendOptions options, io::ByteSource& body);
+  // Applies the State's rule on where the next body starts, which may discard the staged bytes.
+  io::Task<Result<void>> prepare_offset(const AppendOptions& options);
+  // Starts a relay if the body needs one and none is running. Returns true if the body should be relayed.
+  io::Task<bool> begin_relay(const AppendOptions& options);
+  // Sets the State after a body that began at `start` has failed. Always fails, with the error for the client.
+  io::Task<Result<void>> note_failed_body(const AppendOptions& options, std::uint64_t start, Error error);
   // Waits until the peer has the body that `relay` has passed on, and with `catch_up` also all earlier bytes.
   io::Task<Result<void>> await_replica(UploadReplica::Stream& relay, bool catch_up);
   // Reads the next bytes of the body and charges them to the quotas.
