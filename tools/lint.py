@@ -42,6 +42,9 @@ BANNED = [
 BANNED_IN_THE_PRODUCT = [
     (r'\b[jJ]son::parse\(', ('src/base/json.cc', 'sim/'), 'parse_json, which bounds the structure of the document'),
 ]
+BANNED_IN_EXTENSIONS = [
+    (r'(?<!store)(\.|->)(snapshot|begin_read|await_stable|is_stable)\(', (), 'Catalog::read, which handles read leases'),
+]
 BANNED_IN_COMMENTS_TOO = [
     (r'\bFIXME\b|\bTODO\b|\bXXX\b', 'an issue, or do it now'),
     (r'/work/|/root/', 'a path that does not depend on the machine'),
@@ -136,6 +139,8 @@ def cpp_problems(name, lines):
     if code_lines > MAX_FILE_LINES:
         yield f'{name}: {code_lines} lines of code; the limit is {MAX_FILE_LINES}, so divide the file'
     rules = BANNED if is_test(name) else BANNED + BANNED_IN_THE_PRODUCT
+    if name.startswith('src/extensions/') and not is_test(name):
+        rules = rules + BANNED_IN_EXTENSIONS
     banned = [(re.compile(pattern), instead) for pattern, allowed, instead in rules if not name.startswith(allowed)]
     for number, line in enumerate(lines, 1):
         if len(line) > MAX_LINE_WIDTH and not re.search(r'https?://', line):

@@ -130,18 +130,15 @@ Result<Revision> Catalog::revision() {
   return now.revision();
 }
 
-io::Task<Result<void>> detail::visit_view(Catalog& catalog, io::Pool pool, const ViewVisitor& visitor) {
-  return io::blocking(pool, [&catalog, &visitor]() -> Result<void> {
+io::Task<Result<void>> detail::visit_view(Catalog& catalog, Freshness freshness, std::optional<io::Pool> pool,
+                                          std::string_view scope, const ViewVisitor& visitor) {
+  const auto visit = [&]() -> Result<void> {
     HANSA_TRY(Snapshot view, catalog.snapshot());
     visitor(view);
     return {};
-  });
-}
-
-io::Task<Result<void>> detail::visit_current(Catalog& catalog, io::Pool pool, const ViewVisitor& visitor) {
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
-  HANSA_CO_RETURN_IF_ERROR(co_await visit_view(catalog, pool, visitor));
-  co_return co_await catalog.await_stable();
+  };
+  const auto visit_here = [&]() -> io::Task<Result<void>> { co_return visit(); };
+  co_return co_await catalog.read(freshness, pool ? io::blocking(*pool, visit) : visit_here(), scope);
 }
 
 io::Task<Result<meta::BarrierResult>> Catalog::barrier() {

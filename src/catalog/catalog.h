@@ -78,21 +78,36 @@ class Catalog;
 class NodeTurns;
 class WriteQueue;
 
-// The implementation of Catalog::read_view() and read_current(). It compiles one small coroutine per type of answer.
+// Says how new the answer of Catalog::read() must be. Suppose that a client has just moved a tag on another node.
+enum class Freshness : std::uint8_t {
+  // The answer comes from this node's view without any wait, and may have the old or the new digest. Use it for background
+  // work, and for a decision that a commit checks again.
+  local,
+  // The answer may still have the old digest. But once it has had the new one, no node answers with the old one. Use it
+  // before telling the outside what the view already shows, as an event does.
+  monotonic,
+  // The answer has the new digest, and is monotonic. Use it for an answer to a client. Fails during an outage.
+  current,
+};
+
+// The implementation of Catalog::read(). It compiles one small coroutine per type of answer.
 namespace detail {
 using ViewVisitor = std::function<void(Snapshot&)>;
-io::Task<Result<void>> visit_view(Catalog& catalog, io::Pool pool, const ViewVisitor& visitor);
-io::Task<Result<void>> visit_current(Catalog& catalog, io::Pool pool, const ViewVisitor& visitor);
+io::Task<Result<void>> visit_view(Catalog& catalog, Freshness freshness, std::optional<io::Pool> pool,
+                                  std::string_view scope, const ViewVisitor& visitor);
 
 template <class Answer>
-io::Task<Answer> answer_of(decltype(&visit_view) visit, Catalog& catalog, io::Pool pool,
+io::Task<Answer> answer_of(Catalog& catalog, Freshness freshness, std::optional<io::Pool> pool, std::string_view scope,
                            std::function<Answer(Snapshot&)> query) {
   std::optional<Answer> answer;
   const ViewVisitor visitor = [&](Snapshot& view) { answer.emplace(query(view)); };
-  HANSA_CO_RETURN_IF_ERROR(co_await visit(catalog, pool, visitor));
+  HANSA_CO_RETURN_IF_ERROR(co_await visit_view(catalog, freshness, pool, scope, visitor));
   co_return *std::move(answer);
 }
 }  // namespace detail
+
+// Takes the place of a pool in Catalog::read(), for a query of a few records.
+inline constexpr std::optional<io::Pool> callers_thread;
 
 class Catalog {
  public:
@@ -106,34 +121,45 @@ class Catalog {
                                                io::Random& random, Logger& log);
   ~Catalog();
 
-  // Returns a snapshot of the current view, which must not outlive the catalog. Blocks for at most a short read.
-  Result<Snapshot> snapshot();
-  // Returns the revision that a snapshot would have now.
-  Result<Revision> revision();
+  // ---- Reading ----
 
-  // A query is a function that takes a Snapshot& and returns a Result, which must not refer to the snapshot.
+  // Runs `query` on one snapshot, on a thread of `pool`. A query is a function that takes a Snapshot& and returns a Result,
+  // which must not refer to the snapshot. Even a cancelled task waits for the query, so it may capture by reference.
+  // `freshness` also holds if the query fails, because "not found" is an answer too. A `scope` (change.h) that covers the
+  // query lets it ignore changes to other records.
   //
-  // Runs a short query on the caller's thread, on a view that may lag behind the store. The snapshot ends with the
-  // call, so a coroutine may suspend afterwards. Example: `catalog.read(&Snapshot::blob, repository, digest)`.
+  //   HANSA_CO_TRY(auto keys, co_await catalog.read(Freshness::current, io::Pool::query, read_keys));
+  template <class Query, class Answer = std::invoke_result_t<Query&, Snapshot&>>
+  io::Task<Answer> read(Freshness freshness, std::optional<io::Pool> pool, Query query,
+                        std::string_view scope = all_records) {
+    return detail::answer_of<Answer>(*this, freshness, pool, scope, std::move(query));
+  }
+  // The short form for Freshness::local on the caller's thread, which needs no coroutine. The query also receives
+  // `arguments`. Example: `catalog.read(&Snapshot::blob, repository, digest)`.
   template <class Query, class... Arguments>
   std::invoke_result_t<Query, Snapshot&, Arguments...> read(Query&& query, Arguments&&... arguments) {
     HANSA_TRY(Snapshot view, snapshot());
     return std::invoke(std::forward<Query>(query), view, std::forward<Arguments>(arguments)...);
   }
-  // Like read(), on a thread of `pool`. Even a cancelled task waits for the query, so it may capture by reference.
-  template <class Query, class Answer = std::invoke_result_t<Query&, Snapshot&>>
-  io::Task<Answer> read_view(io::Pool pool, Query query) {
-    return detail::answer_of<Answer>(detail::visit_view, *this, pool, std::move(query));
+  // The form for an answer that is too large for one snapshot. `reads` makes any number of local reads, such as one for
+  // each page of a list, and `freshness` holds for all of them.
+  template <class Answer>
+  io::Task<Answer> read(Freshness freshness, io::Task<Answer> reads, std::string_view scope = all_records) {
+    if (freshness == Freshness::current) HANSA_CO_RETURN_IF_ERROR(co_await barrier());
+    Answer answer = co_await std::move(reads);
+    if (freshness != Freshness::local) HANSA_CO_RETURN_IF_ERROR(co_await await_stable(scope));
+    co_return answer;
   }
-  // Runs barrier(), read_view() and await_stable(). The query sees every acknowledged commit, and no node answers from
-  // an older state afterwards. That also holds if the query fails, because "not found" is an answer too.
-  template <class Query, class Answer = std::invoke_result_t<Query&, Snapshot&>>
-  io::Task<Answer> read_current(io::Pool pool, Query query) {
-    return detail::answer_of<Answer>(detail::visit_current, *this, pool, std::move(query));
-  }
-
+  // Returns the revision that a local read would have now.
+  Result<Revision> revision();
   // Waits for the view to catch up. A snapshot taken afterwards includes every commit acknowledged before the call.
+  // It is for work that goes on to write, such as a background job after its election. An answer needs read().
   io::Task<Result<meta::BarrierResult>> barrier();
+
+  // ---- The parts of read(), for the core. `./dev check` keeps extensions from calling them. ----
+
+  // Returns a snapshot of the current view, which must not outlive the catalog. Blocks for at most a short read.
+  Result<Snapshot> snapshot();
   // Like barrier(), but returns at once if this node has a read lease. The view may then lack what no client has seen
   // yet, and the records of background work (records/record_kinds.cc). It is meant
   // for answers about the content or the credential that `scope` names, and for nothing else. See ReadLeases.
@@ -152,6 +178,9 @@ class Catalog {
     const ReadLeases* const leases = leases_;
     return leases == nullptr || leases->is_stable(scope, revision);
   }
+
+  // ---- Settings and clocks ----
+
   // If `leases` is null, begin_read() always passes a barrier. Otherwise it must exist until it has been replaced and
   // all calls have returned.
   void set_read_leases(ReadLeases* leases) { leases_ = leases; }
@@ -165,6 +194,8 @@ class Catalog {
   io::BootTime boot_time() const { return clock_.boot(); }
   io::WallTime wall_time() const { return clock_.wall(); }
   io::Duration max_clock_skew() const { return clock_.max_skew(); }
+
+  // ---- Writing ----
 
   // Plans `change` and commits it.
   // - If the planner rejects the operation, it runs once more after a barrier (H9) before the error is returned.

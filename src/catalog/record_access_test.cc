@@ -109,8 +109,8 @@ TEST_F(RecordAccess, OnlyACurrentReadPassesABarrierAndWaitsEvenForARefusal) {
     leases.steps += catalog->passed_within(std::chrono::hours(1)) ? "current " : "local ";
     return make_error(ErrorCode::not_found, "absent");
   };
-  EXPECT_FALSE(sim::run(world, executor, catalog->read_view(io::Pool::query, refuse)));
-  EXPECT_FALSE(sim::run(world, executor, catalog->read_current(io::Pool::query, refuse)));
+  EXPECT_FALSE(sim::run(world, executor, catalog->read(Freshness::local, io::Pool::query, refuse)));
+  EXPECT_FALSE(sim::run(world, executor, catalog->read(Freshness::current, io::Pool::query, refuse)));
   EXPECT_EQ(leases.steps, "local current wait ");
   catalog->set_read_leases(nullptr);
 }

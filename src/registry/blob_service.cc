@@ -45,7 +45,7 @@ io::Task<Result<FoundBlob>> find_blob(ConsistentReader& reader, const auth::Acce
     HANSA_RETURN_IF_ERROR(catalog::CoveredLinks(view.snapshot).require_known_absence(repository, digest));
     return found;
   };
-  return reader.read(repository.text(), Freshness::lease, query, who.options.barrier);
+  return reader.read(repository.text(), ReadMode::lease, query, who.options.barrier);
 }
 
 // A renewal depends on the GC clock, of which a lease may hide `ticks_per_lease` ticks. So the lease is enough only
@@ -60,9 +60,9 @@ io::Task<Result<FoundBlob>> find_blob_for_push(ConsistentReader& reader, const a
     HANSA_TRY(found.may_need_renewal, may_need_renewal(view.snapshot, repository, digest, found.state, missed_ticks));
     return found;
   };
-  HANSA_CO_TRY(FoundBlob found, co_await reader.read(repository.text(), Freshness::lease, query, who.options.barrier));
+  HANSA_CO_TRY(FoundBlob found, co_await reader.read(repository.text(), ReadMode::lease, query, who.options.barrier));
   if (!found.leased || !found.may_need_renewal) co_return found;
-  co_return co_await reader.read(repository.text(), Freshness::barrier_or_stale, query);
+  co_return co_await reader.read(repository.text(), ReadMode::barrier_or_stale, query);
 }
 
 // Returns 0 if the repository lacks the blob.
@@ -237,7 +237,7 @@ io::Task<Result<bool>> BlobService::mount(auth::Access who, oci::RepositoryName 
     }
   }
   auto find_sources = [&](ReadView& view) { return mount_sources(view.snapshot, digest, from); };
-  HANSA_CO_TRY(auto sources, co_await deps_.reader.read(scope, Freshness::barrier, find_sources));
+  HANSA_CO_TRY(auto sources, co_await deps_.reader.read(scope, ReadMode::barrier, find_sources));
   co_return co_await mount_from(who, repository, digest, std::move(sources));
 }
 

@@ -4,11 +4,11 @@
 
 namespace hansa::registry {
 
-Result<ReadView> ConsistentReader::view_after(const Result<meta::BarrierResult>& begun, Freshness freshness) {
+Result<ReadView> ConsistentReader::view_after(const Result<meta::BarrierResult>& begun, ReadMode freshness) {
   auto fresh = begun ? catalog_.snapshot() : Result<catalog::Snapshot>(begun.error());
   if (fresh)
     return ReadView{.snapshot = *std::move(fresh), .outage = std::nullopt, .leased = catalog::is_leased(*begun)};
-  if (freshness == Freshness::barrier || !is_outage(fresh.error())) return std::move(fresh).error();
+  if (freshness == ReadMode::barrier || !is_outage(fresh.error())) return std::move(fresh).error();
   return stale_view(std::move(fresh).error());
 }
 
@@ -31,7 +31,7 @@ Result<ReadView> ConsistentReader::stale_view(Error outage) {
 
 io::Task<Error> ConsistentReader::fresh_not_found_error(oci::RepositoryName repository, Error object_error) {
   auto query = [&](ReadView& view) -> Result<void> { return not_found_error(view, repository, object_error); };
-  auto refused = co_await read(repository.text(), Freshness::barrier, query);
+  auto refused = co_await read(repository.text(), ReadMode::barrier, query);
   co_return std::move(refused).error();
 }
 

@@ -28,7 +28,7 @@ struct ReadView {
 };
 
 // What a read requires before it takes a snapshot.
-enum class Freshness : std::uint8_t {
+enum class ReadMode : std::uint8_t {
   barrier,
   barrier_or_stale,  // During an outage, the read uses ConsistentReader::stale_view().
   lease,             // Like barrier_or_stale, but a read lease replaces the barrier. The scope must be a repository.
@@ -44,13 +44,13 @@ class ConsistentReader {
   // Calls `query` with a ReadView and returns its Result once the changes of `scope` (catalog/catalog.h) in that
   // view are stable. `passed` replaces the barrier (auth::RequestOptions::barrier).
   template <class Query>
-  auto read(std::string_view scope, Freshness freshness, Query query, std::optional<auth::PassedBarrier> passed = {})
+  auto read(std::string_view scope, ReadMode freshness, Query query, std::optional<auth::PassedBarrier> passed = {})
       -> io::Task<std::invoke_result_t<Query&, ReadView&>> {
     Result<meta::BarrierResult> begun = meta::BarrierResult{};
     if (passed) {
       begun = meta::BarrierResult{.revision = passed->revision, .round = passed->round};
     } else {
-      begun = co_await (freshness == Freshness::lease ? catalog_.begin_read(scope) : catalog_.barrier());
+      begun = co_await (freshness == ReadMode::lease ? catalog_.begin_read(scope) : catalog_.barrier());
     }
     std::optional<std::invoke_result_t<Query&, ReadView&>> result;
     catalog::Revision revision = 0;  // Stays 0 for a stale view, which promises no order.
@@ -82,7 +82,7 @@ class ConsistentReader {
   std::uint64_t stale_reads() const { return stale_reads_; }
 
  private:
-  Result<ReadView> view_after(const Result<meta::BarrierResult>& begun, Freshness freshness);
+  Result<ReadView> view_after(const Result<meta::BarrierResult>& begun, ReadMode freshness);
 
   catalog::Catalog& catalog_;
   const std::optional<io::Duration> max_staleness_;

@@ -47,7 +47,7 @@ io::Task<Result<ListService::TagList>> ListService::read_tags(oci::RepositoryNam
   while (true) {
     // On a single node nothing else in this loop suspends, so other requests would have to wait.
     if (!list.names.empty()) co_await io::yield();
-    HANSA_CO_TRY(auto found, co_await reader_.read(repository.text(), Freshness::lease, read_batch));
+    HANSA_CO_TRY(auto found, co_await reader_.read(repository.text(), ReadMode::lease, read_batch));
     std::ranges::move(found.names, std::back_inserter(list.names));
     list.more = found.more;
     if (!found.more || list.names.size() >= limit) co_return out;
@@ -72,7 +72,7 @@ io::Task<Result<NameList>> ListService::repositories(auth::Access who, Page page
     return view.snapshot.list_repositories(after, std::min(max_page, limit - list.names.size()), readable);
   };
   while (limit > 0) {
-    HANSA_CO_TRY(auto found, co_await reader_.read(catalog::all_records, Freshness::barrier_or_stale, read_batch));
+    HANSA_CO_TRY(auto found, co_await reader_.read(catalog::all_records, ReadMode::barrier_or_stale, read_batch));
     std::ranges::move(found.names, std::back_inserter(list.names));
     list.more = found.more;
     const bool done = !found.more || list.names.size() >= limit;
@@ -102,7 +102,7 @@ io::Task<Result<ReferrerList>> ListService::referrers(auth::Access who, oci::Rep
       list.stale = view.outage.has_value();
       return view.snapshot.list_referrers(repository, subject, types, after, limit, max_annotation_bytes);
     };
-    HANSA_CO_TRY(found, co_await reader_.read(repository.text(), Freshness::lease, query, who.options.barrier));
+    HANSA_CO_TRY(found, co_await reader_.read(repository.text(), ReadMode::lease, query, who.options.barrier));
   }
   list.more = found.more;
   std::size_t bytes = 0;

@@ -78,14 +78,14 @@ void set_permission_checks(catalog::ManifestPut& put, const auth::Access& who) {
 }  // namespace
 
 io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Access who, oci::RepositoryName repository,
-                                                                       oci::Reference reference, Freshness freshness) {
+                                                                       oci::Reference reference, ReadMode freshness) {
   HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::read, repository));
   Result<meta::BarrierResult> begun = meta::BarrierResult{};
   if (const auto& passed = who.options.barrier) {
     begun = meta::BarrierResult{.revision = passed->revision, .round = passed->round};
   } else {
-    begun = co_await (freshness == Freshness::lease ? deps_.catalog.begin_read(repository.text())
-                                                    : deps_.catalog.barrier());
+    begun =
+        co_await (freshness == ReadMode::lease ? deps_.catalog.begin_read(repository.text()) : deps_.catalog.barrier());
   }
   if (begun) {
     if (auto cached = lookups_.find(*begun, repository, reference)) co_return FoundManifest{.state = std::move(cached)};
@@ -134,7 +134,7 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
   const bool tagged = std::holds_alternative<oci::Tag>(reference);
   const bool renews = !tagged && who.may_push(repository);
   // A renewal depends on the GC clock, which a lease does not keep current.
-  const Freshness freshness = renews ? Freshness::barrier_or_stale : Freshness::lease;
+  const ReadMode freshness = renews ? ReadMode::barrier_or_stale : ReadMode::lease;
   HANSA_CO_TRY(const auto found, co_await find(who, repository, reference, freshness));
   // A host that has the content from another repository would otherwise run it (RFC 9110, section 9.3.2).
   if (PullHook* hook = pull_hook(repository); hook != nullptr && !who.may_push(repository)) {
@@ -170,7 +170,7 @@ io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::Re
   std::string client = quota_key(who.identity().user, who.client());
   const bool is_use = !who.options.is_preview;
   PullHook* const hook = pull_hook(repository);
-  HANSA_CO_TRY(const auto found, co_await find(who, repository, reference, Freshness::lease));
+  HANSA_CO_TRY(const auto found, co_await find(who, repository, reference, ReadMode::lease));
   if (hook != nullptr) {
     ManifestRead read{.who = std::move(who), .repository = repository, .digest = found.state->digest};
     HANSA_CO_RETURN_IF_ERROR(co_await deps_.reader.once_stable(hook->check(std::move(read))));

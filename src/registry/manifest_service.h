@@ -42,7 +42,7 @@ class ManifestService {
   };
   // Checks the read permission and resolves the reference. During an outage it asks the peers, then the stale view.
   io::Task<Result<FoundManifest>> find(auth::Access who, oci::RepositoryName repository, oci::Reference reference,
-                                       Freshness freshness);
+                                       ReadMode freshness);
   io::Task<Result<FoundManifest>> find_during_outage(const oci::RepositoryName& repository,
                                                      const oci::Reference& reference, Error outage);
   // Runs a hook, and delays a refusal until what the hook has read is stable. An approval leads to a commit.

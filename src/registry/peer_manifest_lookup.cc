@@ -76,7 +76,7 @@ io::Task<Result<io::PeerResponse>> PeerManifestLookup::on_find(io::PeerRequest r
   HANSA_CO_TRY(const auto repository, oci::RepositoryName::parse(*name));
   HANSA_CO_TRY(const auto reference, oci::parse_reference(*wanted));
   auto query = [&](ReadView& view) { return require_manifest(view, repository, reference); };
-  HANSA_CO_TRY(const auto state, co_await reader_.read(repository.text(), Freshness::barrier, query));
+  HANSA_CO_TRY(const auto state, co_await reader_.read(repository.text(), ReadMode::barrier, query));
   const Json found = {{"digest", state.digest.text()}, {"mediaType", state.media_type}, {"size", state.size}};
   co_return io::PeerResponse{.result = found.dump(), .body = nullptr};
 }

@@ -442,7 +442,8 @@ io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revis
     HANSA_TRY(const auto size, view.size_of(digest));
     return MissingBlobs::Blob{.digest = digest, .since = first, .size = size};
   };
-  HANSA_CO_TRY(MissingBlobs::Blob blob, co_await ports_.catalog.read_view(io::Pool::metadata, std::move(query)));
+  HANSA_CO_TRY(MissingBlobs::Blob blob,
+               co_await ports_.catalog.read(catalog::Freshness::local, io::Pool::metadata, std::move(query)));
   // Use the earliest revision. Otherwise a watermark between the two revisions would wrongly claim the blob.
   const catalog::Revision since = blob.since == 0 ? revision : std::min(blob.since, revision);
   blob.since = since;

@@ -13,16 +13,18 @@
 #include "extensions/accounts/bindings.h"
 #include "extensions/accounts/cache_credentials.h"
 #include "extensions/accounts/preferences.h"
-#include "extensions/accounts/record_reader.h"
+#include "extensions/accounts/records.h"
 #include "extensions/accounts/sessions.h"
 #include "extensions/accounts/signing_keys.h"
+#include "registry/record_reader.h"
 
 namespace hansa::accounts {
 
 class Accounts {
  public:
   // `node_secret` is the same on all members. `cluster` is nullopt on a single node.
-  Accounts(catalog::Catalog& catalog, io::Random& random, KeyRing node_secret, std::optional<ClusterPorts> cluster)
+  Accounts(catalog::Catalog& catalog, io::Random& random, KeyRing node_secret,
+           std::optional<registry::ClusterPorts> cluster)
       : catalog_(catalog),
         reader_(catalog, cluster),
         key_usage_(catalog),
@@ -34,7 +36,7 @@ class Accounts {
         preferences_(catalog) {}
 
   catalog::Catalog& catalog() { return catalog_; }
-  RecordReader& reader() { return reader_; }
+  registry::RecordReader& reader() { return reader_; }
   Sessions& sessions() { return sessions_; }
   ApiKeys& api_keys() { return api_keys_; }
   Bindings& bindings() { return bindings_; }
@@ -48,7 +50,7 @@ class Accounts {
 
  private:
   catalog::Catalog& catalog_;
-  RecordReader reader_;
+  registry::RecordReader reader_;
   KeyUsage key_usage_;
   Sessions sessions_;
   ApiKeys api_keys_;

@@ -235,7 +235,7 @@ io::Task<Result<std::size_t>> ApiKeys::add_imported(std::string user, std::vecto
   co_return co_await add_in_batches<ApiKeyRecord>(catalog_, records, max_keys_per_edit, plan);
 }
 
-io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::read_key(const ReadPoint& point, std::string id) {
+io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::read_key(const registry::ReadPoint& point, std::string id) {
   using Found = Credential<ApiKeyRecord>;
   HANSA_CO_TRY(auto key, co_await reader_.read<ApiKeyRecord>(point, keys::api_key(id)));
   if (key == nullptr) co_return Found{};
@@ -250,7 +250,7 @@ io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::read_key(const ReadPoint& po
 io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find_by_secret(std::string_view secret, std::string client) {
   const std::string hash = hash_of_api_key(secret);
   const std::string link_key = keys::key_hash(hash);
-  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(link_key, std::move(client)));
+  HANSA_CO_TRY(const registry::ReadPoint point, co_await reader_.begin(link_key, std::move(client)));
   HANSA_CO_TRY(const auto link, co_await reader_.read<KeyHashRecord>(point, link_key));
   if (link == nullptr) co_return Credential<ApiKeyRecord>{};
   HANSA_CO_TRY(auto found, co_await read_key(point, link->id));
@@ -261,7 +261,7 @@ io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find_by_secret(std::string_v
 
 io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find(std::string id, std::string client) {
   const std::string key = keys::api_key(id);
-  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(key, std::move(client)));
+  HANSA_CO_TRY(const registry::ReadPoint point, co_await reader_.begin(key, std::move(client)));
   co_return co_await read_key(point, std::move(id));
 }
 
@@ -270,9 +270,8 @@ void ApiKeys::note_use(const ApiKeyRecord& key) {
 }
 
 io::Task<Result<Page<ApiKeyRecord>>> ApiKeys::list(ListQuery query) {
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-  HANSA_CO_TRY(auto page, co_await list_records<ApiKeyRecord>(catalog_, std::move(query)));
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable());
+  HANSA_CO_TRY(auto page, co_await catalog_.read(catalog::Freshness::current,
+                                                 list_records<ApiKeyRecord>(catalog_, std::move(query))));
   auto complete = [&](catalog::Snapshot& view) -> Result<void> {
     for (ApiKeyRecord& key : page.records) {
       HANSA_TRY(const auto owner, catalog::find_record<UserRecord>(view, keys::user(key.user)));
@@ -282,16 +281,16 @@ io::Task<Result<Page<ApiKeyRecord>>> ApiKeys::list(ListQuery query) {
     }
     return {};
   };
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.read_view(io::Pool::metadata, std::move(complete)));
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.read(catalog::Freshness::local, io::Pool::metadata, std::move(complete)));
   co_return page;
 }
 
 io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke(std::string id, std::string user) {
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-  HANSA_CO_TRY(const auto key, catalog_.read(catalog::find_record<ApiKeyRecord>, keys::api_key(id)));
+  const auto find = [&](catalog::Snapshot& view) {
+    return catalog::find_record<ApiKeyRecord>(view, keys::api_key(id));
+  };
+  HANSA_CO_TRY(const auto key, co_await catalog_.read(catalog::Freshness::current, catalog::callers_thread, find));
   if (key && (user.empty() || key->user == user)) co_return co_await revoke_tree(key->user, std::move(id));
-  // The caller may conclude that the key no longer works, so its revocation must have reached every node.
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable());
   co_return refuse_key(ErrorCode::not_found, "there is no API key with this id");
 }
 

@@ -19,9 +19,9 @@
 #include "base/mutex.h"
 #include "catalog/catalog.h"
 #include "extensions/accounts/listing.h"
-#include "extensions/accounts/record_reader.h"
 #include "extensions/accounts/records.h"
 #include "registry/auth/access.h"
+#include "registry/record_reader.h"
 
 namespace hansa::accounts {
 
@@ -77,7 +77,7 @@ struct CreatedKey {
 
 class ApiKeys {
  public:
-  ApiKeys(catalog::Catalog& catalog, RecordReader& reader, KeyUsage& usage, io::Random& random)
+  ApiKeys(catalog::Catalog& catalog, registry::RecordReader& reader, KeyUsage& usage, io::Random& random)
       : catalog_(catalog), reader_(reader), usage_(usage), random_(random) {}
 
   // Makes all keys, also existing ones, expire this long after their creation at the latest. Zero is no limit.
@@ -112,12 +112,12 @@ class ApiKeys {
   io::Task<Result<std::vector<ApiKeyRecord>>> revoke_all(std::string user);
 
  private:
-  io::Task<Result<Credential<ApiKeyRecord>>> read_key(const ReadPoint& point, std::string id);
+  io::Task<Result<Credential<ApiKeyRecord>>> read_key(const registry::ReadPoint& point, std::string id);
   // Revokes the key `root` with its descendants, or all of the user's keys if `root` is empty.
   io::Task<Result<std::vector<ApiKeyRecord>>> revoke_tree(std::string user, std::string root);
 
   catalog::Catalog& catalog_;
-  RecordReader& reader_;
+  registry::RecordReader& reader_;
   KeyUsage& usage_;
   io::Random& random_;
   std::atomic<io::Duration> max_lifetime_ = io::Duration::zero();

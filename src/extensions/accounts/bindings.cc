@@ -59,7 +59,8 @@ std::int64_t suspension_time(const UserRecord& owner, const std::string& origin)
   return confirmed_ms == 0 ? 0 : confirmed_ms + io::milliseconds_in(max_unconfirmed_time);
 }
 
-Bindings::Bindings(catalog::Catalog& catalog, RecordReader& reader, io::Random& random, const KeyRing& node_secret)
+Bindings::Bindings(catalog::Catalog& catalog, registry::RecordReader& reader, io::Random& random,
+                   const KeyRing& node_secret)
     : catalog_(catalog),
       reader_(reader),
       random_(random),

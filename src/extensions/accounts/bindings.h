@@ -16,7 +16,8 @@
 
 #include "base/io/random.h"
 #include "base/key_ring.h"
-#include "extensions/accounts/record_reader.h"
+#include "extensions/accounts/records.h"
+#include "registry/record_reader.h"
 
 namespace hansa::accounts {
 
@@ -44,11 +45,11 @@ struct Release {
 
 class Bindings {
  public:
-  using Found = RecordReader::Found<UserRecord>;
+  using Found = registry::RecordReader::Found<UserRecord>;
   // Receives the user's record, which may be empty. Returns nullopt to change nothing. It may be called several times.
   using Decide = std::function<Result<std::optional<BindingChange>>(const UserRecord& record)>;
 
-  Bindings(catalog::Catalog& catalog, RecordReader& reader, io::Random& random, const KeyRing& node_secret);
+  Bindings(catalog::Catalog& catalog, registry::RecordReader& reader, io::Random& random, const KeyRing& node_secret);
 
   // Returns the user's record from the local view, which may be a second behind. It causes no request.
   io::Task<Found> recent(const std::string& user) { return reader_.read_recent<UserRecord>(keys::user(user)); }
@@ -71,7 +72,7 @@ class Bindings {
 
  private:
   catalog::Catalog& catalog_;
-  RecordReader& reader_;
+  registry::RecordReader& reader_;
   io::Random& random_;
   const KeyRing token_keys_;
 };

@@ -74,7 +74,7 @@ io::Task<Result<std::vector<CacheCredentialRecord>>> CacheCredentials::list() {
     }
     return records;
   };
-  co_return co_await catalog_.read_current(io::Pool::query, std::move(read));
+  co_return co_await catalog_.read(catalog::Freshness::current, io::Pool::query, std::move(read));
 }
 
 Result<bool> CacheCredentials::any() {
@@ -102,7 +102,7 @@ CacheCredentials::Checked CacheCredentials::find(std::string credential, std::st
     HANSA_CO_TRY(record, co_await reader_.read_recent<CacheCredentialRecord>(key));
   }
   if (record == nullptr) {
-    HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(key, std::move(client)));
+    HANSA_CO_TRY(const registry::ReadPoint point, co_await reader_.begin(key, std::move(client)));
     HANSA_CO_TRY(record, co_await reader_.read<CacheCredentialRecord>(point, key));
   }
   const std::string hash = crypto::sha256_hex(credential.substr(id.size() + 1));

@@ -11,7 +11,8 @@
 #include <vector>
 
 #include "base/io/random.h"
-#include "extensions/accounts/record_reader.h"
+#include "extensions/accounts/records.h"
+#include "registry/record_reader.h"
 
 namespace hansa::accounts {
 
@@ -20,7 +21,7 @@ inline constexpr std::size_t max_site_name = 63;  // In bytes.
 
 class CacheCredentials {
  public:
-  CacheCredentials(catalog::Catalog& catalog, RecordReader& reader, io::Random& random)
+  CacheCredentials(catalog::Catalog& catalog, registry::RecordReader& reader, io::Random& random)
       : catalog_(catalog), reader_(reader), random_(random) {}
 
   struct Created {
@@ -52,7 +53,7 @@ class CacheCredentials {
   Checked find(std::string credential, std::string client, bool recent);
 
   catalog::Catalog& catalog_;
-  RecordReader& reader_;
+  registry::RecordReader& reader_;
   io::Random& random_;
 };
 

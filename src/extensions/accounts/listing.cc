@@ -44,7 +44,7 @@ io::Task<Result<Page<Record>>> list_records(catalog::Catalog& catalog, ListQuery
     }
     return page;
   };
-  co_return co_await catalog.read_view(io::Pool::query, std::move(read));
+  co_return co_await catalog.read(catalog::Freshness::local, io::Pool::query, std::move(read));
 }
 
 template io::Task<Result<Page<SessionRecord>>> list_records(catalog::Catalog&, ListQuery);

@@ -5,11 +5,11 @@
 namespace hansa::accounts {
 namespace {
 
-std::optional<ClusterPorts> cluster_ports_of(const node::Components& node) {
+std::optional<registry::ClusterPorts> cluster_ports_of(const node::Components& node) {
   if (!node.options.cluster) return std::nullopt;
-  return ClusterPorts{.max_staleness = node.options.cluster->max_staleness,
-                      .peers = node.cluster ? &node.cluster->peers : nullptr,
-                      .members = node.cluster ? &node.cluster->members : nullptr};
+  return registry::ClusterPorts{.max_staleness = node.options.cluster->max_staleness,
+                                .peers = node.cluster ? &node.cluster->peers : nullptr,
+                                .members = node.cluster ? &node.cluster->members : nullptr};
 }
 
 struct AccountsPart final : node::Part {

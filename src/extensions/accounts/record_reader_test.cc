@@ -1,6 +1,6 @@
 // The node under test has a view of its own that misses every later commit, as it would when it is cut off from the
 // metadata store. Its peer has the current metadata.
-#include "extensions/accounts/record_reader.h"
+#include "registry/record_reader.h"
 
 #include <gtest/gtest.h>
 
@@ -48,7 +48,7 @@ class Outage : public ::testing::Test {
           store, [this] { return local.store->read(); }, local.view, local.clock, local.random, local.log)
           .value();
   testing::OnePeer peer;
-  const ClusterPorts ports{.max_staleness = max_staleness, .peers = &peer, .members = &peer};
+  const registry::ClusterPorts ports{.max_staleness = max_staleness, .peers = &peer, .members = &peer};
   Accounts current{*remote.catalog, remote.random, "secret", std::nullopt};
   Accounts cut_off{*catalog, local.random, "secret", ports};
   std::string id;
@@ -74,7 +74,7 @@ TEST_F(Outage, ALogoutThatAPeerReportedStillHoldsWhenThePeerIsGone) {
 TEST_F(Outage, ALogoutStillHoldsAfterMoreDeletionsThanAreRemembered) {
   ASSERT_TRUE(run(current.sessions().revoke(id, "")));
   std::vector<std::string> others;
-  for (std::size_t i = 0; i < max_reported_deletions; ++i) others.push_back("other" + std::to_string(i));
+  for (std::size_t i = 0; i < registry::max_reported_deletions; ++i) others.push_back("other" + std::to_string(i));
   const auto plan = [](const catalog::Planning& planning, std::span<const std::string> ids, std::size_t&) {
     meta::Commit commit = catalog::empty_commit(planning);
     for (const std::string& other : ids) {
@@ -105,12 +105,12 @@ TEST_F(Outage, WithoutAPeerTheViewAdmitsForALimitedTimeAndProvesNoAbsence) {
 }
 
 TEST_F(Outage, UnknownCredentialsAreLimitedAndDoNotHinderKnownOnes) {
-  RecordReader reader(*catalog, ports);
+  registry::RecordReader reader(*catalog, ports);
   const std::string unknown = keys::session("unknown");
   const std::string known = keys::session(id);
-  std::vector<ReadPoint> waiting;
+  std::vector<registry::ReadPoint> waiting;
   for (const char* client : {"a", "b", "c", "d"}) {
-    for (std::size_t i = 0; i < max_unknown_credentials / 4; ++i) {
+    for (std::size_t i = 0; i < registry::max_unknown_credentials / 4; ++i) {
       waiting.push_back(run(reader.begin(unknown, client)).value());
     }
     EXPECT_EQ(run(reader.begin(unknown, client)).error().code, ErrorCode::too_many);

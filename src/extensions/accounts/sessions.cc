@@ -66,7 +66,7 @@ io::Task<Result<std::string>> Sessions::start(Login login) {
 io::Task<Result<Credential<SessionRecord>>> Sessions::find(std::string id, std::string client) {
   using Found = Credential<SessionRecord>;
   const std::string key = keys::session(id);
-  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(key, client));
+  HANSA_CO_TRY(const registry::ReadPoint point, co_await reader_.begin(key, client));
   HANSA_CO_TRY(auto session, co_await reader_.read<SessionRecord>(point, key));
   if (session == nullptr) co_return Found{};
   if (io::unix_ms(catalog_.wall_time()) >= session->expires_ms) co_return Found{.refusal = "it has expired"};
@@ -75,9 +75,8 @@ io::Task<Result<Credential<SessionRecord>>> Sessions::find(std::string id, std::
 }
 
 io::Task<Result<Page<SessionRecord>>> Sessions::list(ListQuery query) {
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-  HANSA_CO_TRY(auto page, co_await list_records<SessionRecord>(catalog_, std::move(query)));
-  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable());
+  HANSA_CO_TRY(auto page, co_await catalog_.read(catalog::Freshness::current,
+                                                 list_records<SessionRecord>(catalog_, std::move(query))));
   const std::int64_t now_ms = io::unix_ms(catalog_.wall_time());
   std::erase_if(page.records, [now_ms](const SessionRecord& session) { return now_ms >= session.expires_ms; });
   co_return page;

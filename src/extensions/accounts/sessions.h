@@ -13,7 +13,8 @@
 
 #include "base/io/random.h"
 #include "extensions/accounts/listing.h"
-#include "extensions/accounts/record_reader.h"
+#include "extensions/accounts/records.h"
+#include "registry/record_reader.h"
 
 namespace hansa::accounts {
 
@@ -40,7 +41,7 @@ std::string session_id_of(std::string_view secret);
 
 class Sessions {
  public:
-  Sessions(catalog::Catalog& catalog, RecordReader& reader, io::Random& random)
+  Sessions(catalog::Catalog& catalog, registry::RecordReader& reader, io::Random& random)
       : catalog_(catalog), reader_(reader), random_(random) {}
 
   // Starts a session and returns its secret. The login's groups replace those of the user's other sessions and keys of
@@ -64,7 +65,7 @@ class Sessions {
 
  private:
   catalog::Catalog& catalog_;
-  RecordReader& reader_;
+  registry::RecordReader& reader_;
   io::Random& random_;
 };
 

@@ -56,10 +56,10 @@ auth::SigningKey StoredSigningKeys::derive(const KeyEntry& key) const {
   return {.id = key.id, .secret = node_secret_.derive(salted)};
 }
 
-// `presented` has the meaning of `key` in RecordReader::begin().
-io::Task<RecordReader::Found<SigningKeysRecord>> StoredSigningKeys::read_fresh(std::string presented,
-                                                                               std::string client) {
-  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(presented, std::move(client)));
+// `presented` has the meaning of `key` in registry::RecordReader::begin().
+io::Task<registry::RecordReader::Found<SigningKeysRecord>> StoredSigningKeys::read_fresh(std::string presented,
+                                                                                         std::string client) {
+  HANSA_CO_TRY(const registry::ReadPoint point, co_await reader_.begin(presented, std::move(client)));
   co_return co_await reader_.read<SigningKeysRecord>(point, std::string(keys::signing_keys));
 }
 

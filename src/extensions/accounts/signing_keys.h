@@ -17,9 +17,10 @@
 
 #include "base/io/random.h"
 #include "base/key_ring.h"
-#include "extensions/accounts/record_reader.h"
+#include "extensions/accounts/records.h"
 #include "registry/auth/signing_keys.h"
 #include "registry/auth/token.h"
+#include "registry/record_reader.h"
 
 namespace hansa::accounts {
 
@@ -41,7 +42,7 @@ enum class Rotation : std::uint8_t {
 
 class StoredSigningKeys final : public auth::SigningKeys {
  public:
-  StoredSigningKeys(catalog::Catalog& catalog, RecordReader& reader, io::Random& random, KeyRing node_secret)
+  StoredSigningKeys(catalog::Catalog& catalog, registry::RecordReader& reader, io::Random& random, KeyRing node_secret)
       : catalog_(catalog), reader_(reader), random_(random), node_secret_(std::move(node_secret)) {}
 
   io::Task<Result<auth::SigningKey>> current() override;
@@ -58,10 +59,10 @@ class StoredSigningKeys final : public auth::SigningKeys {
 
  private:
   auth::SigningKey derive(const SigningKeysRecord::Key& key) const;
-  io::Task<RecordReader::Found<SigningKeysRecord>> read_fresh(std::string presented, std::string client = {});
+  io::Task<registry::RecordReader::Found<SigningKeysRecord>> read_fresh(std::string presented, std::string client = {});
 
   catalog::Catalog& catalog_;
-  RecordReader& reader_;
+  registry::RecordReader& reader_;
   io::Random& random_;
   const KeyRing node_secret_;
 };

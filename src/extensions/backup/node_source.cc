@@ -21,12 +21,11 @@ constexpr std::size_t snapshot_id_bytes = 8;
 constexpr std::size_t max_unloaded_manifests = 1'000'000;
 
 // Blocks. Returns the blobs of the manifest with this body that have no link, or may lose it because it is covered.
-Result<std::vector<BlobEntry>> unlinked_blobs_of(catalog::Catalog& catalog, const catalog::Snapshot::Unloaded& manifest,
+Result<std::vector<BlobEntry>> unlinked_blobs_of(catalog::Snapshot& view, const catalog::Snapshot::Unloaded& manifest,
                                                  const std::string& body) {
   std::vector<BlobEntry> unlinked;
   const auto parsed = oci::parse_manifest(manifest.media_type, as_bytes(body));
   if (!parsed) return unlinked;
-  HANSA_TRY(auto view, catalog.snapshot());
   for (const catalog::ReferenceItem& item : catalog::references_of(*parsed)) {
     if (!catalog::is_required(item.kind)) continue;
     HANSA_TRY(const auto blob, view.blob(manifest.repository, item.descriptor.digest));
@@ -52,7 +51,7 @@ io::Task<Result<UnlinkedBlobs>> find_unlinked_blobs(node::Node& node) {
                                                          oci::max_manifest_size);
     if (!body && body.error().code == ErrorCode::cancelled) co_return body.error();
     if (!body) continue;
-    auto examine = [&node, &manifest, &body] { return unlinked_blobs_of(node.catalog(), manifest, *body); };
+    auto examine = [&node, &manifest, &body] { return node.catalog().read(unlinked_blobs_of, manifest, *body); };
     HANSA_CO_TRY(auto blobs, co_await io::blocking(io::Pool::maintenance, std::move(examine)));
     if (!blobs.empty()) found[catalog::keys::manifest(manifest.repository, manifest.digest)] = std::move(blobs);
   }

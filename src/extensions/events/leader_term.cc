@@ -98,9 +98,9 @@ io::Task<Result<void>> LeaderTerm::read_changes() {
   const jobs::FeedBatch batch = feed_.peek(records_per_read);
   if (!batch.rescan && batch.keys.empty()) co_return {};
   auto read = [this, &batch] { return read_entries(ports_.store, batch); };
-  HANSA_CO_TRY(auto entries, co_await io::blocking(io::Pool::metadata, std::move(read)));
   // The receiver of an event may pull from any node at once.
-  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.await_stable());
+  HANSA_CO_TRY(auto entries, co_await ports_.catalog.read(catalog::Freshness::monotonic,
+                                                          io::blocking(io::Pool::metadata, std::move(read))));
   if (batch.rescan) {
     backlog_.replace(std::move(entries));
   } else {

@@ -28,12 +28,13 @@ Result<void> spend_rows(std::size_t& left, std::size_t rows) {
 // Calls `step` until it returns true, with a new snapshot every few calls. Other queries run in between.
 io::Task<Result<void>> read_in_steps(catalog::Catalog& catalog, std::function<Result<bool>(Snapshot&)> step) {
   auto some = [&]() -> Result<bool> {
-    HANSA_TRY(auto view, catalog.snapshot());
-    for (std::size_t i = 0; i < rows_per_read; ++i) {
-      HANSA_TRY(const bool done, step(view));
-      if (done) return true;
-    }
-    return false;
+    return catalog.read([&](catalog::Snapshot& view) -> Result<bool> {
+      for (std::size_t i = 0; i < rows_per_read; ++i) {
+        HANSA_TRY(const bool done, step(view));
+        if (done) return true;
+      }
+      return false;
+    });
   };
   co_return co_await io::until_done(io::Pool::query, std::move(some));
 }
@@ -180,7 +181,8 @@ io::Task<Result<std::uint64_t>> EndState::measure(std::string name_space) {
     sizes.merge(content.sizes);
     // The search starts at "team/", because other namespaces such as "team-b" sort between "team" and "team/a".
     auto next = [&](Snapshot& view) { return view.all_repositories(std::max(repository, name_space + "/"), 1); };
-    HANSA_CO_TRY(const catalog::NamePage page, co_await catalog_.read_view(io::Pool::query, std::move(next)));
+    HANSA_CO_TRY(const catalog::NamePage page,
+                 co_await catalog_.read(catalog::Freshness::local, io::Pool::query, std::move(next)));
     repository = page.names.empty() ? "" : page.names.front();
   }
   co_return total_size(sizes);
@@ -197,7 +199,7 @@ io::Task<Result<EndState::Reasons>> EndState::expiring(const oci::RepositoryName
   std::size_t rows_left = max_forecast_tags;
   HANSA_CO_TRY(const auto edits, co_await edits_of(name, rows_left));
   auto count = [&](Snapshot& view) { return view.repository_state(name); };
-  HANSA_CO_TRY(const auto state, co_await catalog_.read_view(io::Pool::query, std::move(count)));
+  HANSA_CO_TRY(const auto state, co_await catalog_.read(catalog::Freshness::local, io::Pool::query, std::move(count)));
   rows_left = max_forecast_tags;
   HANSA_CO_RETURN_IF_ERROR(spend_rows(rows_left, state ? state->tags : 0));
   auto evaluate = [&]() -> Result<Reasons> {
@@ -219,7 +221,7 @@ io::Task<Result<std::string>> EndState::removal_warning(const RestoreStep& step)
   const maintenance::RetentionPolicy* const policy = retention.policy.get();
   if (!step.tag) {
     auto read = [&](Snapshot& view) { return stands_alone(view, name, *step.target); };
-    HANSA_CO_TRY(const bool alone, co_await catalog_.read_view(io::Pool::query, std::move(read)));
+    HANSA_CO_TRY(const bool alone, co_await catalog_.read(catalog::Freshness::local, io::Pool::query, std::move(read)));
     if (!alone || (policy != nullptr && !policy->delete_untagged)) co_return std::string();
     co_return fmt::format("it has no tag, so garbage collection will remove it again unless {}; give it a tag",
                           policy != nullptr && policy->keep_untagged ? "keepUntagged keeps it" : "it is in use");

@@ -193,13 +193,13 @@ io::Task<Result<Json>> list_activity(const Manager& manager, const Caller& calle
                           {"mayPurge", may_purge}};
     return page;
   };
-  co_return co_await manager.catalog().read_current(io::Pool::query, std::move(read));
+  co_return co_await manager.catalog().read(catalog::Freshness::current, io::Pool::query, std::move(read));
 }
 
 io::Task<Result<Json>> list_untagged(const Manager& manager, const Caller& caller, UntaggedQuery query) {
   HANSA_CO_RETURN_IF_ERROR(require_history(caller, query.repository));
   auto read = [&query](catalog::Snapshot& view) { return untagged_page(view, query); };
-  co_return co_await manager.catalog().read_current(io::Pool::query, std::move(read));
+  co_return co_await manager.catalog().read(catalog::Freshness::current, io::Pool::query, std::move(read));
 }
 
 }  // namespace hansa::history

@@ -127,7 +127,7 @@ void Manager::audit(const catalog::ActivityRecord& entry) const {
 // only decides whether there is work. An idle registry therefore passes no barrier, which costs a request on a bucket.
 io::Task<Result<void>> Manager::commit_until_none_selected(Select select, PlanFor plan_for) {
   for (bool current = false;; current = true) {
-    HANSA_CO_TRY(const auto keys, co_await catalog_.read_view(io::Pool::metadata, select));
+    HANSA_CO_TRY(const auto keys, co_await catalog_.read(catalog::Freshness::local, io::Pool::metadata, select));
     if (keys.empty()) co_return {};
     if ((co_await io::current_context()).cancelled()) co_return make_error(ErrorCode::cancelled, "cancelled");
     for (std::size_t at = 0; current && at < keys.size(); at += catalog::max_entries_per_commit) {
@@ -199,12 +199,12 @@ io::Task<Result<void>> Manager::shorten(const LimitUse& reached) {
 
 io::Task<Result<void>> Manager::shorten_at_limits(Shortage shortage) {
   const auto find = [&](Snapshot& view) { return near_limits(view, shortage); };
-  HANSA_CO_TRY(auto near, co_await catalog_.read_view(io::Pool::metadata, find));
+  HANSA_CO_TRY(auto near, co_await catalog_.read(catalog::Freshness::local, io::Pool::metadata, find));
   warn_once(near);
   if (std::ranges::none_of(near, &LimitUse::is_reached) || mutant(Mutant::history_never_gives_way)) co_return {};
   // The limits are read again from a current view, because another node may have raised the quota.
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());
-  HANSA_CO_TRY(near, co_await catalog_.read_view(io::Pool::metadata, find));
+  HANSA_CO_TRY(near, co_await catalog_.read(catalog::Freshness::local, io::Pool::metadata, find));
   for (const LimitUse& use : near) {
     if (use.is_reached()) HANSA_CO_RETURN_IF_ERROR(co_await shorten(use));
   }
@@ -229,7 +229,8 @@ io::Task<Result<void>> Manager::trim(Shortage shortage) {
     };
     HANSA_CO_RETURN_IF_ERROR(co_await commit_until_none_selected(std::move(surplus), std::move(drop)));
     const auto weigh = [kind](Snapshot& view) { return catalog::History(view).total_weight(kind); };
-    HANSA_CO_TRY(const std::uint64_t weight, co_await catalog_.read_view(io::Pool::metadata, weigh));
+    HANSA_CO_TRY(const std::uint64_t weight,
+                 co_await catalog_.read(catalog::Freshness::local, io::Pool::metadata, weigh));
     pause = static_cast<std::int64_t>(weight / settings_.searched_changes_per_trim);
   }
   co_return {};

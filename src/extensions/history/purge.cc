@@ -220,16 +220,20 @@ class Purge {
   Purge(const Manager& manager, const Caller& caller, const PurgeRequest& request)
       : manager_(manager), caller_(caller), request_(request) {}
 
-  io::Task<Result<Json>> run() {
+  io::Task<Result<Json>> run() { return manager_.catalog().read(catalog::Freshness::current, purge_all()); }
+
+ private:
+  io::Task<Result<Json>> purge_all() {
     catalog::Catalog& catalog = manager_.catalog();
-    HANSA_CO_TRY(const auto repositories,
-                 co_await catalog.read_current(io::Pool::query, std::bind_front(&Purge::begin, this)));
+    HANSA_CO_TRY(const auto repositories, co_await catalog.read(catalog::Freshness::local, io::Pool::query,
+                                                                std::bind_front(&Purge::begin, this)));
     Selection sum;
     std::set<std::string> targets;
     for (const std::string& repository : repositories) {
       HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(repository));
       auto find = [&](catalog::Snapshot& view) { return select(view, name); };
-      HANSA_CO_TRY(Selection selection, co_await catalog.read_view(io::Pool::query, std::move(find)));
+      HANSA_CO_TRY(Selection selection,
+                   co_await catalog.read(catalog::Freshness::local, io::Pool::query, std::move(find)));
       sum.manifests += selection.manifests;
       sum.bytes += selection.bytes;
       sum.protected_holds += selection.protected_holds;
@@ -238,7 +242,6 @@ class Purge {
       if (!request_.dry_run && !all_protected) HANSA_CO_RETURN_IF_ERROR(co_await commit(name, std::move(selection)));
     }
     if (sum.manifests == 0 && sum.protected_holds > 0) co_return within_minimum(request_);
-    HANSA_CO_RETURN_IF_ERROR(co_await catalog.await_stable());
     answer_["purgedManifests"] = sum.manifests;
     answer_["purgedBytes"] = std::min(sum.bytes, kept_bytes_);  // Repositories may share layers.
     answer_["protectedChanges"] = sum.protected_holds;
@@ -246,7 +249,6 @@ class Purge {
     co_return std::move(answer_);
   }
 
- private:
   // Checks the caller, and returns the repositories.
   Result<std::set<std::string>> begin(catalog::Snapshot& view) {
     const std::string& name = request_.repository.text();

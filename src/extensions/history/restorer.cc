@@ -118,7 +118,8 @@ io::Task<Result<Json>> Restorer::run() {
     HANSA_TRY(incomplete_until, dropped_until(view));
     return restore_steps(view, request_, io::unix_ms(ports_.catalog.wall_time()), right_in);
   };
-  HANSA_CO_TRY(const RestoreSteps page, co_await ports_.catalog.read_current(io::Pool::query, std::move(read)));
+  HANSA_CO_TRY(const RestoreSteps page,
+               co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read)));
   end_state_.emplace(ports_.catalog, ports_.maintenance, who, request_, page);
   HANSA_CO_TRY(Json items, co_await take_steps(page));
   for (const oci::RepositoryName& name : page.denied) {
@@ -175,7 +176,7 @@ io::Task<Result<auth::Access>> Restorer::access_for(const char* method, std::str
 
 io::Task<Result<ImageContent>> Restorer::content(const RestoreStep& step) {
   auto read = [&](catalog::Snapshot& view) { return content_of(view, step.repository, *step.target, step.moment); };
-  co_return co_await ports_.catalog.read_view(io::Pool::query, std::move(read));
+  co_return co_await ports_.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(read));
 }
 
 io::Task<Result<void>> Restorer::check_limit(const RestoreStep& step) {
@@ -184,7 +185,7 @@ io::Task<Result<void>> Restorer::check_limit(const RestoreStep& step) {
     HANSA_TRY(const bool is_owner, manages(manager_, view, caller_, step.repository.text()));
     return manager_.check_restore_limit(view, step.repository, is_owner);
   };
-  co_return co_await ports_.catalog.read_view(io::Pool::query, std::move(check));
+  co_return co_await ports_.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(check));
 }
 
 io::Task<Result<void>> Restorer::restore(const RestoreStep& step, Json& outcome) {
@@ -207,7 +208,7 @@ io::Task<Result<void>> Restorer::restore(const RestoreStep& step, Json& outcome)
                     oci::max_image_manifests, oci::max_image_depth);
   }
   auto name = [&](catalog::Snapshot& view) { return name_attachments(view, step.repository, parts, outcome); };
-  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.read_view(io::Pool::query, std::move(name)));
+  HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(name)));
   // The tag comes last, so that it never shows an incomplete image and a repetition finds what remains to be done.
   if (step.tag && !parts.absent.empty() && parts.absent.back() == *step.target) parts.absent.pop_back();
   HANSA_CO_RETURN_IF_ERROR(co_await push_parts(step, parts));
@@ -273,7 +274,8 @@ io::Task<Result<void>> Restorer::preview(auth::Access who, const oci::Repository
   auto measure = [&](catalog::Snapshot& view) {
     return catalog::Usage(view).added_by(catalog::namespace_of(name.text()), digest, *manifest, &assumed);
   };
-  HANSA_CO_TRY(const std::uint64_t added, co_await ports_.catalog.read_view(io::Pool::query, std::move(measure)));
+  HANSA_CO_TRY(const std::uint64_t added,
+               co_await ports_.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(measure)));
   catalog::Usage::Content content = {{digest, manifest->size}};
   for (const catalog::ReferenceItem& item : catalog::references_of(*manifest)) {
     content.emplace(item.descriptor.digest, std::min(item.descriptor.size, catalog::max_counted_size));
@@ -313,7 +315,7 @@ io::Task<Result<void>> Restorer::ask_rules(registry::ManifestWrite write) {
     plan.commit.emplace();
     return rules ? rules({.view = view, .operation = {}}, plan) : Result<void>();
   };
-  co_return co_await ports_.catalog.read_view(io::Pool::query, std::move(ask));
+  co_return co_await ports_.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(ask));
 }
 
 // Plans the delete itself, because Registry::delete_manifest() would apply an ordinary client's limit of kept changes.
@@ -338,7 +340,8 @@ io::Task<Result<void>> Restorer::remove_one(const RestoreStep& step) {
 io::Task<Result<void>> Restorer::remove(const RestoreStep& step) {
   if (!step.tag && !request_.dry_run) {
     auto read = [&](catalog::Snapshot& view) { return newer_indexes_of(view, step, *request_.to_ms); };
-    HANSA_CO_TRY(const auto indexes, co_await ports_.catalog.read_view(io::Pool::query, std::move(read)));
+    HANSA_CO_TRY(const auto indexes,
+                 co_await ports_.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(read)));
     for (const oci::Digest& index : indexes) {
       const RestoreStep above{step.repository, std::nullopt, index, std::nullopt};
       HANSA_CO_RETURN_IF_ERROR(co_await remove_one(above));

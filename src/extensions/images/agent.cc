@@ -21,7 +21,8 @@ io::Task<Result<oci::Reference>> whole_reference(const Agent& agent, const oci::
   auto expand = [&](catalog::Snapshot& view) {
     return catalog::History(view).expand_digest(name, digits, catalog::DigestScope::pullable);
   };
-  HANSA_CO_TRY(const oci::Digest digest, co_await agent.catalog.read_current(io::Pool::query, std::move(expand)));
+  HANSA_CO_TRY(const oci::Digest digest,
+               co_await agent.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(expand)));
   co_return oci::Reference(digest);
 }
 

@@ -110,7 +110,8 @@ class Copy {
       HANSA_CO_TRY(image, co_await pull_image(agent_, request_.source, root, skipped_));
     }
     auto recheck = [&](catalog::Snapshot& view) { return require_not_deleted(view, root, began.revision); };
-    HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_current(io::Pool::query, std::move(recheck)));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await agent_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(recheck)));
     root.tag = request_.tag;
     HANSA_CO_RETURN_IF_ERROR(co_await settle_tag(root));
     std::vector<Part> parts = image.parts;
@@ -149,7 +150,8 @@ class Copy {
   io::Task<Result<void>> settle_tag(Part& part) {
     if (!part.tag) co_return {};
     auto read = [&](catalog::Snapshot& view) { return view.tag(target_, *part.tag); };
-    HANSA_CO_TRY(const auto current, co_await agent_.catalog.read_current(io::Pool::query, std::move(read)));
+    HANSA_CO_TRY(const auto current,
+                 co_await agent_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read)));
     if (!current) co_return {};
     part.replaces = current->manifest.digest;
     if (part.is_attachment && part.replaces != part.digest) HANSA_CO_RETURN_IF_ERROR(co_await merge(part));
@@ -236,7 +238,8 @@ class Copy {
         if (uses.stored == 0) mounted_bytes_ += blob.size;
         return {};
       };
-      HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_view(io::Pool::query, std::move(count)));
+      HANSA_CO_RETURN_IF_ERROR(
+          co_await agent_.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(count)));
     }
     co_return {};
   }
@@ -247,13 +250,15 @@ class Copy {
     registry::ManifestWrite write{who, target_, part.digest, {}, part.manifest, part.body};
     if (part.tag) write.tags = {*part.tag};
     auto sizes = [&](catalog::Snapshot& view) { return measure(view, part); };
-    HANSA_CO_TRY(write.preview, co_await agent_.catalog.read_view(io::Pool::query, std::move(sizes)));
+    HANSA_CO_TRY(write.preview,
+                 co_await agent_.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(sizes)));
     HANSA_CO_TRY(const registry::Amendment rules, co_await agent_.hooks.before_push(std::move(write)));
     auto ask = [&](catalog::Snapshot& view) -> Result<void> {
       HANSA_RETURN_IF_ERROR(ask_rules(view, rules));
       return check_commit(view, who, part);
     };
-    HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_current(io::Pool::query, std::move(ask)));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await agent_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(ask)));
     if (request_.source == target_) co_return {};
     co_return co_await check_mounts(part);
   }

@@ -32,7 +32,7 @@ io::Task<Result<void>> check_deletion(const Agent& agent, const oci::RepositoryN
   registry::ManifestDeletion deletion{.who = who, .repository = name, .reference = digest};
   HANSA_CO_TRY(const registry::Amendment rules, co_await agent.hooks.before_deletion(std::move(deletion)));
   auto ask = [&](catalog::Snapshot& view) { return ask_rules(view, rules); };
-  co_return co_await agent.catalog.read_view(io::Pool::query, std::move(ask));
+  co_return co_await agent.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(ask));
 }
 
 io::Task<Result<bool>> delete_seen(const Agent& agent, const oci::RepositoryName& name, oci::Reference reference,

@@ -147,7 +147,8 @@ Result<ImagePlan> plan_image(catalog::Snapshot& view, const ImageDeletion& reque
 io::Task<Result<bool>> delete_part(const Agent& agent, const oci::RepositoryName& name, const oci::Digest& part,
                                    catalog::Revision seen) {
   auto read = [&](catalog::Snapshot& view) { return is_needed(view, name, part, true); };
-  HANSA_CO_TRY(const bool needed, co_await agent.catalog.read_current(io::Pool::query, std::move(read)));
+  HANSA_CO_TRY(const bool needed,
+               co_await agent.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read)));
   if (needed) co_return false;
   const Result<bool> deleted = co_await delete_seen(agent, name, part, seen);
   if (deleted) co_return true;
@@ -163,7 +164,8 @@ io::Task<Result<Deleted>> delete_image(const Agent& agent, const ImageDeletion& 
   HANSA_CO_RETURN_IF_ERROR(registry::require(who, auth::Action::remove, name));
   HANSA_CO_RETURN_IF_ERROR(co_await reader_of(agent, name, ""));
   auto read = [&](catalog::Snapshot& view) { return plan_image(view, request, who.detects_collisions(name)); };
-  HANSA_CO_TRY(const ImagePlan plan, co_await agent.catalog.read_current(io::Pool::query, std::move(read)));
+  HANSA_CO_TRY(const ImagePlan plan,
+               co_await agent.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read)));
   for (const oci::Digest& digest : plan.manifests)
     HANSA_CO_RETURN_IF_ERROR(co_await check_deletion(agent, name, digest));
   if (request.dry_run) co_return plan.preview;

@@ -105,7 +105,8 @@ class ImagePull {
         for (const registry::Referrer& one : list.referrers) HANSA_RETURN_IF_ERROR(add_referrer(view, one));
         return {};
       };
-      HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_view(io::Pool::query, std::move(divide)));
+      HANSA_CO_RETURN_IF_ERROR(
+          co_await agent_.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(divide)));
       if (!list.more || list.referrers.empty()) break;
       page.after = list.referrers.back().descriptor.digest.text();
     }

@@ -103,7 +103,8 @@ class DeletionStep {
   io::Task<Result<Deleted>> run() {
     HANSA_CO_RETURN_IF_ERROR(co_await authorize());
     auto begin = std::bind_front(&DeletionStep::begin, this);
-    HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_current(io::Pool::query, std::move(begin)));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await agent_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(begin)));
     const io::BootTime began = agent_.catalog.boot_time();
     for (std::size_t records = 0; !at_.repository.text().empty(); ++records) {
       if (records == max_records_per_step || (records > 0 && agent_.catalog.boot_time() - began > max_step_time)) {
@@ -111,11 +112,11 @@ class DeletionStep {
         break;
       }
       auto read = std::bind_front(&DeletionStep::next_record, this);
-      HANSA_CO_TRY(const auto record, co_await agent_.catalog.read_view(io::Pool::query, std::move(read)));
+      HANSA_CO_TRY(const auto record,
+                   co_await agent_.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(read)));
       auto work = record ? handle(*record) : end_pass();
       HANSA_CO_RETURN_IF_ERROR(co_await std::move(work));
     }
-    HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.await_stable());
     co_return std::move(result_);
   }
 
@@ -240,7 +241,8 @@ class DeletionStep {
   io::Task<Result<void>> end_pass() {
     const bool is_last = at_.pass == tombstone_pass && !request_.is_namespace;
     auto advance = std::bind_front(&DeletionStep::go_to_next_pass, this);
-    HANSA_CO_RETURN_IF_ERROR(co_await agent_.catalog.read_current(io::Pool::query, std::move(advance)));
+    HANSA_CO_RETURN_IF_ERROR(
+        co_await agent_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(advance)));
     if (!is_last) co_return {};
     catalog::Planner forget = [this](const catalog::Planning& planning) -> Result<catalog::Plan> {
       HANSA_TRY(const auto open, planning.view.mod_of(catalog::open_marker_key(auth::namespace_of(request_.name))));
@@ -294,7 +296,7 @@ class DeletionStep {
 
 io::Task<Result<Deleted>> delete_repositories(const Agent& agent, const RepositoryDeletion& request) {
   DeletionStep step(agent, request);
-  co_return co_await step.run();
+  co_return co_await agent.catalog.read(catalog::Freshness::monotonic, step.run());
 }
 
 }  // namespace hansa::images

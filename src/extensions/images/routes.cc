@@ -48,17 +48,18 @@ io::Task<Result<void>> check_namespace(const Ports& ports, const api::Call& call
     co_return make_error(ErrorCode::denied, Subject::request,
                          "only an administrator may delete a namespace, with a login or a key without scopes");
   }
-  co_return co_await ports.catalog.read_current(io::Pool::query, [&](catalog::Snapshot& view) -> Result<void> {
-    HANSA_RETURN_IF_ERROR(namespaces::require_namespace(view, name));
-    return {};
-  });
+  co_return co_await ports.catalog.read(catalog::Freshness::current, io::Pool::query,
+                                        [&](catalog::Snapshot& view) -> Result<void> {
+                                          HANSA_RETURN_IF_ERROR(namespaces::require_namespace(view, name));
+                                          return {};
+                                        });
 }
 
 Result<Json> describe_deleted(const Ports& ports, const RepositoryDeletion& request, const Deleted& deleted) {
   io::Duration kept_for = {};
   if (ports.history != nullptr) {
-    HANSA_TRY(auto view, ports.catalog.snapshot());
-    HANSA_TRY(kept_for, ports.history->keep_time(view, request.name));
+    HANSA_TRY(kept_for, ports.catalog.read(
+                            [&](catalog::Snapshot& view) { return ports.history->keep_time(view, request.name); }));
     if (request.is_namespace) kept_for = ports.history->settings().minimum_of(kept_for);
   }
   Json answer = {{"dryRun", request.dry_run},
@@ -73,8 +74,7 @@ Result<Json> describe_deleted(const Ports& ports, const RepositoryDeletion& requ
 }
 
 // The history never refuses a delete, but it refuses the pushes that follow too many of them (ADR 65).
-Result<bool> fills_history(const Ports& ports, const oci::RepositoryName& name) {
-  HANSA_TRY(auto view, ports.catalog.snapshot());
+Result<bool> fills_history(catalog::Snapshot& view, const Ports& ports, const oci::RepositoryName& name) {
   HANSA_TRY(const auto state, view.repository_state(name));
   HANSA_TRY(const std::uint64_t kept, catalog::History(view).kept_weight(auth::namespace_of(name)));
   return state && kept + state->manifests + state->tags >= ports.history->settings().max_kept_changes;
@@ -106,7 +106,7 @@ api::JsonAnswer post_deletion(Ports ports, api::AdminCall& call) {
   HANSA_CO_TRY(const Deleted deleted, co_await delete_repositories(agent, request));
   HANSA_CO_TRY(Json answer, describe_deleted(ports, request, deleted));
   if (request.is_namespace || answer["keepContentSeconds"] == 0) co_return answer;
-  HANSA_CO_TRY(const bool fills, fills_history(ports, request.name));
+  HANSA_CO_TRY(const bool fills, ports.catalog.read(fills_history, ports, request.name));
   if (fills) {
     answer["warning"] =
         "this deletion fills the history, so pushes to the namespace may be refused until an "
@@ -138,17 +138,19 @@ api::JsonAnswer get_tags(Ports ports, api::AdminCall& call) {
   const std::string names = call.query.optional<std::string>("names").value_or("");
   HANSA_CO_RETURN_IF_ERROR(call.finish());
   HANSA_CO_RETURN_IF_ERROR(registry::require(call.access, auth::Action::read, name));
-  co_return co_await ports.catalog.read_current(io::Pool::query, [&](catalog::Snapshot& view) -> Result<Json> {
-    std::vector<oci::Tag> tags;
-    if (digest) {
-      HANSA_TRY(tags, view.tags_of(name, *digest, max_described_tags + 1));
-      return describe_tags(ports, view, name, std::move(tags));
-    }
-    for (const std::string_view text : strings::split(names, ',')) {
-      if (auto tag = oci::Tag::parse(text); tag && tags.size() <= max_described_tags) tags.push_back(*std::move(tag));
-    }
-    return describe_tags(ports, view, name, std::move(tags));
-  });
+  co_return co_await ports.catalog.read(
+      catalog::Freshness::current, io::Pool::query, [&](catalog::Snapshot& view) -> Result<Json> {
+        std::vector<oci::Tag> tags;
+        if (digest) {
+          HANSA_TRY(tags, view.tags_of(name, *digest, max_described_tags + 1));
+          return describe_tags(ports, view, name, std::move(tags));
+        }
+        for (const std::string_view text : strings::split(names, ',')) {
+          if (auto tag = oci::Tag::parse(text); tag && tags.size() <= max_described_tags)
+            tags.push_back(*std::move(tag));
+        }
+        return describe_tags(ports, view, name, std::move(tags));
+      });
 }
 
 using ImageHandler = api::JsonAnswer (*)(Ports, api::AdminCall&);

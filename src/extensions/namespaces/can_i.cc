@@ -81,7 +81,8 @@ Answer decide(const Ports& ports, const Question& question, const auth::Access& 
   auth::Action action = question.action;
   if (question.tag && action != auth::Action::read && access.may(action, repository)) {
     auto read_tag = [&](catalog::Snapshot& view) { return view.tag(repository, *question.tag); };
-    HANSA_CO_TRY(const auto current, co_await ports.catalog.read_current(io::Pool::query, std::move(read_tag)));
+    HANSA_CO_TRY(const auto current,
+                 co_await ports.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read_tag)));
     if (current && action == auth::Action::create) action = auth::Action::update;  // The push would move the tag.
     const auto& is_immutable = ports.maintenance.is_immutable;
     if (action != auth::Action::create && is_immutable &&

@@ -34,16 +34,14 @@ Editor editor_of(const Request& request, const Edit& edit) {
 }
 
 Result<std::vector<Member>> members_in_view(catalog::Catalog& catalog, const std::string& name) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(auto record, catalog::find_record<Namespace>(view, keys::name_space(name)));
+  HANSA_TRY(auto record, catalog.read(catalog::find_record<Namespace>, keys::name_space(name)));
   return record ? std::move(record->members) : std::vector<Member>();
 }
 
 // Fails unless the restrictions compile after the edit. Retention and rules are checked together even if only one
 // changes, because they share their limits.
 Result<void> check_restrictions(const Ports& ports, const Edit& edit) {
-  HANSA_TRY(auto view, ports.catalog.snapshot());
-  HANSA_TRY(auto stored, catalog::find_record<Namespace>(view, keys::name_space(edit.name)));
+  HANSA_TRY(auto stored, ports.catalog.read(catalog::find_record<Namespace>, keys::name_space(edit.name)));
   const Namespace record = std::move(stored).value_or(Namespace{});
   const bool only_quota = !edit.retention && !edit.rules;
   const Json document = restrictions_document(edit.quota.value_or(Json()),
@@ -103,14 +101,15 @@ Result<void> check_may_manage(const Request& request) {
 // Refuses to set the role of a stale member, because a success would suggest that the present user of the name has it.
 Result<void> check_not_stale(const Request& request, const MemberEdit& edit) {
   HANSA_TRY(const auto present, members_in_view(request.ports.catalog, request.name));
-  HANSA_TRY(auto view, request.ports.catalog.snapshot());
-  for (const std::size_t position : find_members(present, edit.member)) {
-    HANSA_TRY(const bool stale, request.ports.configured()->people.is_stale(view, present[position]));
-    if (!stale) continue;
-    return field_error(ErrorCode::wrong_state, edit.member.is_group ? "group" : "user",
-                       "is a stale member from " + present[position].source + "; remove it, and then add it again");
-  }
-  return {};
+  return request.ports.catalog.read([&](catalog::Snapshot& view) -> Result<void> {
+    for (const std::size_t position : find_members(present, edit.member)) {
+      HANSA_TRY(const bool stale, request.ports.configured()->people.is_stale(view, present[position]));
+      if (!stale) continue;
+      return field_error(ErrorCode::wrong_state, edit.member.is_group ? "group" : "user",
+                         "is a stale member from " + present[position].source + "; remove it, and then add it again");
+    }
+    return {};
+  });
 }
 
 io::Task<Result<Outcome>> update(const Request& request, Edit edit) {
@@ -143,9 +142,8 @@ struct Preview {
   std::vector<std::string> warnings = {};
 };
 
-Result<Preview> preview_in_view(const Request& request, const Edit& edit) {
+Result<Preview> preview_in_view(catalog::Snapshot& view, const Request& request, const Edit& edit) {
   const auto configured = request.ports.configured();
-  HANSA_TRY(auto view, request.ports.catalog.snapshot());
   const catalog::Planning planning{.view = view, .operation = "preview", .wall = request.ports.catalog.wall_time()};
   Preview preview;
   HANSA_RETURN_IF_ERROR(plan_edit(planning, edit, editor_of(request, edit), preview.outcome));
@@ -174,7 +172,9 @@ io::Task<Result<Preview>> check_entry(const Request& request, Edit& edit, const 
     co_return field_error(ErrorCode::denied, "name", "you own no such namespace, and only administrators create one");
   }
   HANSA_CO_RETURN_IF_ERROR(co_await prepare(request, edit, declared));
-  HANSA_CO_TRY(Preview preview, co_await io::blocking(io::Pool::query, [&] { return preview_in_view(request, edit); }));
+  HANSA_CO_TRY(Preview preview, co_await io::blocking(io::Pool::query, [&] {
+                 return request.ports.catalog.read(preview_in_view, request, edit);
+               }));
   if (!preview.covers.empty() && !edit.confirmed) {
     co_return field_error(ErrorCode::wrong_state, "confirm",
                           "the namespace would cover " + preview.covers +
@@ -327,7 +327,8 @@ Answer resume_robots(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(request.body.finish());
   const std::string prefix = name.empty() ? std::string(accounts::keys::robot_prefix) : keys::robots_of(name);
   auto read = [&](catalog::Snapshot& view) { return suspended_robots(view, prefix); };
-  HANSA_CO_TRY(const auto robots, co_await request.ports.catalog.read_current(io::Pool::query, read));
+  HANSA_CO_TRY(const auto robots,
+               co_await request.ports.catalog.read(catalog::Freshness::current, io::Pool::query, read));
   Json resumed = Json::array();
   for (const accounts::RobotRecord& robot : robots) {
     const Edit edit{.name = robot.id.substr(0, robot.id.find('/')),

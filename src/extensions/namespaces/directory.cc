@@ -70,21 +70,22 @@ io::Task<Result<auth::TablePtr>> Directory::load(bool only_forward, std::string 
 
 Result<auth::TablePtr> Directory::load_now(bool only_forward) {
   auth::TablePtr old = known();
-  HANSA_TRY(auto view, catalog_.snapshot());
-  HANSA_TRY(const auto index, catalog::find_record<Index>(view, index_key_));
-  if (old && only_forward && (!index || index->serial <= old->serial())) return old;
-  if (old && index && index->operation == old->version()) return old;
-  auth::TablePtr table;
-  if (index) {
-    HANSA_TRY(table, table_of_view(view, *index, old, compiled_, log_));
-  }
-  publish(table);
-  return table;
+  return catalog_.read([&](catalog::Snapshot& view) -> Result<auth::TablePtr> {
+    HANSA_TRY(const auto index, catalog::find_record<Index>(view, index_key_));
+    if (old && only_forward && (!index || index->serial <= old->serial())) return old;
+    if (old && index && index->operation == old->version()) return old;
+    auth::TablePtr table;
+    if (index) {
+      HANSA_TRY(table, table_of_view(view, *index, old, compiled_, log_));
+    }
+    publish(table);
+    return table;
+  });
 }
 
 io::Task<Result<auth::Namespaces::Current>> Directory::current(std::optional<auth::PassedBarrier> passed) {
   const io::Duration began = catalog_.boot_time().since_boot;
-  accounts::ReadPoint point{.barrier = passed.value_or(auth::PassedBarrier())};
+  registry::ReadPoint point{.barrier = passed.value_or(auth::PassedBarrier())};
   if (!passed) {
     HANSA_CO_TRY(point, co_await reader_.begin_unlimited(index_key_));
   }
@@ -97,8 +98,8 @@ io::Task<Result<auth::Namespaces::Current>> Directory::current(std::optional<aut
   if (index == nullptr && !passed) unused_until_ = began + unused_for;
   auth::TablePtr table = known();
   if (index != nullptr ? table == nullptr || table->version() != index->operation : table != nullptr) {
-    HANSA_CO_TRY(table, co_await load(false, index != nullptr ? index->operation : ""));
-    HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable(index_key_));  // The table may be newer than `index`.
+    auto loading = load(false, index != nullptr ? index->operation : "");  // The table may be newer than `index`.
+    HANSA_CO_TRY(table, co_await catalog_.read(catalog::Freshness::monotonic, std::move(loading), index_key_));
   }
   co_return Current{.table = std::move(table), .barrier = point.passed()};
 }
@@ -117,7 +118,7 @@ io::Task<Result<auth::TablePtr>> Directory::recent() {
   co_return co_await load(true);
 }
 
-io::Task<Result<auth::TablePtr>> Directory::during_outage(const accounts::ReadPoint& point) {
+io::Task<Result<auth::TablePtr>> Directory::during_outage(const registry::ReadPoint& point) {
   const auto index = co_await reader_.read<Index>(point, index_key_);
   auth::TablePtr table = known();
   if (table == nullptr || (index && *index != nullptr && (*index)->serial > table->serial())) {

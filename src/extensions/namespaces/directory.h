@@ -15,9 +15,9 @@
 #include "base/io/semaphore.h"
 #include "base/log.h"
 #include "base/mutex.h"
-#include "extensions/accounts/record_reader.h"
 #include "extensions/namespaces/records.h"
 #include "extensions/namespaces/robot_login.h"
+#include "registry/record_reader.h"
 
 namespace hansa::namespaces {
 
@@ -37,7 +37,7 @@ using CompiledNamespaces = std::map<std::string, CompiledNamespace>;  // By key.
 
 class Directory final : public auth::Namespaces {
  public:
-  Directory(catalog::Catalog& catalog, accounts::RecordReader& reader, RobotLogin& robots, Logger& log)
+  Directory(catalog::Catalog& catalog, registry::RecordReader& reader, RobotLogin& robots, Logger& log)
       : catalog_(catalog), reader_(reader), robots_(robots), log_(log) {}
 
   bool are_unused() const override { return catalog_.boot_time().since_boot < unused_until_.load(); }
@@ -57,11 +57,11 @@ class Directory final : public auth::Namespaces {
   // another load has meanwhile yielded the version `wanted`.
   io::Task<Result<auth::TablePtr>> load(bool only_forward, std::string wanted = {});
   Result<auth::TablePtr> load_now(bool only_forward);  // Blocks.
-  io::Task<Result<auth::TablePtr>> during_outage(const accounts::ReadPoint& point);
+  io::Task<Result<auth::TablePtr>> during_outage(const registry::ReadPoint& point);
   void publish(auth::TablePtr table);
 
   catalog::Catalog& catalog_;
-  accounts::RecordReader& reader_;
+  registry::RecordReader& reader_;
   RobotLogin& robots_;
   Logger& log_;
   const std::string index_key_{keys::index};

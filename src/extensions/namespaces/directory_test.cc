@@ -57,8 +57,8 @@ class DirectoryTest : public ::testing::Test {
           store, [this] { return local.store->read(); }, local.view, local.clock, local.random, local.log)
           .value();
   accounts::testing::OnePeer peer;
-  accounts::RecordReader peer_reader{*remote.catalog, std::nullopt};
-  accounts::RecordReader reader{*catalog, accounts::ClusterPorts{max_staleness, &peer, &peer}};
+  registry::RecordReader peer_reader{*remote.catalog, std::nullopt};
+  registry::RecordReader reader{*catalog, registry::ClusterPorts{max_staleness, &peer, &peer}};
   RobotUsage usage{*catalog};
   RobotLogin robots{reader, usage, local.clock, auth::Audit()};
   Directory directory{*catalog, reader, robots, local.log};

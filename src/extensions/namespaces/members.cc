@@ -11,8 +11,7 @@ namespace hansa::namespaces {
 namespace {
 
 Result<accounts::UserRecord> account_of(catalog::Catalog& catalog, const std::string& name) {
-  HANSA_TRY(auto view, catalog.snapshot());
-  HANSA_TRY(auto record, catalog::find_record<accounts::UserRecord>(view, accounts::keys::user(name)));
+  HANSA_TRY(auto record, catalog.read(catalog::find_record<accounts::UserRecord>, accounts::keys::user(name)));
   return std::move(record).value_or(accounts::UserRecord{});
 }
 

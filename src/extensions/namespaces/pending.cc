@@ -26,9 +26,8 @@ Result<bool> fits_its_quota(catalog::Snapshot& view, const Namespace& record) {
 }
 
 // Advances `after` to the record that it returns.
-Result<std::optional<DuePending>> next_due(catalog::Catalog& catalog, const history::Settings& settings,
+Result<std::optional<DuePending>> next_due(catalog::Snapshot& view, const history::Settings& settings,
                                            std::string& after) {
-  HANSA_TRY(auto view, catalog.snapshot());
   while (true) {
     HANSA_TRY(const auto page, view.range(keys::pending_prefix, after, 1));
     if (page.empty()) return std::optional<DuePending>();
@@ -64,7 +63,7 @@ io::Task<Result<void>> settle_one(catalog::Catalog& catalog, history::Service& h
 io::Task<Result<void>> settle_pending(catalog::Catalog& catalog, history::Service& history) {
   Result<void> result;
   for (std::string after;;) {
-    auto find = [&] { return next_due(catalog, history.settings(), after); };
+    auto find = [&] { return catalog.read(next_due, history.settings(), after); };
     HANSA_CO_TRY(const auto due, co_await io::blocking(io::Pool::disk, std::move(find)));
     if (!due) co_return result;
     Result<void> done = co_await settle_one(catalog, history, *due);

@@ -128,9 +128,8 @@ Result<Json> page_of_repositories(const Request& request, catalog::Snapshot& vie
   return page;
 }
 
-Result<Json> members_json(const Request& request, const Namespace& record) {
+Result<Json> members_json(catalog::Snapshot& view, const Request& request, const Namespace& record) {
   const auto configured = request.ports.configured();
-  HANSA_TRY(auto view, request.ports.catalog.snapshot());
   Json members = Json::array();
   for (const Member& member : record.members) {
     members.push_back(
@@ -149,7 +148,7 @@ Answer list_namespaces(const Request& request) {
   HANSA_CO_TRY(const auto current, co_await request.ports.directory.current(std::nullopt));
   const auth::TablePtr table = current.table ? current.table : std::make_shared<const auth::NamespaceTable>();
   auto read = [&](catalog::Snapshot& view) { return page_of_namespaces(request, *table, member, view); };
-  HANSA_CO_TRY(Json page, co_await request.ports.catalog.read_current(io::Pool::query, read));
+  HANSA_CO_TRY(Json page, co_await request.ports.catalog.read(catalog::Freshness::current, io::Pool::query, read));
   const auto configured = request.ports.configured();
   const bool available = configured->logins.has_methods();
   const bool sees_sources = available && request.caller.may_change();
@@ -164,7 +163,8 @@ Answer list_namespaces(const Request& request) {
 Answer get_namespace(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_visible(request));
   auto read = [&](catalog::Snapshot& view) { return require_namespace(view, request.name); };
-  HANSA_CO_TRY(const Namespace record, co_await request.ports.catalog.read_current(io::Pool::query, read));
+  HANSA_CO_TRY(const Namespace record,
+               co_await request.ports.catalog.read(catalog::Freshness::current, io::Pool::query, read));
   const Role role = request.caller.role_in(request.name);
   if (role == Role::none && record.visibility < visibility_needed_by(request))
     co_return no_such_namespace(request.name);
@@ -173,18 +173,19 @@ Answer get_namespace(const Request& request) {
 
 Answer list_robots(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_owner(request));
-  co_return co_await request.ports.catalog.read_current(io::Pool::query, [&](catalog::Snapshot& view) -> Result<Json> {
-    HANSA_RETURN_IF_ERROR(require_namespace(view, request.name));
-    HANSA_TRY(const auto robots, robots_in(view, request.name));
-    Json list = Json::array();
-    HANSA_TRY(auto uses, request.ports.robot_usage.last_uses(view, request.name));
-    for (const accounts::RobotRecord& robot : robots) {
-      list.push_back(robot_json(request, {robot}));
-      if (const std::int64_t used_ms = uses[subject_of(robot)])
-        list.back()["lastUsedAt"] = accounts::format_time(used_ms);
-    }
-    return Json{{"robots", std::move(list)}};
-  });
+  co_return co_await request.ports.catalog.read(
+      catalog::Freshness::current, io::Pool::query, [&](catalog::Snapshot& view) -> Result<Json> {
+        HANSA_RETURN_IF_ERROR(require_namespace(view, request.name));
+        HANSA_TRY(const auto robots, robots_in(view, request.name));
+        Json list = Json::array();
+        HANSA_TRY(auto uses, request.ports.robot_usage.last_uses(view, request.name));
+        for (const accounts::RobotRecord& robot : robots) {
+          list.push_back(robot_json(request, {robot}));
+          if (const std::int64_t used_ms = uses[subject_of(robot)])
+            list.back()["lastUsedAt"] = accounts::format_time(used_ms);
+        }
+        return Json{{"robots", std::move(list)}};
+      });
 }
 
 Answer list_repositories(const Request& request) {
@@ -193,8 +194,9 @@ Answer list_repositories(const Request& request) {
   const bool reads_one =
       one && auth::namespace_of(*one) == request.name && request.caller.may(auth::Action::read, *one);
   if (!reads_one) HANSA_CO_RETURN_IF_ERROR(check_visible(request));
-  co_return co_await request.ports.catalog.read_current(
-      io::Pool::query, [&](catalog::Snapshot& view) { return page_of_repositories(request, view); });
+  co_return co_await request.ports.catalog.read(
+      catalog::Freshness::current, io::Pool::query,
+      [&](catalog::Snapshot& view) { return page_of_repositories(request, view); });
 }
 
 Answer show_retention(const Request& request) {
@@ -204,7 +206,6 @@ Answer show_retention(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_owner(request));
   HANSA_CO_TRY(Edit proposal, parse_proposed_retention(request.body));
   HANSA_CO_TRY(const auto permit, co_await ports.previews.take(max_preview_wait));
-  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
   const auto compile = [&]() -> Result<Restrictions> {
     HANSA_TRY(const Namespace record, ports.catalog.read(require_namespace, request.name, ""));
     const Json wanted = proposal.retention.value_or(record.retention);
@@ -212,13 +213,14 @@ Answer show_retention(const Request& request) {
     if (wanted != record.retention && compiled.objection) return *compiled.objection;
     return compiled;
   };
-  const auto proposed = co_await io::blocking(io::Pool::query, compile);
-  Result<Json> answer = proposed ? Result<Json>(Json()) : Result<Json>(proposed.error());
-  if (proposed)
-    answer = co_await preview_retention(ports.catalog, ports.maintenance, request.name, proposed->retention);
-  if (answer && !proposed->warnings.empty()) (*answer)["warnings"] = proposed->warnings;
-  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.await_stable());
-  co_return answer;
+  const auto preview = [&]() -> Answer {
+    HANSA_CO_TRY(const Restrictions proposed, co_await io::blocking(io::Pool::query, compile));
+    HANSA_CO_TRY(Json answer,
+                 co_await preview_retention(ports.catalog, ports.maintenance, request.name, proposed.retention));
+    if (!proposed.warnings.empty()) answer["warnings"] = proposed.warnings;
+    co_return answer;
+  };
+  co_return co_await ports.catalog.read(catalog::Freshness::current, preview());
 }
 
 Result<Json> namespace_json(const Request& request, const Namespace& record, Role role) {
@@ -236,13 +238,16 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
                  {"setQuota", changes && caller.is_admin()},
                  {"deleteNamespace", changes && caller.is_admin()}};
   if (role == Role::none || is_robot) return json;
-  HANSA_TRY(json["members"], members_json(request, record));
+  HANSA_TRY(json["members"], request.ports.catalog.read(members_json, request, record));
   json["history"] = {{"keepContentFor", config::format_duration(std::chrono::milliseconds(record.keep_content_ms))}};
-  HANSA_TRY(auto view, request.ports.catalog.snapshot());
-  HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(record.name));
-  HANSA_TRY(const std::uint64_t kept, catalog::Usage(view).kept_by(record.name));
-  json["usage"] = {{"bytes", usage.bytes}, {"keptBytes", kept}};
-  HANSA_TRY(json["space"], request.ports.space.json_of(view, record.name, request.ports.space.uploads().here()));
+  const auto add_usage = [&](catalog::Snapshot& view) -> Result<void> {
+    HANSA_TRY(const catalog::NamespaceUsage usage, catalog::Usage(view).of(record.name));
+    HANSA_TRY(const std::uint64_t kept, catalog::Usage(view).kept_by(record.name));
+    json["usage"] = {{"bytes", usage.bytes}, {"keptBytes", kept}};
+    HANSA_TRY(json["space"], request.ports.space.json_of(view, record.name, request.ports.space.uploads().here()));
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(request.ports.catalog.read(add_usage));
   if (!record.quota.is_null()) json["quota"] = record.quota;
   if (!record.retention.is_null()) json["retention"] = record.retention;
   if (!record.rules.is_null()) json["rules"] = record.rules;

@@ -49,7 +49,7 @@ io::Task<auth::Verdict> RobotLogin::resolve(const auth::Identity& named) {
 
 io::Task<auth::Verdict> RobotLogin::log_in(std::string user, std::string client, Proof has_secret) {
   const std::string key = std::string(accounts::keys::robot_prefix) + user.substr(auth::robot_prefix.size());
-  HANSA_CO_TRY(const accounts::ReadPoint point, co_await reader_.begin(key, std::move(client)));
+  HANSA_CO_TRY(const registry::ReadPoint point, co_await reader_.begin(key, std::move(client)));
   HANSA_CO_TRY(const auto robot, co_await reader_.read<accounts::RobotRecord>(point, key));
   if (robot == nullptr || !has_secret(*robot)) co_return auth::unauthenticated_error("no robot has this secret");
   if (robot->disabled) co_return auth::unauthenticated_error("the robot is disabled");

@@ -9,10 +9,10 @@
 #include <string_view>
 
 #include "base/io/random.h"
-#include "extensions/accounts/record_reader.h"
 #include "extensions/namespaces/robot_usage.h"
 #include "registry/auth/audit.h"
 #include "registry/auth/method.h"
+#include "registry/record_reader.h"
 
 namespace hansa::namespaces {
 
@@ -27,7 +27,7 @@ std::string hash_of_robot_secret(std::string_view password);
 
 class RobotLogin final : public auth::AuthMethod, public auth::CredentialResolver {
  public:
-  RobotLogin(accounts::RecordReader& reader, RobotUsage& usage, io::Clock& clock, auth::Audit audit)
+  RobotLogin(registry::RecordReader& reader, RobotUsage& usage, io::Clock& clock, auth::Audit audit)
       : reader_(reader), usage_(usage), clock_(clock), audit_(audit) {}
 
   // Returns nullopt unless the name and the password have the form of a robot's.
@@ -38,7 +38,7 @@ class RobotLogin final : public auth::AuthMethod, public auth::CredentialResolve
   using Proof = std::function<bool(const accounts::RobotRecord&)>;
   io::Task<auth::Verdict> log_in(std::string user, std::string client, Proof has_secret);
 
-  accounts::RecordReader& reader_;
+  registry::RecordReader& reader_;
   RobotUsage& usage_;
   io::Clock& clock_;
   const auth::Audit audit_;

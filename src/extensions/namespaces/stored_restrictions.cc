@@ -11,27 +11,28 @@ Result<std::shared_ptr<const StoredRestrictions::Compiled>> StoredRestrictions::
   catalog::Catalog* const catalog = catalog_;
   if (catalog == nullptr) return make_error(ErrorCode::unavailable, "the node is starting");
   const std::string key = keys::name_space(name);
-  HANSA_TRY(auto view, catalog->snapshot());
-  Compiled next{.restrictions = nullptr, .mod = 0, .table_version = std::move(table_version)};
-  HANSA_TRY(next.mod, view.mod_of(key));
-  if (next.mod == 0) return std::make_shared<const Compiled>(std::move(next));
-  if (auto known = compiled_.find(name); known != nullptr && known->mod == next.mod) {
-    if (next.table_version.empty()) return known;
-    next.restrictions = known->restrictions;
-  } else {
-    HANSA_TRY(const auto stored, catalog::find_record<Namespace>(view, key));
-    const Namespace record = stored.value_or(Namespace{});
-    auto compiled = compile_(name, restrictions_document(record.quota, record.retention, record.rules));
-    if (!compiled) {
-      return make_error(ErrorCode::corrupt, Subject::repository,
-                        "this node cannot apply the settings of namespace " + name + " (" + compiled.error().message +
-                            "); upgrade it, or ask an owner to change them");
+  return catalog->read([&](catalog::Snapshot& view) -> Result<std::shared_ptr<const StoredRestrictions::Compiled>> {
+    Compiled next{.restrictions = nullptr, .mod = 0, .table_version = std::move(table_version)};
+    HANSA_TRY(next.mod, view.mod_of(key));
+    if (next.mod == 0) return std::make_shared<const Compiled>(std::move(next));
+    if (auto known = compiled_.find(name); known != nullptr && known->mod == next.mod) {
+      if (next.table_version.empty()) return known;
+      next.restrictions = known->restrictions;
+    } else {
+      HANSA_TRY(const auto stored, catalog::find_record<Namespace>(view, key));
+      const Namespace record = stored.value_or(Namespace{});
+      auto compiled = compile_(name, restrictions_document(record.quota, record.retention, record.rules));
+      if (!compiled) {
+        return make_error(ErrorCode::corrupt, Subject::repository,
+                          "this node cannot apply the settings of namespace " + name + " (" + compiled.error().message +
+                              "); upgrade it, or ask an owner to change them");
+      }
+      next.restrictions = std::make_shared<const Restrictions>(*std::move(compiled));
     }
-    next.restrictions = std::make_shared<const Restrictions>(*std::move(compiled));
-  }
-  auto shared = std::make_shared<const Compiled>(std::move(next));
-  compiled_.put(name, shared, 1 + pattern_weight * shared->restrictions->patterns);
-  return shared;
+    auto shared = std::make_shared<const Compiled>(std::move(next));
+    compiled_.put(name, shared, 1 + pattern_weight * shared->restrictions->patterns);
+    return shared;
+  });
 }
 
 Result<std::shared_ptr<const policy::Settings>> StoredRestrictions::in_view(const oci::RepositoryName& repository) {

@@ -150,17 +150,19 @@ io::Task<Judgement::Examined> Judgement::examine(oci::Digest digest) {
   const oci::RepositoryName& repository = read_.repository;
   catalog::ManifestRecord record;
   bool is_attached = false;
-  {
-    HANSA_CO_TRY(auto view, evidence_.catalog.snapshot());
-    HANSA_CO_TRY(auto stored, view.manifest_record(repository, digest));
-    if (!stored) co_return std::nullopt;
+  const auto look_up = [&](catalog::Snapshot& view) -> Result<bool> {
+    HANSA_TRY(auto stored, view.manifest_record(repository, digest));
+    if (!stored) return false;
     record = std::move(stored->record);
-    HANSA_CO_TRY(const auto tags, view.tags_of(repository, digest, max_attachment_tags));
+    HANSA_TRY(const auto tags, view.tags_of(repository, digest, max_attachment_tags));
     if ((record.owning_subject() || !tags.empty()) && !has_ordinary_tag(tags, digest)) {
-      HANSA_CO_TRY(const bool listed, is_in_ordinary_index(view, repository, digest));
+      HANSA_TRY(const bool listed, is_in_ordinary_index(view, repository, digest));
       is_attached = !listed;
     }
-  }
+    return true;
+  };
+  HANSA_CO_TRY(const bool exists, evidence_.catalog.read(look_up));
+  if (!exists) co_return std::nullopt;
   HANSA_CO_TRY(auto shape, co_await evidence_.inspector.shape_of(repository, digest, record));
   co_return Pulled{
       digest,          record.kind == oci::ManifestKind::index, record.artifact_type, record.subject, is_attached,
@@ -220,22 +222,23 @@ io::Task<Outcome> Judgement::require_signature(const Pulled& pulled) {
 // The oldest come first, because a pusher can add any number of indexes after the signed one.
 Result<bool> Judgement::add_indexes(const oci::Digest& digest, std::vector<oci::Digest>& candidates) const {
   using Order = catalog::Reachability::Order;
-  HANSA_TRY(auto view, evidence_.catalog.snapshot());
-  catalog::Reachability reachability(view);
-  HANSA_TRY(auto indexes, reachability.indexes_of(read_.repository, digest, max_indexes_per_end));
-  bool complete = true;
-  if (indexes.size() == max_indexes_per_end) {
-    HANSA_TRY(const auto oldest,
-              reachability.indexes_of(read_.repository, digest, max_indexes_per_end, Order::oldest_first));
-    complete = is_among(indexes, oldest.back());
-    indexes.insert(indexes.begin(), oldest.begin(), oldest.end());
-  }
-  for (const oci::Digest& index : indexes) {
-    if (is_among(candidates, index)) continue;
-    if (candidates.size() >= max_signed_candidates) return false;
-    candidates.push_back(index);
-  }
-  return complete;
+  return evidence_.catalog.read([&](catalog::Snapshot& view) -> Result<bool> {
+    catalog::Reachability reachability(view);
+    HANSA_TRY(auto indexes, reachability.indexes_of(read_.repository, digest, max_indexes_per_end));
+    bool complete = true;
+    if (indexes.size() == max_indexes_per_end) {
+      HANSA_TRY(const auto oldest,
+                reachability.indexes_of(read_.repository, digest, max_indexes_per_end, Order::oldest_first));
+      complete = is_among(indexes, oldest.back());
+      indexes.insert(indexes.begin(), oldest.begin(), oldest.end());
+    }
+    for (const oci::Digest& index : indexes) {
+      if (is_among(candidates, index)) continue;
+      if (candidates.size() >= max_signed_candidates) return false;
+      candidates.push_back(index);
+    }
+    return complete;
+  });
 }
 
 // The signature of an index covers the digests of its children, at any depth. Appends those indexes to `candidates`.

@@ -64,25 +64,27 @@ io::Task<Result<registry::Amendment>> Lint::before_push(registry::ManifestWrite 
   const oci::Digest& config = write.manifest->config->digest;
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.barrier());  // Another node may have received the configuration.
   registry::ManifestWrite labelled = write;               // Its repository has the configuration.
-  {
-    HANSA_CO_TRY(auto view, catalog_.snapshot());
-    HANSA_CO_TRY(const bool repeated, changes_nothing(view, write));
-    if (repeated) co_return registry::Amendment();
+  const auto needs_labels = [&](catalog::Snapshot& view) -> Result<bool> {
+    HANSA_TRY(const bool repeated, changes_nothing(view, write));
+    if (repeated) return false;
     // Reading a blob of another repository would reveal its labels.
-    HANSA_CO_TRY(const bool present, view.satisfies_push(write.repository, config));
-    HANSA_CO_TRY(const bool kept, catalog::History(view).keeps_tombstone(write.repository, write.digest));
+    HANSA_TRY(const bool present, view.satisfies_push(write.repository, config));
+    HANSA_TRY(const bool kept, catalog::History(view).keeps_tombstone(write.repository, write.digest));
     if (!present && !kept && write.preview) {  // A promotion mounts it only after its preview.
-      HANSA_CO_TRY(auto sources, view.repositories_with_blob(config, registry::max_mount_candidates));
+      HANSA_TRY(auto sources, view.repositories_with_blob(config, registry::max_mount_candidates));
       std::erase_if(sources, [&write](const auto& source) { return !write.who.may(auth::Action::read, source); });
-      if (sources.empty()) co_return registry::Amendment();
+      if (sources.empty()) return false;
       labelled.repository = sources.front();
     } else if (!present && !kept) {
-      co_return make_error(ErrorCode::missing_reference, Subject::manifest,
-                           "the configuration " + config.text() + " is not in repository " + write.repository.text() +
-                               "; push that first")
+      return make_error(ErrorCode::missing_reference, Subject::manifest,
+                        "the configuration " + config.text() + " is not in repository " + write.repository.text() +
+                            "; push that first")
           .with_details({{"digest", config.text()}});
     }
-  }
+    return true;
+  };
+  HANSA_CO_TRY(const bool is_checked, catalog_.read(needs_labels));
+  if (!is_checked) co_return registry::Amendment();
   HANSA_CO_TRY(missing, co_await without_labels(labelled, std::move(missing)));
   if (missing.empty()) co_return registry::Amendment();
   if (!write.preview) co_await record_failure(write);

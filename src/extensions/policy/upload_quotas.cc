@@ -68,7 +68,8 @@ io::Task<Result<void>> check_late_part(catalog::Catalog& catalog, const registry
     if (quota_distance(space.total(), growth.size, limit) != QuotaDistance::beyond) return space.total();
     return catalog::Reachability(view).bytes_with_optional_parts(growth.repository);
   };
-  HANSA_CO_TRY(const std::uint64_t current, co_await catalog.read_current(io::Pool::query, std::move(measure)));
+  HANSA_CO_TRY(const std::uint64_t current,
+               co_await catalog.read(catalog::Freshness::current, io::Pool::query, std::move(measure)));
   if (current <= limit && growth.size <= limit - current) co_return {};
   co_return registry::quota_refusal(
       fmt::format("with this foreign layer or child of an index, repository {} would exceed {} times its "
@@ -145,11 +146,12 @@ Result<bool> UploadQuotas::is_quota_short(const oci::RepositoryName& repository)
   HANSA_TRY(const RepositorySettings settings, settings_.of(repository));
   const std::uint64_t of_repository = settings.file->max_bytes_of(repository);
   const std::uint64_t of_namespace = settings.of_namespace ? settings.of_namespace->max_namespace_bytes : 0;
-  HANSA_TRY(auto view, catalog_.snapshot());
-  HANSA_TRY(const catalog::Space own, catalog::Usage(view).space_in(repository));
-  HANSA_TRY(const catalog::Space all, catalog::Usage(view).space_of(catalog::namespace_of(repository.text())));
-  return (of_repository != 0 && is_repository_short(own, of_repository)) ||
-         (of_namespace != 0 && is_namespace_short(all, of_namespace));
+  return catalog_.read([&](catalog::Snapshot& view) -> Result<bool> {
+    HANSA_TRY(const catalog::Space own, catalog::Usage(view).space_in(repository));
+    HANSA_TRY(const catalog::Space all, catalog::Usage(view).space_of(catalog::namespace_of(repository.text())));
+    return (of_repository != 0 && is_repository_short(own, of_repository)) ||
+           (of_namespace != 0 && is_namespace_short(all, of_namespace));
+  });
 }
 
 io::Task<Result<void>> UploadQuotas::before_growth(registry::UploadGrowth growth) {
@@ -167,14 +169,15 @@ Result<void> UploadQuotas::check(const registry::UploadGrowth& growth) const {
   const std::uint64_t of_repository = settings.file->max_bytes_of(growth.repository);
   const std::uint64_t of_namespace = settings.of_namespace ? settings.of_namespace->max_namespace_bytes : 0;
   if (of_repository == 0 && of_namespace == 0) return {};
-  HANSA_TRY(auto view, catalog_.snapshot());
-  if (of_repository != 0) HANSA_RETURN_IF_ERROR(check_repository_upload(view, growth, of_repository));
-  if (of_namespace == 0) return {};
-  const std::string name(catalog::namespace_of(growth.repository.text()));
-  HANSA_TRY(const auto account, registry::read_account(view, name, growth.others_in_namespace));
-  HANSA_TRY(const auto uses,
-            growth.digest ? catalog::Usage(view).uses_of(name, *growth.digest, growth.size) : catalog::BlobUses{});
-  return check_upload(account, of_namespace, growth.size, uses);
+  return catalog_.read([&](catalog::Snapshot& view) -> Result<void> {
+    if (of_repository != 0) HANSA_RETURN_IF_ERROR(check_repository_upload(view, growth, of_repository));
+    if (of_namespace == 0) return {};
+    const std::string name(catalog::namespace_of(growth.repository.text()));
+    HANSA_TRY(const auto account, registry::read_account(view, name, growth.others_in_namespace));
+    HANSA_TRY(const auto uses,
+              growth.digest ? catalog::Usage(view).uses_of(name, *growth.digest, growth.size) : catalog::BlobUses{});
+    return check_upload(account, of_namespace, growth.size, uses);
+  });
 }
 
 }  // namespace hansa::policy

@@ -107,13 +107,14 @@ DatabaseUpdater::DatabaseUpdater(const Ports& ports, Workspace& workspace, Datab
     : ports_(ports), workspace_(workspace), kind_(kind), origin_(std::move(origin)), interval_(interval) {}
 
 Result<bool> DatabaseUpdater::is_due() {
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  HANSA_TRY(const auto stored, read_database(view, kind_));
-  adopted_ = adopted_ || stored.record.source == origin_.source().text;
-  SourceFacts facts{.source = origin_.source().text, .offered = {}, .adopted = adopted_, .interval = interval_};
-  HANSA_TRY(facts.offered, origin_.offered(view));
-  HANSA_TRY(facts.requested, view.mod_of(keys::update));
-  return is_check_due(stored, facts, ports_.now_ms());
+  return ports_.catalog.read([&](catalog::Snapshot& view) -> Result<bool> {
+    HANSA_TRY(const auto stored, read_database(view, kind_));
+    adopted_ = adopted_ || stored.record.source == origin_.source().text;
+    SourceFacts facts{.source = origin_.source().text, .offered = {}, .adopted = adopted_, .interval = interval_};
+    HANSA_TRY(facts.offered, origin_.offered(view));
+    HANSA_TRY(facts.requested, view.mod_of(keys::update));
+    return is_check_due(stored, facts, ports_.now_ms());
+  });
 }
 
 io::Task<Result<DatabaseUpdater::Fetched>> DatabaseUpdater::fetch(std::string& offered) {
@@ -155,13 +156,9 @@ RecordChange DatabaseUpdater::record_check(catalog::TaskLeadership leadership, s
 }
 
 io::Task<Result<void>> DatabaseUpdater::update(catalog::TaskLeadership leadership) {
-  std::string offered;
-  {
-    // A local artifact that cannot be read must count as seen, or it would be checked again at once.
-    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_CO_TRY(const auto local, origin_.offered(view));
-    offered = local.value_or("");
-  }
+  // A local artifact that cannot be read must count as seen, or it would be checked again at once.
+  HANSA_CO_TRY(const auto local, ports_.catalog.read([&](catalog::Snapshot& view) { return origin_.offered(view); }));
+  std::string offered = local.value_or("");
   const auto fetched = co_await fetch(offered);
   Result<void> done = fetched ? Result<void>{} : fetched.error();
   if (fetched) {

@@ -23,9 +23,8 @@ bool concerns_dispatcher(std::string_view key) {
   return key.starts_with(keys::prefix) || catalog::split_key(key).kind == catalog::KeyKind::manifest;
 }
 
-Result<TargetPage> list_needed(catalog::Catalog& catalog, const std::string& after, const Basis& basis,
+Result<TargetPage> list_needed(catalog::Snapshot& view, const std::string& after, const Basis& basis,
                                const Rules& rules) {
-  HANSA_TRY(auto view, catalog.snapshot());
   HANSA_TRY(TargetPage page, list_targets(view, after));
   for (ImageToScan& target : std::exchange(page.targets, {})) {
     HANSA_TRY(const auto due, scan_due(view, target, basis, rules));
@@ -95,20 +94,21 @@ io::Task<Result<void>> Dispatcher::step(io::TaskScope& scope) {
 
 Result<void> Dispatcher::read_feed() {
   const jobs::FeedBatch batch = feed_.peek(dispatch_batch);
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  HANSA_TRY(auto basis, read_basis(view, rules()));
-  walk_again_ = walk_again_ || batch.rescan || basis != basis_;
-  basis_ = std::move(basis);
-  for (const std::string& key : batch.keys) {
-    HANSA_TRY(const bool lost, has_lost_result(view, key));
-    walk_again_ = walk_again_ || lost;
-    if (auto target = target_of_key(key); target && basis_) {
-      const auto delay = ports_.random.below(static_cast<std::uint64_t>(max_claim_delay.count()));
-      defer(*std::move(target), io::Duration(static_cast<io::Duration::rep>(delay)));
+  return ports_.catalog.read([&](catalog::Snapshot& view) -> Result<void> {
+    HANSA_TRY(auto basis, read_basis(view, rules()));
+    walk_again_ = walk_again_ || batch.rescan || basis != basis_;
+    basis_ = std::move(basis);
+    for (const std::string& key : batch.keys) {
+      HANSA_TRY(const bool lost, has_lost_result(view, key));
+      walk_again_ = walk_again_ || lost;
+      if (auto target = target_of_key(key); target && basis_) {
+        const auto delay = ports_.random.below(static_cast<std::uint64_t>(max_claim_delay.count()));
+        defer(*std::move(target), io::Duration(static_cast<io::Duration::rep>(delay)));
+      }
     }
-  }
-  feed_.acknowledge(batch);
-  return {};
+    feed_.acknowledge(batch);
+    return {};
+  });
 }
 
 // A walk is never restarted, so that all manifests get their turn even if the database changes during each walk.
@@ -119,7 +119,7 @@ io::Task<Result<void>> Dispatcher::continue_walk() {
     walk_position_.emplace();
   }
   if (!walk_position_) co_return {};
-  auto list = [this, now = rules()] { return list_needed(ports_.catalog, *walk_position_, *basis_, now); };
+  auto list = [this, now = rules()] { return ports_.catalog.read(list_needed, *walk_position_, *basis_, now); };
   HANSA_CO_TRY(TargetPage page, co_await io::blocking(io::Pool::maintenance, std::move(list)));
   walk_position_ = std::move(page.next);
   walked_ = std::move(page.targets);
@@ -144,19 +144,20 @@ std::optional<ImageToScan> Dispatcher::take_next() {
 
 Result<void> Dispatcher::consider(ImageToScan target, io::TaskScope& scope) {
   if (!basis_) return {};
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  HANSA_TRY(const auto due, scan_due(view, target, *basis_, rules()));
-  if (!due) return {};
-  HANSA_TRY(const meta::Revision claim, view.mod_of(catalog::keys::task(claim_name(target.digest))));
-  const std::chrono::milliseconds rest(std::max<std::int64_t>(*due - ports_.now_ms(), 0));
-  if (claim != 0 || running_.contains(target.digest) || rest > 0ms) {
-    defer(std::move(target), std::clamp<io::Duration>(rest, claim_poll_interval, 1min));
+  return ports_.catalog.read([&](catalog::Snapshot& view) -> Result<void> {
+    HANSA_TRY(const auto due, scan_due(view, target, *basis_, rules()));
+    if (!due) return {};
+    HANSA_TRY(const meta::Revision claim, view.mod_of(catalog::keys::task(claim_name(target.digest))));
+    const std::chrono::milliseconds rest(std::max<std::int64_t>(*due - ports_.now_ms(), 0));
+    if (claim != 0 || running_.contains(target.digest) || rest > 0ms) {
+      defer(std::move(target), std::clamp<io::Duration>(rest, claim_poll_interval, 1min));
+      return {};
+    }
+    running_.insert(target.digest);
+    ++ports_.statistics.running;
+    scope.spawn("scan", scan(std::move(target)));
     return {};
-  }
-  running_.insert(target.digest);
-  ++ports_.statistics.running;
-  scope.spawn("scan", scan(std::move(target)));
-  return {};
+  });
 }
 
 io::Task<void> Dispatcher::scan(ImageToScan target) {

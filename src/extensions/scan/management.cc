@@ -37,10 +37,7 @@ json database_json(const DatabaseRecord& record) {
 // Counts the image manifests of all repositories, one page at a time.
 class Census {
  public:
-  explicit Census(catalog::Catalog& catalog) : catalog_(catalog) {}
-
-  Result<bool> step() {
-    HANSA_TRY(auto view, catalog_.snapshot());
+  Result<bool> step(catalog::Snapshot& view) {
     HANSA_TRY(const TargetPage page, list_targets(view, after_));
     for (const ImageToScan& target : page.targets) HANSA_RETURN_IF_ERROR(add(view, target));
     after_ = page.next.value_or("");
@@ -69,7 +66,6 @@ class Census {
     return {};
   }
 
-  catalog::Catalog& catalog_;
   std::string after_;
 };
 
@@ -90,17 +86,16 @@ std::string image_json(const oci::Digest& digest, const Status& status, const st
 }  // namespace
 
 io::Task<Result<Json>> describe_scans(const Ports& ports, std::string trivy) {
-  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
-  Census census(ports.catalog);
-  auto step = [&census] { return census.step(); };
-  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::maintenance, std::move(step)));
+  Census census;
+  auto step = [&] { return ports.catalog.read(std::bind_front(&Census::step, &census)); };
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await ports.catalog.read(catalog::Freshness::current, io::until_done(io::Pool::maintenance, std::move(step))));
   json out = {{"trivy", trivy.empty() ? json() : json(trivy)},
               {"running", ports.statistics.running.load()},
               {"images", std::move(census.images)},
               {"failures", std::move(census.failures)}};
-  HANSA_CO_TRY(auto view, ports.catalog.snapshot());
   for (const DatabaseKind kind : database_kinds) {
-    HANSA_CO_TRY(const auto stored, read_database(view, kind));
+    HANSA_CO_TRY(const auto stored, ports.catalog.read(read_database, kind));
     out["databases"][std::string(to_string(kind))] = database_json(stored.record);
   }
   co_return out;
@@ -115,7 +110,8 @@ io::Task<Result<std::string>> describe_image(const Ports& ports, ReportReader& r
     digest = manifest->digest;
     return read_status(view, repository, digest);
   };
-  HANSA_CO_TRY(const Status status, co_await ports.catalog.read_current(io::Pool::query, std::move(read)));
+  HANSA_CO_TRY(const Status status,
+               co_await ports.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read)));
   std::vector<std::shared_ptr<const Report>> loaded;
   std::vector<const Report*> all;
   std::set<oci::Digest> seen;

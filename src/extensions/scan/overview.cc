@@ -43,10 +43,9 @@ bool is_container_image(const catalog::ManifestRecord& record) {
 
 class Overview {
  public:
-  Overview(catalog::Catalog& catalog, const MayRead& may_read) : catalog_(catalog), may_read_(may_read) {}
+  explicit Overview(const MayRead& may_read) : may_read_(may_read) {}
 
-  Result<bool> step() {
-    HANSA_TRY(auto view, catalog_.snapshot());
+  Result<bool> step(catalog::Snapshot& view) {
     HANSA_TRY(const TargetPage page, list_targets(view, after_));
     for (const ImageToScan& target : page.targets) {
       if (may_read_(target.repository)) HANSA_RETURN_IF_ERROR(add(view, target));
@@ -61,8 +60,7 @@ class Overview {
     return !page.next;
   }
 
-  Result<std::string> text() {
-    HANSA_TRY(auto view, catalog_.snapshot());
+  Result<std::string> text(catalog::Snapshot& view) {
     Json images = Json::array();
     for (const ListedImage& image : listed_) {
       HANSA_TRY(Json tags, tags_of(view, image.target));
@@ -103,7 +101,6 @@ class Overview {
     return all;
   }
 
-  catalog::Catalog& catalog_;
   const MayRead& may_read_;
   std::string after_;
   std::array<std::uint32_t, severity_count> by_worst_severity_{};
@@ -116,14 +113,12 @@ class Overview {
 }  // namespace
 
 io::Task<Result<std::string>> describe_registry(const Ports& ports, const MayRead& may_read) {
-  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
-  Overview overview(ports.catalog, may_read);
-  auto step = [&overview] { return overview.step(); };
-  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::maintenance, std::move(step)));
-  auto finish = [&overview] { return overview.text(); };
-  auto text = co_await io::blocking(io::Pool::maintenance, std::move(finish));
-  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.await_stable());
-  co_return text;
+  Overview overview(may_read);
+  auto step = [&] { return ports.catalog.read(std::bind_front(&Overview::step, &overview)); };
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await ports.catalog.read(catalog::Freshness::current, io::until_done(io::Pool::maintenance, std::move(step))));
+  co_return co_await ports.catalog.read(catalog::Freshness::monotonic, io::Pool::maintenance,
+                                        std::bind_front(&Overview::text, &overview));
 }
 
 }  // namespace hansa::scan

@@ -74,17 +74,18 @@ io::Task<Result<void>> ResultSweeper::step() {
 }
 
 Result<void> ResultSweeper::read_changes(const jobs::FeedBatch& batch) {
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  std::vector<std::string> changed = batch.keys;
-  if (walk_position_) {
-    HANSA_TRY(const auto records, view.range(keys::result_prefix, *walk_position_, sweep_batch));
-    for (const meta::KeyValue& record : records) changed.push_back(record.key);
-    walk_position_ = records.size() == sweep_batch ? std::optional(records.back().key) : std::nullopt;
-  }
-  for (const std::string& key : changed) {
-    if (const auto manifest = manifest_of_key(key)) HANSA_RETURN_IF_ERROR(examine(view, *manifest));
-  }
-  return {};
+  return ports_.catalog.read([&](catalog::Snapshot& view) -> Result<void> {
+    std::vector<std::string> changed = batch.keys;
+    if (walk_position_) {
+      HANSA_TRY(const auto records, view.range(keys::result_prefix, *walk_position_, sweep_batch));
+      for (const meta::KeyValue& record : records) changed.push_back(record.key);
+      walk_position_ = records.size() == sweep_batch ? std::optional(records.back().key) : std::nullopt;
+    }
+    for (const std::string& key : changed) {
+      if (const auto manifest = manifest_of_key(key)) HANSA_RETURN_IF_ERROR(examine(view, *manifest));
+    }
+    return {};
+  });
 }
 
 Result<void> ResultSweeper::examine(catalog::Snapshot& view, const oci::Digest& manifest) {

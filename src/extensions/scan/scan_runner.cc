@@ -44,17 +44,18 @@ io::Task<Result<RunOutcome>> ScanRunner::run(ImageToScan target, std::shared_ptr
 
 Result<bool> ScanRunner::confirm(Job& job) {
   const ImageToScan& target = job.request.target;
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  HANSA_TRY(const auto basis, read_basis(view, job.rules));
-  if (!basis || basis->databases != job.databases.fingerprint()) return false;
-  job.basis = *basis;
-  job.request.sbom = job.rules.sbom;
-  if (job.rules.sbom) {
-    HANSA_TRY(const bool present, has_sbom(view, target, *job.rules.sbom));
-    if (present) job.request.sbom.reset();
-  }
-  HANSA_TRY(const auto due, scan_due(view, target, job.basis, job.rules));
-  return due && *due <= ports_.now_ms();
+  return ports_.catalog.read([&](catalog::Snapshot& view) -> Result<bool> {
+    HANSA_TRY(const auto basis, read_basis(view, job.rules));
+    if (!basis || basis->databases != job.databases.fingerprint()) return false;
+    job.basis = *basis;
+    job.request.sbom = job.rules.sbom;
+    if (job.rules.sbom) {
+      HANSA_TRY(const bool present, has_sbom(view, target, *job.rules.sbom));
+      if (present) job.request.sbom.reset();
+    }
+    HANSA_TRY(const auto due, scan_due(view, target, job.basis, job.rules));
+    return due && *due <= ports_.now_ms();
+  });
 }
 
 io::Task<Result<RunOutcome>> ScanRunner::claim_and_scan(Job& job) {

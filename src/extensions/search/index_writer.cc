@@ -18,6 +18,15 @@
 namespace hansa::search {
 namespace {
 
+// Runs a query that also uses the index. Only a failure to open the catalog's view passes through from_catalog(), so that
+// damage of the catalog is not taken for damage of the index.
+template <class Query, class Answer = std::invoke_result_t<Query&, catalog::Snapshot&>>
+Answer read_catalog(catalog::Catalog& catalog, Query query) {
+  HANSA_TRY(Answer answer,
+            from_catalog(catalog.read([&](catalog::Snapshot& view) { return Result<Answer>(query(view)); })));
+  return answer;
+}
+
 // A restored store can reuse revisions, but not the operation id in the value.
 Stamp stamp_of(const meta::KeyValue& record) {
   const std::string revisions = fmt::format("{} {}", record.create, record.mod);
@@ -238,10 +247,11 @@ Retry next_retry(io::WallTime now, std::int64_t attempts) {
 
 Result<Update> IndexWriter::prepare(const std::vector<std::string>& keys) {
   HANSA_TRY(const IndexView index, index_.view());
-  HANSA_TRY(auto view, from_catalog(catalog_.snapshot()));
-  UpdateBuilder builder(view, RowReader(index.read->connection()));
-  for (const std::string& key : keys) HANSA_RETURN_IF_ERROR(builder.add(key));
-  return std::move(builder).finish();
+  return read_catalog(catalog_, [&](catalog::Snapshot& view) -> Result<Update> {
+    UpdateBuilder builder(view, RowReader(index.read->connection()));
+    for (const std::string& key : keys) HANSA_RETURN_IF_ERROR(builder.add(key));
+    return std::move(builder).finish();
+  });
 }
 
 Result<void> IndexWriter::apply(const Update& update, const std::optional<jobs::FeedCursor>& cursor) {
@@ -279,10 +289,11 @@ Result<Update> IndexWriter::prepare_retries() {
   const io::WallTime now = catalog_.wall_time();
   HANSA_TRY(const auto due, rows.due_retries(instant_of(now), instant_of(now + max_retry_delay), max_step_keys));
   if (due.empty()) return Update{};
-  HANSA_TRY(auto view, from_catalog(catalog_.snapshot()));
-  UpdateBuilder builder(view, rows);
-  for (const auto& [key, attempts] : due) HANSA_RETURN_IF_ERROR(builder.add_manifest(key, attempts));
-  return std::move(builder).finish();
+  return read_catalog(catalog_, [&](catalog::Snapshot& view) -> Result<Update> {
+    UpdateBuilder builder(view, rows);
+    for (const auto& [key, attempts] : due) HANSA_RETURN_IF_ERROR(builder.add_manifest(key, attempts));
+    return std::move(builder).finish();
+  });
 }
 
 Result<void> IndexWriter::apply_retries(const Update& update) {
@@ -320,8 +331,8 @@ Result<IndexWriter::Step> IndexWriter::list_pending(const std::string& position)
 
 Result<IndexWriter::Step> IndexWriter::compare(std::string_view prefix, const std::string& position) {
   HANSA_TRY(const IndexView index, index_.view());
-  HANSA_TRY(auto view, from_catalog(catalog_.snapshot()));
-  HANSA_TRY(const auto records, from_catalog(view.range(prefix, position, max_compared_keys)));
+  HANSA_TRY(const auto records,
+            from_catalog(catalog_.read(&catalog::Snapshot::range, prefix, position, max_compared_keys)));
   HANSA_TRY(const auto rows, RowReader(index.read->connection()).stamps(prefix, position, max_compared_keys));
   return differences(records, rows);
 }
@@ -329,19 +340,20 @@ Result<IndexWriter::Step> IndexWriter::compare(std::string_view prefix, const st
 Result<void> IndexWriter::write(const std::vector<std::string>& reloaded,
                                 const std::function<Result<void>(Transaction&, IndexFile&)>& change) {
   return index_.write([&](IndexFile& file) -> Result<Table::Changes> {
-    HANSA_TRY(auto view, from_catalog(catalog_.snapshot()));
-    Transaction transaction(file.writer(), view, pulls_, catalog_.wall_time());
-    HANSA_RETURN_IF_ERROR(change(transaction, file));
-    HANSA_TRY(auto entries, transaction.finish());
-    for (const std::string& name : reloaded) {
-      HANSA_TRY(entries.emplace_back(), SummaryRows(file.writer()).repository(name));
-    }
-    Table::Changes changes;
-    for (RepositoryEntry& entry : entries) {
-      Table::Entry& published = changes[entry.name];
-      HANSA_TRY(published, table_entry(std::move(entry), view));
-    }
-    return changes;
+    return read_catalog(catalog_, [&](catalog::Snapshot& view) -> Result<Table::Changes> {
+      Transaction transaction(file.writer(), view, pulls_, catalog_.wall_time());
+      HANSA_RETURN_IF_ERROR(change(transaction, file));
+      HANSA_TRY(auto entries, transaction.finish());
+      for (const std::string& name : reloaded) {
+        HANSA_TRY(entries.emplace_back(), SummaryRows(file.writer()).repository(name));
+      }
+      Table::Changes changes;
+      for (RepositoryEntry& entry : entries) {
+        Table::Entry& published = changes[entry.name];
+        HANSA_TRY(published, table_entry(std::move(entry), view));
+      }
+      return changes;
+    });
   });
 }
 

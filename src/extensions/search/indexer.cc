@@ -163,8 +163,7 @@ io::Task<Result<void>> Indexer::build_step(std::optional<jobs::FeedCursor> curso
 io::Task<Result<void>> Indexer::copy_from_peer() {
   if (ports_.peers == nullptr || tried_copy_ || !must_compare_) co_return {};
   auto lacks_most = [this]() -> Result<bool> {
-    HANSA_TRY(auto view, from_catalog(ports_.catalog.snapshot()));
-    HANSA_TRY(const auto totals, from_catalog(view.totals()));
+    HANSA_TRY(const auto totals, from_catalog(ports_.catalog.read(&catalog::Snapshot::totals)));
     const std::uint64_t indexed = index_.table()->manifests();
     return totals.manifests >= min_copied_manifests && indexed < totals.manifests / 4;
   };
@@ -283,9 +282,7 @@ Status Indexer::status() const {
   lock.unlock();
   if (status.state == Status::State::ready) status.percent = 100;
   if (status.state != Status::State::building) return status;
-  auto view = ports_.catalog.snapshot();
-  if (!view) return status;
-  if (const auto totals = view->totals(); totals && totals->manifests > 0) {
+  if (const auto totals = ports_.catalog.read(&catalog::Snapshot::totals); totals && totals->manifests > 0) {
     status.percent = std::min<std::uint64_t>(100 * index_.table()->manifests() / totals->manifests, 99);
   }
   return status;

@@ -63,8 +63,8 @@ Result<Repository> QueryRunner::read_repository(const RepositoryEntry& entry, co
   HANSA_TRY(repository.description, catalog_.read(accounts::description_text, entry.name));
   if (detail.untagged_size) {
     HANSA_TRY(const auto name, oci::RepositoryName::parse(entry.name));
-    HANSA_TRY(auto view, catalog_.snapshot());
-    HANSA_TRY(const catalog::Space space, catalog::Usage(view).space_in(name));
+    HANSA_TRY(const catalog::Space space,
+              catalog_.read([&](catalog::Snapshot& view) { return catalog::Usage(view).space_in(name); }));
     repository.untagged_size = space.untagged;
   }
   return repository;
@@ -72,10 +72,11 @@ Result<Repository> QueryRunner::read_repository(const RepositoryEntry& entry, co
 
 Result<std::vector<std::string>> QueryRunner::described_with(const std::string& text, std::string_view name_prefix) {
   if (text.size() < min_text_in_descriptions) return std::vector<std::string>();
-  HANSA_TRY(auto view, catalog_.snapshot());
-  return accounts::find_described(view, name_prefix, [&](std::string_view description) -> Result<bool> {
-    HANSA_RETURN_IF_ERROR(budget_.spend());
-    return contains_ignoring_case(description, text);
+  return catalog_.read([&](catalog::Snapshot& view) {
+    return accounts::find_described(view, name_prefix, [&](std::string_view description) -> Result<bool> {
+      HANSA_RETURN_IF_ERROR(budget_.spend());
+      return contains_ignoring_case(description, text);
+    });
   });
 }
 

@@ -90,8 +90,7 @@ std::vector<scan::Content> distinct_reports(const scan::Status& status) {
 Result<scan::Status> ScanReader::status(const std::string& repository, const std::string& digest) {
   HANSA_TRY(const auto name, oci::RepositoryName::parse(repository));
   HANSA_TRY(const auto manifest, oci::Digest::parse(digest));
-  HANSA_TRY(auto view, from_catalog(catalog_.snapshot()));
-  HANSA_TRY(auto found, from_catalog(scan::read_status(view, name, manifest)));
+  HANSA_TRY(auto found, from_catalog(catalog_.read(scan::read_status, name, manifest)));
   HANSA_RETURN_IF_ERROR(budget_.spend(sizeof(Scan) + found.reason.size()));
   return found;
 }

@@ -186,9 +186,9 @@ class IndexSession final : public Session {
       HANSA_TRY(answer, std::move(result));
       return {};
     };
-    auto done = co_await shared_.pool.run_query(std::move(query));
     // The index may have advanced since the session began, but it is never ahead of the view.
-    if (current_) HANSA_CO_RETURN_IF_ERROR(co_await shared_.catalog.await_stable());
+    const auto freshness = current_ ? catalog::Freshness::monotonic : catalog::Freshness::local;
+    auto done = co_await shared_.catalog.read(freshness, shared_.pool.run_query(std::move(query)));
     if (!done) co_return for_client(std::move(done).error());
     co_return answer;
   }

@@ -132,7 +132,7 @@ io::Task<Result<void>> compare_with(const Pairing& own, Source other, api::Progr
       }
       return {};
     };
-    HANSA_CO_RETURN_IF_ERROR(co_await other.link.ports->catalog.read_view(io::Pool::query, read));
+    HANSA_CO_RETURN_IF_ERROR(co_await other.link.ports->catalog.read(catalog::Freshness::local, io::Pool::query, read));
     for (Difference& difference : differences) found(std::move(difference));
     if (progress != nullptr)
       progress->update({{"text", fmt::format("compared {} items with {}", scan.compared(), other.link.site.name)}});

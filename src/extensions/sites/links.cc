@@ -71,18 +71,19 @@ Link link_between(const Ports& ports, const Pairing& own, const Member& peer) {
 }
 
 Result<std::vector<Link>> Links::all() {
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  HANSA_TRY(const auto stored, view.get(group_key));
-  if (stored == nullptr) return std::vector<Link>();
-  const MutexLock lock(mutex_);
-  if (stored->value == group_) return links_;
-  HANSA_TRY(const Pairing pairing, require_pairing(view));
-  links_.clear();
-  for (const Member& member : pairing.group.members) {
-    if (member.name != pairing.name()) links_.push_back(link_between(ports_, pairing, member));
-  }
-  group_ = stored->value;
-  return links_;
+  return ports_.catalog.read([&](catalog::Snapshot& view) -> Result<std::vector<Link>> {
+    HANSA_TRY(const auto stored, view.get(group_key));
+    if (stored == nullptr) return std::vector<Link>();
+    const MutexLock lock(mutex_);
+    if (stored->value == group_) return links_;
+    HANSA_TRY(const Pairing pairing, require_pairing(view));
+    links_.clear();
+    for (const Member& member : pairing.group.members) {
+      if (member.name != pairing.name()) links_.push_back(link_between(ports_, pairing, member));
+    }
+    group_ = stored->value;
+    return links_;
+  });
 }
 
 Result<Link> Links::to(const std::string& site) {

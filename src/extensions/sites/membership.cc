@@ -196,7 +196,7 @@ io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Me
   fenced.self.term = offer.term;
   HANSA_CO_TRY(own, checked_member({offer.site, own.url, own.authorities, public_key_of(fenced.self.secret)}));
   fenced.group = {{}, offer.group, own.name, 0, {offer.primary, own}};
-  HANSA_CO_TRY(std::string item, co_await ports.catalog.read_current(io::Pool::query, first_item));
+  HANSA_CO_TRY(std::string item, co_await ports.catalog.read(catalog::Freshness::current, io::Pool::query, first_item));
 
   // The pairing is stored first, so that the primary can check with the new credential that the URL leads here.
   Pairing former;
@@ -211,7 +211,7 @@ io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Me
   const auto admitted = co_await primary.ask<SiteState>("join", std::move(request));
   if (admitted) {
     HANSA_CO_RETURN_IF_ERROR(co_await announce_namespaces(ports.catalog));
-    HANSA_CO_TRY(item, co_await ports.catalog.read_current(io::Pool::query, first_item));
+    HANSA_CO_TRY(item, co_await ports.catalog.read(catalog::Freshness::current, io::Pool::query, first_item));
   }
   const auto end = [&](Pairing& pairing) -> Result<void> {
     if (pairing.self.secret != fenced.self.secret) return refusal("the pairing of this site was changed meanwhile");

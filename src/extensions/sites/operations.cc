@@ -17,7 +17,7 @@ constexpr io::Duration short_catch_up = std::chrono::seconds(3);
 constexpr int max_catch_up_attempts = 5;
 
 io::Task<Result<Pairing>> current_pairing(Site& site) {
-  return site.ports().catalog.read_current(io::Pool::metadata, require_pairing);
+  return site.ports().catalog.read(catalog::Freshness::current, io::Pool::metadata, require_pairing);
 }
 
 // Calls `awaited` until it returns empty text. Any other text says what is still missing.

@@ -97,7 +97,7 @@ io::Task<Result<Json>> PullExchange::answer(Json request) {
   const auto read = [&question](catalog::Snapshot& view) {
     return question.repository ? read_last_pulls(view, question) : read_pulled_repositories(view, question);
   };
-  HANSA_CO_TRY(const auto pulls, co_await ports_.catalog.read_current(io::Pool::query, read));
+  HANSA_CO_TRY(const auto pulls, co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, read));
   co_return json_of(pulls);
 }
 

@@ -127,13 +127,14 @@ io::Task<Result<void>> Site::repair() {
 }
 
 Result<SiteState> Site::state() const {
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  HANSA_TRY(const auto pairing, read_pairing(view));
-  if (!pairing) return SiteState();
-  SiteState own = state_of(*pairing, ports_.now_ms());
-  own.files = ports_.files();
-  HANSA_TRY(own.revision, view.mod_of(meta::head_key));
-  return own;
+  return ports_.catalog.read([&](catalog::Snapshot& view) -> Result<SiteState> {
+    HANSA_TRY(const auto pairing, read_pairing(view));
+    if (!pairing) return SiteState();
+    SiteState own = state_of(*pairing, ports_.now_ms());
+    own.files = ports_.files();
+    HANSA_TRY(own.revision, view.mod_of(meta::head_key));
+    return own;
+  });
 }
 
 std::string Site::closed_reason() const {

@@ -10,7 +10,7 @@
 namespace hansa::trust {
 
 KeyStore::Keys KeyStore::list() {
-  return catalog_.read_current(io::Pool::metadata, read_keys);
+  return catalog_.read(catalog::Freshness::current, io::Pool::metadata, read_keys);
 }
 
 KeyStore::Keys KeyStore::add(Store store, std::string content, std::string name, Actor actor) {

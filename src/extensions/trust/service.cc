@@ -49,21 +49,22 @@ class CurrentRing {
 
   // Only the worker calls this, so each ring descends from the one before it and serial numbers are never reused.
   Result<SharedRing> load() {
-    HANSA_TRY(auto view, catalog_.snapshot());
-    HANSA_TRY(std::string version, read_keys_version(view));
-    SharedRing previous;
-    {
+    return catalog_.read([&](catalog::Snapshot& view) -> Result<SharedRing> {
+      HANSA_TRY(std::string version, read_keys_version(view));
+      SharedRing previous;
+      {
+        const MutexLock lock(mutex_);
+        if (version == version_) return ring_;
+        previous = ring_;
+      }
+      HANSA_TRY(auto keys, read_keys(view));
+      std::erase_if(keys, [](const Key& key) { return key.suspended; });
+      auto ring = std::make_shared<const KeyRing>(keys, *previous);
       const MutexLock lock(mutex_);
-      if (version == version_) return ring_;
-      previous = ring_;
-    }
-    HANSA_TRY(auto keys, read_keys(view));
-    std::erase_if(keys, [](const Key& key) { return key.suspended; });
-    auto ring = std::make_shared<const KeyRing>(keys, *previous);
-    const MutexLock lock(mutex_);
-    version_ = std::move(version);
-    ring_ = std::move(ring);
-    return ring_;
+      version_ = std::move(version);
+      ring_ = std::move(ring);
+      return ring_;
+    });
   }
 
   catalog::Catalog& catalog_;
@@ -222,8 +223,9 @@ class CachingVerifier final : public Service {
   }
 
   Result<SearchCursor::Place> peek(const Inquiry& inquiry, SearchCursor& cursor) {
-    HANSA_TRY(auto view, ports_.catalog.snapshot());
-    return cursor.peek(view, inquiry.repository, inquiry.attachments.subject.digest);
+    return ports_.catalog.read([&](catalog::Snapshot& view) {
+      return cursor.peek(view, inquiry.repository, inquiry.attachments.subject.digest);
+    });
   }
 
   Result<Attachments> attachments_of(const oci::RepositoryName& repository, const oci::Digest& digest) {

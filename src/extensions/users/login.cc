@@ -12,10 +12,10 @@
 namespace hansa::users {
 namespace {
 
-io::Task<accounts::RecordReader::Found<User>> find_for_login(accounts::RecordReader& reader,
+io::Task<registry::RecordReader::Found<User>> find_for_login(registry::RecordReader& reader,
                                                              const auth::UserPassword& sent) {
   const std::string key = key_of(sent.user);
-  HANSA_CO_TRY(const accounts::ReadPoint point, co_await reader.begin(key, sent.client));
+  HANSA_CO_TRY(const registry::ReadPoint point, co_await reader.begin(key, sent.client));
   auto found = co_await reader.read<User>(point, key);
   if (found || !point.outage) co_return found;
   // During an outage, a name that the view lacks counts as no local user and goes to the next verifier, because LDAP
@@ -63,7 +63,7 @@ io::Task<auth::Verdict> LocalLogin::refresh(const auth::Login& proven) {
   const std::string& name = proven.identity.user;
   if (belongs_to_file(name)) co_return std::nullopt;
   const std::string key = accounts::keys::user(name);
-  HANSA_CO_TRY(const accounts::ReadPoint point, co_await reader_.begin(key, "user " + name));
+  HANSA_CO_TRY(const registry::ReadPoint point, co_await reader_.begin(key, "user " + name));
   HANSA_CO_TRY(const auto record, co_await reader_.read<accounts::UserRecord>(point, key));
   const accounts::Binding* const binding = record != nullptr ? record->enabled_local_user() : nullptr;
   if (binding == nullptr || binding->login_stamp != proven.password_fingerprint) co_return std::nullopt;
@@ -90,7 +90,7 @@ io::Task<Result<void>> LocalLogin::check_not_ended(const auth::Login& login) {
 io::Task<Result<bool>> LocalLogin::has_user(std::string name, std::string client) {
   if (!is_user_name(name)) co_return false;
   const std::string key = key_of(name);
-  HANSA_CO_TRY(const accounts::ReadPoint point, co_await reader_.begin(key, client));
+  HANSA_CO_TRY(const registry::ReadPoint point, co_await reader_.begin(key, client));
   HANSA_CO_TRY(const auto user, co_await reader_.read<User>(point, key));
   co_return user != nullptr;
 }

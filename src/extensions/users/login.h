@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "extensions/accounts/api/user_sources.h"
-#include "extensions/accounts/record_reader.h"
 #include "extensions/users/file_follower.h"
 #include "registry/auth/stored_users.h"
+#include "registry/record_reader.h"
 
 namespace hansa::users {
 
@@ -23,7 +23,7 @@ struct SharedNames {
 
 class LocalLogin final : public auth::PasswordVerifier, public auth::StoredUsers {
  public:
-  LocalLogin(accounts::RecordReader& reader, const auth::UserDirectory& file, const FileFollower& follower,
+  LocalLogin(registry::RecordReader& reader, const auth::UserDirectory& file, const FileFollower& follower,
              api::UserSources sources, SharedNames shared)
       : reader_(reader), file_(file), follower_(follower), sources_(std::move(sources)), shared_(shared) {}
 
@@ -40,7 +40,7 @@ class LocalLogin final : public auth::PasswordVerifier, public auth::StoredUsers
  private:
   bool belongs_to_file(const std::string& name) const;
 
-  accounts::RecordReader& reader_;
+  registry::RecordReader& reader_;
   const auth::UserDirectory& file_;
   const FileFollower& follower_;
   const api::UserSources sources_;

@@ -151,12 +151,13 @@ io::Task<Result<Json>> Management::list(PageQuery query) {
     }
     return json;
   };
-  co_return co_await ports_.catalog.read_current(io::Pool::query, std::move(read));
+  co_return co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read));
 }
 
 io::Task<Result<Json>> Management::get(std::string name) {
   auto read = [&](catalog::Snapshot& view) { return catalog::find_record<User>(view, key_of(name)); };
-  HANSA_CO_TRY(const auto user, co_await ports_.catalog.read_current(io::Pool::query, std::move(read)));
+  HANSA_CO_TRY(const auto user,
+               co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read)));
   if (!user) co_return no_such_user(name);
   co_return describe(*user);
 }
@@ -258,7 +259,8 @@ io::Task<void> Management::remove_ended_keys(const std::string& name, const acco
 io::Task<Result<void>> Management::follow_file(const PasswordHashes& hashes) {
   const accounts::Actor actor{.identity = {}, .address = "htpasswd file"};
   auto read = [&](catalog::Snapshot& view) { return edits_for_file(view, hashes); };
-  HANSA_CO_TRY(std::vector<Edit> edits, co_await ports_.catalog.read_current(io::Pool::query, std::move(read)));
+  HANSA_CO_TRY(std::vector<Edit> edits,
+               co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read)));
   Result<void> outcome;
   for (Edit& edit : edits) {
     edit.stamp = ports_.random.hex(stamp_bytes);
@@ -282,7 +284,8 @@ io::Task<Result<Json>> Management::import_hashes(PasswordHashes hashes, accounts
   HANSA_CO_RETURN_IF_ERROR(check_may_set_password(ports_.catalog, actor));
   const api::UserSources sources = ports_.sources();
   auto read = [&](catalog::Snapshot& view) { return work_of_import(view, hashes, sources); };
-  HANSA_CO_TRY(ImportWork work, co_await ports_.catalog.read_current(io::Pool::query, std::move(read)));
+  HANSA_CO_TRY(ImportWork work,
+               co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read)));
   const Error cancelled = make_error(ErrorCode::cancelled, "the import was cancelled");
   for (Edit& edit : work.changes) {
     edit.stamp = ports_.random.hex(stamp_bytes);

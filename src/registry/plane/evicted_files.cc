@@ -14,10 +14,11 @@ void EvictedFiles::note_receipt(const oci::Digest& digest) {
 }
 
 io::Task<Result<bool>> EvictedFiles::may_delete() {
-  return deps_.catalog.read_view(io::Pool::metadata, [this](catalog::Snapshot& view) -> Result<bool> {
-    HANSA_TRY(const bool backup, catalog::backup_is_running(view));
-    return !backup && deps_.may_sweep();
-  });
+  return deps_.catalog.read(catalog::Freshness::local, io::Pool::metadata,
+                            [this](catalog::Snapshot& view) -> Result<bool> {
+                              HANSA_TRY(const bool backup, catalog::backup_is_running(view));
+                              return !backup && deps_.may_sweep();
+                            });
 }
 
 bool EvictedFiles::is_needed(const oci::Digest& digest) const {

@@ -86,7 +86,7 @@ class Guests {
   node::testing::Fixture& fixture_;
   const std::string team_;
   catalog::Catalog& catalog_ = fixture_.node->catalog();
-  accounts::RecordReader reader_{catalog_, std::nullopt};
+  registry::RecordReader reader_{catalog_, std::nullopt};
   namespaces::RobotUsage usage_{catalog_};
   namespaces::RobotLogin logins_{reader_, usage_, fixture_.clock, auth::Audit()};
   namespaces::Directory directory_{catalog_, reader_, logins_, fixture_.log};

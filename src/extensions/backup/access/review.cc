@@ -39,7 +39,7 @@ io::Task<Result<GrantPage>> list_page(catalog::Catalog& catalog, std::string aft
     }
     return joined;
   };
-  co_return co_await catalog.read_view(io::Pool::query, read);
+  co_return co_await catalog.read(catalog::Freshness::local, io::Pool::query, read);
 }
 
 Json describe_grant(const Grant& grant) {

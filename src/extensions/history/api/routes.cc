@@ -36,7 +36,7 @@ io::Task<Result<oci::Digest>> whole_digest(const Manager& manager, const Caller&
                                            const oci::RepositoryName& name, const oci::ShortDigest& digest) {
   if (digest.is_whole()) co_return digest.first();
   HANSA_CO_RETURN_IF_ERROR(require_history(caller, name));
-  co_return co_await manager.catalog().read_current(io::Pool::query, [&](catalog::Snapshot& view) {
+  co_return co_await manager.catalog().read(catalog::Freshness::current, io::Pool::query, [&](catalog::Snapshot& view) {
     return catalog::History(view).expand_digest(name, digest, catalog::DigestScope::recorded);
   });
 }
@@ -73,7 +73,8 @@ api::JsonAnswer post_purge(const Manager& manager, api::AdminCall& call) {
     HANSA_CO_TRY(request.digest, co_await whole_digest(manager, caller, request.repository, *digest));
   }
   HANSA_CO_TRY(Json answer, co_await purge(manager, caller, request));
-  HANSA_CO_TRY(answer["caches"], co_await manager.catalog().read_view(io::Pool::query, cache_sites));
+  HANSA_CO_TRY(answer["caches"],
+               co_await manager.catalog().read(catalog::Freshness::local, io::Pool::query, cache_sites));
   co_return answer;
 }
 

@@ -156,9 +156,9 @@ constexpr std::size_t early_commits_in_flight = 100;  // Per repository. They sh
 }  // namespace
 
 io::Task<Result<std::optional<oci::Digest>>> BucketLayouts::fixed_target(oci::RepositoryName repository, oci::Tag tag) {
-  auto view = work_.ports.catalog.snapshot();
-  if (!view) co_return classify(view.error());
-  co_return pushed_target(*view, repository, tag);
+  auto target = work_.ports.catalog.read(pushed_target, repository, tag);
+  if (!target) co_return classify(target.error());
+  co_return target;
 }
 
 io::Task<Result<void>> BucketLayouts::put_manifest(oci::RepositoryName repository, oci::Digest digest,

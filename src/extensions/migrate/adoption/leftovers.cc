@@ -73,11 +73,12 @@ class Leftovers {
   }
 
   Result<Records> records_of(const oci::Digest& digest) {
-    HANSA_TRY(auto view, work_.ports.catalog.snapshot());
-    Records records;
-    HANSA_TRY(records.entries, catalog::objects_of(view, digest));
-    HANSA_TRY(records.referenced, view.is_referenced(digest));
-    return records;
+    return work_.ports.catalog.read([&](catalog::Snapshot& view) -> Result<Records> {
+      Records records;
+      HANSA_TRY(records.entries, catalog::objects_of(view, digest));
+      HANSA_TRY(records.referenced, view.is_referenced(digest));
+      return records;
+    });
   }
 
   // Stores may overlap in one bucket. The location of a store that is not configured is unknown.

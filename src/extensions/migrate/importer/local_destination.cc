@@ -54,11 +54,12 @@ class LocalDestination final : public Destination {
   }
 
   io::Task<Result<std::string>> visibility_of(std::string name_space) override {
-    return catalog_.read_current(io::Pool::disk, [name_space](catalog::Snapshot& view) -> Result<std::string> {
-      HANSA_TRY(const auto record,
-                catalog::find_record<namespaces::Namespace>(view, namespaces::keys::name_space(name_space)));
-      return std::string(record && !record->is_deleted() ? to_string(record->visibility) : "");
-    });
+    return catalog_.read(
+        catalog::Freshness::current, io::Pool::disk, [name_space](catalog::Snapshot& view) -> Result<std::string> {
+          HANSA_TRY(const auto record,
+                    catalog::find_record<namespaces::Namespace>(view, namespaces::keys::name_space(name_space)));
+          return std::string(record && !record->is_deleted() ? to_string(record->visibility) : "");
+        });
   }
 
  private:

@@ -23,9 +23,9 @@ constexpr io::Duration max_capacity_wait = std::chrono::milliseconds(500);
 constexpr std::size_t staged_id_bytes = 16;
 
 // Returns the mount that would give the repository a stored copy to which it may be entitled.
-Result<std::optional<catalog::Mount>> find_reusable(const Ports& ports, const BlobRequest& request) {
+Result<std::optional<catalog::Mount>> find_reusable(catalog::Snapshot& view, const Ports& ports,
+                                                    const BlobRequest& request) {
   const MirroredRepository& target = request.target;
-  HANSA_TRY(auto view, ports.catalog.snapshot());
   HANSA_TRY(const auto sources, view.repositories_with_blob(request.digest, registry::max_mount_candidates));
   for (const oci::RepositoryName& source : sources) {
     if (catalog::is_internal(source)) continue;
@@ -200,7 +200,7 @@ io::Task<Result<bool>> BlobLoader::reuse_stored(const BlobRequest& request) {
   HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
   HANSA_CO_TRY(const bool stored, co_await is_stored(ports, request));
   if (stored) co_return true;
-  HANSA_CO_TRY(const auto mount, find_reusable(ports, request));
+  HANSA_CO_TRY(const auto mount, ports.catalog.read(find_reusable, ports, request));
   if (!mount) co_return false;
   HANSA_CO_TRY(const bool available, co_await ports.plane.is_available(mount->from, request.digest));
   if (!available || !co_await confirm_at_upstream(request)) co_return false;

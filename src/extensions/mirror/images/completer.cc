@@ -35,8 +35,7 @@ io::Task<Result<void>> Completer::scan() {
     HANSA_CO_TRY(const auto ids, context_.ports.catalog.read(catalog::list_incomplete, after, incomplete_page));
     for (const catalog::IncompleteId& id : ids) {
       if (!is_due(key_of(id)) || !owners_.before_self(id.digest).empty()) continue;
-      HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-      const auto stored = catalog::incomplete_manifest(view, id.repository, id.digest);
+      const auto stored = context_.ports.catalog.read(catalog::incomplete_manifest, id.repository, id.digest);
       // The attempt reports a record that cannot be read.
       request(stored && *stored ? (*stored)->record.upstream : std::string(), id, Demand::none);
     }
@@ -77,15 +76,10 @@ io::Task<void> Completer::attempt(catalog::IncompleteId id, Demand demand) {
 
 io::Task<Result<void>> Completer::complete(catalog::IncompleteId id, Demand demand) {
   HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.barrier());
-  catalog::IncompleteManifest record;
-  bool expired = false;
-  {
-    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-    HANSA_CO_TRY(auto stored, catalog::incomplete_manifest(view, id.repository, id.digest));
-    if (!stored) co_return {};
-    HANSA_CO_TRY(expired, catalog::has_expired(view, *stored));
-    record = std::move(stored->record);
-  }
+  HANSA_CO_TRY(const auto stored, context_.ports.catalog.read(catalog::incomplete_manifest, id.repository, id.digest));
+  if (!stored) co_return {};
+  const catalog::IncompleteManifest& record = stored->record;
+  HANSA_CO_TRY(const bool expired, context_.ports.catalog.read(catalog::has_expired, *stored));
   if (expired) co_return co_await remove(id, "its blobs did not arrive in time");
   HANSA_CO_TRY(const Document document, co_await parse_document(id.digest, record.media_type, record.body));
   Result<void> done =

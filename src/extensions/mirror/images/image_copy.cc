@@ -37,8 +37,8 @@ Result<std::optional<catalog::ManifestState>> stored_manifest(Context& context, 
   return context.ports.catalog.read(&catalog::Snapshot::manifest, target.local, digest);
 }
 
-Result<bool> belongs_to_local_manifest(Context& context, const MirroredRepository& target, const Document& document) {
-  HANSA_TRY(auto view, context.ports.catalog.snapshot());
+Result<bool> belongs_to_local_manifest(catalog::Snapshot& view, const MirroredRepository& target,
+                                       const Document& document) {
   HANSA_TRY(const bool child, view.is_child(target.local, document.digest));
   if (child || !document.manifest->subject) return child;
   const oci::Digest& subject = document.manifest->subject->digest;
@@ -61,7 +61,7 @@ bool is_earlier_upstream(const Upstreams& upstreams, const std::string& other, c
 
 io::Task<Result<bool>> is_allowed_by_digest(Context& context, MirroredRepository target, Document document) {
   if (!target.upstream->settings.only_signed) co_return true;
-  HANSA_CO_TRY(const bool belongs, belongs_to_local_manifest(context, target, document));
+  HANSA_CO_TRY(const bool belongs, context.ports.catalog.read(belongs_to_local_manifest, target, document));
   if (belongs) co_return true;
   co_return co_await is_signed(std::move(target), document.digest);
 }

@@ -117,14 +117,15 @@ io::Task<Result<Document>> MirroredManifests::read(oci::RepositoryName repositor
 
 Result<std::vector<oci::Descriptor>> MirroredManifests::missing_blobs(const MirroredRepository& target,
                                                                       const Document& document) {
-  HANSA_TRY(auto view, context_.ports.catalog.snapshot());
-  std::vector<oci::Descriptor> missing;
-  std::set<oci::Digest> seen;
-  for (const oci::Descriptor& descriptor : document.manifest->blobs) {
-    HANSA_TRY(const auto present, view.blob(target.local, descriptor.digest));
-    if (!present && seen.insert(descriptor.digest).second) missing.push_back(descriptor);
-  }
-  return missing;
+  return context_.ports.catalog.read([&](catalog::Snapshot& view) -> Result<std::vector<oci::Descriptor>> {
+    std::vector<oci::Descriptor> missing;
+    std::set<oci::Digest> seen;
+    for (const oci::Descriptor& descriptor : document.manifest->blobs) {
+      HANSA_TRY(const auto present, view.blob(target.local, descriptor.digest));
+      if (!present && seen.insert(descriptor.digest).second) missing.push_back(descriptor);
+    }
+    return missing;
+  });
 }
 
 // Returns false if no blob is missing, or if the catalog refuses the record because of a limit.
@@ -238,14 +239,14 @@ io::Task<Result<bool>> MirroredManifests::remove_tag(MirroredRepository target, 
 }
 
 io::Task<Result<void>> MirroredManifests::remove_attachment(MirroredRepository target, oci::Digest digest) {
-  std::vector<oci::Digest> doomed;
-  {
-    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
-    HANSA_CO_TRY(const auto stored, view.manifest_record(target.local, digest));
-    // The bills of materials that the scanner attaches to mirrored images have an author.
-    if (!stored || stored->record.upstream != target.name() || !stored->record.pushed_by.empty()) co_return {};
-    HANSA_CO_TRY(doomed, catalog::Reachability(view).indexes_of(target.local, digest, catalog::max_examined_owners));
-  }
+  HANSA_CO_TRY(const auto stored,
+               context_.ports.catalog.read(&catalog::Snapshot::manifest_record, target.local, digest));
+  // The bills of materials that the scanner attaches to mirrored images have an author.
+  if (!stored || stored->record.upstream != target.name() || !stored->record.pushed_by.empty()) co_return {};
+  const auto find_indexes = [&](catalog::Snapshot& view) {
+    return catalog::Reachability(view).indexes_of(target.local, digest, catalog::max_examined_owners);
+  };
+  HANSA_CO_TRY(auto doomed, context_.ports.catalog.read(find_indexes));
   doomed.push_back(digest);
   for (const oci::Digest& one : doomed) {
     const catalog::Planner plan = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {

@@ -30,8 +30,7 @@ struct BlobSources {
   }
 };
 
-Result<BlobSources> find_blob_sources(Context& context, const Route& route, const oci::Digest& digest) {
-  HANSA_TRY(auto view, context.ports.catalog.snapshot());
+Result<BlobSources> find_blob_sources(catalog::Snapshot& view, const Route& route, const oci::Digest& digest) {
   HANSA_TRY(auto awaited, catalog::find_awaited_blob(view, route.local, digest));
   HANSA_TRY(const auto present, view.blob(route.local, digest));
   BlobSources sources{.awaited = std::move(awaited), .present = present.has_value()};
@@ -145,7 +144,7 @@ io::Task<Result<registry::BlobHead>> BlobPulls::find(auth::Access who, const Rou
   const auto stored = co_await registry.head_blob(who, route.local, digest);
   if (stored || stored.error().code != ErrorCode::not_found) co_return stored;
   who.options.barrier.reset();  // Another node may fetch the blob from now on.
-  HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
+  HANSA_CO_TRY(const BlobSources sources, context_.ports.catalog.read(find_blob_sources, route, digest));
   const bool is_checked = !who.may_push(route.local) &&
                           needs_pull_hook(context_, route, sources.awaited ? sources.awaited->size : std::nullopt);
   if (!who.options.mirror.via.empty() || is_checked) {
@@ -215,7 +214,7 @@ io::Task<Result<registry::ManifestPushed>> BlobPulls::put_manifest(auth::Access 
     const auto& details = pushed.error().details;
     if (!details || !details->contains("digest")) co_return pushed;
     HANSA_CO_TRY(const auto digest, oci::Digest::parse(details->at("digest")));
-    HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
+    HANSA_CO_TRY(const BlobSources sources, context_.ports.catalog.read(find_blob_sources, route, digest));
     if (sources.present) continue;  // It has just arrived.
     HANSA_CO_TRY(const bool evicted, was_evicted(context_, route.local, digest));
     const bool forwarded = std::ranges::any_of(sources.requests, std::bind_front(may_forward, std::cref(sources)));
@@ -228,7 +227,7 @@ io::Task<Result<registry::ManifestPushed>> BlobPulls::put_manifest(auth::Access 
 io::Task<Result<registry::BlobContent>> BlobPulls::get_missing(const auth::Access& who, const Route& route,
                                                                const oci::Digest& digest,
                                                                const registry::BlobPull& pull) {
-  HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
+  HANSA_CO_TRY(const BlobSources sources, context_.ports.catalog.read(find_blob_sources, route, digest));
   Failures failures;
   for (BlobRequest request : sources.requests) {
     if (!request.size && needs_pull_hook(context_, route, request.size)) {  // A large blob need not wait for the hook.

@@ -164,8 +164,11 @@ io::Task<ManifestPulls::Found> ManifestPulls::stored(const Pull& pull, oci::Refe
 
 io::Task<ManifestPulls::Found> ManifestPulls::incomplete(const Pull& pull, const oci::Digest& digest,
                                                          const oci::Tag* tag) {
-  HANSA_CO_TRY(auto found, context_.ports.catalog.read(catalog::incomplete_manifest, pull.route.local, digest));
-  HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.await_stable(pull.route.local.text()));
+  const auto find = [&](catalog::Snapshot& view) {
+    return catalog::incomplete_manifest(view, pull.route.local, digest);
+  };
+  HANSA_CO_TRY(auto found, co_await context_.ports.catalog.read(catalog::Freshness::monotonic, catalog::callers_thread,
+                                                                find, pull.route.local.text()));
   if (!found) co_return registry::no_manifest(pull.route.local, digest);
   const registry::Hooks* hooks = context_.ports.hooks;
   const bool is_checked = pull.with_body || !pull.who.may_push(pull.route.local);
@@ -213,8 +216,10 @@ io::Task<ManifestPulls::Found> ManifestPulls::local_by_tag(const Pull& pull, con
     } else {
       found = co_await stored(pull, guess.name);
     }
-    HANSA_CO_TRY(LocalTag now, current_tag(context_, pull.route, tag));
-    if (hidden) HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.await_stable(pull.route.local.text()));
+    const auto locate = [&](catalog::Snapshot& view) { return locate_tag(view, pull.route, tag); };
+    const auto freshness = hidden ? catalog::Freshness::monotonic : catalog::Freshness::local;
+    HANSA_CO_TRY(LocalTag now, co_await context_.ports.catalog.read(freshness, catalog::callers_thread, locate,
+                                                                    pull.route.local.text()));
     if (now.state.pending) {
       found = co_await incomplete(pull, *now.state.digest, &now.name);
       if (!is_absent(found)) co_return found;

@@ -184,8 +184,7 @@ io::Task<Result<void>> ManifestRefresher::fetch_digest(Route route, oci::Digest 
                                                         admit(target, *document, std::nullopt));
       // The signature of an index covers its platforms.
       const auto is_child = [&] {
-        auto view = context_.ports.catalog.snapshot();
-        return !view || view->is_child(target.local, digest).value_or(true);
+        return context_.ports.catalog.read(&catalog::Snapshot::is_child, target.local, digest).value_or(true);
       };
       if (admitted && target.upstream->settings.cache_signatures && !is_attachment && !is_child()) {
         signatures_.request(target, digest);

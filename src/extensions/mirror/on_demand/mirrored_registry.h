@@ -131,8 +131,7 @@ class MirroredRegistry final : public registry::Registry {
     // An upstream without content rules matches every name, but must not learn those of local repositories.
     const auto matches_all = [](const MirroredRepository& target) { return target.upstream->settings.content.empty(); };
     if (std::ranges::none_of(route->targets, matches_all)) return route;
-    auto view = context_.ports.catalog.snapshot();
-    if (view && catalog::has_only_pushed_manifests(*view, repository).value_or(false)) {
+    if (context_.ports.catalog.read(catalog::has_only_pushed_manifests, repository).value_or(false)) {
       std::erase_if(route->targets, matches_all);
     }
     return route->targets.empty() ? std::nullopt : route;

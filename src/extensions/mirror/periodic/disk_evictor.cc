@@ -98,7 +98,8 @@ io::Task<Result<void>> DiskEvictor::release_deleted_copies(const Upstreams& upst
     auto list = [&cursor](catalog::Snapshot& view) {
       return catalog::list_deleted_copies(view, cursor, tombstones_per_page);
     };
-    HANSA_CO_TRY(auto copies, co_await ports_.catalog.read_view(io::Pool::metadata, std::move(list)));
+    HANSA_CO_TRY(auto copies,
+                 co_await ports_.catalog.read(catalog::Freshness::local, io::Pool::metadata, std::move(list)));
     for (catalog::DeletedCopy& copy : copies) {
       const maintenance::MirrorUse use = use_of(upstreams, copy.repository);
       const bool limited = std::ranges::any_of(upstreams, [&copy](const auto& upstream) {

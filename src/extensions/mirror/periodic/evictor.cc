@@ -21,15 +21,16 @@ io::Task<Result<meta::Revision>> latest_change(catalog::Catalog& catalog) {
   meta::Revision latest = 0;
   std::string after;
   auto step = [&]() -> Result<bool> {
-    HANSA_TRY(auto view, catalog.snapshot());
-    HANSA_TRY(const auto page, view.all_repositories(after, repositories_per_page));
-    for (const std::string& text : page.names) {
-      HANSA_TRY(const auto name, oci::RepositoryName::parse(text));
-      HANSA_TRY(const auto state, view.repository_state(name));
-      if (state) latest = std::max(latest, state->touched);
-      after = text;
-    }
-    return !page.more;
+    return catalog.read([&](catalog::Snapshot& view) -> Result<bool> {
+      HANSA_TRY(const auto page, view.all_repositories(after, repositories_per_page));
+      for (const std::string& text : page.names) {
+        HANSA_TRY(const auto name, oci::RepositoryName::parse(text));
+        HANSA_TRY(const auto state, view.repository_state(name));
+        if (state) latest = std::max(latest, state->touched);
+        after = text;
+      }
+      return !page.more;
+    });
   };
   HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::maintenance, std::move(step)));
   co_return latest;

@@ -33,27 +33,28 @@ class InventoryScan {
 
   // Reads one page. Returns true after the last one.
   Result<bool> step() {
-    HANSA_TRY(auto view, catalog_.snapshot());
-    if (after_link_) {
-      HANSA_RETURN_IF_ERROR(add_blobs(view));
+    return catalog_.read([&](catalog::Snapshot& view) -> Result<bool> {
+      if (after_link_) {
+        HANSA_RETURN_IF_ERROR(add_blobs(view));
+        return false;
+      }
+      if (!after_) {
+        HANSA_TRY(const auto next, view.all_repositories(repository_ ? repository_->text() : "", 1));
+        if (next.names.empty()) return true;
+        HANSA_TRY(repository_, oci::RepositoryName::parse(next.names.front()));
+        pulls_.reset();
+      }
+      HANSA_TRY(auto page, catalog::list_mirrored(view, *repository_, after_, manifests_per_page));
+      after_ = page.next;
+      if (!after_) after_link_ = 0;
+      if (page.manifests.empty()) return false;
+      if (!pulls_) {
+        HANSA_TRY(pulls_, catalog::committed_pulls(view, *repository_));
+      }
+      for (catalog::MirroredManifest& manifest : page.manifests)
+        HANSA_RETURN_IF_ERROR(add(view, *pulls_, std::move(manifest)));
       return false;
-    }
-    if (!after_) {
-      HANSA_TRY(const auto next, view.all_repositories(repository_ ? repository_->text() : "", 1));
-      if (next.names.empty()) return true;
-      HANSA_TRY(repository_, oci::RepositoryName::parse(next.names.front()));
-      pulls_.reset();
-    }
-    HANSA_TRY(auto page, catalog::list_mirrored(view, *repository_, after_, manifests_per_page));
-    after_ = page.next;
-    if (!after_) after_link_ = 0;
-    if (page.manifests.empty()) return false;
-    if (!pulls_) {
-      HANSA_TRY(pulls_, catalog::committed_pulls(view, *repository_));
-    }
-    for (catalog::MirroredManifest& manifest : page.manifests)
-      HANSA_RETURN_IF_ERROR(add(view, *pulls_, std::move(manifest)));
-    return false;
+    });
   }
 
   Inventories finish() {

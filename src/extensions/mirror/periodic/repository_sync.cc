@@ -39,13 +39,14 @@ io::Task<Result<std::vector<oci::Tag>>> mirrored_tags(catalog::Catalog& catalog,
   std::vector<oci::Tag> tags;
   std::string after;
   auto step = [&]() -> Result<bool> {
-    HANSA_TRY(auto view, catalog.snapshot());
-    HANSA_TRY(const auto page, (view.*list)(local, after, page_size));
-    for (const catalog::TagDetail& entry : page) {
-      after = entry.tag.text();
-      if (entry.record.upstream == upstream) tags.push_back(entry.tag);
-    }
-    return page.size() < page_size;
+    return catalog.read([&](catalog::Snapshot& view) -> Result<bool> {
+      HANSA_TRY(const auto page, (view.*list)(local, after, page_size));
+      for (const catalog::TagDetail& entry : page) {
+        after = entry.tag.text();
+        if (entry.record.upstream == upstream) tags.push_back(entry.tag);
+      }
+      return page.size() < page_size;
+    });
   };
   HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::maintenance, std::move(step)));
   co_return tags;

@@ -49,9 +49,8 @@ void SpaceService::start(Endpoints& endpoints) {
 // A node that cannot read its view must still report its status.
 io::Task<Result<std::string>> SpaceService::status() const {
   HANSA_CO_TRY(std::string text, co_await inner_status_());
-  auto view = host_.node.catalog().snapshot();
-  if (!view) co_return text;
-  const auto space = report_.json_of(*view, "", report_.uploads().here());
+  const auto space = host_.node.catalog().read(
+      [&](catalog::Snapshot& view) { return report_.json_of(view, "", report_.uploads().here()); });
   if (space) text.insert(text.rfind('}'), ",\"space\":" + format_json(*space));
   co_return text;
 }

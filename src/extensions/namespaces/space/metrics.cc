@@ -9,25 +9,26 @@ namespace hansa::namespaces {
 
 Result<void> SpaceMetrics::refresh() {
   const UploadsByNamespace uploads = report_.uploads().here();
-  HANSA_TRY(auto view, catalog_.snapshot());
-  HANSA_TRY(const auto all, registry::read_account(view, "", uploads.of("")));
-  for (const registry::SpacePart part : registry::all_space_parts) {
-    registry_.gauge("hansa_space_bytes", "Stored bytes by what keeps them", {{"part", registry::key_of(part)}})
-        .set(static_cast<double>(all.bytes(part)));
-  }
-  HANSA_TRY(const LimitUse metadata, report_.metadata(view));
-  registry_.gauge("hansa_space_metadata_bytes", "Size of the metadata").set(static_cast<double>(metadata.used));
-  HANSA_TRY(const SpaceLimits limits, report_.limits_of(view, all));
-  Ratios ratios{};
-  std::ranges::transform(limits, ratios.begin(), &LimitUse::ratio);
-  publish("_registry", ratios);
+  return catalog_.read([&](catalog::Snapshot& view) -> Result<void> {
+    HANSA_TRY(const auto all, registry::read_account(view, "", uploads.of("")));
+    for (const registry::SpacePart part : registry::all_space_parts) {
+      registry_.gauge("hansa_space_bytes", "Stored bytes by what keeps them", {{"part", registry::key_of(part)}})
+          .set(static_cast<double>(all.bytes(part)));
+    }
+    HANSA_TRY(const LimitUse metadata, report_.metadata(view));
+    registry_.gauge("hansa_space_metadata_bytes", "Size of the metadata").set(static_cast<double>(metadata.used));
+    HANSA_TRY(const SpaceLimits limits, report_.limits_of(view, all));
+    Ratios ratios{};
+    std::ranges::transform(limits, ratios.begin(), &LimitUse::ratio);
+    publish("_registry", ratios);
 
-  HANSA_TRY(const auto page, catalog::Usage(view).spaces_after(after_, max_measured_namespaces));
-  for (const auto& [name, space] : page)
-    HANSA_RETURN_IF_ERROR(measure(view, {.name = name, .stored = space, .uploads = uploads.of(name)}));
-  after_ = page.size() == max_measured_namespaces ? page.back().name : "";
-  if (after_.empty()) publish("_other", std::exchange(others_, {}));
-  return {};
+    HANSA_TRY(const auto page, catalog::Usage(view).spaces_after(after_, max_measured_namespaces));
+    for (const auto& [name, space] : page)
+      HANSA_RETURN_IF_ERROR(measure(view, {.name = name, .stored = space, .uploads = uploads.of(name)}));
+    after_ = page.size() == max_measured_namespaces ? page.back().name : "";
+    if (after_.empty()) publish("_other", std::exchange(others_, {}));
+    return {};
+  });
 }
 
 Result<void> SpaceMetrics::measure(catalog::Snapshot& view, const registry::SpaceAccount& account) {

@@ -155,7 +155,8 @@ Answer prune_space(const Request& request) {
   auto list = [&](catalog::Snapshot& view) {
     return catalog::Usage(view).loose_items(pruning.kind, name, pruning.after, max_pruned_per_request);
   };
-  HANSA_CO_TRY(const auto items, co_await request.ports.catalog.read_current(io::Pool::query, std::move(list)));
+  HANSA_CO_TRY(const auto items,
+               co_await request.ports.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(list)));
   if (pruning.depends_on_pulls() && !items.empty())
     HANSA_CO_RETURN_IF_ERROR(co_await require_recorded_pulls(request.ports.pulls, !pruning.after));
   if (!pruning.dry_run && !items.empty())
@@ -172,7 +173,8 @@ Answer prune_space(const Request& request) {
     if (pruning.depends_on_pulls() && std::exchange(repository, item.first.text()) != item.first.text()) {
       HANSA_CO_RETURN_IF_ERROR(co_await require_site_pulls(request.ports, item.first, pruning.pulls_counted_until));
       auto read = [&item](catalog::Snapshot& view) { return maintenance::LastPulls::read(view, item.first); };
-      HANSA_CO_TRY(pruning.pulls, co_await request.ports.catalog.read_current(io::Pool::query, std::move(read)));
+      HANSA_CO_TRY(pruning.pulls,
+                   co_await request.ports.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read)));
     }
     const auto pruned = co_await prune_item(request, pruning, item);
     Json entry = {

@@ -112,7 +112,8 @@ Answer get_space(const Request& request) {
   auto read = [&](catalog::Snapshot& view) {
     return name.empty() ? report.overview(view, uploads) : report.json_of(view, name, uploads);
   };
-  HANSA_CO_TRY(Json answer, co_await request.ports.catalog.read_view(io::Pool::query, std::move(read)));
+  HANSA_CO_TRY(Json answer,
+               co_await request.ports.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(read)));
   // An administrator may also ask for a prefix that is no namespace. If it stores nothing, it is probably misspelt.
   if (current && !name.empty() && json_number(answer, "total") == 0) {
     const auto known = co_await request.ports.directory.current(std::nullopt);

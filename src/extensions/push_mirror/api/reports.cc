@@ -47,10 +47,9 @@ Json describe_omitted(std::map<Omission, std::uint64_t> counts) {
   return {{"cached", counts[Omission::cached]}, {"filtered", counts[Omission::filtered]}};
 }
 
-Result<Json> describe_mirror(const PushMirror& mirror, std::string_view name_space) {
+Result<Json> describe_mirror(catalog::Snapshot& view, const PushMirror& mirror, std::string_view name_space) {
   const RuleSettings& settings = mirror.rule.settings;
   const Summary summary = *mirror.backlog.summary(name_space);
-  HANSA_TRY(auto view, mirror.rule.ports.catalog.snapshot());
   HANSA_TRY(const auto stored, read_rule_record(view, settings.name));
   HANSA_TRY(const catalog::Revision task, view.mod_of(catalog::keys::task(task_of(settings.name))));
   const RuleRecord& record = stored.record;
@@ -92,8 +91,8 @@ Result<ImageArrival> read_image_arrival(ItemReader& reader, const ItemId& id, co
 }
 
 // A manifest has arrived if any of the tags above it has.
-Result<ImageArrival> read_arrival(const Rule& rule, const ItemId& id, const ItemValue& expected) {
-  HANSA_TRY(auto view, rule.ports.catalog.snapshot());
+Result<ImageArrival> read_arrival(catalog::Snapshot& view, const Rule& rule, const ItemId& id,
+                                  const ItemValue& expected) {
   ItemReader reader(view, rule);
   if (id.tag() != nullptr) return read_image_arrival(reader, id, expected);
   HANSA_TRY(const auto tags, reader.tags_above(id.repository, std::get<oci::Digest>(id.reference)));
@@ -161,8 +160,9 @@ io::Task<Result<Json>> report_status(const Mirrors& mirrors, std::string name_sp
   Json all = Json::array();
   for (const auto& mirror : mirrors.all()) {
     HANSA_CO_RETURN_IF_ERROR(co_await mirror->backlog.catch_up());
-    HANSA_CO_TRY(Json one,
-                 co_await io::blocking(io::Pool::query, [&] { return describe_mirror(*mirror, name_space); }));
+    HANSA_CO_TRY(Json one, co_await io::blocking(io::Pool::query, [&] {
+                   return mirror->rule.ports.catalog.read(describe_mirror, *mirror, name_space);
+                 }));
     if (!name_space.empty()) {
       one["url"] = one["node"] = "";
       if (!json_string(one, "error").empty()) one["error"] = "ask an administrator";
@@ -177,8 +177,9 @@ io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Item
   const Mirrors::List list = mirrors.all();
   if (!list.empty()) HANSA_CO_RETURN_IF_ERROR(co_await list.front()->rule.ports.catalog.barrier());
   for (const auto& mirror : list) {
-    const auto read = [&] { return read_arrival(mirror->rule, image, expected); };
-    HANSA_CO_TRY(const ImageArrival arrival, co_await io::blocking(io::Pool::query, read));
+    const auto read = [&](catalog::Snapshot& view) { return read_arrival(view, mirror->rule, image, expected); };
+    HANSA_CO_TRY(const ImageArrival arrival,
+                 co_await mirror->rule.ports.catalog.read(catalog::Freshness::local, io::Pool::query, read));
     if (arrival.state == State::ignored) continue;
     std::string_view state = to_string(arrival.state);
     HANSA_CO_TRY(const auto stored, read_rule_record(mirror->rule));

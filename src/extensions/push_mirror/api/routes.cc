@@ -81,7 +81,7 @@ api::JsonAnswer get_arrival(RoutePorts ports, api::AdminCall& call) {
     const auto expand = [&](catalog::Snapshot& view) {
       return catalog::History(view).expand_digest(image.repository, *image.digest, catalog::DigestScope::pullable);
     };
-    HANSA_CO_TRY(digest, co_await ports.catalog.read_current(io::Pool::query, expand));
+    HANSA_CO_TRY(digest, co_await ports.catalog.read(catalog::Freshness::current, io::Pool::query, expand));
   }
   ItemId id{image.repository, image.tag ? oci::Reference(*image.tag) : oci::Reference(*digest)};
   co_return co_await report_arrival(ports.mirrors, std::move(id), digest);

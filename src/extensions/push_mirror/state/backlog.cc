@@ -142,7 +142,7 @@ io::Task<Result<void>> Backlog::process_changes() {
     for (const auto& [id, entry] : entries_) changes.repositories.insert(id.repository);
   } else {
     const auto read = [&](catalog::Snapshot& view) { return changes_of(view, batch.keys); };
-    HANSA_CO_TRY(changes, co_await rule_.ports.catalog.read_view(io::Pool::metadata, read));
+    HANSA_CO_TRY(changes, co_await rule_.ports.catalog.read(catalog::Freshness::local, io::Pool::metadata, read));
   }
   HANSA_CO_RETURN_IF_ERROR(
       co_await read_items(rule_, changes.items, [this](std::vector<Item> items) -> io::Task<Result<void>> {

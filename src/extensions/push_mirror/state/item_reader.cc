@@ -111,8 +111,7 @@ Result<catalog::Stored<RuleRecord>> read_rule_record(catalog::Snapshot& view, st
 }
 
 Result<catalog::Stored<RuleRecord>> read_rule_record(const Rule& rule) {
-  HANSA_TRY(auto view, rule.ports.catalog.snapshot());
-  return read_rule_record(view, rule.settings.name);
+  return rule.ports.catalog.read([&](catalog::Snapshot& view) { return read_rule_record(view, rule.settings.name); });
 }
 
 // An index under the tag "sha256-<hex>" lists the referrers of that digest. It is not replicated, because each site
@@ -290,20 +289,20 @@ Result<std::vector<oci::Tag>> ItemReader::tags_above(const oci::RepositoryName& 
 }
 
 Result<Item> read_item(const Rule& rule, const ItemId& id) {
-  HANSA_TRY(auto view, rule.ports.catalog.snapshot());
-  return ItemReader(view, rule).read(id);
+  return rule.ports.catalog.read([&](catalog::Snapshot& view) { return ItemReader(view, rule).read(id); });
 }
 
 Result<std::vector<Item>> read_attachments(const Item& image, const Rule& rule) {
-  HANSA_TRY(auto view, rule.ports.catalog.snapshot());
-  ItemReader reader(view, rule);
-  HANSA_TRY(const auto ids, reader.attachments_of(image.id.repository, image.local->digest));
-  std::vector<Item> items;
-  for (const ItemId& id : ids) {
-    HANSA_TRY(Item item, reader.read(id));
-    items.push_back(std::move(item));
-  }
-  return items;
+  return rule.ports.catalog.read([&](catalog::Snapshot& view) -> Result<std::vector<Item>> {
+    ItemReader reader(view, rule);
+    HANSA_TRY(const auto ids, reader.attachments_of(image.id.repository, image.local->digest));
+    std::vector<Item> items;
+    for (const ItemId& id : ids) {
+      HANSA_TRY(Item item, reader.read(id));
+      items.push_back(std::move(item));
+    }
+    return items;
+  });
 }
 
 io::Task<Result<std::set<oci::RepositoryName>>> list_repositories(const Rule& rule) {
@@ -357,12 +356,13 @@ io::Task<Result<void>> read_items(const Rule& rule, const std::set<ItemId>& ids,
   for (auto next = ids.begin(); next != ids.end();) {
     std::vector<Item> page;
     HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::metadata, [&]() -> Result<bool> {
-      HANSA_TRY(auto view, rule.ports.catalog.snapshot());
-      for (; next != ids.end() && page.size() < rows_per_page; ++next) {
-        HANSA_TRY(Item item, ItemReader(view, rule).read(*next));
-        page.push_back(std::move(item));
-      }
-      return true;
+      return rule.ports.catalog.read([&](catalog::Snapshot& view) -> Result<bool> {
+        for (; next != ids.end() && page.size() < rows_per_page; ++next) {
+          HANSA_TRY(Item item, ItemReader(view, rule).read(*next));
+          page.push_back(std::move(item));
+        }
+        return true;
+      });
     }));
     HANSA_CO_RETURN_IF_ERROR(co_await consume(std::move(page)));
   }

@@ -46,7 +46,8 @@ io::Task<Result<bool>> target_has(const Rule& rule, const oci::RepositoryName& n
 
 io::Task<Result<ItemValue>> LossFinder::find_lost_part(const Item& item) {
   const auto read = [&](catalog::Snapshot& view) { return read_image_parts(view, rule_, item); };
-  HANSA_CO_TRY(const std::vector<ImagePart> parts, co_await rule_.ports.catalog.read_view(io::Pool::metadata, read));
+  HANSA_CO_TRY(const std::vector<ImagePart> parts,
+               co_await rule_.ports.catalog.read(catalog::Freshness::local, io::Pool::metadata, read));
   ItemValue lost;
   const auto ask = [&](std::size_t i) -> io::Task<Result<void>> {
     if (lost || present_.contains(parts[i].digest)) co_return {};

@@ -48,8 +48,7 @@ io::Task<Result<std::set<oci::Digest>>> manifests_at_target(upstream::remote::Ta
 }
 
 // Returns the subject of an attachment, and the manifests to which that is attached here, at any depth.
-Result<std::vector<oci::Digest>> subjects_above(const Rule& rule, const Item& item) {
-  HANSA_TRY(auto view, rule.ports.catalog.snapshot());
+Result<std::vector<oci::Digest>> subjects_above(catalog::Snapshot& view, const Item& item) {
   std::vector<oci::Digest> found{*item.subject};
   for (std::size_t i = 0; i < found.size() && i < catalog::max_examined_owners; ++i) {
     HANSA_TRY(const auto subjects, catalog::subjects_of(view, item.id.repository, found[i]));
@@ -124,7 +123,7 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
 // ErrorCode::precondition, which causes another attempt, while the delete of that tag is pending.
 io::Task<Result<bool>> Remover::is_subject_tagged(const Item& item, std::optional<Uses>& uses) {
   HANSA_CO_RETURN_IF_ERROR(co_await refresh_uses(item.destination, uses));
-  HANSA_CO_TRY(const auto subjects, subjects_above(rule_, item));
+  HANSA_CO_TRY(const auto subjects, rule_.ports.catalog.read(subjects_above, item));
   if (subjects.size() > catalog::max_examined_owners) co_return true;  // The list is incomplete, so a tag may exist.
   for (const oci::Digest& subject : subjects) {
     const auto [first, last] = uses->of_manifest.equal_range(subject);
@@ -188,25 +187,27 @@ io::Task<Result<Remover::Uses>> Remover::list_uses(const oci::RepositoryName& de
 }
 
 Result<void> Remover::check_unused(const Item& item, const oci::Digest& digest, const Uses& uses) const {
-  HANSA_TRY(auto view, rule_.ports.catalog.snapshot());
-  ItemReader reader(view, rule_);
-  const auto [first, last] = uses.of_manifest.equal_range(digest);
-  for (auto entry = first; entry != last; ++entry) {
-    const auto& [tag, value] = entry->second;
-    if (item.id.tag() == nullptr && tag == oci::attachment_tag(*item.subject, "")) continue;  // Its index of referrers.
-    HANSA_TRY(const Item other, reader.read({item.id.repository, tag}));
-    const bool is_deleted_too = !other.local && other.record.source_push == 0 && other.record.delete_approved &&
-                                !other.record.keeps_target && value == digest &&
-                                decide(other, value, false) == Action::write;
-    if (!is_deleted_too) return still_needed(digest, tag);
-  }
-  // A selected tag at this site prevents the delete too, because it may be on its way to the target.
-  HANSA_TRY(const auto tags, reader.tags_above(item.id.repository, digest));
-  for (const oci::Tag& tag : tags) {
-    HANSA_TRY(const Item other, reader.read({item.id.repository, tag}));
-    if (other.selected) return still_needed(digest, tag);
-  }
-  return {};
+  return rule_.ports.catalog.read([&](catalog::Snapshot& view) -> Result<void> {
+    ItemReader reader(view, rule_);
+    const auto [first, last] = uses.of_manifest.equal_range(digest);
+    for (auto entry = first; entry != last; ++entry) {
+      const auto& [tag, value] = entry->second;
+      if (item.id.tag() == nullptr && tag == oci::attachment_tag(*item.subject, ""))
+        continue;  // Its index of referrers.
+      HANSA_TRY(const Item other, reader.read({item.id.repository, tag}));
+      const bool is_deleted_too = !other.local && other.record.source_push == 0 && other.record.delete_approved &&
+                                  !other.record.keeps_target && value == digest &&
+                                  decide(other, value, false) == Action::write;
+      if (!is_deleted_too) return still_needed(digest, tag);
+    }
+    // A selected tag at this site prevents the delete too, because it may be on its way to the target.
+    HANSA_TRY(const auto tags, reader.tags_above(item.id.repository, digest));
+    for (const oci::Tag& tag : tags) {
+      HANSA_TRY(const Item other, reader.read({item.id.repository, tag}));
+      if (other.selected) return still_needed(digest, tag);
+    }
+    return {};
+  });
 }
 
 }  // namespace hansa::push_mirror

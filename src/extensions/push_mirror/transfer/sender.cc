@@ -93,14 +93,15 @@ io::Task<Result<Sender::Manifest>> Sender::send_references(const Item& item, oci
   if (manifest.parsed.children.empty()) co_return manifest;
   std::vector<oci::Digest> images;
   std::vector<oci::Digest> indexes;
-  {
-    HANSA_CO_TRY(auto view, rule_.ports.catalog.snapshot());
-    HANSA_CO_TRY(const auto all, ItemReader(view, rule_).manifests_of(item.id.repository, digest));
+  const auto list_children = [&](catalog::Snapshot& view) -> Result<void> {
+    HANSA_TRY(const auto all, ItemReader(view, rule_).manifests_of(item.id.repository, digest));
     for (const oci::Digest& child : all) {
-      HANSA_CO_TRY(const auto state, view.manifest(item.id.repository, child));
+      HANSA_TRY(const auto state, view.manifest(item.id.repository, child));
       if (child != digest) (state->kind == oci::ManifestKind::index ? indexes : images).push_back(child);
     }
-  }
+    return {};
+  };
+  HANSA_CO_RETURN_IF_ERROR(rule_.ports.catalog.read(list_children));
   const auto send_child = [&](const oci::Digest& child) -> io::Task<Result<void>> {
     HANSA_CO_TRY(const auto present, co_await rule_.target->find_manifest(item.destination, child));
     HANSA_CO_TRY(Manifest loaded, co_await load_own_manifest(rule_, item, child));
@@ -152,16 +153,18 @@ io::Task<Result<void>> Sender::send_blob(const Item& item, const oci::Digest& di
 Result<std::vector<oci::RepositoryName>> Sender::likely_places(const Item& item, const oci::Digest& digest) {
   std::vector<oci::RepositoryName> places{item.destination};
   if (const auto known = placed_.find(digest); known && *known != item.destination) places.push_back(*known);
-  HANSA_TRY(auto view, rule_.ports.catalog.snapshot());
-  HANSA_TRY(const auto others, view.repositories_with_blob(digest, max_examined_repositories));
-  for (const oci::RepositoryName& other : others) {
-    const auto destination = rule_.destination(other);
-    if (!destination || places.size() == max_asked_repositories || std::ranges::count(places, *destination) > 0)
-      continue;
-    HANSA_TRY(const bool was_sent, catalog::has_records(view, items_prefix(rule_.settings.name) + other.text() + ":"));
-    if (was_sent) places.push_back(*destination);
-  }
-  return places;
+  return rule_.ports.catalog.read([&](catalog::Snapshot& view) -> Result<std::vector<oci::RepositoryName>> {
+    HANSA_TRY(const auto others, view.repositories_with_blob(digest, max_examined_repositories));
+    for (const oci::RepositoryName& other : others) {
+      const auto destination = rule_.destination(other);
+      if (!destination || places.size() == max_asked_repositories || std::ranges::count(places, *destination) > 0)
+        continue;
+      HANSA_TRY(const bool was_sent,
+                catalog::has_records(view, items_prefix(rule_.settings.name) + other.text() + ":"));
+      if (was_sent) places.push_back(*destination);
+    }
+    return places;
+  });
 }
 
 io::Task<Result<oci::RepositoryName>> Sender::place_blob(const Item& item, const oci::Digest& digest) {

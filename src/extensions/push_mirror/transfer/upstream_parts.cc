@@ -61,7 +61,8 @@ io::Task<Result<bool>> fetch_upstream_parts(const Rule& rule, const Item& item, 
   }
   if (requests.empty()) co_return false;
   const auto read = [&](catalog::Snapshot& view) { return read_provenance(view, rule, item); };
-  HANSA_CO_TRY(Provenance provenance, co_await rule.ports.catalog.read_view(io::Pool::metadata, read));
+  HANSA_CO_TRY(Provenance provenance,
+               co_await rule.ports.catalog.read(catalog::Freshness::local, io::Pool::metadata, read));
   bool has_stored = false;
   const auto copy = [&](mirror::CopyRequest request, bool attachments) -> io::Task<Result<void>> {
     request.referrers = attachments;
@@ -72,7 +73,7 @@ io::Task<Result<bool>> fetch_upstream_parts(const Rule& rule, const Item& item, 
                                                        " from the upstream " + request.upstream->client->name());
     }
     has_stored |= copied->result == mirror::CopyResult::copied;
-    HANSA_CO_TRY(provenance, co_await rule.ports.catalog.read_current(io::Pool::metadata, read));
+    HANSA_CO_TRY(provenance, co_await rule.ports.catalog.read(catalog::Freshness::current, io::Pool::metadata, read));
     co_return {};
   };
   Result<void> answered;

@@ -260,18 +260,13 @@ io::Task<Result<void>> watch_leader(const Rule& rule, catalog::TaskLeadership le
 
 io::Task<Result<catalog::Revision>> newest_revision(const Rule& rule) {
   HANSA_CO_RETURN_IF_ERROR(co_await rule.ports.catalog.barrier());
-  HANSA_CO_TRY(auto view, rule.ports.catalog.snapshot());
-  co_return view.mod_of(meta::head_key);
+  co_return rule.ports.catalog.read(&catalog::Snapshot::mod_of, meta::head_key);
 }
 
 // Returns when another node leads, or when the leadership or the epoch has ended.
 io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& counters) {
   const std::string task = task_of(rule.settings.name);
-  std::unique_ptr<meta::KeyValue> taken;
-  {
-    HANSA_CO_TRY(auto view, rule.ports.catalog.snapshot());
-    HANSA_CO_TRY(taken, view.get(catalog::keys::task(task)));
-  }
+  HANSA_CO_TRY(const auto taken, rule.ports.catalog.read(&catalog::Snapshot::get, catalog::keys::task(task)));
   if (taken) co_return co_await watch_leader(rule, {taken->key, taken->create});
   jobs::TaskLeader leader(rule.ports.store, rule.ports.catalog, task);
   HANSA_CO_TRY(const auto leadership, co_await leader.hold_unless_slow());

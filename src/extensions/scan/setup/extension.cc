@@ -92,9 +92,7 @@ void measure_scan_database(metrics::Registry& registry, const scan::Ports& ports
   const metrics::Labels labels = {{"database", std::string(to_string(kind))}};
   registry.counter("hansa_scan_database_downloads_total", "Downloads of a trivy database by this node", labels)
       .advance_to(static_cast<double>(ports.statistics.downloads[static_cast<std::size_t>(kind)]));
-  auto view = ports.catalog.snapshot();
-  if (!view) return;
-  const auto stored = scan::read_database(*view, kind);
+  const auto stored = ports.catalog.read(scan::read_database, kind);
   if (!stored) return;
   const auto& current = stored->record.current;
   const auto updated = cloud::parse_rfc3339(current ? current->updated_at : "");

@@ -278,7 +278,8 @@ io::Task<Result<void>> follow_primary(const Ports& ports, Links& links) {
   jobs::TaskLeader leader(ports.store, ports.catalog, follower_task);
   HANSA_CO_TRY(const auto leadership, co_await leader.hold());
   if (!leadership) co_return {};
-  HANSA_CO_TRY(const auto pairing, co_await ports.catalog.read_current(io::Pool::metadata, read_pairing));
+  HANSA_CO_TRY(const auto pairing,
+               co_await ports.catalog.read(catalog::Freshness::current, io::Pool::metadata, read_pairing));
   if (!pairing || !pairing->self.follows()) co_return {};
   const Term& term = pairing->self.term;
   HANSA_CO_TRY(Link primary, links.to(term.primary));

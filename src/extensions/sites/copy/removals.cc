@@ -122,8 +122,8 @@ io::Task<Result<std::vector<oci::Digest>>> Removals::ask_gone(Shared kind, const
 
 io::Task<Result<void>> Removals::delete_blobs(std::string repository) {
   HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(repository));
-  HANSA_CO_TRY(auto blobs,
-               co_await ports_.catalog.read_current(io::Pool::query, std::bind_front(unreferenced_blobs, name)));
+  HANSA_CO_TRY(auto blobs, co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query,
+                                                        std::bind_front(unreferenced_blobs, name)));
   HANSA_CO_TRY(const auto gone, co_await ask_gone(Shared::blob_deletion, name, std::move(blobs)));
   for (const oci::Digest& digest : gone) {
     const auto plan = [&](const catalog::Planning& planning) {
@@ -138,8 +138,8 @@ io::Task<Result<void>> Removals::delete_blobs(std::string repository) {
 
 io::Task<Result<void>> Removals::purge(const Change& stamp) {
   HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(repository_in(stamp.item->key)));
-  HANSA_CO_TRY(auto kept,
-               co_await ports_.catalog.read_current(io::Pool::query, std::bind_front(restorable_manifests, name)));
+  HANSA_CO_TRY(auto kept, co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query,
+                                                       std::bind_front(restorable_manifests, name)));
   HANSA_CO_TRY(const auto gone, co_await ask_gone(Shared::purge, name, std::move(kept)));
   for (std::span rest(gone); !rest.empty();) {
     const auto some = rest.first(std::min(rest.size(), catalog::max_entries_per_commit));

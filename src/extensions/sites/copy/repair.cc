@@ -63,7 +63,7 @@ Result<BlobRepair::Blobs> BlobRepair::read_pushed_blobs(catalog::RecordScan& man
 io::Task<Result<void>> BlobRepair::find_lost() {
   for (catalog::RecordScan manifests(catalog::prefix_of(catalog::Shared::manifest)); !manifests.done();) {
     const auto read = [&manifests](catalog::Snapshot& view) { return read_pushed_blobs(manifests, view); };
-    HANSA_CO_TRY(const Blobs blobs, co_await ports_.catalog.read_view(io::Pool::query, read));
+    HANSA_CO_TRY(const Blobs blobs, co_await ports_.catalog.read(catalog::Freshness::local, io::Pool::query, read));
     for (const auto& [blob, manifest] : blobs) {
       if (lost_.size() >= max_lost_blobs) co_return {};
       HANSA_CO_TRY(const bool is_available, co_await ports_.plane.is_available(blob.first, blob.second));

@@ -39,21 +39,22 @@ Result<Page> read_changes(const Ports& ports, const Question& question) {
   HANSA_RETURN_IF_ERROR(feed.start(question.cursor));
   const jobs::FeedBatch batch = feed.peek(items_per_page);
 
-  HANSA_TRY(auto view, ports.catalog.snapshot());
-  std::set<std::string> keys;
-  for (const std::string& key : batch.keys) {
-    if (keys.insert(key).second && kind_of(key) == Shared::manifest)
-      HANSA_RETURN_IF_ERROR(add_hidden_tags(view, key, question.cursor.revision, keys));
-  }
-  Page page{.cursor = batch.cursor, .needs_scan = batch.rescan};
-  HANSA_TRY(meta::Revision newest_access, view.mod_of(namespaces::keys::index));
-  for (const std::string& key : keys) {
-    HANSA_TRY(Item item, read_item(view, key));
-    if (is_access(item.kind()) && !item.value.is_null()) newest_access = std::max(newest_access, item.mod);
-    page.items.push_back(std::move(item));
-  }
-  page.is_complete = page.cursor.revision >= std::max(head, newest_access);
-  return page;
+  return ports.catalog.read([&](catalog::Snapshot& view) -> Result<Page> {
+    std::set<std::string> keys;
+    for (const std::string& key : batch.keys) {
+      if (keys.insert(key).second && kind_of(key) == Shared::manifest)
+        HANSA_RETURN_IF_ERROR(add_hidden_tags(view, key, question.cursor.revision, keys));
+    }
+    Page page{.cursor = batch.cursor, .needs_scan = batch.rescan};
+    HANSA_TRY(meta::Revision newest_access, view.mod_of(namespaces::keys::index));
+    for (const std::string& key : keys) {
+      HANSA_TRY(Item item, read_item(view, key));
+      if (is_access(item.kind()) && !item.value.is_null()) newest_access = std::max(newest_access, item.mod);
+      page.items.push_back(std::move(item));
+    }
+    page.is_complete = page.cursor.revision >= std::max(head, newest_access);
+    return page;
+  });
 }
 
 Result<Page> read_differences(catalog::Snapshot& view, Question question, meta::Revision promoted_at) {
@@ -139,7 +140,8 @@ io::Task<Result<std::vector<Item>>> Scan::next(Source& source) {
     }
     return {};
   };
-  HANSA_CO_RETURN_IF_ERROR(co_await source.link.ports->catalog.read_view(io::Pool::metadata, read));
+  HANSA_CO_RETURN_IF_ERROR(
+      co_await source.link.ports->catalog.read(catalog::Freshness::local, io::Pool::metadata, read));
   HANSA_CO_TRY(Page page, co_await source.ask("differences", question));
   compared_ += std::max(question.hashes.size(), page.items.size());
   after_ = page.until;

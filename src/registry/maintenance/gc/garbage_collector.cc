@@ -322,7 +322,7 @@ io::Task<Result<std::vector<catalog::SweepItem>>> GarbageCollector::next_removal
     page.items = std::move(removed);
     return page;
   };
-  HANSA_CO_TRY(auto page, co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query)));
+  HANSA_CO_TRY(auto page, co_await deps_.catalog.read(catalog::Freshness::local, io::Pool::metadata, std::move(query)));
   cursor = page.next;
   co_return std::move(page.items);
 }

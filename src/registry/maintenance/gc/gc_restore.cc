@@ -73,7 +73,8 @@ io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, c
   std::string after;
   while (true) {
     auto query = [&name, &after](catalog::Snapshot& view) { return view.expired_tags(name, after, tag_page); };
-    HANSA_CO_TRY(const auto page, co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query)));
+    HANSA_CO_TRY(const auto page,
+                 co_await deps_.catalog.read(catalog::Freshness::local, io::Pool::metadata, std::move(query)));
     for (const catalog::TagDetail& entry : page) {
       after = entry.tag.text();
       catalog::Planner plan = [&name, &entry](const catalog::Planning& planning) {
@@ -134,7 +135,8 @@ io::Task<Result<RestoreReport>> GcRestore::dry_run(std::optional<oci::Repository
 io::Task<Result<void>> GcRestore::restore_manifests(const oci::RepositoryName& name, const PrintLine& print,
                                                     RestoreReport& report) {
   auto query = [&name](catalog::Snapshot& view) { return view.swept_manifests(name, max_manifests); };
-  HANSA_CO_TRY(auto remaining, co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query)));
+  HANSA_CO_TRY(auto remaining,
+               co_await deps_.catalog.read(catalog::Freshness::local, io::Pool::metadata, std::move(query)));
   if (remaining.size() == max_manifests) {
     print("one run restores at most " + std::to_string(max_manifests) + " manifests of " + name.text() +
           "; run `hansa gc --undo` again for the rest");

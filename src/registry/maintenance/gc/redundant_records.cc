@@ -29,7 +29,7 @@ class RedundantSweep {
       io::TaskContext& context = co_await io::current_context();
       if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "garbage collection was cancelled");
       auto query = [this](catalog::Snapshot& view) { return next_candidates(view); };
-      HANSA_CO_TRY(auto found, co_await catalog.read_view(io::Pool::metadata, std::move(query)));
+      HANSA_CO_TRY(auto found, co_await catalog.read(catalog::Freshness::local, io::Pool::metadata, std::move(query)));
       found.resize(std::min(found.size(), limit));
       limit -= found.size();
       for (std::size_t at = 0; at < found.size(); at += kind_.per_commit) {

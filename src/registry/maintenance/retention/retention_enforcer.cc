@@ -203,7 +203,7 @@ io::Task<Result<void>> RetentionEnforcer::evaluate_untagged(oci::RepositoryName 
     HANSA_TRY(out.evaluated_ms, view.measured_now());
     return kept_untagged(deps_.catalog, name, rules, out.rules.manifest_age);
   };
-  auto kept = co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query));
+  auto kept = co_await deps_.catalog.read(catalog::Freshness::local, io::Pool::metadata, std::move(query));
   if (kept) {
     out.kept = *std::move(kept);
   } else if (kept.error().code == ErrorCode::too_many || kept.error().code == ErrorCode::unavailable) {
@@ -295,7 +295,8 @@ io::Task<Result<void>> RetentionEnforcer::expire_tags(oci::RepositoryName name) 
     const std::vector<Expiring> reportable(first.begin(), first.end());
     auto outcome = co_await remove_tags(name, std::move(expiring), retention, deadline);
     auto report = [&](catalog::Snapshot& view) { return log_removed_tags(view, deps_.log, name, reportable); };
-    reported += (co_await deps_.catalog.read_view(io::Pool::metadata, std::move(report))).value_or(0);
+    reported +=
+        (co_await deps_.catalog.read(catalog::Freshness::local, io::Pool::metadata, std::move(report))).value_or(0);
     HANSA_CO_TRY(const std::size_t removed, std::move(outcome));
     if (deps_.clock.boot() > deadline) {
       overruns += removed == 0 ? 1 : 0;

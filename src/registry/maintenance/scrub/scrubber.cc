@@ -121,7 +121,8 @@ io::Task<Result<void>> Scrubber::find_missing(blob::ScrubReport& report) {
   while (after) {
     if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "the scrub was cancelled");
     auto list = [from = *after](catalog::Snapshot& view) { return view.referenced_digests(from, scrub_page); };
-    HANSA_CO_TRY(auto page, co_await deps_.catalog.read_view(io::Pool::metadata, std::move(list)));
+    HANSA_CO_TRY(auto page,
+                 co_await deps_.catalog.read(catalog::Freshness::local, io::Pool::metadata, std::move(list)));
     after = page.next;
     HANSA_CO_TRY(const auto absent, co_await deps_.blobs.absent(std::move(page.digests)));
     if (absent.empty()) continue;

@@ -44,7 +44,7 @@ io::Task<Result<std::vector<blob::StoredBlob>>> BucketChecker::list(std::optiona
     }
     return page;
   };
-  co_return co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query));
+  co_return co_await deps_.catalog.read(catalog::Freshness::local, io::Pool::metadata, std::move(query));
 }
 
 io::Task<Result<void>> BucketChecker::check(oci::Digest digest) {
@@ -92,7 +92,7 @@ io::Task<Result<std::vector<oci::Digest>>> BucketChecker::absent(std::vector<oci
     }
     return found;
   };
-  co_return co_await deps_.catalog.read_view(io::Pool::metadata, std::move(query));
+  co_return co_await deps_.catalog.read(catalog::Freshness::local, io::Pool::metadata, std::move(query));
 }
 
 Result<bool> BucketChecker::is_due() {

@@ -23,12 +23,12 @@
 #include "base/mutex.h"
 #include "base/resource_budget.h"
 #include "catalog/catalog.h"
+#include "catalog/records/codec.h"
 #include "cluster/membership/membership.h"
 #include "cluster/peer_dispatch.h"
-#include "extensions/accounts/records.h"
 #include "registry/auth/access.h"
 
-namespace hansa::accounts {
+namespace hansa::registry {
 
 // The most requests that may wait for the metadata store with a credential that the local view lacks. They need a limit
 // because anyone can send them. One client may use a quarter of it.
@@ -146,4 +146,4 @@ class RecordReader {
   std::optional<meta::Revision> distrusted_revision_ HANSA_GUARDED_BY(mutex_);         // See max_reported_deletions.
 };
 
-}  // namespace hansa::accounts
+}  // namespace hansa::registry

@@ -1,4 +1,4 @@
-#include "extensions/accounts/record_reader.h"
+#include "registry/record_reader.h"
 
 #include "base/io/scope.h"
 #include "base/io/wait.h"
@@ -6,17 +6,18 @@
 #include "catalog/records/key_names.h"
 #include "cluster/membership/scaling.h"
 
-namespace hansa::accounts {
+namespace hansa::registry {
 namespace {
 
-constexpr std::string_view get_verb = "account.get";
-constexpr io::Duration peer_timeout = std::chrono::seconds(1);
-constexpr io::Duration peer_backoff = std::chrono::seconds(2);
+constexpr std::string_view record_verb = "account.get";
+constexpr io::Duration record_request_timeout = std::chrono::seconds(1);
+constexpr io::Duration record_request_backoff = std::chrono::seconds(2);
 
 io::Task<void> ask_peer_for_record(io::PeerNetwork* peers, io::NodeId peer, std::string arguments,
                                    std::optional<std::string>* first, io::TaskScope* scope) {
-  io::PeerRequest request{.verb = std::string(get_verb), .arguments = std::move(arguments), .body = nullptr};
-  const auto answer = co_await io::with_deadline(peer_timeout, peers->call(std::move(peer), std::move(request)));
+  io::PeerRequest request{.verb = std::string(record_verb), .arguments = std::move(arguments), .body = nullptr};
+  const auto answer =
+      co_await io::with_deadline(record_request_timeout, peers->call(std::move(peer), std::move(request)));
   if (!answer || *first) co_return;
   *first = find_json_string(parse_json(answer->result), "value");
   if (*first) scope->cancel();
@@ -132,7 +133,8 @@ Result<bool> RecordReader::is_reported_deleted(const std::string& key) {
 io::Task<std::optional<std::string>> RecordReader::ask_peers(const std::string& key) {
   const auto now = [this] { return catalog_.boot_time().since_boot.count(); };
   // If no peer could answer a moment ago, asking again would only slow down every request.
-  if (cluster_->peers == nullptr || now() - last_peer_failure_.load() < peer_backoff.count()) co_return std::nullopt;
+  if (cluster_->peers == nullptr || now() - last_peer_failure_.load() < record_request_backoff.count())
+    co_return std::nullopt;
   const std::string arguments = format_json({{"key", key}});
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
@@ -162,8 +164,8 @@ io::Task<Result<io::PeerResponse>> RecordReader::on_get(io::PeerRequest request)
 }
 
 void RecordReader::serve(cluster::PeerDispatch& dispatch) {
-  dispatch.on(std::string(get_verb),
+  dispatch.on(std::string(record_verb),
               [this](io::NodeId, io::PeerRequest request) { return on_get(std::move(request)); });
 }
 
-}  // namespace hansa::accounts
+}  // namespace hansa::registry
