@@ -23,7 +23,7 @@
 //                   These two carry small blobs. See replication/small_blob_wire.h.
 //   cache.find      {digest} -> {cached}
 //   cache.get       {store, key, digest, size, offset, end, fill} -> {} + the bytes from `offset` up to `end`
-//                   These two share the caches of stateless nodes. See bucket/peer_server.h.
+//                   These two share the caches of stateless nodes. See bucket/storage.cc.
 //   relay.append    {id, algorithm, term, keep, offset} + body -> {size}
 //                   Carries bytes of an unfinished upload. Fails with conflict if another member has taken it over.
 //   relay.finish    {id, digest, size} -> {node, disk, tick}

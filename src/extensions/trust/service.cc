@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstddef>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -17,12 +19,70 @@
 #include "extensions/trust/judge.h"
 #include "extensions/trust/keyless.h"
 #include "extensions/trust/records.h"
-#include "extensions/trust/search_cursor.h"
 #include "net/cloud/timestamp.h"
 #include "store/meta/replica/feed_thread.h"
 
 namespace hansa::trust {
 namespace {
+
+// SearchCursor goes through all signatures of an image from the oldest on, in as many requests as needed. Whatever is
+// attached later lies ahead of it, so nothing needs a second look. Private to this module.
+//
+// Thread safety: it is a value. The methods follow the rules of catalog::Snapshot.
+
+class SearchCursor {
+ public:
+  struct Place {
+    bool at_end = false;
+    std::optional<Attachment> attachment = std::nullopt;  // Unset for a referrer that is no signature.
+  };
+  // Returns the next slice to examine. That is the same until advance() is called, unless it is deleted.
+  Result<Place> peek(catalog::Snapshot& view, const oci::RepositoryName& repository, const oci::Digest& subject);
+  // Moves past what peek() has returned. `has_more` says that its manifest has a further slice.
+  void advance(bool has_more);
+
+ private:
+  // The tag and the referrers take turns, so that neither can keep the search from the other.
+  bool at_tag_ = true;
+  std::optional<oci::Digest> tagged_;
+  std::optional<std::size_t> tagged_slice_;  // Unset after the last one.
+  std::optional<catalog::Reachability::Arrival> passed_;
+  catalog::Reachability::Arrival referrer_;
+  std::size_t referrer_slice_ = 0;
+};
+
+Result<SearchCursor::Place> SearchCursor::peek(catalog::Snapshot& view, const oci::RepositoryName& repository,
+                                               const oci::Digest& subject) {
+  HANSA_TRY(auto tagged, tagged_attachment(view, repository, subject));
+  if (tagged && tagged->digest != tagged_) {
+    tagged_ = tagged->digest;
+    tagged_slice_ = 0;
+  }
+  HANSA_TRY(const auto next, catalog::Reachability(view).referrers_of(repository, subject, passed_, 1,
+                                                                      catalog::Reachability::Order::oldest_first));
+  at_tag_ = tagged && tagged_slice_ && (at_tag_ || next.empty());
+  if (at_tag_) {
+    tagged->slice = tagged_slice_;
+    return Place{.attachment = tagged};
+  }
+  if (next.empty()) return Place{.at_end = true};
+  if (next.front().digest != referrer_.digest) referrer_slice_ = 0;
+  referrer_ = next.front();
+  HANSA_TRY(auto attachment, referrer_attachment(view, repository, referrer_.digest));
+  // The other formats have a single layer.
+  if (attachment && attachment->format == Format::simple_signing) attachment->slice = referrer_slice_;
+  return Place{.attachment = attachment};
+}
+
+void SearchCursor::advance(bool has_more) {
+  if (at_tag_) {
+    tagged_slice_ = has_more ? std::optional(*tagged_slice_ + 1) : std::nullopt;
+  } else {
+    referrer_slice_ = has_more ? referrer_slice_ + 1 : 0;
+    if (!has_more) passed_ = referrer_;
+  }
+  at_tag_ = !at_tag_;
+}
 
 using SharedRing = std::shared_ptr<const KeyRing>;
 using SharedExamined = std::shared_ptr<const Examined>;

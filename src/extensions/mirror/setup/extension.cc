@@ -1,25 +1,166 @@
 // Connects extensions.sync to the node, the distribution API, `hansa sync` and the metrics.
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "base/io/asio/event_loops.h"
+#include "base/io/http_client.h"
 #include "base/io/scope.h"
 #include "base/io/task.h"
+#include "base/mutex.h"
 #include "extensions/mirror/mirror.h"
 #include "extensions/mirror/periodic/periodic.h"
 #include "extensions/mirror/periodic/report_json.h"
+#include "extensions/mirror/settings.h"
 #include "extensions/mirror/setup/commands.h"
 #include "extensions/mirror/setup/config.h"
-#include "extensions/mirror/setup/mirroring.h"
 #include "host/api/admin/route.h"
 #include "host/api/operations.h"
+#include "host/config/config.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
+#include "host/server/system_ports.h"
+#include "net/http/curl/client.h"
+#include "net/upstream/remote/remote_client.h"
+#include "registry/maintenance/options.h"
 
 namespace hansa::server {
 namespace {
+
+// Mirroring turns `extensions.sync` into the upstreams of a node, at the start and at each reload. It owns the HTTP
+// client of the upstreams, which exists only once there is an upstream, and counts their requests.
+//
+// Thread safety: use it on the main thread. requests(), is_public() and use_of() may be called from any
+// thread. Destroy it after the node and before the event loops.
+
+class Mirroring {
+ public:
+  explicit Mirroring(SystemPorts ports);
+  ~Mirroring();
+
+  // Prepares the upstreams, which reads their certificates and credentials. An upstream whose settings are unchanged
+  // keeps its tokens and its rate limit. After an error, the previous upstreams stay.
+  Result<void> configure(const config::Sync& sync);
+  // Records which repositories anonymous clients may read.
+  void set_access(const config::Http& http);
+
+  bool is_public(const oci::RepositoryName& repository) const;
+  maintenance::MirrorUse use_of(const oci::RepositoryName& repository) const;
+  const mirror::Upstreams& upstreams() const { return upstreams_; }
+
+  using Requests = std::map<std::pair<std::string, std::string>, std::uint64_t>;  // By method and status code.
+  std::map<std::string, Requests> requests() const;                               // By the upstream's name.
+
+ private:
+  class CountingClient;
+  Result<std::shared_ptr<const mirror::Upstream>> make_upstream(const config::SyncRegistry& registry);
+  io::HttpClient& client_for(const std::string& upstream);
+
+  const SystemPorts ports_;
+  std::unique_ptr<io::HttpClient> http_;
+  mutable Mutex mutex_;
+  // By the upstream's name. Entries are never removed, because a download can outlast a reload.
+  std::map<std::string, std::unique_ptr<CountingClient>> clients_ HANSA_GUARDED_BY(mutex_);
+  std::shared_ptr<const auth::ConfiguredPolicy> policy_ HANSA_GUARDED_BY(mutex_);
+  bool has_login_ HANSA_GUARDED_BY(mutex_) = true;
+  config::Sync sync_;
+  mirror::Upstreams upstreams_;  // One for each entry of sync_. The main thread changes it under `mutex_`.
+};
+
+// Counts the requests that are made for one upstream, including those to its token service and its CDN.
+class Mirroring::CountingClient final : public io::HttpClient {
+ public:
+  explicit CountingClient(io::HttpClient& http) : http_(http) {}
+
+  io::Task<Result<io::HttpAnswer>> send(io::HttpExchange request) override {
+    std::string method = request.method;
+    auto answer = co_await http_.send(std::move(request));
+    count(std::move(method), answer ? std::to_string(answer->status) : "none");
+    co_return answer;
+  }
+
+  Requests requests() const {
+    const MutexLock guard(mutex_);
+    return requests_;
+  }
+
+ private:
+  void count(std::string method, std::string code) {
+    const MutexLock guard(mutex_);
+    ++requests_[{std::move(method), std::move(code)}];
+  }
+
+  io::HttpClient& http_;
+  mutable Mutex mutex_;
+  Requests requests_ HANSA_GUARDED_BY(mutex_);
+};
+
+Mirroring::Mirroring(SystemPorts ports) : ports_(ports) {}
+
+Mirroring::~Mirroring() = default;
+
+io::HttpClient& Mirroring::client_for(const std::string& upstream) {
+  if (!http_) http_ = http::curl::make_client(ports_.loops);
+  const MutexLock guard(mutex_);
+  auto& client = clients_[upstream];
+  if (!client) client = std::make_unique<CountingClient>(*http_);
+  return *client;
+}
+
+Result<std::shared_ptr<const mirror::Upstream>> Mirroring::make_upstream(const config::SyncRegistry& registry) {
+  const auto previous = std::ranges::find(sync_.registries, registry);
+  // The client lists certDir only once, so a new client is needed to find new files there.
+  if (previous != sync_.registries.end() && registry.connection.cert_dir.empty()) {
+    return upstreams_[static_cast<std::size_t>(previous - sync_.registries.begin())];
+  }
+  HANSA_TRY(const std::string name, upstream::remote::name_of(registry.connection.urls.front()));
+  const auto ports = system_driver_ports(client_for(name), ports_.disk, ports_.clock, ports_.random, ports_.log);
+  HANSA_TRY(auto client, upstream::remote::make_client(ports, registry.connection));
+  HANSA_TRY(auto rules, mirror::ContentRules::compile(registry.behavior.content, registry.behavior.platforms));
+  return std::make_shared<const mirror::Upstream>(
+      mirror::Upstream{.settings = registry.behavior, .rules = std::move(rules), .client = std::move(client)});
+}
+
+Result<void> Mirroring::configure(const config::Sync& sync) {
+  mirror::Upstreams upstreams;
+  for (const config::SyncRegistry& registry : sync.registries) {
+    HANSA_TRY(auto upstream, make_upstream(registry));
+    upstreams.push_back(std::move(upstream));
+  }
+  sync_ = sync;
+  const MutexLock guard(mutex_);
+  upstreams_.swap(upstreams);
+  return {};
+}
+
+maintenance::MirrorUse Mirroring::use_of(const oci::RepositoryName& repository) const {
+  const MutexLock guard(mutex_);
+  return mirror::periodic::use_of(upstreams_, repository);
+}
+
+void Mirroring::set_access(const config::Http& http) {
+  const MutexLock guard(mutex_);
+  policy_ = http.policy;
+  has_login_ = http.has_login();
+}
+
+bool Mirroring::is_public(const oci::RepositoryName& repository) const {
+  const MutexLock guard(mutex_);
+  return policy_ ? policy_->allows(auth::Identity{}, auth::Action::read, repository) : !has_login_;
+}
+
+std::map<std::string, Mirroring::Requests> Mirroring::requests() const {
+  const MutexLock guard(mutex_);
+  std::map<std::string, Requests> all;
+  for (const auto& [name, client] : clients_) all[name] = client->requests();
+  return all;
+}
 
 api::JsonAnswer sync_now(mirror::periodic::Periodic& periodic, std::string target, api::Progress& progress) {
   mirror::periodic::RunObserver observer;

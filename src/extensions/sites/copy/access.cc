@@ -2,16 +2,116 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
+#include <string>
 #include <utility>
 
+#include "catalog/plan/plan.h"
 #include "catalog/plan/plan_namespace.h"
+#include "catalog/plan/record_writes.h"
+#include "extensions/namespaces/plans.h"
 #include "extensions/namespaces/records.h"
-#include "extensions/sites/copy/edit.h"
 #include "extensions/sites/state/grants.h"
+#include "extensions/sites/state/items.h"
+#include "extensions/trust/records.h"
 #include "extensions/users/records.h"
 
 namespace hansa::sites {
 namespace {
+
+// AccessEdit collects the writes of one commit. Its reads see its own writes, so several records can share an index
+// or a counter, and the commit applies only if all that it has read is unchanged.
+//
+// The methods fail with the errors of the store, and with ErrorCode::corrupt for a record that cannot be decoded.
+//
+// Thread safety: use it within one call of a planner.
+
+class AccessEdit {
+ public:
+  explicit AccessEdit(const catalog::Planning& planning) : planning_(planning) {}
+
+  // A value is an object without the operation id, or null for an absent key. A put of the stored value writes nothing.
+  Result<Json> get(const std::string& key);
+  Result<void> put(const std::string& key, Json value);
+  Result<Json> peek(const std::string& key) const;  // Like get(), but the commit does not depend on it.
+
+  template <class Record>
+  Result<Record> get_record(const std::string& key) {
+    HANSA_TRY(const Json value, get(key));
+    return value.is_null() ? Result<Record>(Record{}) : catalog::decode<Record>(format_json(value));
+  }
+  template <class Record>
+  Result<void> put_record(const std::string& key, const Record& record) {
+    return put(key, parse_json(Record::codec.write(record, "")));
+  }
+
+  // A mark is a record without fields.
+  Result<void> set_mark(const std::string& key, bool present);
+
+  // Adds the records through which nodes notice changed namespaces and trusted keys.
+  // Returns an empty plan if nothing has changed.
+  Result<catalog::Plan> finish() const;
+
+ private:
+  struct Slot {
+    meta::Revision mod = 0;
+    Json stored;
+    Json wanted;
+  };
+
+  const catalog::Planning& planning_;
+  std::map<std::string, Slot> slots_;
+};
+
+Result<Json> AccessEdit::peek(const std::string& key) const {
+  if (const auto found = slots_.find(key); found != slots_.end()) return found->second.wanted;
+  HANSA_TRY(const auto stored, planning_.view.get(key));
+  return stored == nullptr ? Result<Json>(Json()) : value_of(Shared::no, stored->value);
+}
+
+Result<Json> AccessEdit::get(const std::string& key) {
+  HANSA_TRY(Json value, peek(key));
+  if (slots_.contains(key)) return value;
+  HANSA_TRY(const meta::Revision mod, planning_.view.mod_of(key));
+  slots_.emplace(key, Slot{mod, value, value});
+  return value;
+}
+
+Result<void> AccessEdit::put(const std::string& key, Json value) {
+  HANSA_RETURN_IF_ERROR(get(key));
+  if (value.is_object()) value.erase("op");
+  slots_[key].wanted = std::move(value);
+  return {};
+}
+
+Result<void> AccessEdit::set_mark(const std::string& key, bool present) {
+  HANSA_TRY(const Json stored, peek(key));
+  if (stored.is_null() != present) return {};
+  return present ? put_record(key, catalog::Marker{}) : put(key, nullptr);
+}
+
+Result<catalog::Plan> AccessEdit::finish() const {
+  meta::Commit commit = catalog::empty_commit(planning_);
+  bool changes_trust = false;
+  for (const auto& [key, slot] : slots_) {
+    commit.compares.push_back({.key = key, .equals = slot.mod});
+    if (slot.wanted == slot.stored) continue;
+    if (slot.wanted.is_null()) {
+      commit.deletes.push_back(key);
+    } else {
+      Json value = slot.wanted;
+      value["op"] = commit.operation;
+      commit.puts.push_back({.key = key, .value = format_json(value)});
+    }
+    const Shared kind = kind_of(key);
+    changes_trust = changes_trust || kind == Shared::trusted_key;
+    if (kind != Shared::name_space && kind != Shared::robot) continue;
+    const int added = kind == Shared::name_space ? int{slot.stored.is_null()} - int{slot.wanted.is_null()} : 0;
+    HANSA_RETURN_IF_ERROR(namespaces::note_change(planning_, namespace_in(key), added, commit));
+  }
+  if (changes_trust) HANSA_RETURN_IF_ERROR(trust::note_change(planning_.view, commit));
+  return catalog::plan_of(std::move(commit));
+}
 
 using accounts::UserRecord;
 

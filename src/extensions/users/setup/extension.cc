@@ -10,10 +10,26 @@
 #include "extensions/users/file_follower.h"
 #include "extensions/users/login.h"
 #include "extensions/users/setup/commands.h"
-#include "extensions/users/setup/config.h"
+#include "host/config/feature.h"
 #include "host/server/data_directory.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
+
+namespace hansa::config {
+namespace {
+
+// The key http.auth.localUsers. It is stored in Auth::local_users.
+
+void read_users_feature(const Keys& file, Config& config) {
+  const Keys in = file.at("http.auth");
+  in.bind(config.http.auth.local_users, "localUsers", "false",
+          "Keeps users and their passwords in the metadata (not in zot)");
+}
+
+constinit const Feature users_feature{read_users_feature};
+
+}  // namespace
+}  // namespace hansa::config
 
 namespace hansa::server {
 namespace {
