@@ -1,0 +1,236 @@
+"""Checks that this version reads the samples of format 1, and still writes the same input in the same way.
+
+tests/data/format-1/README.md says what to do if a test fails. HANSA_RECORD_SAMPLES=1 writes the samples that are missing.
+"""
+import contextlib
+import hmac
+import io
+import json
+import os
+import random
+import re
+import sqlite3
+import tarfile
+import urllib.parse
+
+import backup_testing
+import bucket_testing as bt
+import cluster_testing as ct
+import external_etcd
+import hansa_testing as ht
+import login_testing as lt
+import namespace_testing as nt
+import packed_values
+import stored_formats as formats
+
+SAMPLES = ht.ROOT / 'tests/data/format-1'
+SETTINGS = {'storage': {'gc': False}, 'http': {'auth': {'localUsers': True, 'apikey': True}}}
+CONFIG = b'{"architecture":"amd64","os":"linux"}'
+LAYER = random.Random(1).randbytes(700) * 100  # It is large enough to get a file of checksums.
+IMAGE, DELETED = (json.dumps(ct.manifest_of(CONFIG, layers)).encode() for layers in ([LAYER], []))
+SIGNATURE = json.dumps(ct.manifest_of(CONFIG, [], subject=ht.descriptor(ht.OCI_MANIFEST, IMAGE), artifactType='text/plain')).encode()
+
+
+def files_in(directory):
+    return {str(file.relative_to(directory)): file.read_bytes() for file in directory.rglob('*') if file.is_file()}
+
+
+def sample(name, recording):
+    """Returns the bytes of a sample. `recording` is a function that returns those of this run."""
+    file = SAMPLES / name
+    if os.environ.get('HANSA_RECORD_SAMPLES') and not file.exists():
+        file.write_bytes(recording())
+    return file.read_bytes()
+
+
+def sample_files(name, files):
+    """Like sample(), for {name: bytes}."""
+    def pack():
+        packed = io.BytesIO()
+        with tarfile.open(fileobj=packed, mode='w:xz') as archive:
+            for path, content in sorted(files.items()):
+                entry = tarfile.TarInfo(path)
+                entry.size = len(content)
+                archive.addfile(entry, io.BytesIO(content))
+        return packed.getvalue()
+    with tarfile.open(fileobj=io.BytesIO(sample(f'{name}.tar.xz', pack))) as archive:
+        return {entry.name: archive.extractfile(entry).read() for entry in archive}
+
+
+def write_files(files, directory):
+    for name, content in files.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_bytes(content)
+
+
+def url_of(server):
+    return f'http://127.0.0.1:{server.port}'
+
+
+def fill(url, config_file):
+    """The input of all samples."""
+    nt.create_root(config_file)
+    nt.create_namespace(url, 'team', {'root': 'owner'}, visibility='internal', description='The team', quota={'maxBytes': 10**6})
+    nt.create_robot(url, 'team', 'ci', 'writer')
+    lt.create_key(url, 'root', nt.ROOT, label='laptop')
+    with contextlib.closing(nt.Client(url)) as client:
+        for blob in (CONFIG, LAYER):
+            client.push_blob('team/app', blob)
+        for reference, manifest in (('old', DELETED), ('v1', IMAGE), (ht.sha256(SIGNATURE), SIGNATURE)):
+            client.push_manifest('team/app', reference, manifest)
+        client.expect(202, 'DELETE', f'/v2/team/app/manifests/{ht.sha256(DELETED)}')
+
+
+class FrozenFormat(ht.TestCase):
+    maxDiff = None
+
+    def check_description(self, name, lines):
+        text = ''.join(f'{line}\n' for line in lines)
+        self.assertEqual(sample(f'{name}.txt', text.encode).decode(), text)
+
+    def check_content(self, url):
+        """Checks that a registry serves the result of fill(), and takes a further push."""
+        with contextlib.closing(nt.Client(url)) as client:
+            bt.pull(client, 'team/app', 'v1', (ht.sha256(IMAGE), [ht.sha256(CONFIG), ht.sha256(LAYER)]))
+            client.expect(404, 'GET', f'/v2/team/app/manifests/{ht.sha256(DELETED)}')
+            client.push_image('team/app', 'v2')
+        for path, expected in ((f'/v2/team/app/referrers/{ht.sha256(IMAGE)}', ht.sha256(SIGNATURE)),
+                               (f'{nt.NAMESPACES}/team', '"visibility": "internal"'), (f'{nt.NAMESPACES}/team/robots', 'team/ci'),
+                               ('/zot/auth/apikey', 'laptop'), ('/v2/_hansa/activity', ht.sha256(DELETED))):
+            self.assertIn(expected, json.dumps(nt.ok(url, 'GET', path)), path)
+
+
+class OneNode(FrozenFormat):
+    def filled_server(self):
+        server = self.server(config=SETTINGS)
+        fill(url_of(server), server.config_file)
+        server.stop()
+        return server
+
+    def test_data_directory(self):
+        root = self.filled_server().root
+        files = {name: content for name, content in files_in(root).items() if 'reserve' not in name}
+        with contextlib.closing(sqlite3.connect(root / 'hansa.db')) as database:
+            # The tables of the catalog are derived from the records, and any version may rebuild them.
+            schema = [' '.join(sql.split()) for sql, in database.execute(
+                "SELECT sql FROM sqlite_master WHERE sql NOT NULL AND tbl_name NOT LIKE 'catalog%' ORDER BY name")]
+        self.check_description('data-directory', [
+            formats.line('disk.json', json.loads(files['disk.json'])), *schema,
+            *formats.describe_files({name: content for name, content in files.items() if name.startswith('blobs/')}),
+            *formats.describe_records({key: row[0] for key, row in ct.read_view(root / 'hansa.db').items()})])
+
+        write_files(sample_files('data-directory', files), self.directory / 'sample/root')
+        server = self.server('sample', config=SETTINGS)
+        self.check_content(url_of(server))
+        bt.hansa(server, 'scrub')
+
+    def test_backup(self):
+        bt.hansa(self.filled_server(), 'backup', self.directory / 'written')
+        files = files_in(self.directory / 'written')
+        self.check_description('backup', formats.describe_backup(files))
+
+        write_files(sample_files('backup', files), self.directory / 'sample')
+        server = backup_testing.prepared_server(self, config=SETTINGS)
+        bt.hansa(server, 'restore', '--credentials', 'keep', self.directory / 'sample')
+        server.start()
+        self.check_content(url_of(server))
+
+    def test_no_key_or_field_was_renamed(self):
+        """Also covers the kinds of records and messages that the other samples lack. New names are allowed."""
+        names = {f'key {key}' for key in re.findall(r' = "(.+)";', (ht.ROOT / 'src/catalog/records/key_names.h').read_text())}
+        for source in (ht.ROOT / 'src').rglob('*.[ch]*'):
+            if not source.stem.endswith('_test'):
+                for kind, body in re.findall(r'(?s)void for_fields\([\w:]*Is<([\w:]+)>(.*?)\n *\}\n', source.read_text()):
+                    names.update(f'field {kind} {name}' for name in re.findall(r'\bfield(?:\.\w+)?\("(.+?)"', body))
+        frozen = sample('names.txt', ''.join(f'{name}\n' for name in sorted(names)).encode).decode().splitlines()
+        self.assertEqual(set(frozen) - names, set())
+
+
+class Bucket(FrozenFormat):
+    def node(self, name, store):
+        return self.server(name, config=SETTINGS | store.config(**SETTINGS['storage']))
+
+    def test_bucket(self):
+        written, copy = bt.Store(), bt.Store()
+        server = self.node('writer', written)
+        fill(url_of(server), server.config_file)
+        bt.hansa(server, 'cluster', 'checkpoint')
+        nt.push(url_of(server), 'team/later')
+        server.stop()
+        objects = {key: written.get(key) for key in written.sizes()}
+        self.check_description('bucket', formats.describe_bucket(objects))
+
+        for key, content in sample_files('bucket', objects).items():
+            copy.put(key, content)
+        url = url_of(self.node('sample', copy))
+        self.check_content(url)
+        self.assertEqual(nt.ok(url, 'GET', '/v2/team/later/tags/list')['tags'], ['v1'])
+
+
+class Peer:
+    """Calls a member as a peer of format 1 does."""
+
+    def __init__(self, node):
+        self.node, self.boot = node, ''
+        self.secret = hmac.digest(external_etcd.HASH_KEY.encode(), b'hansa cluster secret', 'sha256').hex().encode()
+
+    def mac(self, *parts):
+        return hmac.digest(self.secret, ''.join(f'{len(part)}:{part}' for part in parts).encode(), 'sha256').hex()
+
+    def call(self, verb, arguments, body=None):
+        """Returns the status, the result or error, and the body."""
+        fields = {'Arguments': json.dumps(arguments), 'From': self.node.id, 'To': self.node.id, 'Boot': self.boot,
+                  'Nonce': os.urandom(16).hex()}
+        fields['Mac'] = self.mac('hansa peer call', 'POST', verb, *fields.values(), '0' if body is None else 'chunked')
+        headers = {f'Hansa-{name}': urllib.parse.quote(value) for name, value in fields.items()}
+        with contextlib.closing(ct.Node(f'http://127.0.0.1:{self.node.ports["peer"]}', 60.0)) as client:
+            reply = client.request('POST', f'/v2/_hansa/peer/{verb}', body and iter([body.encode()]), headers)
+        text = urllib.parse.unquote(reply.headers[{200: 'Hansa-Result', 409: 'Hansa-Boot'}.get(reply.status, 'Hansa-Error')])
+        has_body = 'body' if 'Hansa-Body' in reply.headers else 'none'
+        assert reply.headers['Hansa-Mac'] == self.mac('hansa peer answer', fields['Nonce'], str(reply.status), text, has_body), text
+        if reply.status == 409 and not self.boot:
+            self.boot = text
+            return self.call(verb, arguments, body)
+        return reply.status, json.loads(text), reply.body.decode()
+
+
+class Member(FrozenFormat):
+    def member(self, name, files):
+        cluster = external_etcd.ExternalEtcdCluster(self.directory / name, 1, SETTINGS)
+        self.addCleanup(cluster.stop)
+        start_etcds = cluster.restart_etcds
+
+        def start_on_files():
+            write_files(files, cluster.nodes[0].directory)
+            start_etcds()
+        cluster.restart_etcds = start_on_files
+        cluster.begin()
+        return cluster, cluster.nodes[0]
+
+    def test_records_in_etcd_and_messages_of_peers(self):
+        cluster, node = self.member('writer', {})
+        fill(node.url, node.config)
+        cluster.terminate(node.number)
+        packed = {formats.mask_text(row[0].decode()) for row in cluster.etcd_range(ct.PREFIX + b'tag/', keys_only=False)
+                  if row[-1].startswith(packed_values.MARK)}
+        self.check_description('etcd', [*formats.describe_files({'dictionary': packed_values.read_dictionary()}),
+                                        *(f'packed {key}' for key in sorted(packed)),
+                                        *formats.describe_records({key: row[0] for key, row in cluster.etcd_records().items()})])
+        cluster.stop()
+
+        # The sample has no view, so the member must read every record from etcd. etcd fills its log with 64 MB of zeros.
+        files = {name: content[:1 << 20] for name, content in files_in(node.directory).items()
+                 if re.search(r'/blobs/|/disk\.json$|/snap/db$|\.wal$', name)}
+        _, node = self.member('sample', sample_files('etcd', files))
+        self.check_content(node.url)
+
+        peer, replies = Peer(node), []
+        for request in (SAMPLES / 'peer-requests.jsonl').read_text().splitlines():
+            verb, *message = json.loads(request)
+            status, result, body = peer.call(verb, *message)
+            if verb == 'ping':  # The other fields are optional, and depend on the moment.
+                result = {name: result[name] for name in ('node', 'boot', 'sending', 'leaving')}
+            if status != 200:
+                del result['message']
+            replies.append(formats.line(f'{verb} {status}', [result, body]))
+        self.check_description('peer-replies', replies)
