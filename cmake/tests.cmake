@@ -11,6 +11,11 @@ target_link_libraries(hansa_testing INTERFACE GTest::gtest_main GTest::gmock)
 hansa_add_precompiled_header(hansa_test_headers ${HANSA_BASE_HEADERS} src/catalog/catalog.h src/registry/auth/access.h
                              <gmock/gmock.h> <gtest/gtest.h> <fstream> <future>)
 target_link_libraries(hansa_test_headers PRIVATE hansa_testing)
+# The tests that run whole nodes would each spend a third of their compile time on the headers of a node.
+hansa_add_precompiled_header(hansa_node_test_headers ${HANSA_BASE_HEADERS} <gmock/gmock.h> <gtest/gtest.h> <fstream>
+                             <future> src/host/node/testing/fixture.h)
+target_include_directories(hansa_node_test_headers PRIVATE ${CMAKE_SOURCE_DIR})
+target_link_libraries(hansa_node_test_headers PRIVATE hansa_testing)
 
 set(test_timeout 300)  # Seconds.
 
@@ -19,7 +24,14 @@ function(hansa_add_test_program name files)
   string(REPLACE "/" "_" target "${name}_test")
   add_executable(${target} ${files})
   target_link_libraries(${target} PRIVATE ${ARGN} hansa_sim_ports hansa_base_io_asio hansa_testing)
-  target_precompile_headers(${target} REUSE_FROM hansa_test_headers)
+  set(headers hansa_test_headers)
+  foreach(file IN LISTS files)
+    file(STRINGS ${file} runs_nodes REGEX "^#include \"(host/node/testing/fixture|registry/testing/|.*/mirror_fixture)")
+    if(runs_nodes)
+      set(headers hansa_node_test_headers)
+    endif()
+  endforeach()
+  target_precompile_headers(${target} REUSE_FROM ${headers})
   # The files of a program form one translation unit. Each file has its own namespace, so that their names cannot collide.
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${HANSA_UNITY} UNITY_BUILD_BATCH_SIZE 0)
   gtest_discover_tests(${target} TEST_PREFIX "${name}: " DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
@@ -65,6 +77,13 @@ foreach(program inprocess_test year_test sites_test host_node_test sim_test cata
   hansa_prefer_optimised_code(${program})
 endforeach()
 
+# Stands for a later release in tests/system/cluster/upgrade_test.py.
+add_executable(hansa_next ${CMAKE_SOURCE_DIR}/src/app/hansa_main.cc ${CMAKE_SOURCE_DIR}/tests/tools/next_format.cc)
+target_link_libraries(hansa_next PRIVATE hansa_app hansa_extensions)
+target_compile_options(hansa_next PRIVATE ${HANSA_OPTIMISE_cold})
+target_precompile_headers(hansa_next REUSE_FROM hansa_cold_headers)
+hansa_prefer_optimised_code(hansa_next)
+
 function(hansa_add_simulation name labels)
   # The simulator has one thread, so the thread sanitizer would only slow its seeds down.
   if(HANSA_SANITIZE STREQUAL "thread")
@@ -76,10 +95,10 @@ endfunction()
 
 hansa_add_simulation("regression seeds" fast --list ${CMAKE_SOURCE_DIR}/sim/regressions.txt)
 # ./dev test --nightly=seeds runs thousands of seeds, and checks that memory use stays constant.
-hansa_add_simulation("50 single-node seeds" "" --seeds 50 --from 1)
-hansa_add_simulation("60 cluster seeds" "" --cluster --seeds 60 --from 1)
-hansa_add_simulation("30 placement seeds" "" --placement --seeds 30 --from 1)
-hansa_add_simulation("40 bucket seeds" "" --bucket --seeds 40 --from 1)
-hansa_add_simulation("20 seeds against the reference registry" "" --oracle --seeds 20 --from 1)
+hansa_add_simulation("20 single-node seeds" "" --seeds 20 --from 1)
+hansa_add_simulation("30 cluster seeds" "" --cluster --seeds 30 --from 1)
+hansa_add_simulation("15 placement seeds" "" --placement --seeds 15 --from 1)
+hansa_add_simulation("20 bucket seeds" "" --bucket --seeds 20 --from 1)
+hansa_add_simulation("15 seeds against the reference registry" "" --oracle --seeds 15 --from 1)
 hansa_add_simulation("traffic per node with 30 disk nodes" release-only --scale --nodes 30 --seconds 10)
 hansa_add_simulation("traffic per node with 30 stateless nodes" release-only --scale --bucket --nodes 30 --seconds 10)

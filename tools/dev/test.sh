@@ -42,7 +42,7 @@ run_ctest() {
   local preset=$1
   shift
   (cd "build/$preset" && HANSA_CLIENTS=$CLIENTS "$ROOT/tools/sanitized" \
-    ctest --output-on-failure --timeout 900 -j "$JOBS" "$@")
+    ctest --output-on-failure --timeout 900 -j $((JOBS + 1)) "$@")
 }
 
 # Runs the Python tests on the server of a preset. Further arguments go to pytest.
@@ -256,7 +256,7 @@ upgrade_test() { # a commit, or a binary
   previous_binary "$1"
   need "the upgrade test" "${PYTEST_PACKAGES[@]}" etcd-server haproxy
   install_seaweedfs
-  build release hansa
+  build release hansa hansa_next
   HANSA_PREVIOUS_BINARY=$(realpath "$PREVIOUS") run_pytest release -s tests/system/cluster/upgrade_test.py
 }
 

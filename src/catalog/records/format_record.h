@@ -6,13 +6,11 @@
 #include <string_view>
 
 #include "base/json.h"
+#include "base/version.h"
 #include "catalog/records/key_names.h"
 #include "catalog/records/records.h"
 
 namespace hansa::catalog {
-
-// The newest format that this version supports.
-inline constexpr std::uint32_t newest_format = 1;
 
 inline constexpr std::string_view format_key = key_name::format;
 

@@ -56,7 +56,7 @@ Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t 
   if (record.key == catalog::format_key) {
     HANSA_TRY(const auto format, catalog::decode<catalog::FormatRecord>(record.value));
     HANSA_RETURN_IF_ERROR(catalog::check_format("the registry in the backup", format.number));
-    if (format.number < catalog::newest_format) return RestoredRecord{};  // The new registry keeps its own format.
+    if (format.number < newest_format) return RestoredRecord{};  // The new registry keeps its own format.
   }
   HANSA_TRY(auto ranked, catalog::with_ranks(record.key, record.value, record.revision, rank_base));
   switch (catalog::split_key(record.key).kind) {

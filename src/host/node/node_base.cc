@@ -73,7 +73,7 @@ io::Task<void> commit_pushes_loop(const Ports& ports, const maintenance::Options
 catalog::NodeRecord NodeBase::node_record() const {
   catalog::NodeRecord record;
   record.version = program_version;
-  record.format = catalog::newest_format;
+  record.format = newest_format;
   if (options_.cluster) {
     record.addresses = {.client = options_.cluster->url, .peer = options_.cluster->peer};
     record.settings = options_.cluster->rules;
@@ -145,16 +145,14 @@ Result<void> NodeBase::check_no_restore() {
 
 io::Task<Result<std::string>> NodeBase::raise_format() {
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_->barrier());
-  catalog::Planner plan = [](const catalog::Planning& planning) {
-    return plan_raise_format(planning, catalog::newest_format);
-  };
+  catalog::Planner plan = [](const catalog::Planning& planning) { return plan_raise_format(planning, newest_format); };
   auto done = co_await catalog_->submit(std::move(plan));
   if (!done) {
     Error error = std::move(done).error();
     if (const auto input = collect_status()) error.message = input->names.in_text(error.message);
     co_return error;
   }
-  const std::string newest = std::to_string(catalog::newest_format);
+  const std::string newest = std::to_string(newest_format);
   if (!done->changed) co_return "the registry already has format " + newest + ", the newest of this version";
   co_return "raised the format to " + newest + "; versions of Hansa that lack it can no longer start";
 }

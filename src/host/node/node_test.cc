@@ -143,7 +143,7 @@ TEST(NodeTest, NewerFormatStopsTheStart) {
   Fixture fixture;
   const std::string before = read_file(fixture, "/data/disk.json");
   catalog::FormatRecord newer;
-  newer.number = catalog::newest_format + 1;
+  newer.number = newest_format + 1;
   ASSERT_TRUE(fixture.run(fixture.node->catalog().submit([newer](const catalog::Planning& p) -> Result<catalog::Plan> {
     return catalog::Plan{meta::Commit{p.operation, {}, {{std::string(catalog::format_key), encode(newer), 0}}, {}}, {}};
   })));

@@ -1,10 +1,12 @@
 """Tests docs/how-to/upgrade.md: a rolling upgrade and a roll-back fail no request, and a newer format is refused.
 
-HANSA_PREVIOUS_BINARY: the version to upgrade from and to go back to. Without it, each node restarts once as it is.
+HANSA_PREVIOUS_BINARY: the version to upgrade from and to go back to. Without it, the upgrade goes from this version to
+hansa_next, which has a second format (tests/tools/next_format.cc). Only one node then goes back, and the format is raised.
 """
 import json
 import os
 import pathlib
+import signal
 
 import pytest
 
@@ -13,8 +15,9 @@ import cluster_testing as ct
 import hansa_testing as ht
 from rolling_client import Client
 
-CURRENT = ht.BINARY.resolve()
-PREVIOUS = pathlib.Path(os.environ.get('HANSA_PREVIOUS_BINARY') or CURRENT).resolve()
+NEXT = ht.BINARY.resolve().with_name('hansa_next')
+PREVIOUS = pathlib.Path(os.environ.get('HANSA_PREVIOUS_BINARY') or ht.BINARY).resolve()
+CURRENT = ht.BINARY.resolve() if os.environ.get('HANSA_PREVIOUS_BINARY') else NEXT
 # The delay is two health checks of the load balancer.
 SETTINGS = {'cluster': {'stopDelay': '3s'}, 'extensions': {'search': {'enable': True}}}
 
@@ -42,19 +45,37 @@ class RollingUpgrade(ct.TestCase):
             for client in clients:
                 client.start()
             try:
-                for program in dict.fromkeys([CURRENT, PREVIOUS]):
-                    for node in cluster.nodes:
-                        self.replace(cluster, node, program)
-                        self.await_images(cluster, clients)
-                    self.check_status(cluster, program)
+                first = cluster.nodes[0]
+                if CURRENT == NEXT:
+                    self.roll(cluster, clients, CURRENT, [first])
+                    refused = ht.run(NEXT, 'cluster', 'raise-format', first.config, check=False)
+                    self.assertIn('these members do not support format 2', refused.stderr)
+                    self.roll(cluster, clients, PREVIOUS, [first])
+                self.roll(cluster, clients, CURRENT, cluster.nodes)
+                if CURRENT == NEXT:
+                    self.assertIn('format 2', ht.run(NEXT, 'cluster', 'raise-format', first.config).stdout)
+                    self.await_images(cluster, clients)
+                else:
+                    self.roll(cluster, clients, PREVIOUS, cluster.nodes)
             finally:
                 for client in clients:
                     client.stopping.set()
                 for client in clients:
                     client.join(90)
         self.check_images(cluster, clients)
-        if PREVIOUS == CURRENT:
-            self.assertIn('format', cluster.hansa('cluster', 'raise-format', cluster.nodes[0].config).stdout)
+        if CURRENT == NEXT:
+            last = cluster.nodes[-1]
+            cluster.terminate(last.number)
+            refused = ht.run(PREVIOUS, 'serve', last.config, check=False)
+            self.assertIn('supports formats up to 1', refused.stdout + refused.stderr)
+            cluster.start(last.number)
+
+    def roll(self, cluster, clients, program, nodes):
+        for node in nodes:
+            self.replace(cluster, node, program)
+            self.await_images(cluster, clients)
+        if nodes == cluster.nodes:
+            self.check_status(cluster, program)
 
     def replace(self, cluster, node, program):
         installed = pathlib.Path(f'/proc/{node.pid}/exe').resolve()  # The guide asks before it installs a version.
@@ -95,6 +116,20 @@ class RollingUpgrade(ct.TestCase):
 
 
 class Formats(ht.TestCase):
+    def test_single_node_can_go_back_until_its_format_is_raised(self):
+        server = self.server()
+        for number, program in enumerate([NEXT, ht.BINARY, NEXT]):
+            server.stop()
+            server.program = program
+            server.start()
+            server.push_image('app', f'v{number}')
+        self.assertIn('format 2', ht.run(NEXT, 'cluster', 'raise-format', server.config_file).stdout)
+        server.stop(signal.SIGKILL)
+        refused = bt.hansa(server, 'serve', check=False)
+        self.assertIn('has format 2, but this version supports formats up to 1', refused.stderr)
+        server.start()
+        self.assertEqual(json.loads(server.request('GET', '/v2/app/tags/list').body)['tags'], ['v0', 'v1', 'v2'])
+
     def test_data_directory_of_a_newer_or_unreleased_format_is_refused_and_not_changed(self):
         server = self.server()
         server.push_image('app', 'v1')

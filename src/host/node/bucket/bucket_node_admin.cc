@@ -116,7 +116,6 @@ io::Task<Result<std::string>> BucketNode::write_checkpoint() {
 
 // With the format in every entry of the log, an older version stops before it appends one.
 io::Task<Result<void>> BucketNode::copy_format_to_log() {
-  static_assert(meta::log::newest_format == catalog::newest_format, "a registry has one format number");
   if (log_store_ == nullptr) co_return {};
   HANSA_CO_TRY(const auto format, catalog_->read(catalog::format_of));
   if (log_store_->status().format >= format) co_return {};

@@ -32,6 +32,7 @@
 #include "base/io/peer_network.h"
 #include "base/io/random.h"
 #include "base/log.h"
+#include "base/version.h"
 #include "store/meta/log/commit_log.h"
 #include "store/meta/replica/replicated_store.h"
 #include "store/meta/store.h"
@@ -39,8 +40,6 @@
 
 namespace hansa::meta::log {
 
-// The newest format of entries and checkpoints that this version can read and write.
-inline constexpr std::uint32_t newest_format = 1;
 inline constexpr std::size_t max_cluster_id_bytes = 128;
 
 // The verbs of the peer protocol that Store::handle_peer() serves. Requests and responses have binary bodies of at most
