@@ -80,6 +80,20 @@ def test_lint_finds_a_long_method_inside_a_class_and_ignores_comments():
     assert list(lint.long_functions(method('    // A comment.'))) == []
 
 
+def test_lint_allows_a_longer_function_for_a_main_path():
+    def main_path(length):
+        return ['// Main path: a push.', '// More.', 'void f() {', *['  g();'] * (length - 2), '}']
+
+    assert list(lint.long_functions(main_path(120))) == []
+    assert list(lint.long_functions(main_path(121))) == [(3, 121)]
+
+
+def test_lint_keeps_extensions_from_the_parts_of_a_read():
+    for line in ('auto view = catalog.snapshot();', 'co_await catalog->await_stable();'):
+        assert 'use Catalog::read' in ''.join(lint.cpp_problems('src/extensions/a/b.cc', [line]))
+        assert not list(lint.cpp_problems('src/registry/b.cc', [line]))
+
+
 def test_lint_finds_a_tag_that_the_design_does_not_define():
     texts = {'docs/design/hazards.md': ['| H4 | A restored disk. |'], 'src/a.h': ['// See (H4, T8).']}
     assert list(lint.undefined_tags(texts)) == ['src/a.h:1: tag T8 is not defined in docs/design']

@@ -25,7 +25,7 @@ namespace {
 
 // Formats the number of replicas, the zones and the members' shares for `hansa cluster status`.
 
-// Both functions take the status document (cluster/status/status.h).
+// These functions take the status document (cluster/status/status.h).
 
 // Returns 0 for a field that is absent or null.
 std::uint64_t figure_at(const Json& json, const char* object, const char* name) {

@@ -1,4 +1,4 @@
-// Finds the node whose cache should supply a blob, and reads from it. peer_server.h has the other side. Private to this
+// Finds the node whose cache should supply a blob, and reads from it. storage.cc has the other side. Private to this
 // module. The functions may be called from any executor.
 #pragma once
 

@@ -80,8 +80,8 @@ class WriteQueue;
 
 // Says how new the answer of Catalog::read() must be. Suppose that a client has just moved a tag on another node.
 enum class Freshness : std::uint8_t {
-  // The answer comes from this node's view without any wait, and may have the old or the new digest. Use it for background
-  // work, and for a decision that a commit checks again.
+  // The answer comes from this node's view without any wait, and may have the old or the new digest. Use it for
+  // background work, and for a decision that a commit checks again.
   local,
   // The answer may still have the old digest. But once it has had the new one, no node answers with the old one. Use it
   // before telling the outside what the view already shows, as an event does.
@@ -123,10 +123,10 @@ class Catalog {
 
   // ---- Reading ----
 
-  // Runs `query` on one snapshot, on a thread of `pool`. A query is a function that takes a Snapshot& and returns a Result,
-  // which must not refer to the snapshot. Even a cancelled task waits for the query, so it may capture by reference.
-  // `freshness` also holds if the query fails, because "not found" is an answer too. A `scope` (change.h) that covers the
-  // query lets it ignore changes to other records.
+  // Runs `query` on one snapshot, on a thread of `pool`. A query is a function that takes a Snapshot& and returns a
+  // Result, which must not refer to the snapshot. Even a cancelled task waits for the query, so it may capture by
+  // reference. `freshness` also holds if the query fails, because "not found" is an answer too. A `scope` (change.h)
+  // that covers the query lets it ignore changes to other records.
   //
   //   HANSA_CO_TRY(auto keys, co_await catalog.read(Freshness::current, io::Pool::query, read_keys));
   template <class Query, class Answer = std::invoke_result_t<Query&, Snapshot&>>

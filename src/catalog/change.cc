@@ -21,10 +21,12 @@ Plan preparing_plan(Plan whole) {
 }  // namespace
 
 // A commit is a list of compares and a list of writes, and applies only if all compares still hold. Each step below may
-// add to both lists. The examples are for the push of a manifest.
+// add to both lists. The examples are for the push of a manifest. The metadata store adds one more write, the
+// record `head`, which names the latest commit.
 Result<PlannedChange> plan_change(Planning planning, const Change& change, const CommitRules& rules) {
-  // 1. The operation's own records: the manifest, its tags and the repository's push guard. See plan_put_manifest() in
-  //    plan/plan_push.cc.
+  // 1. The operation's own records. plan_put_manifest() in plan/plan_push.cc writes the manifest, its tags and the
+  //    repository's push guard. It compares the manifest, the tags, the delete guard, and the records that make the
+  //    receipts valid: the tick, the layout and the nodes.
   planning.durability = change.durability;
   HANSA_TRY(Plan plan, change.planner(planning));
   if (change.author) plan.author = *change.author;
@@ -34,8 +36,8 @@ Result<PlannedChange> plan_change(Planning planning, const Change& change, const
     HANSA_RETURN_IF_ERROR(require_open(planning.view, change.name_space, *plan.commit));
   }
 
-  // 3. The features' hooks (registry/hooks.h). A quota or an immutable tag may refuse the push, and events add a record
-  //    to their outbox.
+  // 3. The features, through registry::WriteHook. The quotas and immutable tags of extensions/policy may refuse the
+  //    push, and a quota adds a conflict key. extensions/events/outbox.cc adds the record of the event.
   if (change.hooks) HANSA_RETURN_IF_ERROR(change.hooks(planning, plan));
 
   // 4. A compare that no replica of the new content was evicted since its receipts were issued (H1).
@@ -47,12 +49,13 @@ Result<PlannedChange> plan_change(Planning planning, const Change& change, const
   //    change is then planned again.
   if (plan.commit && plan.preparation) plan = preparing_plan(std::move(plan));
 
-  // 6. The check that a paired site takes writes. A standby refuses the push here.
+  // 6. At a paired site, a compare of the site's role (extensions/sites/state/guard.cc). A standby refuses the push.
   if (rules.site_guard != nullptr && plan.commit && !plan.skips_site_guard) {
     HANSA_RETURN_IF_ERROR(rules.site_guard(planning, plan));
   }
 
-  // 7. One entry of the history, which names the author and the old and new digest of each tag.
+  // 7. If a tag changes or a referrer is new, one entry of the history with the author and the old and new digests.
+  //    A history that is at its limit may refuse the change.
   PlannedChange planned{std::move(plan)};
   if (rules.history != nullptr) {
     HANSA_TRY(planned.history_entry, add_tag_history(planning, *rules.history, planned.plan));

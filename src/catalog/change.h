@@ -1,10 +1,12 @@
 // A Change describes one write to the metadata, and plan_change() turns it into a commit. Catalog::submit() sends that
 // commit. To learn what a commit contains, read plan_change() in change.cc.
 //
-//   catalog::Change change{.planner = [&](const Planning& p) { return plan_delete_tag(p, name, tag); }, .author = author};
+//   auto plan = [&](const Planning& p) { return plan_delete_tag(p, name, tag); };
+//   catalog::Change change{.planner = plan, .author = author};
 //   HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(change)));
 //
-// Thread safety: plan_change() keeps no state. The functions of a change may be called several times, and on any thread.
+// Thread safety: plan_change() keeps no state. The functions of a change may be called several times, and on any
+// thread.
 #pragma once
 
 #include <cstdint>
@@ -20,9 +22,9 @@ namespace hansa::catalog {
 // Computes the records of one operation from a snapshot. See plan/plan.h.
 using Planner = std::function<Result<Plan>(const Planning&)>;
 
-// Adds compares and writes to a plan, or refuses the operation with an error. An amendment runs after the planner and on
-// the same snapshot, once for each attempt, so it must keep no state. The plan has no commit if the operation changes
-// nothing.
+// Adds compares and writes to a plan, or refuses the operation with an error. An amendment runs after the planner and
+// on the same snapshot, once for each attempt, so it must keep no state. The plan has no commit if the operation
+// changes nothing.
 using Amendment = std::function<Result<void>(const Planning&, Plan&)>;
 
 // Says how much the planning of a change reads, and therefore where it runs.

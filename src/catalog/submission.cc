@@ -79,7 +79,7 @@ io::Task<Result<Submitted>> Submission::run() {
       continue;
     }
 
-    // 5. Wait until every node with a read lease has applied the commit.
+    // 5. Wait until no node with a read lease can answer without the commit.
     auto submitted = co_await acknowledge(*std::move(share));
     if (!submitted || !only_prepares) co_return submitted;
   }

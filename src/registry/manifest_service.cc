@@ -225,7 +225,7 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
                            .digest = digest,
                            .manifest = manifest,
                            .tags = tags,
-                           .receipts = {},
+                           .receipts = {},  // Each attempt of step 5 supplies them.
                            .user = who.identity().user,
                            .if_match = push.if_match,
                            .if_none_match = push.if_none_match,

@@ -1,4 +1,4 @@
-// The rules by which deadlines grow on slow machines. The functions are pure. See docs/design/deadlines.md.
+// The rules by which deadlines grow on slow machines. The functions are pure. See docs/design/health.md.
 #pragma once
 
 #include <algorithm>

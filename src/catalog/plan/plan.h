@@ -53,7 +53,8 @@ struct ObjectSource {
 
 // The proof that new content is stored durably: the receipts of disks, or an object in a bucket.
 struct Durability {
-  // The version of the content's record eviction/file/ from before the receipts were issued. `mod` is 0 if it was absent.
+  // The version of the content's record eviction/file/ from before the receipts were issued. `mod` is 0 if it was
+  // absent.
   struct Eviction {
     oci::Digest digest;
     Revision mod = 0;

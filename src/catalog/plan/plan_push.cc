@@ -406,7 +406,9 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
 
 }  // namespace
 
+// Main path: the records of a push.
 Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put) {
+  // 1. Check the permissions, the preconditions, and that the repository has the configuration and the layers.
   std::vector<oci::Tag> tags = put.tags;
   std::ranges::sort(tags);
   const auto repeated = std::ranges::unique(tags);
@@ -427,6 +429,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   // A manifest that was imported with wrong sizes can still get more tags.
   if (put.check_sizes && mod == 0) HANSA_RETURN_IF_ERROR(check_sizes(planning, put));
 
+  // 2. Compare the records that prove the body durable: the tick, and the object or the layout and the nodes (H1).
   Draft draft(planning.operation);
   if (put.object) {
     HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
@@ -434,8 +437,13 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   } else {
     HANSA_RETURN_IF_ERROR(count_receipts(planning, put.receipts, draft));
   }
+
+  // 3. Compare the delete guard and write the push guard. Every delete does the reverse, so the layers' links need no
+  //    compares of their own (H5).
   HANSA_RETURN_IF_ERROR(add_push_guards(planning, put.repository, draft));
   if (mod == 0) HANSA_RETURN_IF_ERROR(draft_needed_links(planning, put, max_tags_per_commit - tags.size(), draft));
+
+  // 4. Compare and write the manifest.
   ManifestRecord record = record_for_push(planning, put);
   if (record.owning_subject() && !oci::belongs_to_subject(record.artifact_type, /*has_index=*/true)) {
     // The index may have arrived first, as it does in a mirror.
@@ -462,6 +470,8 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   }
   if (put.from_history && !record.owning_subject()) HANSA_RETURN_IF_ERROR(keep_former_push(planning.view, put, record));
   draft.replace(key, mod, record);
+
+  // 5. Compare and write each tag, and mark the attestations that an index lists.
   for (const oci::Tag& tag : tags) HANSA_RETURN_IF_ERROR(draft_tag(planning, put, record.media_type, tag, draft));
   HANSA_TRY(auto preparation, draft_listed_attestations(planning, put, draft));
 

@@ -1,6 +1,6 @@
 // Finds etcd's leader, and moves the leadership off a slow member. A move needs neither a commit nor a lease, because
 // both would have to pass the slow leader. Every node computes the same successor, and only that one asks for the move.
-// See docs/design/deadlines.md.
+// See docs/design/health.md.
 //
 // Thread safety: the functions are pure, and LeaderMover is not thread-safe.
 #pragma once

@@ -1,7 +1,7 @@
 // VoterDisks tells frozen disks from slow ones. etcd cannot: in both cases its voters name a leader and answer no write
 // for many seconds. So a node whose calls are late asks the voters' nodes, with the peer verb "voter.disk", whether a
 // single fsync in etcd's directory still ends. The verb has no arguments and returns {"frozen": BOOLEAN}.
-// See docs/design/deadlines.md.
+// See docs/design/health.md.
 //
 // Thread safety: all methods are thread-safe. The disk and the clock must outlive the executors.
 #pragma once

@@ -1,4 +1,5 @@
-// The rules that keep the background work of a node from growing with the number of members (docs/design/limits.md).
+// The rules that keep the background work of a node from growing with the number of members
+// (docs/design/scalability.md).
 // They change nothing in a cluster of at most small_cluster_members.
 #pragma once
 

@@ -1,6 +1,6 @@
 // The pure rules by which a node decides that it is much slower than the other members, and the report in which it
 // tells them. They count rounds instead of time, so that a pause of the process is one bad sample and not a lasting
-// one. See docs/design/slow-members.md.
+// one. See docs/design/health.md.
 #pragma once
 
 #include <cstddef>

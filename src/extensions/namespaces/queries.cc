@@ -265,7 +265,10 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   for (const std::string& warning : request.ports.restrictions.warnings_of(record.name))
     json["warnings"].push_back(warning);
   if (request.ports.history == nullptr) return json;
-  HANSA_TRY(const auto warnings, request.ports.history->warnings_of(view, record.name));
+  const auto ask_history = [&](catalog::Snapshot& view) {
+    return request.ports.history->warnings_of(view, record.name);
+  };
+  HANSA_TRY(const auto warnings, request.ports.catalog.read(ask_history));
   for (const std::string& warning : warnings) json["warnings"].push_back(warning);
   return json;
 }

@@ -23,11 +23,6 @@ namespace {
 //
 // Thread safety: the functions are pure.
 
-bool is_runnable_layer(std::string_view start);  // An archive, compressed data, a file system or WebAssembly.
-bool is_document(std::string_view start);        // Text, or a COSE signature.
-
-bool is_system_path(std::string_view path);  // Such as etc/passwd or ./usr/bin.
-
 using namespace std::string_view_literals;
 
 constexpr std::string_view json_space = " \t\r\n";
@@ -57,6 +52,11 @@ std::string take_folded_string(std::string_view& text) {
   }
   if (!text.empty()) text.remove_prefix(1);
   return strings::lower(folded);
+}
+
+bool may_start_json_object(std::string_view start) {
+  const std::size_t first = start.find_first_not_of(json_space);
+  return first == std::string_view::npos || start[first] == '{';
 }
 
 // Returns those of `wanted` that are keys of the outer object.
@@ -103,12 +103,8 @@ bool describes_root_file_system(std::string_view config) {
   return !outer_keys(config, {"rootfs"}).empty();
 }
 
-// These take the start of a blob, which must have at least 2 KiB unless it is the whole.
-bool may_start_json_object(std::string_view start) {
-  const std::size_t first = start.find_first_not_of(json_space);
-  return first == std::string_view::npos || start[first] == '{';
-}
-
+// Recognises an archive, compressed data, a file system or WebAssembly. `start` must have at least 2 KiB unless it is
+// the whole blob.
 bool is_runnable_layer(std::string_view start) {
   // gzip, zstd, xz, bzip2, SquashFS and WebAssembly.
   constexpr std::array magic_numbers = {"\x1f\x8b"sv, "\x28\xb5\x2f\xfd"sv, "\xfd\x37zXZ"sv, "BZh"sv, "hsqs"sv,
@@ -122,6 +118,7 @@ bool is_runnable_layer(std::string_view start) {
          skippable_zstd_frame || erofs || starts_with_tar_header(start);
 }
 
+// Recognises text, or a COSE signature.
 bool is_document(std::string_view start) {
   constexpr std::string_view cose_sign1 = "\xd2\x84";  // RFC 9052, section 4.2.
   const auto is_control = [](char c) { return static_cast<unsigned char>(c) < ' ' && !json_space.contains(c); };
@@ -136,6 +133,7 @@ std::vector<std::string> archive_paths(std::string_view start) {
   return paths;
 }
 
+// Recognises paths such as etc/passwd or ./usr/bin.
 bool is_system_path(std::string_view path) {
   constexpr std::array directories = {"bin"sv, "etc"sv, "lib"sv, "lib64"sv, "sbin"sv, "usr"sv, "var"sv};
   path.remove_prefix(std::min(path.find_first_not_of("./"), path.size()));

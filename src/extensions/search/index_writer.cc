@@ -18,8 +18,8 @@
 namespace hansa::search {
 namespace {
 
-// Runs a query that also uses the index. Only a failure to open the catalog's view passes through from_catalog(), so that
-// damage of the catalog is not taken for damage of the index.
+// Runs a query that also uses the index. Only a failure to open the catalog's view passes through from_catalog(), so
+// that damage of the catalog is not taken for damage of the index.
 template <class Query, class Answer = std::invoke_result_t<Query&, catalog::Snapshot&>>
 Answer read_catalog(catalog::Catalog& catalog, Query query) {
   HANSA_TRY(Answer answer,

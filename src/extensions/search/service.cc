@@ -249,7 +249,7 @@ class IndexService final : public Service {
       return view.snapshot.mod_of(meta::head_key);
     };
     HANSA_CO_TRY(const meta::Revision newest_commit,
-                 co_await reader_.read(catalog::all_records, registry::Freshness::barrier_or_stale, read_head));
+                 co_await reader_.read(catalog::all_records, registry::ReadMode::barrier_or_stale, read_head));
     HANSA_CO_TRY(const bool indexed, co_await indexer_.await(newest_commit));
     if (!indexed) ++late_sessions_;
     Caller caller{.access = std::move(access), .marks = {}};

@@ -41,7 +41,7 @@ io::Task<Result<Json>> JsonClient::attempt(Request request) {
   if (!output.is_object()) {
     co_return make_error(ErrorCode::invalid, "the response is not a JSON object; check " + target().endpoint_setting);
   }
-  co_return Result<Json>(std::in_place, std::move(output));
+  co_return output;
 }
 
 }  // namespace hansa::aws

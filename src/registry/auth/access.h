@@ -119,13 +119,13 @@ struct RequestOptions {
   MirrorHints mirror;
   UploadHints upload;
   std::optional<RequestOrigin> origin;  // Set for a client's push or deletion of a manifest.
-  // A barrier that began after the request arrived. The lookup of a manifest or a blob then needs no other. Code that must
-  // see changes made during the request resets it first.
+  // A barrier that began after the request arrived. The lookup of a manifest or a blob then needs no other. Code that
+  // must see changes made during the request resets it first.
   std::optional<PassedBarrier> barrier;
   // A revision, or 0. The delete of a manifest fails if its record is newer, as after a new tag.
   std::uint64_t unmodified_since = 0;
-  // The reads of a preview obey all rules of a pull, but are not recorded as a use. Otherwise a dry run would change the
-  // download counts, and thereby the images that retention keeps.
+  // The reads of a preview obey all rules of a pull, but are not recorded as a use. Otherwise a dry run would change
+  // the download counts, and thereby the images that retention keeps.
   bool is_preview = false;
 };
 

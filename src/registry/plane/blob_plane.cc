@@ -33,8 +33,9 @@ class BlobPlane::Committing {
 io::Task<Result<void>> BlobPlane::commit(StoredBlob stored, catalog::Change change) {
   const Committing committing(*this, stored.digest);
   for (int attempt = 0; attempt < max_commit_attempts; ++attempt) {
-    // A single node returns the receipt of its own disk, and a bucket returns its complete object. A member of a cluster
-    // first waits in QuorumWriter::replicate() until a second member has synced its replica and sent a receipt too.
+    // A single node returns the receipt of its own disk, and a bucket returns its complete object. A member of a
+    // cluster also needs the receipt of a second member that has synced its replica. After a relay, `stored` already
+    // has that receipt. Otherwise QuorumWriter::replicate() sends the blob now, and waits for the receipt.
     HANSA_CO_TRY(change.durability, co_await make_durable(stored, attempt > 0));
     const auto submitted = co_await catalog_.submit(change);
     HANSA_CO_RETURN_IF_ERROR(co_await end_attempt(stored, change.durability, submitted));

@@ -1,6 +1,6 @@
 // BlobPlane is the interface between the registry and the storage of blob data, including manifest bodies. It is
 // implemented by LocalDisk, ReplicatedDisks and SharedBucket. A plane checks no permissions, and the catalog alone
-// decides whether a repository contains a blob. See docs/design/blob-planes.md.
+// decides whether a repository contains a blob. See docs/design/blobs.md.
 //
 // Content is written in three steps, by upload sessions and by any other writer:
 //   1. stage() and StagedContent::append() collect the bytes,
@@ -158,8 +158,8 @@ class BlobPlane {
   // Stores small content, such as a manifest, whose digest the caller has verified.
   virtual io::Task<Result<StoredBlob>> put(const oci::RepositoryName& repository, oci::Digest digest,
                                            std::string content) = 0;
-  // Makes the content durable, and submits `change` with the proof in Change::durability. Passes on the planner's errors.
-  // After ErrorCode::unavailable or ErrorCode::ambiguous, the caller may call renew() and try again.
+  // Makes the content durable, and submits `change` with the proof in Change::durability. Passes on the planner's
+  // errors. After ErrorCode::unavailable or ErrorCode::ambiguous, the caller may call renew() and try again.
   io::Task<Result<void>> commit(StoredBlob stored, catalog::Change change);
   bool is_committing(const oci::Digest& digest) const;  // Returns true while a commit() of this content runs.
   // Prepares content for another commit(). Fails with ErrorCode::not_found if the content is gone.

@@ -1,5 +1,5 @@
 // SharedBucket is the blob plane of nodes that keep all data in buckets. The catalog's object records say which object
-// has the content of a digest, and bucket::Storage moves the bytes. See docs/design/blob-planes.md.
+// has the content of a digest, and bucket::Storage moves the bytes. See docs/design/blobs.md.
 //
 // Thread safety: as for BlobPlane. The catalog, the storage and the logger must outlive the plane.
 #pragma once

@@ -80,16 +80,16 @@ io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSour
     if (!admitted) co_return co_await end_if_refused(std::move(admitted).error());
   }
 
-  // 2. Open a relay to a second member. The 202 for a chunk promises that two nodes have its bytes, however few they are.
-  //    A short final body is cheaper to replicate during the commit.
+  // 2. Open a relay to a second member, which can then take over the upload. Even the smallest chunk is relayed, but a
+  //    failed relay does not fail the request. A short final body is cheaper to replicate in store_and_link().
   const bool is_final = options.final_digest.has_value();
   const bool has_relay = co_await begin_relay(options);
   io::TaskContext& context = co_await io::current_context();
   UploadReplica::Stream relay(replica_, relayed_upload(options.resumable), deps_.catalog, context.executor(), start,
                               is_final ? cluster::min_relay_size : 1);
 
-  // 3. Write each piece to the staged file and to the relay. Neither replica is durable before commit(). With a range,
-  //    the size is checked below, so the plane must not hold bytes back for the final digest.
+  // 3. Write each piece to the staged file and to the relay. Neither replica is synced yet, so a 202 promises no
+  //    durability. With a range, the size is checked below, so the plane must not hold bytes back for the final digest.
   StagedContent::Append staging{.final_digest = options.range ? std::nullopt : options.final_digest};
   if (has_relay) staging.relay = [&relay](ConstBytes bytes, std::uint64_t size) { return relay.write(bytes, size); };
   ChargedBody charged(*this, options, body);
@@ -114,8 +114,8 @@ io::Task<Result<void>> UploadSession::store_and_link(oci::RepositoryName reposit
   auto obtain = state_ == State::stored ? renew_stored() : store(std::move(digest));
   HANSA_CO_TRY(auto stored, co_await std::move(obtain));
 
-  // 2. If there was no relay or it has failed, the plane sends the blob to a peer now. It then commits the link with both
-  //    receipts. See BlobPlane::commit() in registry/plane/blob_plane.cc.
+  // 2. If there was no relay or it has failed, the plane sends the blob to a peer now. It then commits the link with
+  //    both receipts. See BlobPlane::commit() in registry/plane/blob_plane.cc.
   HANSA_CO_RETURN_IF_ERROR(co_await deps_.plane.link(std::move(repository), std::move(stored), {}, allowed));
   if (mutant(Mutant::finished_upload_forgotten)) co_return co_await discard();
   state_ = State::finished;

@@ -1,7 +1,7 @@
 // Reads the formats in which tools export images, and presents each as an OCI image layout:
 //
 //   oci-layout, index.json, blobs/     An OCI layout: ctr, Docker 25 and later, podman, skopeo, oras and Hansa.
-//   manifest.json with a list          A docker-archive (docker_archive.h). It may be an OCI layout as well.
+//   manifest.json with a list          A docker-archive. It may be an OCI layout as well.
 //   manifest.json, version, HEX        The "dir" format of skopeo and podman.
 //
 // Thread safety: that of the tree. Await each task before its reference parameters end.

@@ -132,11 +132,11 @@ io::Task<Owners::Answer> Owners::ask(io::NodeId owner, std::string_view verb, st
     const auto json = parse_json(response.result);
     if (!json.is_object()) co_return make_error(ErrorCode::invalid, "the answer to a mirror request is malformed");
     if (json_flag(json, "wait")) continue;
-    if (json.contains("error")) co_return Answer(std::in_place, decode_owner_error(json));
+    if (json.contains("error")) co_return Answer(Result<blob::Transfer>(decode_owner_error(json)));
     blob::Transfer transfer{.size = json_number(json, "size"), .body = nullptr};
     if (response.body)
       transfer.body = std::make_shared<OwnerBody>(cluster_->heartbeats, owner, std::move(response.body));
-    co_return Answer(std::in_place, std::move(transfer));
+    co_return Answer(Result<blob::Transfer>(std::move(transfer)));
   }
 }
 

@@ -26,7 +26,7 @@ Result<Json> parse_object(std::string_view body) {
   }
   Json json = parse_json(body);
   if (!json.is_object()) return make_error(ErrorCode::invalid, "the response is not a JSON object");
-  return Result<Json>(std::in_place, std::move(json));
+  return json;
 }
 
 // The mediaType field is optional in OCI manifests, and Helm omits it.

@@ -2,7 +2,7 @@
 // then sends an empty write to all endpoints at once, and takes the time of the first response for etcd's latency, by
 // which Endpoints stretches the deadlines. One dead or slow endpoint therefore stretches nothing. The latency counts
 // only while most endpoints have a leader and a disk that is not frozen, so an outage is noticed as early as on a fast
-// etcd (P6). See docs/design/deadlines.md.
+// etcd (P6). See docs/design/health.md.
 //
 // Thread safety: run() needs the store's executor, and the other methods are thread-safe. The ports must outlive it.
 #pragma once
