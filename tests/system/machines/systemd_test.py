@@ -117,21 +117,20 @@ class Systemd(ht.TestCase):
 
     @isolated
     def test_cluster_of_the_readme(self, stack):
-        nodes, join = self.machines(stack, 3), ''
+        nodes = self.machines(stack, 3)
         for node in nodes:
             node.shell(f'apt-get install etcd-server etcd-client; cp {CONFIG} default')
-            node.write(CONFIG, code_blocks(README, 'json')[0].replace('node1', node.name))
+            node.write(CONFIG, code_blocks(README, 'json')[0].replace('//node1', f'//{node.name}'))
+            node.shell(f'echo {"5e" * 32} > secret')
         *steps, status = code_blocks(README, 'sh')[1].splitlines()
         for step in steps:
             for node in nodes:
-                if re.search(f'# (all|.*{node.name})', step):
-                    if printed := re.search(r'hansa://[^\s\']+', node.shell(step.replace('hansa://...', join))):
-                        join = printed[0]
+                node.shell(step)
         first, status = nodes[0], status.partition('#')[0]
         first.wait(f'{status} --json | grep node3')
         first.wait(status)
         first.shell(f'{push("http://node2.example:5000")}; {pull("http://node3.example:5000")}')
-        first.shell('pkill -x etcd')  # This one may end with the session in which the operator has created the cluster.
+        first.shell('pkill -x etcd')
         first.wait('grep hansa.service /proc/$(pgrep -x etcd)/cgroup')
 
         first.shell(f'cp {CONFIG} member; cp default {CONFIG}; ! systemctl restart hansa')
