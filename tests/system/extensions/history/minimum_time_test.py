@@ -63,7 +63,9 @@ class MinimumTime(ht.TestCase):
     def test_builds_go_on_while_the_oldest_images_leave_the_history(self):
         self.start({'keepContentAtLeast': '1s'}, quota={'maxBytes': 100_000})
         digests = [self.delete(self.push()) for _ in range(9)]
-        self.assertRegex(self.hansa('namespaces', 'show', 'web').stdout, r'warning: the history of web keeps \d+ bytes')
+        shown = self.hansa('namespaces', 'show', 'web').stdout
+        self.assertRegex(shown, r'warning: the history of web keeps \d+ bytes')
+        self.assertIn('TO FREE IT', shown)
         ht.wait_for(lambda: call(self.url, 'POST', PURGES, {'namespace': 'web', 'dryRun': True}, OWNER).json.get(
             'protectedChanges') == 0, SECONDS, 'the minimum time is over')
         digests += [self.delete(self.push()) for _ in range(6)]

@@ -264,7 +264,9 @@ class Commands(OneNode):
         page = ok(url, 'GET', f'{TEAM}/repositories?n=1&last=team')
         self.assertEqual(([one['name'] for one in page['repositories']], page['next']), (['team/a'], 'team/a'))
         self.assertRegex(self.remote(gus, 'namespaces', 'list').stdout, 'team +private +reader +.* of 1.0 GiB .* The team')
-        self.assertIn('quota: 1.0 GiB', self.remote(gus, 'namespaces', 'show', 'team').stdout)
+        shown = self.remote(gus, 'namespaces', 'show', 'team').stdout
+        self.assertIn('quota: 1.0 GiB', shown)
+        self.assertNotIn('TO FREE IT', shown + self.hansa('cluster', 'status').stdout)
 
         key = lt.create_key(url, 'fay', fay, scopes=['repository:team/**:pull'])[1]
         for credential, words, answer in [
