@@ -41,7 +41,7 @@ class ConsistentReader {
   ConsistentReader(catalog::Catalog& catalog, std::optional<io::Duration> max_staleness)
       : catalog_(catalog), max_staleness_(max_staleness) {}
 
-  // Calls `query` with a ReadView and returns its Result once the changes of `scope` (catalog/catalog.h) in that
+  // Calls `query` with a ReadView and returns its Result once the changes of `scope` (catalog/change.h) in that
   // view are stable. `passed` replaces the barrier (auth::RequestOptions::barrier).
   template <class Query>
   auto read(std::string_view scope, ReadMode freshness, Query query, std::optional<auth::PassedBarrier> passed = {})

@@ -1,6 +1,6 @@
 // PeerRecords has one record for each member, including this node: its reported faults, its measured speed, and whether
-// it is slow. cluster::SpeedMonitor writes the records, and every choice of a member reads them. They only order such
-// choices, so safety never depends on them. See docs/design/health.md.
+// it is slow. cluster::SpeedComparison writes the records, and every choice of a member reads them. They only order
+// such choices, so safety never depends on them. See docs/design/health.md.
 //
 // Thread safety: all methods are thread-safe and cheap.
 #pragma once

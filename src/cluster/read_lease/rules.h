@@ -16,7 +16,7 @@ using meta::Revision;
 // between the rates of two clocks.
 io::Duration with_margin(io::Duration span);
 
-// Returns the scope (catalog/catalog.h) whose answers a write of `key` can change, as a part of `key`. Returns nullopt
+// Returns the scope (catalog/change.h) whose answers a write of `key` can change, as a part of `key`. Returns nullopt
 // if no answer under a lease depends on the write. For example, the scope of a tag's key is the name of its repository,
 // and a watermark has none.
 std::optional<std::string_view> scope_of_write(std::string_view key);

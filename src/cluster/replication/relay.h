@@ -1,6 +1,6 @@
-// A relay forwards an upload to one peer while the bytes arrive from the client. The peer hashes, writes and syncs them
-// independently and returns a receipt at the end, so a push takes the time of one transfer rather than two. See
-// docs/design/replication.md.
+// A relay forwards an upload to one peer while the bytes arrive from the client. The peer hashes and writes them
+// independently. At the end it syncs them and returns a receipt, so a push takes the time of one transfer rather than
+// two. See docs/design/replication.md.
 //
 //   auto relay = relays.begin(upload);                // Null if no second replica is needed or possible.
 //   relay->resume(scope, staged.size(), min_size);    // At the start of each request with a body.

@@ -497,7 +497,7 @@ io::Task<void> Replicator::run_backfill(oci::Digest digest, std::size_t weight) 
   } else if (missing_.fail(digest, now) && unavailable && ++consecutive_failures_ >= outage_failures) {
     consecutive_failures_ = 0;
     backfill_paused_until_ = std::max(backfill_paused_until_, now + outage_pause);
-  } else if (done.error().code == ErrorCode::out_of_space && now >= backfill_paused_until_) {
+  } else if (done.error().code == ErrorCode::out_of_space && now + outage_pause >= backfill_paused_until_) {
     ports_.log.error("failed to backfill missing blobs because the disk is full; free some disk space",
                      {{"disk", ports_.disk}});
     backfill_paused_until_ = now + full_disk_pause;

@@ -71,7 +71,8 @@ void HealthMonitor::round(io::TaskScope& scope, io::Duration step, io::Duration 
     if (!check.ability && !interval) continue;
     tracker.set_schedule({interval.value_or(check.schedule.interval), check.stretched(check.schedule.timeout)});
     tracker.advance(step, now, check.outcomes ? check.outcomes() : io::Outcomes());
-    if (check.resource && tracker.probe_age() >= speed_round) unfinished[*check.resource] = tracker.probe_age();
+    const bool is_timed = check.resource && !(check.is_untimed && check.is_untimed());
+    if (is_timed && tracker.probe_age() >= speed_round) unfinished[*check.resource] = tracker.probe_age();
     if (check.inspect) {
       tracker.end_probe(check.inspect(), now);
     } else if (tracker.is_due((check.suspected && check.suspected()) ||

@@ -33,6 +33,8 @@ struct HealthCheck {
   std::function<bool()> suspected = nullptr;
   // Returns what a time limit of the probe becomes at the present speed of the service.
   std::function<io::Duration(io::Duration)> stretched = std::identity();
+  // Optional. Returns true while the running probe does work that counts for the ability, but not for the speed.
+  std::function<bool()> is_untimed = nullptr;
 };
 
 class HealthMonitor {

@@ -110,7 +110,8 @@ class DiskProbe {
     // A simulated clock stands still during blocking work, and only the task sees the time pass.
     co_return !took || *took > io::Duration::zero() ? took : ports_.clock.monotonic() - began;
   }
-  std::string space_error;  // Not empty if the last run found the disk full.
+  std::string space_error;                 // Not empty if the last run found the disk full.
+  std::atomic<bool> uses_journal = false;  // True while a run creates a file, which says nothing about the speed.
 
  private:
   Result<void> write(io::File& file) {
@@ -134,7 +135,10 @@ class DiskProbe {
         space && space->total > 0 && space->available < min_view_space) {
       return make_error(ErrorCode::out_of_space, full_disk_error);
     }
-    HANSA_RETURN_IF_ERROR(write_new_file(ports_.disk, options_.root));
+    uses_journal = true;
+    const auto created = write_new_file(ports_.disk, options_.root);
+    uses_journal = false;
+    if (!created) return created.error();
     return took;
   }
 
@@ -155,7 +159,8 @@ std::vector<cluster::HealthCheck> machine_checks(const Ports& ports, const Optio
       {.ability = cluster::Ability::write_view,
        .resource = io::Resource::disk_sync,
        .probe = [writer] { return writer->run(); },
-       .schedule = disk_schedule},
+       .schedule = disk_schedule,
+       .is_untimed = [writer] { return writer->uses_journal.load(); }},
       {.resource = io::Resource::disk_read, .probe = [reader] { return reader->run(); }},
       {.resource = io::Resource::cpu, .probe = [sleep] { return io::blocking(io::Pool::probes, sleep); }}};
   if (!options.bucket) return checks;

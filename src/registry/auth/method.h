@@ -39,7 +39,7 @@ struct Login {
   std::shared_ptr<const AccessPolicy> policy = nullptr;
   std::string password_fingerprint = {};  // Changes with the password. See UserDirectory and DirectoryEntry.
   bool metrics_in_scope = false;          // For Rights::narrowed, whether the scopes include the metrics.
-  std::optional<PassedBarrier> barrier = std::nullopt;  // Only for a login that is not cached. See Access::barrier().
+  std::optional<PassedBarrier> barrier = std::nullopt;  // Only for a login that is not cached. See RequestOptions.
   // The id that no later user of the same name has, such as that of an LDAP entry. Empty if the source has no ids.
   std::string subject = {};
   std::string origin = {};  // For a session or an API key, the source of its owner (extensions/accounts/records.h).

@@ -103,7 +103,7 @@ class Namespaces {
  public:
   struct Current {
     TablePtr table;
-    std::optional<PassedBarrier> barrier = std::nullopt;  // See Access::barrier().
+    std::optional<PassedBarrier> barrier = std::nullopt;  // See RequestOptions::barrier.
   };
 
   virtual ~Namespaces() = default;
