@@ -5,6 +5,7 @@ import tempfile
 
 import pytest
 
+import bucket_testing as bt
 import ci_clusters
 import cluster_testing as ct
 import hansa_testing as ht
@@ -12,6 +13,7 @@ import namespace_testing as nt
 
 pytestmark = [pytest.mark.nightly, pytest.mark.release_only, pytest.mark.exclusive]
 IMAGES_PER_SECOND = 4  # Nine members on two cores keep up with this rate.
+UPLOADS_PER_PEER = 24
 
 
 @contextlib.contextmanager
@@ -25,24 +27,27 @@ def warm_cluster(members, clients):
 
 
 def fill_pools(cluster):
-    """Sends each member a burst of cold reads, so that each of its event loops has overlapping calls to each peer.
+    """Makes each member forward many slow uploads to each peer at once, as it does behind a load balancer.
 
-    Ordinary clients do not achieve that. 96 of them left about three connections in each pool, and a pool opens one more
-    whenever a heartbeat, a lease and two transfers happen to overlap.
+    Quick pushes and pulls do not fill the pools, because their calls are batched. 96 such clients left about three
+    connections in each pool, which then opened another whenever four calls happened to overlap.
     """
-    paths = [f'/v2/{ci_clusters.repository_of(number)}/blobs/{blob.digest}'
-             for number, images in enumerate(cluster.push(6)) for image in images for blob in image.blobs]
-    cluster.settle()
-    for node in cluster.nodes:
+    def forwarded():
+        return cluster.peer_calls()['upload.append']
+    for node, monitor in zip(cluster.nodes, cluster.monitors):
+        uploads = [(owner, bt.begin_upload(owner, 'slow')) for owner in cluster.monitors if owner is not monitor
+                   for _ in range(UPLOADS_PER_PEER)]
+        goal = forwarded() + len(uploads)
         with contextlib.ExitStack() as stack:
-            connections = [stack.enter_context(contextlib.closing(cluster.client(node).new_connection())) for _ in paths]
-            for connection in connections:
-                connection.connect()
-            with cluster.fixture.paused(node.pid):
-                for connection, path in zip(connections, paths):
-                    connection.request('GET', path, headers=nt.ROOT)
-            for connection in connections:
-                connection.getresponse().read()
+            connections = [stack.enter_context(contextlib.closing(cluster.client(node).new_connection())) for _ in uploads]
+            for connection, (_, path) in zip(connections, uploads):
+                connection.request('PATCH', path, b'a', nt.ROOT | ht.OCTETS | {'Content-Length': '2'})
+            ht.wait_for(lambda: forwarded() >= goal, 60, 'all uploads are being forwarded')
+            for connection, (owner, path) in zip(connections, uploads):
+                connection.send(b'b')
+                assert connection.getresponse().status == 202
+                owner.expect(204, 'DELETE', path)
+        cluster.pull(cluster.push(1))  # Otherwise the members would disconnect the idle clients.
 
 
 class ScaleOut(ct.TestCase):
@@ -50,11 +55,11 @@ class ScaleOut(ct.TestCase):
         def connections():
             return sum(client.metrics()['hansa_peer_connections_total'] for client in cluster.monitors)
         # A pool grows whenever more calls overlap than before. Warm means that the cluster has had a higher peak.
-        with warm_cluster(6, clients=24) as cluster:
+        with warm_cluster(6, clients=12) as cluster:
             fill_pools(cluster)
             before = connections()
             for _ in range(7):  # In one round, the clients that pull would be idle until the members disconnect them.
-                cluster.pull(cluster.push(6))
+                cluster.pull(cluster.push(12))
                 cluster.settle()
                 self.assertEqual(connections() - before, 0, f'after {cluster.images} images')
 
