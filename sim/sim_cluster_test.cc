@@ -213,10 +213,10 @@ TEST_F(SimClusterTest, BackfillBacksOffWhileTheDiskIsFull) {
   world.run_for(15s);
   EXPECT_LT(cluster.disk(2).calls(Call::open) - before, 60U);
   cluster.disk(2).set_capacity(std::nullopt);
+  std::vector<oci::Digest> digests;
+  for (int i = 0; i < 12; ++i) digests.push_back(sha256(content(i)));
   const auto all = [&] {
-    int here = 0;
-    for (int i = 0; i < 12; ++i) here += cluster.has_file(2, sha256(content(i))) ? 1 : 0;
-    return here == 12;
+    return std::ranges::all_of(digests, [&](const auto& one) { return cluster.has_file(2, one); });
   };
   EXPECT_TRUE(world.run_until(all, 3min));
 }

@@ -42,7 +42,7 @@ run_ctest() {
   local preset=$1
   shift
   (cd "build/$preset" && HANSA_CLIENTS=$CLIENTS "$ROOT/tools/sanitized" \
-    ctest --output-on-failure --timeout 900 -j $((JOBS + 1)) "$@")
+    ctest --output-on-failure --timeout 900 -j "$JOBS" "$@")
 }
 
 # Runs the Python tests on the server of a preset. Further arguments go to pytest.

@@ -46,6 +46,7 @@ class Outage(bt.TestCase):
         shutil.rmtree(server.root)
         server.start()
 
+    @pytest.mark.nightly
     def test_throttling_bucket(self):
         self.check_outage(store_proxy.error(503, 'SlowDown'))
 

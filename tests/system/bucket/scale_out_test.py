@@ -64,6 +64,7 @@ class ScaleOut:
 
 
 @pytest.mark.slow
+@pytest.mark.nightly
 class OnDynamoDb(ScaleOut, ct.SharedCluster):
     @staticmethod
     def cache_driver():

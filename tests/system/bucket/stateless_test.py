@@ -99,6 +99,7 @@ class Script(ht.TestCase):
         return ht.run(sys.executable, ht.ROOT / 'tools/cluster.py', *words, '--dir', self.directory / 'cluster',
                       env={**os.environ, 'HANSA_BINARY': str(ht.BINARY)}).stdout
 
+    @pytest.mark.nightly
     def test_dev_cluster_runs_its_own_bucket_and_table(self):
         try:
             store_servers.S3.require()

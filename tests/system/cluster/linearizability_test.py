@@ -10,6 +10,8 @@ import random
 import time
 import unittest
 
+import pytest
+
 import hansa_testing as ht
 import linearizability as lin
 import porcupine
@@ -145,6 +147,7 @@ class KnownHistories(unittest.TestCase):
         self.assertTrue(lin.check([other, delete, *gone_twice[:1]]))
         self.assertFalse(lin.check([other, delete, *gone_twice]))
 
+    @pytest.mark.nightly
     def test_oversized_search_raises_undecided(self):
         crowd = [Operation(PUT, f'v{n}', 0, 100 + n) for n in range(25)]
         with self.assertRaises(lin.Undecided):

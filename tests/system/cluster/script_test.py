@@ -29,6 +29,7 @@ class Script(ct.TestCase):
         self.dir = self.directory / 'cluster'
         self.addCleanup(lambda: self.dir.exists() and script('down', '--dir', self.dir, check=False))
 
+    @pytest.mark.nightly
     def test_up_push_kill_start_down(self):
         line = script('up', '--json', '--dir', self.dir).stdout
         self.assertEqual(line.count('\n'), 1)

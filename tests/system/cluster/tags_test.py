@@ -5,6 +5,8 @@ HANSA_SEED: random seed.
 import os
 import signal
 
+import pytest
+
 import hansa_testing as ht
 import porcupine
 from tags_workload import Fault, Workload
@@ -13,6 +15,7 @@ SEED = os.environ.get('HANSA_SEED', '1')
 
 
 class StandaloneNodes(ht.TestCase):
+    @pytest.mark.nightly
     def test_a_single_node_is_linearizable(self):
         report = Workload([f'http://127.0.0.1:{self.server().port}'], 600, seed=SEED).run()
         print(report.text())

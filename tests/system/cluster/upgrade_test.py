@@ -31,6 +31,7 @@ class RollingUpgrade(ct.TestCase):
     def test_cluster_on_disks_fails_no_request(self):
         self.upgrade(ct.DisposableCluster(self.directory / 'cluster', extra=SETTINGS))
 
+    @pytest.mark.nightly
     def test_cluster_on_a_bucket_fails_no_request(self):
         self.upgrade(bt.Cluster(self.directory / 'cluster', extra=bt.Store().config() | SETTINGS))
 
@@ -53,7 +54,7 @@ class RollingUpgrade(ct.TestCase):
                     self.roll(cluster, clients, PREVIOUS, [first])
                 self.roll(cluster, clients, CURRENT, cluster.nodes)
                 if CURRENT == NEXT:
-                    self.assertIn('format 2', ht.run(NEXT, 'cluster', 'raise-format', first.config).stdout)
+                    self.assertIn('raised the format to 2', ht.run(NEXT, 'cluster', 'raise-format', first.config).stdout)
                     self.await_images(cluster, clients)
                 else:
                     self.roll(cluster, clients, PREVIOUS, cluster.nodes)
@@ -123,7 +124,7 @@ class Formats(ht.TestCase):
             server.program = program
             server.start()
             server.push_image('app', f'v{number}')
-        self.assertIn('format 2', ht.run(NEXT, 'cluster', 'raise-format', server.config_file).stdout)
+        self.assertIn('raised the format to 2', ht.run(NEXT, 'cluster', 'raise-format', server.config_file).stdout)
         server.stop(signal.SIGKILL)
         refused = bt.hansa(server, 'serve', check=False)
         self.assertIn('has format 2, but this version supports formats up to 1', refused.stderr)

@@ -15,6 +15,8 @@ import sys
 import threading
 import time
 
+import pytest
+
 import hansa_testing as ht
 
 CHUNK = 64 * 1024  # each chunk has its own checksum
@@ -499,6 +501,7 @@ class Database(CorruptionCase):
             yield from ends + rng.sample(range(start, start + page), 3) if ht.FULL else [
                 rng.choice([*ends, rng.randrange(start, start + page)]), start + page // 2]
 
+    @pytest.mark.nightly
     def test_corrupt_database_never_gives_a_wrong_response_after_a_restart(self):
         server = self.server(config={'storage': {'gc': False}})
         expected = self.populate(server)

@@ -314,9 +314,11 @@ class ManagedEtcd(Table, ct.TestCase):
     kind = Managed
 
 
+@pytest.mark.nightly
 class ExternalEtcd(Table, ct.TestCase):
     kind = External
 
 
+@pytest.mark.nightly
 class OnABucket(Table, ct.TestCase):
     kind = Bucket

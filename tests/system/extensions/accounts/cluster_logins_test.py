@@ -188,6 +188,7 @@ class EtcdLoginsTest(Logins, ht.TestCase):
 
 
 @pytest.mark.slow
+@pytest.mark.nightly
 class BucketLoginsTest(Logins, ht.TestCase):
     @classmethod
     def make_cluster(cls, directory, config):

@@ -197,6 +197,7 @@ class OnDisks(Sites, ht.TestCase):
 
 
 @pytest.mark.slow
+@pytest.mark.nightly
 class OnABucket(Sites, ht.TestCase):
     kind = 'bucket'
 

@@ -194,5 +194,6 @@ class Disks(Journeys, ht.TestCase):
 
 
 @pytest.mark.release_only
+@pytest.mark.nightly
 class Bucket(Journeys, ht.TestCase):
     kind = 'bucket'

@@ -168,6 +168,7 @@ class OneNode(Clients, unittest.TestCase):
     kind, default_upstreams = 'single', ('distribution-login', 'hansa')
 
 
+@pytest.mark.nightly
 class DiskCluster(Clients, unittest.TestCase):
     kind, default_upstreams = 'disks', ('hansa-login',)
 

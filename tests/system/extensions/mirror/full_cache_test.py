@@ -218,6 +218,7 @@ class ClusterWithShares(AnyDeployment, Cache):
 
 
 @pytest.mark.slow
+@pytest.mark.nightly
 class Bucket(AnyDeployment, Cache):
     kind, mib = 'bucket', 16
 

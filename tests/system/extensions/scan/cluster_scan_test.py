@@ -90,6 +90,7 @@ class SharesTest(Scans, ht.TestCase):
 
 
 @pytest.mark.slow
+@pytest.mark.nightly
 class BucketTest(Scans, ht.TestCase):
     kind = 'bucket'
 

@@ -118,6 +118,7 @@ class OnDisks(Checks, ct.TestCase):
         self.check_cosign(self.cluster(extra=tt.config(self.directory) | {'cluster': {'replicas': 2}}))
 
 
+@pytest.mark.nightly
 class OnABucket(Checks, bt.TestCase):
     def test_notation(self):
         self.check_notation(self.cluster(self.store.config() | tt.config(self.directory)))

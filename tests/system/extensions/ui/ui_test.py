@@ -101,6 +101,7 @@ class Shop(ht.TestCase):
         ui_catalog.push_oddities(cls.shop, 'alice')
         cls.url = f'http://127.0.0.1:{cls.shop.port}/'
 
+    @pytest.mark.nightly
     def test_every_page_is_accessible_in_both_themes_and_fits_a_phone(self):
         run_playwright('pages', self.url)
 
@@ -111,6 +112,7 @@ class Shop(ht.TestCase):
         ht.wait_for(lambda: pulls_of(self.shop, 'test/many') > 0, SECONDS, 'the pull is counted')
         self.assertEqual(pulls_of(self.shop, 'shop/orders'), 0)
 
+    @pytest.mark.nightly
     def test_artifacts_are_shown_as_what_they_are(self):
         run_playwright('artifacts', self.url)
 

@@ -377,6 +377,7 @@ class ThreeNodes(ht.TestCase):
         self.check('disks')
 
     @pytest.mark.slow
+    @pytest.mark.nightly
     def test_on_a_bucket(self):
         self.check('bucket')
 
