@@ -140,7 +140,7 @@ class OneNode(FrozenFormat):
         names = {f'key {key}' for key in re.findall(r' = "(.+)";', (ht.ROOT / 'src/catalog/records/key_names.h').read_text())}
         for source in (ht.ROOT / 'src').rglob('*.[ch]*'):
             if not source.stem.endswith('_test'):
-                for kind, body in re.findall(r'(?s)void for_fields\([\w:]*Is<([\w:]+)>(.*?)\n *\}\n', source.read_text()):
+                for kind, body in re.findall(r'(?s)void for_fields\([\w:]*Is<([\w:]+)>(.*?)(?:\{\}|\n\})\n', source.read_text()):
                     names.update(f'field {kind} {name}' for name in re.findall(r'\bfield(?:\.\w+)?\("(.+?)"', body))
         frozen = sample('names.txt', ''.join(f'{name}\n' for name in sorted(names)).encode).decode().splitlines()
         self.assertEqual(set(frozen) - names, set())
