@@ -91,12 +91,13 @@ class Dashboard(ht.TestCase):
 class Alerts(ht.TestCase):
     def test_promtool_sees_each_alert_fire_and_stay_silent(self):
         require_prometheus()
+        ht.run('promtool', 'check', 'rules', ht.ROOT / 'deploy/monitoring/alerts.yml')
         cases, files = yaml.safe_load(CASES.read_text())['tests'], []
         for rule in RULES:  # With the whole file, promtool would evaluate every rule for each minute of every case.
             rules, tests = (self.directory / f'{rule["alert"]}-{kind}.yml' for kind in ('rules', 'tests'))
             rules.write_text(yaml.safe_dump({'groups': [{'name': 'hansa', 'rules': [rule]}]}))
             tests.write_text(yaml.safe_dump({'rule_files': [str(rules)], 'tests': [
-                case for case in cases if case['alert_rule_test'][0]['alertname'] == rule['alert']]}))
+                case for case in cases if rule['alert'] in (check['alertname'] for check in case['alert_rule_test'])]}))
             files.append(tests)
         ht.run('promtool', 'test', 'rules', *files)
         checks = {(check['alertname'], 'exp_alerts' in check) for case in cases for check in case['alert_rule_test']}
