@@ -7,6 +7,8 @@ include(GoogleTest)
 # Test code runs once, so optimising it costs more than it saves. The libraries under test follow the preset.
 add_library(hansa_testing INTERFACE)
 target_compile_options(hansa_testing INTERFACE -O0)
+# ctest starts a process for each test, and loading unused libraries would take longer than most tests.
+target_link_options(hansa_testing INTERFACE LINKER:--as-needed)
 target_link_libraries(hansa_testing INTERFACE GTest::gtest_main GTest::gmock)
 hansa_add_precompiled_header(hansa_test_headers ${HANSA_BASE_HEADERS} src/catalog/catalog.h src/registry/auth/access.h
                              <gmock/gmock.h> <gtest/gtest.h> <fstream> <future>)

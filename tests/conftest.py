@@ -107,6 +107,8 @@ def pytest_configure(config):
         os.setsid()
         config.add_cleanup(terminate_children)  # the terminal's Ctrl-C no longer reaches them
     hide_logins_of_developer(config)
+    # OpenSSL 3.0 would parse the system's whole bundle in each process. It still finds these authorities in their directory.
+    os.environ['SSL_CERT_FILE'] = os.devnull
     lock = socket.socket(socket.AF_UNIX)
     config.add_cleanup(lock.close)
     number = reserve_worker_number(lock)

@@ -30,6 +30,7 @@ import store_servers
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 START_SECONDS = 120  # for all nodes to be ready and join; allows for slow fsyncs on a busy machine
 STOP_SECONDS = 60
+MAX_POLL_PAUSE_SECONDS = 0.5
 VOTERS = 3
 # `up` serves search and the web interface, as `hansa serve` does without a configuration.
 WEB_UI = {'extensions': {'search': {'enable': True}, 'ui': {'enable': True}}}
@@ -104,11 +105,16 @@ def running_processes():
 
 
 def wait_until(condition, seconds, pause=0.05):
-    end = time.monotonic() + seconds
+    """Polls `condition`, and returns False if it is still false after `seconds`.
+
+    The pause grows with the wait, because many conditions start a process, which takes CPU time from the servers.
+    """
+    began = time.monotonic()
     while not condition():
-        if time.monotonic() > end:
+        waited = time.monotonic() - began
+        if waited > seconds:
             return False
-        time.sleep(pause)
+        time.sleep(max(pause, min(waited / 10, MAX_POLL_PAUSE_SECONDS)))
     return True
 
 

@@ -259,11 +259,7 @@ class Server:
 
 
 def wait_for(condition, seconds, what):
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            raise AssertionError(f'timed out after {seconds} s waiting for: {what}')
-        time.sleep(0.02)
+    assert cluster_tool.wait_until(condition, seconds, 0.02), f'timed out after {seconds} s waiting for: {what}'
 
 
 def merge(base, extra):

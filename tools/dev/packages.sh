@@ -12,7 +12,7 @@ CHECK_PACKAGES=(clang-format-19 python3)
 PYTEST_PACKAGES=(python3 python3-pytest python3-pytest-xdist python3-pytest-timeout python3-cryptography python3-jwt
   python3-yaml python3-jsonschema)
 BASIC_TEST_PACKAGES=(openssl apache2-utils curl skopeo etcd-server etcd-client chromium docker-registry slapd ldap-utils
-  chromium-driver nats-server openapi-specification)
+  chromium-driver chromium-headless-shell nats-server openapi-specification)
 TEST_PACKAGES=(podman buildah umoci haproxy iproute2 redis-server prometheus procps zstd)
 # Docker's build of containerd also works, and installing Debian's would replace it.
 command -v containerd >/dev/null && command -v ctr >/dev/null || TEST_PACKAGES+=(containerd)

@@ -5,7 +5,7 @@
 PYTEST_WORKERS=${HANSA_PYTEST_WORKERS:-$((JOBS * 2 + 1))}
 # The C++ tests of --integration: those that need more than the distribution's packages, or root, and the long ones.
 INTEGRATION_CTESTS='/(v36|Current|CurrentEtcd|SeaweedFS|dynalite|azure|gcs)( |$)|S3Server|LogStoreOnServers|TableLogTest'
-INTEGRATION_CTESTS+='|^sim: ([0-9]|traffic)|PowerCutBetweenAnyTwo|NoBitFlip|ResponseTimeoutIsAmbiguous'
+INTEGRATION_CTESTS+='|^sim: ([0-9]|traffic)|PowerCutBetweenAnyTwo|NoBitFlip'
 INTEGRATION_CTESTS+='|^year: |^inprocess: Cluster|ThousandConcurrentBarriers|RootMayNotWrite'
 PYTEST_NO_TESTS=5  # The exit status of pytest when it selected no test.
 

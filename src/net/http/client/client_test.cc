@@ -106,7 +106,8 @@ io::Task<void> exchange(http::Client* client, std::string address, ClientRequest
 
 class ClientTest : public testing::Test {
  protected:
-  explicit ClientTest(Limits limits = {}) : running(serve, limits) { client = make({}); }
+  // The server need not wait for the requests to /never when it stops.
+  explicit ClientTest(Limits limits = {.drain_timeout = 100ms}) : running(serve, limits) { client = make({}); }
   std::unique_ptr<http::Client> make(ClientOptions options) {
     auto made = http::Client::make(loops, std::move(options));
     EXPECT_TRUE(made) << describe(made.error());
