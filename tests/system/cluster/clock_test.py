@@ -83,6 +83,7 @@ class OneWrongClock(ct.TestCase):
 
 
 class WallClock(ct.TestCase):
+    @pytest.mark.nightly
     def test_nodes_reconnect_to_etcd_promptly_after_the_clock_jumps_back(self):
         """A reconnect timer based on the wall clock would be delayed by the forty minutes of the jump."""
         if not LIBRARY:

@@ -167,6 +167,7 @@ class ColdPull(ct.SharedCluster):
         if not ht.is_sanitized():
             self.assertLessEqual(most - idle, MEMORY)
 
+    @pytest.mark.nightly
     @pytest.mark.exclusive
     def test_time_to_first_byte_is_close_to_that_of_a_local_blob(self):
         digests = [self.push('cold/first', 100 + n, FIRST_SIZE) for n in range(2 * FIRST_TIMES)]

@@ -87,6 +87,7 @@ class EveryReadIsChecked(ReplicaFiles, ct.SharedCluster):
 class DefaultVerification(ReplicaFiles, ct.SharedCluster):
     options = {'extra': {'cluster': {'route': 'local'}}}
 
+    @pytest.mark.nightly
     def test_blobs_are_verified_again_after_a_restart(self):
         # Use many small blobs so that one restart covers many bytes, and a few large ones that have checksum files.
         size, count = 256, 1024 if ALL else 60

@@ -209,6 +209,7 @@ class RollbackOfTheQuorum(ct.TestCase):
 
 
 @pytest.mark.slow
+@pytest.mark.nightly
 class Clone(ct.TestCase):
     def test_a_second_node_on_a_copy_of_a_running_nodes_directory_is_refused(self):
         cluster, rng = self.cluster(), random.Random(22)

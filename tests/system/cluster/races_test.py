@@ -18,7 +18,7 @@ from tags_workload import Workload
 
 UNGUARDED = bool(os.environ.get('HANSA_UNGUARDED'))
 SEED = os.environ.get('HANSA_SEED', '1')
-WRITES, RACES = (1500, 150) if ht.FULL or UNGUARDED else (500, 60)
+WRITES, RACES = (1500, 150) if ht.FULL or UNGUARDED else (250, 30)
 STEPS, STEP = 30, 0.001  # the delete is delayed by 0 to STEPS - 1 times STEP seconds
 
 

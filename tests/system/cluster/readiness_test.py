@@ -79,6 +79,7 @@ class FirstReadiness(ct.TestCase):
         cluster.start(3)
         self.assertNotEqual(cluster.etcd_status(three).get('leader', '0'), '0')
 
+    @pytest.mark.nightly
     def test_former_member_is_ready_without_a_quorum_once_its_etcd_runs(self):
         cluster = self.cluster(kind=ct.DisposableCluster)
         one, client = cluster.nodes[0], ct.Node(cluster.urls[0], 60.0)

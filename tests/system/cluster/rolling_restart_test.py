@@ -123,6 +123,7 @@ class RollingRestart(ct.SharedCluster):
     def test_conformance_of_the_development_profile(self):
         self.run_profile('dev')
 
+    @pytest.mark.nightly
     def test_chunked_pushes_and_pulls_see_no_errors(self):
         self.work(lambda number, port: Client(number, port), 3)
 

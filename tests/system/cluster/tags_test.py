@@ -21,6 +21,7 @@ class StandaloneNodes(ht.TestCase):
         print(report.text())
         self.assertTrue(report.is_good(), report.text())
 
+    @pytest.mark.nightly
     def test_a_single_node_killed_and_paused_loses_nothing(self):
         server = self.server()
         url = f'http://127.0.0.1:{server.port}'

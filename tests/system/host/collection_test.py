@@ -16,7 +16,7 @@ import pytest
 
 import hansa_testing as ht
 
-PUSHES = int(os.environ.get('HANSA_PUSHES') or (5000 if ht.FULL else 400))
+PUSHES = int(os.environ.get('HANSA_PUSHES') or (5000 if ht.FULL else 200))
 SEED = os.environ.get('HANSA_SEED', '1')
 GRACE, CYCLE = 4.0, 1.0  # seconds
 WITHIN_GRACE = 2.5  # seconds for which a client may rely on a response

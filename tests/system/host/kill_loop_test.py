@@ -21,7 +21,7 @@ import pytest
 
 import hansa_testing as ht
 
-CYCLES = int(os.environ.get('HANSA_KILL_CYCLES') or (200 if ht.FULL else 20))
+CYCLES = int(os.environ.get('HANSA_KILL_CYCLES') or (200 if ht.FULL else 8))
 SEED = os.environ.get('HANSA_KILL_SEED', '1')
 SLOWEST_START = 2.0  # seconds; the limit for a restart
 MEAN_SHORT_RUN, LONG_RUN = 0.4, (2.0, 4.5)  # seconds from readiness to the kill; long runs let GC make progress

@@ -116,6 +116,7 @@ class LostQuorum(rt.TestCase):
 class AllDisksSurvive(rt.TestCase):
     """Nothing that was acknowledged is lost, and no alarm is raised."""
 
+    @pytest.mark.nightly
     @pytest.mark.slow
     def test_nodes_whose_addresses_have_all_changed_say_what_to_do(self):
         cluster = self.cluster(secret=SECRET)
@@ -188,6 +189,7 @@ class Snapshot(rt.TestCase):
 
 
 class OneVoter(rt.TestCase):
+    @pytest.mark.nightly
     @pytest.mark.slow
     def test_learner_with_other_data_never_votes(self):
         """The leader's database gets a value that its log lacks, so a learner that replays the log differs."""

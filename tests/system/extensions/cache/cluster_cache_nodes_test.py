@@ -103,6 +103,7 @@ class Sites:
         self.pull_with_crane(elsewhere, 'team/cold:v1')
         self.assertEqual(elsewhere.metric('fetched_bytes_total{source="store"}'), size)
 
+    @pytest.mark.nightly
     def test_pulls_need_at_most_one_retry_while_a_node_is_replaced_every_five_seconds(self):
         images = [f'team/churn:v{number}' for number in range(4)]
         for number in range(len(images)):

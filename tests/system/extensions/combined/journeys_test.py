@@ -189,6 +189,7 @@ class OneNode(Journeys, ht.TestCase):
 
 
 @pytest.mark.release_only
+@pytest.mark.nightly
 class Disks(Journeys, ht.TestCase):
     kind = 'shares'
 

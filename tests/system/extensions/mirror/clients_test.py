@@ -173,5 +173,6 @@ class DiskCluster(Clients, unittest.TestCase):
     kind, default_upstreams = 'disks', ('hansa-login',)
 
 
+@pytest.mark.nightly
 class Bucket(Clients, unittest.TestCase):
     kind, default_upstreams = 'bucket', ('distribution',)

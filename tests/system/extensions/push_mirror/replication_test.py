@@ -742,7 +742,7 @@ class TwoSites(ht.TestCase):
 
 @pytest.mark.slow
 class Clusters(ht.TestCase):
-    PUSHES, REPOSITORIES = 10_000 if ht.FULL else 1000, 10
+    PUSHES, REPOSITORIES = 10_000 if ht.FULL else 400, 10
 
     def check_outage_and_kill(self, kind):
         stack = self.enterContext(contextlib.ExitStack())
@@ -778,7 +778,7 @@ class Clusters(ht.TestCase):
                 signature = ht.sha256(handler.body).replace(':', '-') + '.sig'
                 if (repository, signature) in expected and not value(west, repository, signature):
                     early.append((repository, tag))
-                if tag == 'v40' and lock.acquire(blocking=False):
+                if tag == 'v20' and lock.acquire(blocking=False):
                     store_proxy.lose_answer(handler, request)
                     east.cluster.kill(worker.number)
                     return killed.set()

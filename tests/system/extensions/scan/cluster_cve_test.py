@@ -1,6 +1,8 @@
 """Checks that all nodes of a cluster give the same answers about vulnerabilities, on disks and on a bucket."""
 import json
 
+import pytest
+
 import bucket_testing as bt
 import cluster_testing as ct
 import scan_testing as st
@@ -36,6 +38,7 @@ class OnDisks(Checks, ct.TestCase):
         self.check_answers(self.cluster(extra=st.config()))
 
 
+@pytest.mark.nightly
 class OnBucket(Checks, bt.TestCase):
     def test_every_node_gives_the_same_answers(self):
         self.check_answers(self.cluster(self.store.config() | st.config()))

@@ -4,6 +4,8 @@ import json
 import os
 import re
 
+import pytest
+
 import bucket_testing as bt
 import cluster_testing as ct
 import hansa_testing as ht
@@ -108,6 +110,7 @@ class OnDisks(Checks, ct.TestCase):
         self.check_search(self.cluster(extra=search_catalog.ENABLED))
 
 
+@pytest.mark.nightly
 class OnBucket(Checks, bt.TestCase):
     def test_every_node_finds_pushes_counts_pulls_and_rebuilds_its_index(self):
         cluster = self.cluster(self.store.config() | search_catalog.ENABLED)
