@@ -1,14 +1,14 @@
 # shellcheck shell=bash
-# Installs what a benchmark needs, and runs it.
+# Installs what a benchmark needs, and runs it. The fixtures import Python packages of the distribution, which
+# another python3 on PATH would lack.
 
 bench() {
   local at baseline program
-  need "the comparison" "${BENCH_PACKAGES[@]}" python3 && build release hansa
+  need "the comparison" "${BENCH_PACKAGES[@]}" "${PYTEST_PACKAGES[@]}" && build release hansa
   export HANSA_BINARY=${HANSA_BINARY:-$ROOT/build/release/hansa}
   export PYTHONPATH=$ROOT/tests/lib:$ROOT/tools
   if [ -z "${ZOT_BIN:-}" ] && [ -x "$CLIENTS/zot" ]; then export ZOT_BIN=$CLIENTS/zot; fi
   if [ "${1:-}" = busy ]; then oha; fi
-  if [ "${1:-}" = soak ]; then need "the soak" "${PYTEST_PACKAGES[@]}"; fi
   if [[ ${1:-} =~ ^(policy|soak)$ ]]; then conda_program trivy trivy "$TRIVY_PACKAGE"; fi
   if [ "${1:-}" = search ] && [ -z "${ZOT_SEARCH_BIN:-}" ]; then zot && export ZOT_SEARCH_BIN=$CLIENTS/zot-search; fi
   if [ "${1:-}" = large-push ] && [ ! -x "$CLIENTS/zb" ]; then zot && export ZOT_BIN=${ZOT_BIN:-$CLIENTS/zot}; fi
@@ -26,8 +26,8 @@ bench() {
   fi
   if [ "${1:-}" = cluster ]; then
     shift
-    python3 bench/cluster_pull.py --layer-mib 64 --both "$@"
-    exec python3 bench/cluster_push.py "$@"
+    /usr/bin/python3 bench/cluster_pull.py --layer-mib 64 --both "$@"
+    exec /usr/bin/python3 bench/cluster_push.py "$@"
   fi
   if [[ ${1:-} =~ ^(s3|push-mirror)$ ]]; then need_go "the rows with crane" && go_programs "${GO_CLIENTS[0]}"; fi
   for ((at = 1; at < $#; at++)); do
@@ -40,7 +40,7 @@ bench() {
     program=bench/${1//-/_}.py
     grep -qs __main__ "$program" || die "unknown benchmark '$1'; ./dev help lists them"
     shift
-    exec python3 "$program" "$@"
+    exec /usr/bin/python3 "$program" "$@"
   fi
-  exec python3 bench/bench.py "$@"
+  exec /usr/bin/python3 bench/bench.py "$@"
 }
