@@ -120,6 +120,7 @@ class OldCopy(ct.TestCase):
         reader.close()
 
 
+@pytest.mark.nightly
 class BriefRollback(ct.TestCase):
     def test_brief_disk_rollback_replaces_the_voter_but_keeps_the_node(self):
         """No watermark was written after the copy, so only etcd reveals the rollback. The leader knows which entries

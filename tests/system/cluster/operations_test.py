@@ -3,6 +3,8 @@ import datetime
 import json
 import ssl
 
+import pytest
+
 import cluster_testing as ct
 import hansa_testing as ht
 
@@ -93,6 +95,7 @@ class FailingEtcdCluster(ct.TestCluster):
 
 
 class FirstStart(ct.TestCase):
+    @pytest.mark.nightly
     def test_voter_whose_first_start_fails_joins_instead_of_bootstrapping(self):
         cluster = self.cluster(kind=FailingEtcdCluster)
         self.assertIn('etcd exited immediately after starting', cluster.nodes[-1].log.read_text(errors='replace'))

@@ -150,6 +150,7 @@ class Uploads(ct.TestCase):
         upload.finish()
         self.check_intact(upload, (1, 2, 3))
 
+    @pytest.mark.nightly
     def test_restarted_node_forwards_an_upload_that_moved(self):
         first, others = self.nodes[0], self.nodes[1:]
         upload = Upload(self.nodes, random.Random(3).randbytes(5 * CHUNK))

@@ -42,6 +42,7 @@ class Guides(containers.TestCase):
         self.assertEqual(node.get('/v2/app/tags/list')[0], 401)
         self.assertIn('hansa_ready ', node.get('/metrics', 'prometheus:p')[1])
 
+    @pytest.mark.nightly
     def test_three_machines_of_which_the_first_has_images(self):
         nodes = [self.machine_with_tls(f'node{number}.example', 'set-up-a-cluster.md') for number in (1, 2, 3)]
         self.login = 'admin:a'

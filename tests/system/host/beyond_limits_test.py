@@ -1,6 +1,8 @@
 """Tests that an answer just beyond a limit of docs/reference/limits.md is a refusal, or says that it is partial."""
 import json
 
+import pytest
+
 import hansa_testing as ht
 import search_catalog as sc
 
@@ -33,6 +35,7 @@ class BeyondLimits(ht.TestCase):
         app.image([image['digest'].replace(':', '-') + '.sig'], ['a'] * 101, DAY)
         self.assertEqual(omitted('Image(image: "app:one")'), 'signatures')
 
+    @pytest.mark.nightly
     def test_search_and_a_mirror_say_that_referrers_are_missing(self):
         origin = self.server('origin', config=sc.ENABLED)
         app = sc.Repository(origin, 'app')

@@ -538,6 +538,7 @@ class HostileRobot(OnOneNode):
 
 @pytest.mark.slow
 class StolenKey(ht.TestCase):
+    @pytest.mark.nightly
     def test_on_disks(self):
         self.check('disks')
 

@@ -10,6 +10,8 @@ import subprocess
 import unittest
 import unittest.mock
 
+import pytest
+
 import hansa_testing as ht
 
 REF = 'org.opencontainers.image.ref.name'
@@ -458,6 +460,7 @@ class Import(ht.TestCase):
         server.start()
         self.assertEqual(server.request('GET', '/v2/team/app/manifests/v1').status, 200)
 
+    @pytest.mark.nightly
     def test_interrupted_startup_import_resumes_at_the_next_start(self):
         """During the import, the server asks the service manager to extend its startup timeout."""
         root = self.directory / 'zot'

@@ -192,6 +192,7 @@ class Targets(Case):
             self.assertIn('2 equal, 0 different', self.command('compare', 'west'))
         mt.pull(pm.url_of(self.west), 'app', 'multi')
 
+    @pytest.mark.nightly
     def test_compare_lists_a_large_repository_a_bounded_number_of_times(self):
         self.start()
         image, tags = push(self.west, 'app', None), [f'v{number}' for number in range(4000)]
