@@ -2,7 +2,7 @@
 # Builds, packages, checks and runs Hansa.
 
 # What build/quick costs with an empty compiler cache, on a busy machine. README.md gives the same times.
-QUICK_PRODUCT_CPU_MINUTES=21
+QUICK_PRODUCT_CPU_MINUTES=20
 QUICK_TESTS_CPU_MINUTES=14
 # The largest compilation unit takes this long, however many cores there are.
 QUICK_MIN_MINUTES=3
