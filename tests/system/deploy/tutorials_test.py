@@ -20,6 +20,7 @@ class Tutorials(ht.TestCase):
         text = (ht.ROOT / 'docs/tutorials' / page).read_text()
         commands, outputs = (re.findall(rf'^```{kind}\n(.*?)^```', text, re.M | re.S) for kind in ('sh', 'text'))
         environment |= {'PATH': f'{ht.BINARY.parent}:{os.environ["PATH"]}', 'HOME': str(self.directory)}
+        environment |= {name: value for name, value in os.environ.items() if name.endswith('SAN_OPTIONS')}
         (self.directory / 'tutorial.sh').write_text(''.join(commands))
         done = subprocess.run(['timeout', '-s', 'KILL', str(SECONDS), 'unshare', '--pid', '--kill-child', '--mount-proc',
                                'bash', '-e', '-o', 'pipefail', 'tutorial.sh'],
