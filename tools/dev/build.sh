@@ -134,13 +134,15 @@ format_files() { find src sim tests bench -name '*.h' -o -name '*.cc' 2>/dev/nul
 
 check() {
   need "the checks" "${CHECK_PACKAGES[@]}"
-  local failed=0 formatting
+  local failed=0 formatting lint
   format_files | xargs -r clang-format-19 --dry-run -Werror &
   formatting=$!
+  python3 tools/lint.py &
+  lint=$!
   python3 tools/check_modules.py || failed=1
-  python3 tools/lint.py || failed=1
   ui_script check || failed=1
   wait $formatting || failed=1
+  wait $lint || failed=1
   return $failed
 }
 
