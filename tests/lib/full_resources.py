@@ -195,6 +195,8 @@ class Row:
             self.assertEqual(refusal.exception.status, self.status, refusal.exception.message)
             status = self.cluster_status()
             self.assertEqual(status['health'], self.health_when_full, status)
+            text = ht.run(ht.BINARY, 'cluster', 'status', self.members[0].config, check=False).stdout
+            self.assertEqual('to free the space' in text, not text.startswith('healthy'), text)
             self.while_full()
             for index in everyone:
                 self.pull(index)

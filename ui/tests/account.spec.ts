@@ -134,3 +134,10 @@ test('an administrator ends the session of another user, who must then log in', 
   await expect(heading(carol)).toHaveText('Log in');
   await carol.close();
 });
+
+test('a healthy single node, whose metadata has no limit, gives no advice on freeing space', async ({ page }) => {
+  await startSession(page, 'alice');
+  await page.goto('cluster');
+  await expect(page.locator('#space')).toContainText('Metadata');
+  await expect(page.locator('#space')).not.toContainText('To free it');
+});

@@ -54,6 +54,7 @@ test('a node is killed during a pull, and the cluster page shows it come back', 
   await expect(alive).toHaveCount(3);
   run(pullAndKill);
   await expect(alive).toHaveCount(2);
+  await expect(page.locator('#space')).not.toContainText('To free it');
   run(startAgain);
   await expect(alive).toHaveCount(3);
 });

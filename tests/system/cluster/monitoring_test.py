@@ -137,6 +137,8 @@ class Monitoring(ct.SharedCluster):
             self.wait_metrics(degraded=1, down=0, members_alive=2, under_replicated_blobs=4)
             text = self.wait_status(DEGRADED, f'(?s)degraded: 2 of 3 members are alive.*member {self.three.name} is down')
             self.assertRegex(text, rf'{self.three.name} +{self.three.id} +active +no +yes +unknown +unknown')
+            self.assertIn('see `hansa space`', text)
+            self.assertNotIn('to free the space', text)
             member = next(m for m in self.one.members() if m['id'] == self.three.id)
             self.assertFalse(member['watermark']['full'])
             self.cluster.wait(lambda: self.events_of(self.three)[earlier:] == ['a member is not responding'], SECONDS,

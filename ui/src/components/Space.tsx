@@ -20,7 +20,8 @@ const nearlyFull = 0.8;
 
 export const toneOf = (share: number) => (share >= 1 ? 'bad' : share >= nearlyFull ? 'warn' : '');
 
-const isNear = (use?: LimitUse): use is LimitUse => use !== undefined && use.used >= nearlyFull * use.limit;
+/** A limit of 0 means that there is none, as for the metadata of a single node. */
+const isNear = (use?: LimitUse): use is LimitUse => !!use?.limit && use.used >= nearlyFull * use.limit;
 
 interface AmountProps {
   used: number;
@@ -45,13 +46,13 @@ function Remedy({ text }: { text: string }) {
   );
 }
 
-/** Says how to free space only if a limit is near or the cluster `isDegraded`, as with a full disk. */
-export function SpaceFacts({ space, isDegraded = false }: { space: Space; isDegraded?: boolean }) {
+/** Says how to free space only if a limit is near or the storage `isFull`. */
+export function SpaceFacts({ space, isFull = false }: { space: Space; isFull?: boolean }) {
   const { bytes, remedies, limits, allUploads, metadata } = space;
   const largest = parts.reduce((one, other) => (bytes[other] > bytes[one] ? other : one));
   // Only images count for a quota, so freeing a larger part of another kind would not help.
   const advised: SpacePart[] = isNear(limits.quota) ? [largest, 'tagged', 'untagged'] : [largest];
-  const isShort = isDegraded || [...Object.values(limits), metadata].some(isNear);
+  const isShort = isFull || [...Object.values(limits), metadata].some(isNear);
   const limitOf: Partial<Record<SpacePart, LimitUse>> = { kept: limits.history };
   if (isNear(limits.waiting)) limitOf.waiting = limits.waiting;
   return (

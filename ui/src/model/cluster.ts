@@ -16,6 +16,12 @@ export const isSingle = (status: ClusterStatus) =>
 
 export const hasFault = (member: Member) => Object.keys(member.faults ?? {}).length > 0;
 
+/** A fault has no code, so its text tells a full disk from a broken one. */
+const hasFullDisk = (member: Member) =>
+  member.disk_full || Object.values(member.faults ?? {}).some((fault) => fault.includes(' space'));
+
+export const lacksSpace = (status: ClusterStatus) => status.metadata?.out_of_space || status.members.some(hasFullDisk);
+
 const missingText = ({ repair }: Member) =>
   `${repair?.scanning ? 'at least ' : ''}${counted(repair?.pending ?? 0, 'blob')} missing`;
 

@@ -21,9 +21,13 @@ Examples:
 // Each pass deletes one level: an index, then its platforms, then their signatures.
 constexpr int max_prune_passes = 8;
 
+namespaces::LimitUse limit_use_of(const Json& json) {
+  return {json_number(json, "used"), json_number(json, "limit")};
+}
+
 // Returns text such as "8.0 MiB of 10.0 MiB (80%)".
 std::string limit_use_text(const Json& json, bool in_bytes = true) {
-  const namespaces::LimitUse use{json_number(json, "used"), json_number(json, "limit")};
+  const namespaces::LimitUse use = limit_use_of(json);
   const auto amount = [in_bytes](std::uint64_t value) { return in_bytes ? format_size(value) : std::to_string(value); };
   if (use.limit == 0) return amount(use.used);
   return fmt::format("{} of {} ({:.0f}%)", amount(use.used), amount(use.limit), 100 * use.ratio());
@@ -32,9 +36,21 @@ std::string limit_use_text(const Json& json, bool in_bytes = true) {
 bool is_near_a_limit(const Json& space) {
   constexpr double nearly_full = 0.8;
   for (const Json& use : json_member(space, "limits")) {
-    if (namespaces::LimitUse{json_number(use, "used"), json_number(use, "limit")}.ratio() >= nearly_full) return true;
+    if (limit_use_of(use).ratio() >= nearly_full) return true;
   }
   return false;
+}
+
+// Returns true if a disk is full or the metadata nears its quota. Deleting images does not mend any other problem, such
+// as a member that is down. A fault has no code, so its text tells a full disk from a broken one.
+bool lacks_space(const Json& status) {
+  constexpr double metadata_warning = 0.6;  // The level of the alert HansaMetadataNearlyFull.
+  for (const Json& member : json_member(status, "members")) {
+    const std::string faults = json_member(member, "faults").dump();
+    if (json_flag(member, "disk_full") || faults.find(" space") != std::string::npos) return true;
+  }
+  return json_flag(json_member(status, "metadata"), "out_of_space") ||
+         limit_use_of(json_member(json_member(status, "space"), "metadata")).ratio() >= metadata_warning;
 }
 
 void print_space_in_status(const Json& status) {
@@ -49,7 +65,7 @@ void print_space_in_status(const Json& status) {
   }
   print_line(fmt::format("{}; metadata {}; see `hansa space`", line, limit_use_text(json_member(space, "metadata"))));
   const registry::SpacePart largest = std::ranges::max(registry::all_space_parts, {}, bytes);
-  if (bytes(largest) == 0 || json_string(status, "health") == "healthy") return;
+  if (bytes(largest) == 0 || json_string(status, "health") == "healthy" || !lacks_space(status)) return;
   print_line(fmt::format("to free the space of {}: {}", label_of(largest),
                          json_string(json_member(space, "remedies"), registry::key_of(largest))));
 }

@@ -266,7 +266,8 @@ class Commands(OneNode):
         self.assertRegex(self.remote(gus, 'namespaces', 'list').stdout, 'team +private +reader +.* of 1.0 GiB .* The team')
         shown = self.remote(gus, 'namespaces', 'show', 'team').stdout
         self.assertIn('quota: 1.0 GiB', shown)
-        self.assertNotIn('TO FREE IT', shown + self.hansa('cluster', 'status').stdout)
+        self.assertNotIn('TO FREE IT', shown)
+        self.assertNotIn('to free the space', self.hansa('cluster', 'status').stdout)
 
         key = lt.create_key(url, 'fay', fay, scopes=['repository:team/**:pull'])[1]
         for credential, words, answer in [

@@ -8,7 +8,7 @@ import { WithCode } from '../../components/WithCode';
 import { durationText } from '../../lib/format';
 import { useInterval, useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
-import { aliveText, isSingle, nameOf, replicasOf } from '../../model/cluster';
+import { aliveText, isSingle, lacksSpace, nameOf, replicasOf } from '../../model/cluster';
 import { clusterOnly, prefix } from '../../settings';
 import { CacheNodes } from './CacheNodes';
 import { ClusterTiles } from './ClusterTiles';
@@ -116,7 +116,7 @@ export function Members() {
           {status.space && (
             <Card title="Space" id="space">
               <div class="card-body">
-                <SpaceFacts space={status.space} isDegraded={status.health !== 'healthy'} />
+                <SpaceFacts space={status.space} isFull={lacksSpace(status)} />
               </div>
             </Card>
           )}
