@@ -247,7 +247,7 @@ test('an image is tagged and promoted with its attachment, and what is not neede
   await expect(row(page, 'shop/live')).toContainText(/0 B\+ [\d.]+ .iB untagged/);
   await inspect(page, 'demo-sizes');
   await link(page, 'shop/live').click();
-  await expect(page.getByRole('region', { name: 'About' })).toContainText(/Untagged images[\d.]+ [kM]B/);
+  await expect(page.getByRole('region', { name: 'About' })).toContainText(/Untagged images[\d.]+ [KM]iB/);
   await inspect(page, 'demo-without-tags');
   await button(page, 'Delete the repository').click();
   await expect(dialog(page)).toContainText('2 manifests');
