@@ -147,7 +147,11 @@ test('a new secret is copied for Kubernetes', async ({ page, context, request, b
   robot = as(login.username, login.password);
   await expect(await request.get('v2/shop/web/tags/list', { headers: robot })).toBeOK();
   await submit(page, 'Done');
-  await expect(row(page, 'robot/shop/ci').getByRole('cell').nth(1)).toHaveText(/just now|ago/);
+  // The server records a use after its response, and the page reads the list only once.
+  await expect(async () => {
+    await page.reload();
+    expect(await row(page, 'robot/shop/ci').getByRole('cell').nth(1).innerText()).toMatch(/just now|ago/);
+  }).toPass();
   await inspect(page, 'demo-robots');
 });
 
