@@ -492,8 +492,7 @@ class KillLoop(ht.TestCase):
         print(f'kill -9 loop: {CYCLES} cycles in {time.monotonic() - begun:.0f} s, {journal.acknowledged} acknowledged '
               f'operations, {journal.ambiguous} ambiguous, {busy} answered 503, 0 losses, 0 broken images, '
               f'{sum(collected)} files collected, slowest start-up {slowest:.2f} s', file=sys.stderr)
-        if not ht.is_sanitized():
-            self.assertLessEqual(slowest, SLOWEST_START)
+        self.assertLessEqual(slowest, SLOWEST_START)
         self.assertGreater(journal.acknowledged, 10 * CYCLES)
         if CYCLES >= 20:
             self.assertGreater(sum(collected), 0, 'GC removed no files')
