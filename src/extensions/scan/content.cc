@@ -1,23 +1,49 @@
 #include "extensions/scan/content.h"
 
 #include <algorithm>
+#include <chrono>
+#include <functional>
 #include <iterator>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/io/backoff.h"
+#include "base/io/wait.h"
 #include "catalog/internal_repository.h"
 
 namespace hansa::scan {
 namespace {
 
 constexpr std::size_t upload_id_bytes = 16;
+constexpr int max_content_commits = 8;  // The pauses between them add up to 39.5 s.
+constexpr io::Duration first_content_pause = std::chrono::milliseconds(500);
+constexpr io::Duration max_content_pause = std::chrono::seconds(12);
+
+using CommitContent = std::function<io::Task<Result<void>>(registry::StoredBlob)>;
+
+// Repeats `commit` while the registry is unavailable, as a client repeats the last request of a push. A cluster is
+// briefly unavailable while members join or restart, and giving up would waste a whole download or scan.
+io::Task<Result<void>> commit_with_retries(registry::BlobPlane& plane, registry::StoredBlob stored,
+                                           const CommitContent& commit) {
+  io::Backoff pauses(first_content_pause, max_content_pause);
+  for (int attempt = 1;; ++attempt) {
+    auto done = co_await commit(stored);
+    if (done || attempt == max_content_commits) co_return done;
+    if (done.error().code != ErrorCode::unavailable && done.error().code != ErrorCode::ambiguous) co_return done;
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pauses.next()));
+    auto renewed = co_await plane.renew(std::move(stored));
+    if (!renewed && renewed.error().code == ErrorCode::not_found) co_return done;  // The commit's error says why.
+    HANSA_CO_TRY(stored, std::move(renewed));
+  }
+}
 
 io::Task<Result<void>> link_staged(registry::BlobPlane& plane, registry::StagedContent& staged,
                                    oci::RepositoryName repository, oci::Digest digest, io::ByteSource& body) {
   HANSA_CO_RETURN_IF_ERROR(co_await staged.append(body, {}));
   HANSA_CO_TRY(auto stored, co_await plane.store(staged, digest));
-  co_return co_await plane.link(std::move(repository), std::move(stored));
+  const CommitContent link = [&](registry::StoredBlob blob) { return plane.link(repository, std::move(blob)); };
+  co_return co_await commit_with_retries(plane, std::move(stored), link);
 }
 
 // The record names the manifest as its own subject. Every version of the garbage collector keeps a manifest whose
@@ -83,7 +109,10 @@ io::Task<Result<void>> commit_manifest(const Ports& ports, oci::RepositoryName r
   put.manifest = std::make_shared<const oci::Manifest>(std::move(manifest));
   HANSA_CO_TRY(auto stored, co_await ports.plane.put(put.repository, put.digest, std::move(body)));
   const auto planner = [&](const catalog::Planning& planning) { return plan(planning, planning.with_durability(put)); };
-  co_return co_await ports.plane.commit(std::move(stored), {.planner = planner});
+  const CommitContent commit = [&](registry::StoredBlob blob) {
+    return ports.plane.commit(std::move(blob), {.planner = planner});
+  };
+  co_return co_await commit_with_retries(ports.plane, std::move(stored), commit);
 }
 
 KeptContent keep_for(std::string_view key, const oci::Digest& digest, std::uint64_t size) {

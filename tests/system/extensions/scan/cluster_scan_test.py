@@ -59,7 +59,7 @@ class Scans:
                               st.SCAN_SECONDS, 'the node has nothing to scan')
             self.assertEqual(len(st.result(client, 'team/app0', 'v1')['findings']), 4)
         self.assertEqual(len(self.trivy.runs()), IMAGES + 1)
-        self.assertEqual(self.downloads(), [1, 1])
+        self.assertEqual(self.downloads(), [1, 1], self.nodes.warnings())
 
     def check_takeover(self):
         self.trivy.behave(st.Wrapper.HANG)
@@ -79,6 +79,21 @@ class Scans:
 @pytest.mark.slow
 class DisksTest(Scans, ht.TestCase):
     kind = 'disks'
+
+    def test_a_download_is_kept_while_no_other_member_can_store_its_replica(self):
+        first, *others = self.cluster.nodes
+        for node in others:
+            self.cluster.kill(node.number)  # Their etcd processes keep the quorum.
+        self.databases = st.push_databases(self.source, updated='2030-01-02T00:00:00Z')
+        self.cluster.wait(lambda: self.cluster.hansa('scan', 'update', first.config, check=False).returncode == 0,
+                          st.SCAN_SECONDS, 'an update is requested')
+        self.cluster.wait(lambda: any('failed to replicate' in line and self.databases[0] in line
+                                      for line in first.log.read_text().splitlines()),
+                          st.SCAN_SECONDS, 'the new database has no second replica')
+        for node in others:
+            self.cluster.start(node.number, wait=False)
+        st.wait_databases(first.config, self.databases)
+        self.assertEqual(self.downloads(), [1, 1], self.nodes.warnings())
 
 
 @pytest.mark.nightly
