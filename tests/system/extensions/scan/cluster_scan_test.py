@@ -80,7 +80,8 @@ class Scans:
 class DisksTest(Scans, ht.TestCase):
     kind = 'disks'
 
-    def test_a_download_is_kept_while_no_other_member_can_store_its_replica(self):
+    def update_on_the_only_running_member(self):
+        """Returns that member and the killed ones, once it has failed to replicate a new database."""
         first, *others = self.cluster.nodes
         for node in others:
             self.cluster.kill(node.number)  # Their etcd processes keep the quorum.
@@ -90,6 +91,18 @@ class DisksTest(Scans, ht.TestCase):
         self.cluster.wait(lambda: any('failed to replicate' in line and self.databases[0] in line
                                       for line in first.log.read_text().splitlines()),
                           st.SCAN_SECONDS, 'the new database has no second replica')
+        return first, others
+
+    @pytest.mark.nightly
+    def test_an_update_fails_when_no_other_member_returns_and_the_old_database_stays(self):
+        old, _ = self.databases
+        first, _ = self.update_on_the_only_running_member()
+        self.cluster.wait(lambda: 'required replicas' in str(st.status(first.config)['databases']),
+                          st.SCAN_SECONDS, 'the status shows why the update has failed')
+        self.assertEqual(st.status(first.config)['databases']['vulnerabilities']['digest'], old)
+
+    def test_a_download_is_kept_while_no_other_member_can_store_its_replica(self):
+        first, others = self.update_on_the_only_running_member()
         for node in others:
             self.cluster.start(node.number, wait=False)
         st.wait_databases(first.config, self.databases)
