@@ -321,6 +321,22 @@ TEST_P(CoordinatedReaders, ReaderThatLagsBehindTheStoreDelaysNoWriteByALease) {
   EXPECT_EQ(version(faulty), "new");
 }
 
+TEST_P(CoordinatedReaders, CoordinatorWhoseViewIsBehindDeclines) {
+  take_leases();
+  cluster.cut_from_metadata(faulty);
+  EXPECT_LT(time_of_push(writer), prompt / 2);
+  // The coordinator now knows that it is behind, so the other writers do not wait for its view at all.
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    if (i == faulty) continue;
+    const read_lease::Statistics before = statistics(i);
+    EXPECT_TRUE(push(i, "app", "from " + std::to_string(i)));
+    const read_lease::Statistics after = statistics(i);
+    EXPECT_LT(after.waited - before.waited, static_cast<int>(after.waits - before.waits) * 50ms);
+    EXPECT_EQ(after.expired_waits, 0U);
+  }
+  EXPECT_EQ(version(faulty), "new");
+}
+
 class ManyReaders : public LeaseProtocol<SimCluster> {
  protected:
   ManyReaders() : LeaseProtocol(10) {}

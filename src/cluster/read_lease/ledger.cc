@@ -6,11 +6,25 @@
 
 namespace hansa::read_lease {
 
-std::optional<Reader> coordinator_of(std::vector<Reader> readers, Revision revision) {
+std::vector<Reader> coordinators_of(std::vector<Reader> readers, Revision revision,
+                                    const std::function<bool(const Reader&)>& is_avoided) {
   std::erase_if(readers, [](const Reader& reader) { return reader.revoked_at.has_value(); });
-  if (readers.empty()) return std::nullopt;
   std::ranges::sort(readers, {}, &Reader::boot);
-  return readers[revision / revisions_per_coordinator % readers.size()];
+  // An avoided reader keeps its position, so that nodes which disagree about it still agree about the other turns.
+  std::vector<Reader> chosen;
+  for (std::size_t i = 0; i < readers.size() && chosen.size() < max_coordinators_asked; ++i) {
+    Reader& reader = readers[(revision / revisions_per_coordinator + i) % readers.size()];
+    if (!is_avoided(reader)) chosen.push_back(std::move(reader));
+  }
+  return chosen;
+}
+
+io::Duration ViewLag::time_to_wait(Revision wanted, Revision reached, io::MonotonicTime now) {
+  while (!missing_.empty() && (missing_.front().revision <= reached || now - missing_.front().since >= memory)) {
+    missing_.pop_front();
+  }
+  if (missing_.empty() || missing_.back().revision < wanted) missing_.push_back({.revision = wanted, .since = now});
+  return std::max<io::Duration>(missing_.front().since + tolerated - now, io::Duration::zero());
 }
 
 void Ledger::put_reader(Reader reader) {

@@ -4,7 +4,10 @@
 // The ledger performs no I/O and reads no clock. It is not thread-safe. Private to this module.
 #pragma once
 
+#include <chrono>
+#include <cstddef>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,9 +29,32 @@ struct Reader {
 };
 
 inline constexpr Revision revisions_per_coordinator = 256;
-// Returns the reader that collects the confirmations of `revision` for all nodes, or nullopt if all are revoked. The
-// readers take turns. Nodes that disagree about the readers only make more calls.
-std::optional<Reader> coordinator_of(std::vector<Reader> readers, Revision revision);
+inline constexpr std::size_t max_coordinators_asked = 2;
+// Returns the reader that collects the confirmations of `revision` for all nodes, and then the one that does so if the
+// first declines. The readers take turns, except for those that are revoked or avoided. Nodes that disagree about the
+// readers only make more calls.
+std::vector<Reader> coordinators_of(std::vector<Reader> readers, Revision revision,
+                                    const std::function<bool(const Reader&)>& is_avoided);
+
+// ViewLag tells a coordinator how long it may wait for its own view. The lag is the time since a caller named the
+// oldest revision that the view still lacks, so the coordinator serves again as soon as its view has caught up.
+class ViewLag {
+ public:
+  static constexpr io::Duration tolerated = std::chrono::milliseconds(50);
+  // A revision is forgotten after this time, because it never arrives if the metadata store was restored.
+  static constexpr io::Duration memory = std::chrono::seconds(3);
+
+  // Records that a caller has `wanted` while the view is at the earlier revision `reached`. Returns the time until the
+  // lag is no longer tolerated, or 0.
+  io::Duration time_to_wait(Revision wanted, Revision reached, io::MonotonicTime now);
+
+ private:
+  struct Missing {
+    Revision revision = 0;
+    io::MonotonicTime since;
+  };
+  std::deque<Missing> missing_;  // Ascending in both fields.
+};
 
 class Ledger {
  public:

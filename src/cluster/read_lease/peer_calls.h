@@ -2,6 +2,7 @@
 //
 //   lease.confirm   {revision} -> {boot}   The process `boot` answers from no older view under its lease any more.
 //   lease.await     {revision} -> {boot}   The peer responds once the revision is stable.
+//                                          It declines with ErrorCode::conflict if its view is behind.
 //   lease.probe     {revision} -> {boot}   The peer responds once it has called lease.confirm on the caller.
 #pragma once
 

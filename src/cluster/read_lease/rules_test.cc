@@ -204,5 +204,38 @@ TEST(Plans, LateRevocationOrRemovalSparesANewerRegistration) {
   EXPECT_FALSE(changes(first, plan_remove));
 }
 
+TEST(Coordinators, TakeTurnsAndSkipAvoidedReaders) {
+  const auto chosen = [](Revision turn, const std::string& avoided) {
+    const std::vector<Reader> all{{.boot = "c", .node = "c"}, {.boot = "a", .node = "a"}, {.boot = "b", .node = "b"}};
+    const auto is_avoided = [&](const Reader& one) { return avoided.contains(one.node); };
+    std::string nodes;
+    for (const Reader& one : coordinators_of(all, turn * revisions_per_coordinator, is_avoided)) nodes += one.node;
+    return nodes;
+  };
+  EXPECT_EQ(chosen(0, ""), "ab");
+  EXPECT_EQ(chosen(2, ""), "ca");
+  EXPECT_EQ(chosen(0, "a"), "bc");
+  EXPECT_EQ(chosen(2, "a"), "cb");
+  EXPECT_EQ(chosen(0, "abc"), "");
+}
+
+TEST(Coordinators, WaitForAViewThatIsAlwaysSlightlyLate) {
+  ViewLag lag;
+  io::MonotonicTime now;
+  for (Revision wanted = 3; wanted < 100; ++wanted, now = now + 5ms) {
+    EXPECT_GE(lag.time_to_wait(wanted, wanted - 3, now), ViewLag::tolerated - 10ms);
+  }
+}
+
+TEST(Coordinators, DeclineAtOnceUntilTheViewHasCaughtUp) {
+  ViewLag lag;
+  const io::MonotonicTime first;
+  EXPECT_EQ(lag.time_to_wait(11, 10, first), ViewLag::tolerated);
+  EXPECT_EQ(lag.time_to_wait(12, 10, first + 70ms), 0ms);
+  EXPECT_EQ(lag.time_to_wait(13, 11, first + 160ms), 0ms);
+  EXPECT_EQ(lag.time_to_wait(14, 13, first + 170ms), ViewLag::tolerated);
+  EXPECT_EQ(lag.time_to_wait(3, 2, first + 170ms + ViewLag::memory), ViewLag::tolerated) << "after a restore";
+}
+
 }  // namespace
 }  // namespace hansa::read_lease::rules_test

@@ -52,14 +52,32 @@ io::Task<Result<void>> Stabilizer::coordinate(Revision revision) {
   const io::MonotonicTime now = ports_.clock.monotonic();
   const bool is_other = last_coordinated_.exchange(revision) != revision;
   if (++coordinating_ > 1 && is_other) busy_until_ = now + overlap_memory;
-  Result<void> done;
-  if (now < busy_until_.load()) {
+  Result<void> done = co_await await_view_or_decline(revision);
+  if (done && now < busy_until_.load()) {
     const io::Duration period = confirmation_period(tracker_.reader_count());
-    done = co_await io::sleep_for(period - (now - io::MonotonicTime()) % period);
+    done = co_await io::sleep_for(period - (ports_.clock.monotonic() - io::MonotonicTime()) % period);
   }
   if (done) done = co_await wait(tracker_.verified(), catalog::all_records, revision, Route::direct);
   --coordinating_;
   co_return done;
+}
+
+// A commit log has no watch, so a late view is normal there, and that of the next reader would be no earlier.
+io::Task<Result<void>> Stabilizer::await_view_or_decline(Revision revision) {
+  Level& view = tracker_.verified();
+  if (view.value() == 0) tracker_.catch_up();
+  if (ports_.on_commit_log || view.value() >= revision) co_return {};
+  if (const io::Duration limit = time_to_wait_for_view(revision); limit > io::Duration::zero()) {
+    HANSA_CO_TRY(const bool reached, co_await view.wait(revision, limit));
+    if (!reached && limit >= max_wait_for_feed) tracker_.catch_up();
+  }
+  if (view.value() >= revision) co_return {};
+  co_return make_error(ErrorCode::conflict, "the view of this node is behind; ask another reader");
+}
+
+io::Duration Stabilizer::time_to_wait_for_view(Revision revision) {
+  const MutexLock guard(mutex_);
+  return lag_.time_to_wait(revision, tracker_.verified().value(), ports_.clock.monotonic());
 }
 
 // The tracker knows the readers and the changes up to `revision` once `position` has reached it.
@@ -164,18 +182,11 @@ io::Task<void> Stabilizer::ask_coordinator() {
   while (true) {
     const Demand wanted = demand(Route::through_coordinator);
     if (tracker_.stable().value() >= wanted.revision) break;
-    std::vector<Reader> readers = tracker_.other_readers();
-    if (auto own = tracker_.own_record()) readers.push_back(*std::move(own));
-    const std::optional<Reader> coordinator = coordinator_of(std::move(readers), wanted.revision);
-    bool stable = false;
-    if (coordinator && coordinator->boot == ports_.boot) {
-      stable = (co_await io::with_deadline(max_wait_for_coordinator, coordinate(wanted.revision))).has_value();
-    } else if (coordinator) {
-      auto call = call_peer(ports_, coordinator->node, await_verb, wanted.revision, max_wait_for_coordinator);
-      stable = (co_await std::move(call)).has_value();
-    }
-    if (!stable) {
-      direct_until_ = ports_.clock.monotonic() + pause_after_failed_coordinator;
+    if (const auto stable = co_await call_coordinators(wanted.revision); !stable) {
+      // A coordinator that declines does so quickly, and may have caught up by the next write.
+      if (stable.error().code != ErrorCode::conflict) {
+        direct_until_ = ports_.clock.monotonic() + pause_after_failed_coordinator;
+      }
       request(demand(Route::through_coordinator).revision, Route::direct);
       break;
     }
@@ -183,6 +194,26 @@ io::Task<void> Stabilizer::ask_coordinator() {
     if (tracker_.stable().value() < wanted.revision) break;
   }
   asking_coordinator_ = false;
+}
+
+// All nodes turn to the same reader when a coordinator declines, so their writes still share the confirmations.
+io::Task<Result<void>> Stabilizer::call_coordinators(Revision revision) {
+  std::vector<Reader> readers = tracker_.other_readers();
+  if (auto own = tracker_.own_record()) readers.push_back(*std::move(own));
+  const std::vector<Reader> coordinators = coordinators_of(std::move(readers), revision, [this](const Reader& reader) {
+    return ports_.members != nullptr && ports_.members->avoids(io::NodeId(reader.node));
+  });
+  Result<void> stable = make_error(ErrorCode::unavailable, "no reader can be the coordinator");
+  for (const Reader& coordinator : coordinators) {
+    if (coordinator.boot == ports_.boot) {
+      stable = co_await io::with_deadline(max_wait_for_coordinator, coordinate(revision));
+    } else {
+      auto answer = co_await call_peer(ports_, coordinator.node, await_verb, revision, max_wait_for_coordinator);
+      stable = answer ? Result<void>() : Result<void>(std::move(answer).error());
+    }
+    if (stable || stable.error().code != ErrorCode::conflict) break;
+  }
+  co_return stable;
 }
 
 void Stabilizer::add_statistics(Statistics& statistics) const {

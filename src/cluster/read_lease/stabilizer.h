@@ -51,7 +51,8 @@ class Stabilizer {
   // waits end even if run() has. They fail only with ErrorCode::cancelled.
   io::Task<Result<void>> await_snapshot(std::string_view scope, Revision revision);
   io::Task<Result<void>> await_commit(Revision revision);
-  // Like await_commit(), for a peer that has chosen this node as the coordinator.
+  // Like await_commit(), for a peer that has chosen this node as the coordinator. Declines with
+  // ErrorCode::conflict if the view of this node is behind.
   io::Task<Result<void>> coordinate(Revision revision);
   io::Task<void> run(io::TaskScope& scope);
   void add_statistics(Statistics& statistics) const;
@@ -69,6 +70,9 @@ class Stabilizer {
   Demand demand(Route route);
   io::Task<void> ask(std::string boot);
   io::Task<void> ask_coordinator();
+  io::Task<Result<void>> call_coordinators(Revision revision);
+  io::Task<Result<void>> await_view_or_decline(Revision revision);
+  io::Duration time_to_wait_for_view(Revision revision);
 
   const Ports& ports_;
   Tracker& tracker_;
@@ -77,6 +81,7 @@ class Stabilizer {
   Mutex mutex_;
   Demand direct_ HANSA_GUARDED_BY(mutex_);
   Demand indirect_ HANSA_GUARDED_BY(mutex_);
+  ViewLag lag_ HANSA_GUARDED_BY(mutex_);
   std::atomic<int> coordinating_ = 0;  // The running calls of coordinate().
   std::atomic<Revision> last_coordinated_ = 0;
   std::atomic<io::MonotonicTime> busy_until_;
