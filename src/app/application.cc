@@ -16,6 +16,7 @@
 #include "app/node_numbers.h"
 #include "base/io/asio/posix_disk.h"
 #include "base/io/asio/scheduling.h"
+#include "base/metrics/download_metrics.h"
 #include "base/version.h"
 #include "cluster/status/readiness.h"
 #include "host/admin/node_routes.h"
@@ -115,6 +116,7 @@ Result<void> Application::start_extensions() {
       .version = std::string(program_version), .spec_version = std::string(config::spec_version), .commit = ""});
   metrics_->set_source([this] { return numbers(); });
   add_process_metrics(metrics_->registry());
+  metrics_->registry().before_scrape([this] { metrics::export_downloads(metrics_->registry(), traffic_); });
   endpoints_.emplace(metrics_->registry(), &node_->registry(),
                      std::bind_front(&node::Node::cluster_status, node_.get()), api::distribution::routes());
   const auto join_url = [this] { return cluster_ ? cluster_->join_url() : node::not_in_a_cluster(); };
@@ -143,6 +145,7 @@ bootstrap::ClusterEnvironment Application::cluster_environment() {
           .loops = *loops_,
           .log = log_,
           .traffic = traffic_,
+          .pacer = pacer_.get(),
           .certificates = certificates_};
 }
 
@@ -280,6 +283,7 @@ void Application::serve_api() {
                                      .rate_limits = config_.http.rate_limits},
                          .cluster = endpoints_->status,
                          .audit = audit_.get()};
+  services.pacer = pacer_.get();
   services.hydrate_blobs = std::bind_front(&Hydration::applies_to, &hydration_);
   services.space_advice = std::bind_front(node::advice_for_full_disk, std::ref(*node_));
   services.first_loop = &first_loop_.emplace(loops_->executor(0));
@@ -295,6 +299,7 @@ Result<void> Application::listen() {
   http::ServerOptions options = listener_options(config_.http, limits_);
   options.inherited_socket = inherited_socket_;
   options.traffic = &traffic_;
+  options.pacer = pacer_.get();
   http::Handler handler = [this](http::Request& request) { return handle(request); };
   HANSA_TRY(server_, http::listen(*loops_, std::move(options), std::move(handler), log_));
   listening_ = server_.get();

@@ -38,6 +38,7 @@
 #include "host/server/open_files.h"
 #include "host/server/service_manager.h"
 #include "host/server/watch.h"
+#include "net/http/pacing/pacer.h"
 #include "net/http/server/server.h"
 #include "registry/auth/chain.h"
 
@@ -120,6 +121,7 @@ class Application {
   std::unique_ptr<io::Random> random_;
   std::unique_ptr<io::Disk> disk_;
   io::Traffic traffic_;
+  const std::unique_ptr<http::Pacer> pacer_ = http::make_pacer(config_.http.limits.bandwidth, clock_);
   std::unique_ptr<io::asio::EventLoops> loops_;
   std::string join_;
   api::Startup startup_;

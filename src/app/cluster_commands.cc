@@ -210,6 +210,20 @@ void print_format(const Json& status) {
   print_line(line);
 }
 
+// Lists the members that have downloads or a full link.
+void print_downloads(const Json& status) {
+  Rows rows{{"MEMBER", "DOWNLOADS RUNNING", "WAITING", "CUT", "TO SEND", "LINK FULL"}};
+  for (const auto& member : status.value("members", Json::array())) {
+    const Json now = member.value("downloads", Json::object());
+    if (json_number(now, "running") + json_number(now, "waiting") == 0 && !json_flag(now, "link_full")) continue;
+    rows.push_back({text(member, "name"), text(now, "running"), text(now, "waiting"), text(now, "cut"),
+                    format_size(json_number(now, "pending_bytes")), yes_no(now, "link_full")});
+  }
+  if (rows.size() == 1) return;
+  print_line();
+  print_line(format_rows(rows));
+}
+
 void print_unready_members(const Json& status) {
   for (const auto& member : status.value("members", Json::array())) {
     if (member.value("unready_reason", "").empty()) continue;
@@ -225,6 +239,7 @@ void print_status(const Commands& commands, const Json& status) {
   } else {
     print_storing_members(status);
   }
+  print_downloads(status);
   print_line();
   print_format(status);
   if (status.contains("metadata") && status["metadata"].contains("reachable")) {  // Absent on a single node.

@@ -1,3 +1,4 @@
+#include "bucket/downloader.h"
 #include "bucket/prefetcher.h"
 #include "bucket/read_plan.h"
 #include "bucket/testing/fixture.h"
@@ -34,6 +35,19 @@ class BucketDownload : public Fixture {
     run(clients.join());
     return results;
   }
+  // Lets `readers` clients pull each of `blobs` new blobs at once, and returns the number of failed pulls.
+  std::ptrdiff_t failures_of_fleet(std::size_t blobs, std::size_t size, std::size_t readers) {
+    std::vector<Object> objects;
+    for (std::size_t i = 0; i < blobs; ++i) objects.push_back(push_elsewhere(content(size, i + 2)));
+    store.before = [](std::string, std::string) { return io::sleep_for(std::chrono::seconds(2)); };
+    std::vector<Pulled> results(blobs * readers);
+    io::TaskScope clients(executor);
+    for (std::size_t i = 0; i < results.size(); ++i) {
+      clients.spawn("pull", pull_into(&results[i], objects[i % blobs], 0, to_end));
+    }
+    run(clients.join());
+    return std::ranges::count_if(results, [](const Pulled& pulled) { return pulled.error.has_value(); });
+  }
   std::string cached_file() { return "/cache/blobs/" + disk.list("/cache/blobs")->at(0).name; }
 
   std::uint64_t break_after = to_end;
@@ -57,6 +71,59 @@ TEST_F(BucketDownload, ConcurrentPullsShareOneFetchAndLaterOnesNeedNoBucket) {
   EXPECT_EQ(store.requests["get"], 2U);
   EXPECT_EQ(storage->stats().cache_hits, 2U);
   EXPECT_EQ(disk.calls(sim::Call::sync), 0U);
+}
+
+TEST_F(BucketDownload, ReadersShareFillsThatWaitForTheirTurn) {
+  constexpr std::size_t blobs = max_open_fills + 50;
+  EXPECT_EQ(failures_of_fleet(blobs, 1000, 2), 0);
+  EXPECT_EQ(storage->stats().downloaded_bytes, blobs * 1000);
+}
+
+TEST_F(BucketDownload, FillsWaitForSpaceInASmallCache) {
+  set_cache_size(3 * layer_size);
+  EXPECT_EQ(failures_of_fleet(6, layer_size, 2), 0);
+  EXPECT_EQ(storage->stats().downloaded_bytes, 6 * layer_size);
+}
+
+TEST_F(BucketDownload, ReadsWithoutTheCacheWaitForTheirTurn) {
+  set_cache_size(0);
+  EXPECT_EQ(failures_of_fleet(1, MiB, 2 * max_direct_small_reads + 1), 0);
+}
+
+TEST_F(BucketDownload, StalledReadersDelayOnlyBlobsOfTheirSize) {
+  set_cache_size(0);
+  const Object small = stored(content(100'000));
+  std::vector<std::shared_ptr<blob::BlobReader>> stalled;
+  while (stalled.size() < max_direct_small_reads) stalled.push_back(run(storage->open(small)).value());
+  EXPECT_TRUE(pulls(stored("manifest"), "manifest"));
+  EXPECT_TRUE(pulls(object, text));
+  EXPECT_EQ(pull(small).error, ErrorCode::too_many) << "the queue is stuck";
+  stalled.pop_back();
+  EXPECT_FALSE(pull(small).error);
+}
+
+TEST_F(BucketDownload, ClientThatStopsReadingLeavesPlacesToOthers) {
+  set_cache_size(0);
+  const Object small = stored(content(100'000));
+  std::vector<std::shared_ptr<blob::BlobReader>> stalled;
+  while (auto reader =
+             run(io::with_deadline(std::chrono::seconds(5), storage->open(small, 0, to_end, {}, "stalled")))) {
+    stalled.push_back(*std::move(reader));
+  }
+  EXPECT_TRUE(run(storage->open(small, 0, to_end, {}, "other")));
+}
+
+TEST_F(BucketDownload, AnyNumberOfRangesFollowsOneFill) {
+  store.before = [](std::string, std::string) { return io::sleep_for(std::chrono::seconds(2)); };
+  std::vector<Pulled> results(300);
+  io::TaskScope clients(executor);
+  Pulled whole;
+  clients.spawn("pull", pull_into(&whole, object, 0, to_end));
+  world.run_for(std::chrono::seconds(1));
+  for (Pulled& pulled : results) clients.spawn("pull", pull_into(&pulled, object, 65'530, 10));
+  run(clients.join());
+  EXPECT_EQ(std::ranges::count(results, text.substr(65'530, 10), &Pulled::bytes), std::ssize(results));
+  EXPECT_EQ(storage->stats().downloaded_bytes, layer_size);
 }
 
 TEST_F(BucketDownload, ClientReadsWhileTheFillRuns) {
@@ -123,7 +190,7 @@ TEST_F(BucketDownload, FaultOfTheCacheDiskDuringAFillIsNotBlamedOnTheBucket) {
 TEST_P(BucketDownloadAnyCache, WrongBytesAreNotCompletedFromAReplacement) {
   replacement = stored(text);
   flip(object.key, 100);
-  EXPECT_TRUE(pull(object).error);
+  EXPECT_EQ(pull(object).error, ErrorCode::corrupt) << "the client must not resume";
 }
 
 TEST_P(BucketDownloadAnyCache, MissingOrTruncatedObjectIsReportedBeforeTheFirstByte) {

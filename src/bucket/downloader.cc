@@ -30,8 +30,10 @@ namespace {
 //
 // Thread safety: each serves one caller on one executor.
 
+constexpr std::uint64_t range_buffer_size = 4 * blob::chunk_size;
+
 // RangeReader reads any part of a blob, and verifies each chunk against its checksum before it returns a byte of it. It
-// fails with ErrorCode::corrupt on a mismatch.
+// fails with ErrorCode::corrupt on a mismatch. If `memory` is null, it buffers only one chunk.
 class RangeReader final : public StreamingReader {
  public:
   RangeReader(std::shared_ptr<Origin> origin, std::shared_ptr<blob::BlobReader> source, ChecksumCache::Sums sums,
@@ -67,7 +69,7 @@ class WholeFillReader final : public StreamingReader {
 };
 
 io::Task<Result<void>> RangeReader::load(std::uint64_t offset) {
-  constexpr std::uint64_t buffer_size = 4 * blob::chunk_size;
+  const std::uint64_t buffer_size = memory_ ? range_buffer_size : blob::chunk_size;
   const std::uint64_t start = offset - offset % blob::chunk_size;
   buffered_ = {};
   buffer_.resize(std::min(buffer_size, size() - start));
@@ -111,13 +113,8 @@ io::Task<Result<std::size_t>> WholeFillReader::read(std::uint64_t offset, Bytes 
 
 // The drivers have shorter time-outs, after which ObjectSource resumes. This one only bounds their sum.
 constexpr io::Duration bucket_stall_timeout = std::chrono::minutes(5);
-constexpr io::Duration hash_queue_timeout = std::chrono::seconds(5);
 // How often one read moves on to another object or another source of bytes.
 constexpr int max_recoveries = 5;
-// What a streaming reader holds in memory, in bytes.
-constexpr std::uint64_t stream_memory = blob::transfer_buffer_size + blob::withheld_tail;
-// Streams leave this much of max_direct_memory to small blobs, so that layers cannot starve manifests.
-constexpr std::uint64_t small_blob_memory = 8 * MiB;
 
 // Returns when the first byte has arrived, so that a missing object or an outage leads to an error response.
 io::Task<Result<void>> await_first_byte(blob::BlobReader& reader) {
@@ -133,7 +130,7 @@ class Downloader::HashOrigin final : public blob::BlobOrigin {
  public:
   HashOrigin(Downloader& owner, Object object) : owner_(owner), object_(std::move(object)) {}
 
-  io::Task<Result<io::Semaphore::Permit>> admit() override { return owner_.hashing_.take(hash_queue_timeout); }
+  io::Task<Result<io::Semaphore::Permit>> admit() override { return owner_.hashing_.take_in_turn(); }
 
   io::Task<Result<blob::Transfer>> open(blob::FetchStatus) override {
     HANSA_CO_TRY(auto* const store, owner_.environment_.find_store(object_.store));
@@ -173,9 +170,16 @@ class Downloader::Reader final : public StreamingReader {
         position_ += *count;
         returned_sum_ = blob::crc32c(out.first(*count), returned_sum_);
       }
-      if (count) co_return count;
+      if (count) {
+        if (const auto place = read_.place.lock()) place->note_progress();
+        co_return count;
+      }
       auto changed = co_await change_source(std::move(count).error(), offset);
-      if (!changed) co_return failure_.emplace(std::move(changed).error());
+      if (changed) continue;
+      failure_ = std::move(changed).error();
+      // The client must not resume after bytes that may be wrong (H11).
+      if (in_doubt_ && position_ > 0) failure_->code = ErrorCode::corrupt;
+      co_return *failure_;
     }
   }
 
@@ -185,6 +189,7 @@ class Downloader::Reader final : public StreamingReader {
     if (!read_.whole) drop_spans_before(offset);
     while (true) {
       read_.reader = nullptr;
+      in_doubt_ = in_doubt_ || is_damage(error) || error.code == ErrorCode::io;
       HANSA_CO_RETURN_IF_ERROR(co_await owner_.recover(read_, std::move(error)));
       HANSA_CO_RETURN_IF_ERROR(co_await owner_.connect(read_));
       if (!read_.whole) co_return {};
@@ -202,7 +207,7 @@ class Downloader::Reader final : public StreamingReader {
   }
 
   // The new reader verifies only the bytes that it reads itself, so those already returned must be the same.
-  io::Task<Result<void>> replay(blob::BlobReader& reader) const {
+  io::Task<Result<void>> replay(blob::BlobReader& reader) {
     const Memory memory = make_memory(blob::chunk_size);
     std::uint32_t sum = 0;
     for (std::uint64_t at = 0; at < position_;) {
@@ -211,7 +216,8 @@ class Downloader::Reader final : public StreamingReader {
       sum = blob::crc32c(piece.first(count), sum);
       at += count;
     }
-    if (sum == returned_sum_) co_return {};
+    in_doubt_ = sum != returned_sum_;
+    if (!in_doubt_) co_return {};
     co_return make_error(
         ErrorCode::unavailable, Subject::blob,
         "the bytes of blob " + read_.object.digest.text() + " that were sent so far are wrong; try again");
@@ -222,12 +228,14 @@ class Downloader::Reader final : public StreamingReader {
   std::optional<Error> failure_;    // It lasts, because the bytes returned before it may be wrong.
   std::uint64_t position_ = 0;      // The number of bytes returned from sequential readers.
   std::uint32_t returned_sum_ = 0;  // Their CRC32C.
+  bool in_doubt_ = false;           // Their source was damaged, and no other one has confirmed them.
 };
 
 Downloader::Downloader(Environment& environment, blob::Cache& cache, Fills& fills)
     : environment_(environment), cache_(cache), fills_(fills), hashes_(checksums_, bucket_stall_timeout) {}
 
-io::Task<Result<std::shared_ptr<blob::BlobReader>>> Downloader::open(Object object, std::vector<Span> spans) {
+io::Task<Result<std::shared_ptr<blob::BlobReader>>> Downloader::open(Object object, std::vector<Span> spans,
+                                                                     std::string client) {
   if (object.size == 0) {
     co_return ReaderPointer(std::make_shared<blob::MemoryReader>(std::vector<std::byte>(), nullptr));
   }
@@ -239,7 +247,7 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> Downloader::open(Object obje
   ++(hit ? environment_.cache_hits : environment_.cache_misses);
   if (hit && (*cached)->descriptor() >= 0 && (*cached)->is_verified(first.offset, first.length())) co_return cached;
   const bool whole = first.length() == object.size;
-  Read read{.object = std::move(object), .spans = std::move(spans), .whole = whole};
+  Read read{.object = std::move(object), .spans = std::move(spans), .client = std::move(client), .whole = whole};
   if (hit) {
     read.reader = *std::move(cached);
   } else if (first.length() > 0) {
@@ -328,7 +336,7 @@ io::Task<Result<void>> Downloader::connect_to_fill(Read& read, std::shared_ptr<F
   fill->prefer(read.spans);
   auto sums = co_await find_checksums(read.object);
   if (sums && *sums != nullptr) {
-    HANSA_CO_TRY(auto memory, direct_memory_.reserve(stream_memory, small_blob_memory));
+    auto memory = range_memory_.reserve(range_buffer_size).value_or(nullptr);
     const auto reader =
         std::make_shared<RangeReader>(read.origin, std::move(fill), *std::move(sums), std::move(memory));
     read.reader = reader;
@@ -344,8 +352,9 @@ io::Task<Result<void>> Downloader::connect_to_fill(Read& read, std::shared_ptr<F
 io::Task<Result<void>> Downloader::connect_to_origin(Read& read) {
   const Object& object = read.object;
   const bool small = object.size <= max_small_size;
-  HANSA_CO_TRY(auto memory,
-               small ? direct_memory_.reserve(object.size) : direct_memory_.reserve(stream_memory, small_blob_memory));
+  read.reader = nullptr;  // A read must not hold one place while it waits for another.
+  HANSA_CO_TRY(auto memory, co_await direct_reads_.take(object.size, read.client));
+  read.place = memory;
   const bool by_digest = small || read.whole;
   // The requests begin now, so the checksums cost no round trip of their own.
   auto source = std::make_shared<Prefetcher>(environment_, prefetch_memory_, read.origin,

@@ -17,12 +17,17 @@
 #include "bucket/prefetcher.h"
 #include "store/blob/cache/cache.h"
 #include "store/blob/fetch/fetcher.h"
+#include "store/blob/fetch/size_queues.h"
 #include "store/blob/store.h"
 
 namespace hansa::bucket {
 
-// The memory for all reads that bypass the cache or verify ranges, in bytes, in addition to max_prefetch_memory.
-inline constexpr std::uint64_t max_direct_memory = 64 * MiB;
+// The reads of one size class that bypass the cache at the same time. Further ones wait. Each needs a third of a MiB in
+// addition to max_prefetch_memory, except that a blob of up to max_small_size is held whole.
+inline constexpr std::size_t max_direct_reads = 128;
+inline constexpr std::size_t max_direct_small_reads = 32;
+// The memory for verifying ranges of fills, in bytes. Further readers verify one chunk at a time.
+inline constexpr std::uint64_t max_range_memory = 16 * MiB;
 // The objects without checksums that are being hashed at the same time, because the cache cannot take them.
 inline constexpr std::size_t max_hashed_objects = 64;
 inline constexpr std::size_t max_read_histories = 4096;
@@ -33,7 +38,7 @@ class Downloader {
   void run(io::TaskScope& scope) { hashes_.run(scope); }
 
   // REQUIRES: there is a first span, and it lies within the object.
-  io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(Object object, std::vector<Span> spans);
+  io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(Object object, std::vector<Span> spans, std::string client);
 
  private:
   class HashOrigin;
@@ -44,6 +49,7 @@ class Downloader {
   struct Read {
     Object object;  // Is replaced if it turns out to be damaged.
     std::vector<Span> spans;
+    std::string client;
     bool whole = false;  // Permits a sequential reader.
     bool may_use_cache = true;
     int recoveries = 0;
@@ -53,6 +59,7 @@ class Downloader {
     std::shared_ptr<Origin> origin = nullptr;  // Null for From::cache.
     std::shared_ptr<Fill> fill = nullptr;      // Set for From::fill.
     ReaderPointer reader = nullptr;
+    std::weak_ptr<const io::Semaphore::Permit> place = {};  // In direct_reads_. The reader owns it.
     // The reader returns bytes before they are verified, so the caller must read in order and to the end.
     bool sequential = false;
   };
@@ -82,7 +89,9 @@ class Downloader {
   blob::Fetcher hashes_;
   LruCache<oci::Digest, History> histories_{{.weight = max_read_histories}};
   io::Semaphore hashing_{"hashing objects in the bucket", max_hashed_objects};
-  ResourceBudget direct_memory_{"blobs read from the bucket without the cache", max_direct_memory};
+  blob::SizeQueues direct_reads_{"reading blobs from the bucket without the cache",
+                                 {max_direct_reads, max_direct_small_reads, max_direct_reads, max_direct_reads}};
+  ResourceBudget range_memory_{"ranges that are being verified", max_range_memory};
   ResourceBudget prefetch_memory_{"bytes read ahead of clients", cache_size_within_limit(max_prefetch_memory)};
 };
 

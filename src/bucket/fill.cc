@@ -21,6 +21,35 @@ blob::FetchKey fill_key(const Object& object) {
 
 }  // namespace
 
+io::Task<Result<void>> FillQueues::take_free_space(std::uint64_t size) {
+  const auto fits = [this, size] {
+    mutex_.assume_held();
+    return size <= blob::chunk_size || taken_ == 0 || taken_ + size <= capacity_;
+  };
+  while (true) {
+    {
+      const MutexLock guard(mutex_);
+      if (fits()) {
+        taken_ += size;
+        co_return {};
+      }
+    }
+    HANSA_CO_RETURN_IF_ERROR(co_await returned_.wait(fits));
+  }
+}
+
+io::Task<void> FillQueues::take_space(std::uint64_t size) {
+  if (co_await io::with_deadline(max_fill_space_wait, take_free_space(size))) co_return;
+  const MutexLock guard(mutex_);
+  taken_ += size;
+}
+
+void FillQueues::return_space(std::uint64_t size) {
+  const MutexLock guard(mutex_);
+  taken_ -= size;
+  returned_.notify();
+}
+
 Fill::Fill(blob::Cache& cache, std::shared_ptr<Origin> origin)
     : StreamingReader(origin->object().size),
       cache_(cache),
@@ -53,11 +82,15 @@ io::Task<Result<std::size_t>> Fill::read(std::uint64_t offset, Bytes out) {
   co_return co_await read_when_written(offset, out);
 }
 
-io::Task<Result<std::size_t>> Fill::read_when_written(std::uint64_t offset, Bytes out) {
-  HANSA_CO_RETURN_IF_ERROR(co_await progressed_.wait([this, offset] {
+io::Task<Result<void>> Fill::await_written(std::uint64_t offset) {
+  return progressed_.wait([this, offset] {
     mutex_.assume_held();
     return outcome_ || available(offset) > 0;
-  }));
+  });
+}
+
+io::Task<Result<std::size_t>> Fill::read_when_written(std::uint64_t offset, Bytes out) {
+  HANSA_CO_RETURN_IF_ERROR(co_await await_written(offset));
   {
     const MutexLock guard(mutex_);
     if (outcome_) HANSA_CO_RETURN_IF_ERROR(*outcome_);
@@ -89,15 +122,20 @@ io::Task<Result<void>> Fill::await_end() {
 
 // ---- Fetching ---------------------------------------------------------------------------------------------------
 
-io::Task<void> Fill::run(io::Semaphore& shared_streams) {
+io::Task<void> Fill::run(FillQueues& queues, io::Semaphore& shared_streams) {
+  const auto place = co_await queues.files.of(size()).take_in_turn();
+  if (!place) co_return co_await end(place.error());
+  co_await queues.take_space(size());
   io::TaskScope streams((co_await io::current_context()).executor());
   for (std::size_t count = 0; count < max_streams_per_fill && count * segment_size < size(); ++count) {
-    streams.spawn("fetch segments of a blob", fetch_segments(count == 0 ? nullptr : &shared_streams));
+    streams.spawn("fetch segments of a blob",
+                  fetch_segments(count == 0 ? queues.first_streams.of(size()) : shared_streams, *place));
   }
   auto outcome = co_await verify_and_install();
   co_await end(std::move(outcome));
   co_await streams.close();
   if (file_.is_open()) co_await io::blocking(io::Pool::disk, [this] { file_.remove(); });
+  queues.return_space(size());
 }
 
 // Only the first outcome counts. The fill reports damage itself, because its readers may have left.
@@ -134,22 +172,18 @@ std::optional<std::size_t> Fill::claim() {
   return std::nullopt;
 }
 
-// A shared stream is given back after each segment, so that fills take turns.
-io::Task<void> Fill::fetch_segments(io::Semaphore* shared_streams) {
+// A stream is given back after each segment, so that fills take turns.
+io::Task<void> Fill::fetch_segments(io::Semaphore& streams, const io::Semaphore::Permit& place) {
   while (true) {
-    std::optional<io::Semaphore::Permit> permit;
-    if (shared_streams != nullptr) {
-      auto taken = co_await shared_streams->take(fill_queue_timeout);
-      if (!taken) co_return;
-      permit.emplace(*std::move(taken));
-    }
+    const auto stream = co_await streams.take(fill_queue_timeout);
+    if (!stream) co_return co_await end(stream.error());
     const auto index = claim();
     if (!index) co_return;
-    if (auto fetched = co_await fetch_segment(*index); !fetched) co_return co_await end(std::move(fetched));
+    if (auto fetched = co_await fetch_segment(*index, place); !fetched) co_return co_await end(std::move(fetched));
   }
 }
 
-io::Task<Result<void>> Fill::fetch_segment(std::size_t index) {
+io::Task<Result<void>> Fill::fetch_segment(std::size_t index, const io::Semaphore::Permit& place) {
   const Span span{.offset = index * segment_size, .end = std::min(size(), (index + 1) * segment_size)};
   const auto source = origin_->open(span);
   const std::size_t buffer_size = std::min<std::uint64_t>(blob::transfer_buffer_size, span.length());
@@ -165,6 +199,7 @@ io::Task<Result<void>> Fill::fetch_segment(std::size_t index) {
     };
     HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::disk, std::move(work)));
     at += count;
+    place.note_progress();
     const MutexLock guard(mutex_);
     segments_[index].written = static_cast<std::uint32_t>(at - span.offset);
     segments_[index].sum = sum;
@@ -199,20 +234,25 @@ io::Task<Result<void>> Fill::verify_and_install() {
   const oci::Digest& digest = origin_->object().digest;
   ContentHasher hasher(digest.algorithm());
   const std::size_t buffer_size = std::min<std::uint64_t>(blob::transfer_buffer_size, size());
-  const Memory memory = make_memory(buffer_size);
-  for (std::uint32_t sum = 0; hasher.size() < size();) {
-    HANSA_CO_TRY(const std::size_t count, co_await read_when_written(hasher.size(), Bytes(memory.get(), buffer_size)));
-    auto hash = [&hasher, &sum, data = ConstBytes(memory.get(), count)] {
-      hasher.update_now(data);
-      sum = blob::crc32c(data, sum);
-    };
-    co_await io::blocking(io::Pool::disk, std::move(hash));
-    if (hasher.size() % segment_size == 0 || hasher.size() == size()) {
-      HANSA_CO_RETURN_IF_ERROR(check_read_back(hasher.size(), std::exchange(sum, 0)));
-      const MutexLock guard(mutex_);
-      hashed_ = hasher.size();
-      progressed_.notify();
+  while (hasher.size() < size()) {
+    // A fill has no buffer while it waits for its turn.
+    HANSA_CO_RETURN_IF_ERROR(co_await await_written(hasher.size()));
+    const Memory memory = make_memory(buffer_size);
+    std::uint32_t sum = 0;
+    for (const std::uint64_t segment_end = std::min(size(), hasher.size() + segment_size);
+         hasher.size() < segment_end;) {
+      HANSA_CO_TRY(const std::size_t count,
+                   co_await read_when_written(hasher.size(), Bytes(memory.get(), buffer_size)));
+      auto hash = [&hasher, &sum, data = ConstBytes(memory.get(), count)] {
+        hasher.update_now(data);
+        sum = blob::crc32c(data, sum);
+      };
+      co_await io::blocking(io::Pool::disk, std::move(hash));
     }
+    HANSA_CO_RETURN_IF_ERROR(check_read_back(hasher.size(), sum));
+    const MutexLock guard(mutex_);
+    hashed_ = hasher.size();
+    progressed_.notify();
   }
   HANSA_CO_RETURN_IF_ERROR(hasher.check(digest));
   auto work = [&] { return file_.install(digest, hasher.sums()); };
@@ -229,8 +269,6 @@ std::shared_ptr<Fill> Fills::find(const Object& object) const {
 
 std::shared_ptr<Fill> Fills::start(std::shared_ptr<Origin> origin, const std::vector<Span>& first) {
   const Object object = origin->object();
-  auto place = places_.reserve(1, object.size > max_small_size ? max_small_fills : 0);
-  if (!place) return find(object);
   const auto fill = std::make_shared<Fill>(cache_, std::move(origin));
   fill->prefer(first);
   {
@@ -239,12 +277,12 @@ std::shared_ptr<Fill> Fills::start(std::shared_ptr<Origin> origin, const std::ve
     if (entry != nullptr && !entry->has_failed()) return entry;
     entry = fill;
   }
-  environment_.spawn("fill the cache", run(fill, *std::move(place)));
+  environment_.spawn("fill the cache", run(fill));
   return fill;
 }
 
-io::Task<void> Fills::run(std::shared_ptr<Fill> fill, ResourceBudget::Handle) {
-  co_await fill->run(shared_streams_);
+io::Task<void> Fills::run(std::shared_ptr<Fill> fill) {
+  co_await fill->run(fill->origin()->waits_for_peer() ? behind_peers_ : independent_, shared_streams_);
   const MutexLock guard(mutex_);
   const auto found = running_.find(fill_key(fill->origin()->object()));
   if (found != running_.end() && found->second == fill) running_.erase(found);

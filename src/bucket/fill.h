@@ -13,21 +13,47 @@
 
 #include "base/io/semaphore.h"
 #include "base/io/wakeup.h"
-#include "base/resource_budget.h"
 #include "bucket/origin.h"
 #include "store/blob/cache/cache.h"
+#include "store/blob/fetch/size_queues.h"
 
 namespace hansa::bucket {
 
-// Small blobs have their own share of the fills, so that layers cannot keep manifests out of the cache (T8).
-inline constexpr std::size_t max_large_fills = 64;
-inline constexpr std::size_t max_small_fills = 64;
+// The fills of one size class that have a file. Further ones wait, and their readers with them.
+inline constexpr std::size_t max_open_fills = 256;
+// The open fills of one size class take turns for this many streams, one segment at a time.
+inline constexpr std::size_t max_first_streams = 32;
+// How long a fill waits for the space in the cache that other fills occupy. Its readers then bypass the cache.
+inline constexpr io::Duration max_fill_space_wait = std::chrono::minutes(1);
 inline constexpr std::size_t max_streams_per_fill = 16;
-// Each fill has one stream of its own, and all fills share these. A stream needs about 0.6 MiB of memory.
+// All fills share these for their further streams. A stream needs about 0.6 MiB of memory.
 inline constexpr std::size_t max_shared_streams = 64;
 // Parallel requests can be faster than the hash. A reader of the whole blob may begin a read only so many bytes ahead
 // of the hash, because the reader would otherwise wait for all the difference before its last bytes.
 inline constexpr std::uint64_t max_lead_over_hash = 4 * MiB;
+
+// What fills wait for.
+class FillQueues {
+ public:
+  // Manifests and uploads do not wait for space, so an eighth of the cache is left to them.
+  explicit FillQueues(std::uint64_t cache_bytes) : capacity_(cache_bytes - cache_bytes / 8) {}
+
+  // Waits until a blob fits into the cache beside the other fills, but at most for max_fill_space_wait. The caller must
+  // call return_space() afterwards.
+  io::Task<void> take_space(std::uint64_t size);
+  void return_space(std::uint64_t size);
+
+  blob::SizeQueues files{"fills of the cache", max_open_fills};
+  blob::SizeQueues first_streams{"requests to the bucket", max_first_streams};
+
+ private:
+  io::Task<Result<void>> take_free_space(std::uint64_t size);
+
+  const std::uint64_t capacity_;
+  Mutex mutex_;
+  std::uint64_t taken_ HANSA_GUARDED_BY(mutex_) = 0;
+  io::Condition returned_{mutex_, "space in the cache"};
+};
 
 // The methods fail like ObjectSource, with ErrorCode::invalid if the content does not match the digest, and with
 // ErrorCode::out_of_space or io if the cache fails.
@@ -49,7 +75,7 @@ class Fill final : public StreamingReader {
   std::optional<Result<Object>> replacement() const;
 
   // Performs the fill. Call it once. `shared_streams` has max_shared_streams permits.
-  io::Task<void> run(io::Semaphore& shared_streams);
+  io::Task<void> run(FillQueues& queues, io::Semaphore& shared_streams);
 
  private:
   struct Segment {
@@ -63,9 +89,10 @@ class Fill final : public StreamingReader {
   std::uint64_t available(std::uint64_t offset) const HANSA_REQUIRES(mutex_);
   io::Task<void> end(Result<void> outcome);
   Result<void> check_read_back(std::uint64_t end, std::uint32_t sum);
-  io::Task<void> fetch_segments(io::Semaphore* shared_streams);
-  io::Task<Result<void>> fetch_segment(std::size_t index);
+  io::Task<void> fetch_segments(io::Semaphore& streams, const io::Semaphore::Permit& place);
+  io::Task<Result<void>> fetch_segment(std::size_t index, const io::Semaphore::Permit& place);
   io::Task<Result<void>> create_file();
+  io::Task<Result<void>> await_written(std::uint64_t offset);
   io::Task<Result<std::size_t>> read_when_written(std::uint64_t offset, Bytes out);
   io::Task<Result<void>> verify_and_install();
 
@@ -94,16 +121,17 @@ class Fills {
   Fills(Environment& environment, blob::Cache& cache) : environment_(environment), cache_(cache) {}
 
   std::shared_ptr<Fill> find(const Object& object) const;  // Returns null if the blob is not being filled.
-  // Starts a fill that fetches `first` before the rest, or returns the one that runs for this blob. Returns null if too
-  // many run.
+  // Starts a fill that fetches `first` before the rest, or returns the one that runs for this blob.
   std::shared_ptr<Fill> start(std::shared_ptr<Origin> origin, const std::vector<Span>& first);
 
  private:
-  io::Task<void> run(std::shared_ptr<Fill> fill, ResourceBudget::Handle place);
+  io::Task<void> run(std::shared_ptr<Fill> fill);
 
   Environment& environment_;
   blob::Cache& cache_;
-  ResourceBudget places_{"fills of the cache", max_large_fills + max_small_fills};
+  // A fill that waits for a peer's fill must hold nothing that the fills for other nodes need (T8, T9).
+  FillQueues independent_{environment_.options.cache.max_bytes};
+  FillQueues behind_peers_{environment_.options.cache.max_bytes};
   io::Semaphore shared_streams_{"parallel requests to the bucket", max_shared_streams};
   mutable Mutex mutex_;
   std::map<blob::FetchKey, std::shared_ptr<Fill>> running_ HANSA_GUARDED_BY(mutex_);

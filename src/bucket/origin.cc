@@ -30,7 +30,8 @@ class Origin::Source final : public io::ByteSource {
       HANSA_CO_TRY(peer_body_,
                    co_await get_from_peer(origin_.environment_.ports.peers, *origin_.peer_, origin_.object_, rest_));
     }
-    HANSA_CO_TRY(const std::size_t count, co_await io::with_deadline(peer_stall_timeout, peer_body_->read(out)));
+    HANSA_CO_TRY(const std::size_t count, co_await within_peer_timeout(origin_.environment_.ports.peers,
+                                                                       origin_.peer_->id, peer_body_->read(out)));
     if (count == 0) co_return make_error(ErrorCode::disconnected, "the transfer ended early");
     origin_.used_peer_ = true;
     origin_.environment_.peer_bytes += count;

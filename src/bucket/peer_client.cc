@@ -54,7 +54,7 @@ io::Task<Result<std::shared_ptr<io::ByteSource>>> get_from_peer(const Peers& pee
   const GetArguments arguments{.object = std::move(object), .span = span, .fill = peer.fills};
   io::PeerRequest request{.verb = std::string(cache_get_verb), .arguments = encode_fields(arguments), .body = nullptr};
   HANSA_CO_TRY(auto response,
-               co_await io::with_deadline(peer_stall_timeout, peers.network->call(peer.id, std::move(request))));
+               co_await within_peer_timeout(peers, peer.id, peers.network->call(peer.id, std::move(request))));
   if (response.body == nullptr) co_return make_error(ErrorCode::disconnected, "the peer sent no content");
   co_return std::move(response.body);
 }

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "base/io/peer_deadline.h"
 #include "base/io/peer_network.h"
 #include "base/json_fields.h"
 #include "bucket/storage.h"
@@ -19,6 +20,13 @@ inline constexpr std::size_t max_asked_peers = 8;
 inline constexpr io::Duration peer_find_timeout = std::chrono::milliseconds(500);
 // The bucket takes over from a peer that sends nothing for this long.
 inline constexpr io::Duration peer_stall_timeout = std::chrono::seconds(5);
+
+// Limits one step of a transfer from `peer` to peer_stall_timeout, or to a longer time on a full link.
+template <class T>
+io::Task<Result<T>> within_peer_timeout(const Peers& peers, const io::NodeId& peer, io::Task<Result<T>> step) {
+  if (peers.records == nullptr) return io::with_deadline(peer_stall_timeout, std::move(step));
+  return io::with_peer_deadline(*peers.records, peer, peer_stall_timeout, std::move(step));
+}
 
 struct FindArguments {
   oci::Digest digest;

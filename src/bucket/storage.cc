@@ -48,7 +48,7 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> open_for_peer(Environment& e
     HANSA_CO_TRY(auto* const store, environment.find_store(get.object.store));
     fill = fills.start(std::make_shared<Origin>(environment, *store, get.object, std::nullopt), {get.span});
   }
-  if (fill == nullptr || fill->origin()->waits_for_peer()) {
+  if (fill->origin()->waits_for_peer()) {
     co_return make_error(ErrorCode::not_found, Subject::blob, "this member cannot fetch " + get.object.digest.text());
   }
   co_return std::shared_ptr<blob::BlobReader>(std::move(fill));
@@ -145,10 +145,11 @@ io::Task<void> Storage::discard(Object object) {
 }
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> Storage::open(Object object, std::uint64_t offset,
-                                                                  std::uint64_t length, std::vector<Span> further) {
+                                                                  std::uint64_t length, std::vector<Span> further,
+                                                                  std::string client) {
   offset = std::min(offset, object.size);
   further.insert(further.begin(), {.offset = offset, .end = offset + std::min(length, object.size - offset)});
-  return parts_->downloader.open(std::move(object), std::move(further));
+  return parts_->downloader.open(std::move(object), std::move(further), std::move(client));
 }
 
 io::Task<Result<io::PeerResponse>> Storage::handle_peer(io::PeerRequest request) {

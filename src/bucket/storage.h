@@ -21,6 +21,7 @@
 #include "base/io/clock.h"
 #include "base/io/disk.h"
 #include "base/io/peer_network.h"
+#include "base/io/peer_records.h"
 #include "base/io/random.h"
 #include "base/io/scope.h"
 #include "base/log.h"
@@ -43,6 +44,7 @@ struct Peers {
   io::PeerNetwork* network = nullptr;
   io::NodeId self = {};
   std::function<std::vector<io::NodeId>()> responding = nullptr;  // The other nodes. Must be thread-safe.
+  const io::PeerRecords* records = nullptr;  // Tells whether the link to a node is full. May be null.
 };
 
 // The verbs of the peer protocol that Storage::handle_peer() serves. See cluster/peer_dispatch.h.
@@ -127,10 +129,11 @@ class Storage {
   // the caller may also read outside the range.
   //
   // Fails with ErrorCode::corrupt (Subject::blob) if the object is missing or wrong and on_damage knows no other, and
-  // with ErrorCode::too_many if too many blobs are being streamed without the cache.
+  // with ErrorCode::too_many if the queue in which it waits is full or stuck. A read fails with ErrorCode::corrupt if
+  // the bytes that the reader has returned may be wrong. For `client`, see blob::SizeQueues::take().
   io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(Object object, std::uint64_t offset = 0,
                                                            std::uint64_t length = to_end,
-                                                           std::vector<Span> further = {});
+                                                           std::vector<Span> further = {}, std::string client = {});
   // Returns a whole verified blob. The caller must have limited object.size. Fails like open().
   io::Task<Result<std::string>> read(Object object);
   bool is_cached(const oci::Digest& digest) const;

@@ -3,14 +3,14 @@
 //
 // Arguments and results are compact JSON objects with the following fields ("?" means optional):
 //
-//   ping            {} -> {node, boot, sending, leaving, load?, error?, changes?, condition?, reached?,
+//   ping            {} -> {node, boot, leaving, backlog?, cut?, load?, error?, changes?, condition?, reached?,
 //                          reaches_others?, speed?}
 //                   Only stateless nodes add `load`. `error` says why the peer cannot reach the caller. If it can,
 //                   `reached` is the caller's boot nonce. See HeartbeatMonitor::Report for the other fields.
 //                   In a large cluster, `changes` maps the members whose state has just changed to that state.
 //   echo            {} + body -> {} + the same bytes
 //                   Measures the link. See speed/speed_comparison.h.
-//   blob.get        {digest, offset, background, distance} -> {size, distance} + the bytes from `offset` on
+//   blob.get        {digest, offset, background, distance, length?, repair?} -> {size, distance} + the bytes
 //                   See GetOptions in replication/blob_wire.h. The handler never starts a fetch of its own (T9).
 //   blob.put        {digest, size} + body -> {node, disk, tick}
 //                   The result is a receipt (H1). The handler never waits for a third node (T8).

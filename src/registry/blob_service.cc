@@ -6,6 +6,7 @@
 #include "catalog/query/covered_links.h"
 #include "registry/permissions.h"
 #include "registry/ticket.h"
+#include "store/blob/fetch/deferred_reader.h"
 
 namespace hansa::registry {
 namespace {
@@ -80,15 +81,17 @@ Result<std::vector<oci::RepositoryName>> mount_sources(catalog::Snapshot& view, 
   return blob ? std::vector{*from} : std::vector<oci::RepositoryName>();
 }
 
-// Returns a pointer to `reader` that also keeps `handle` alive.
-std::shared_ptr<blob::BlobReader> attach_handle(std::shared_ptr<blob::BlobReader> reader,
-                                                std::shared_ptr<const void> handle) {
-  struct Both {
-    std::shared_ptr<blob::BlobReader> reader;
-    std::shared_ptr<const void> handle;
-  };
-  blob::BlobReader* raw = reader.get();
-  return {std::make_shared<Both>(Both{std::move(reader), std::move(handle)}), raw};
+BlobRead blob_read(const oci::RepositoryName& repository, const oci::Digest& digest, std::uint64_t size,
+                   const BlobPull& pull) {
+  return {repository, digest, size, pull.offset, pull.length, pull.suffix, pull.further, /*once=*/false, pull.client};
+}
+
+// The blob is known to exist, so the response may begin while the read still waits for its turn.
+io::Task<BlobPlane::Opened> open_in_turn(BlobPlane& plane, oci::RepositoryName repository, oci::Digest digest,
+                                         std::uint64_t size, BlobPull pull) {
+  return blob::open_or_defer(size, [&plane, repository = std::move(repository), digest, size, pull = std::move(pull)] {
+    return plane.open_range(blob_read(repository, digest, size, pull));
+  });
 }
 
 }  // namespace
@@ -140,9 +143,9 @@ io::Task<Result<void>> BlobService::check_pull(PullHook& hook, ManifestRead read
 }
 
 BlobRedirect BlobService::to_client(PlaneRedirect redirect, const oci::RepositoryName& repository,
-                                    const oci::Digest& digest) const {
+                                    const oci::Digest& digest, const BlobPull& pull) const {
   std::string ticket =
-      redirect.to_member ? make_ticket(secret_.current, repository, digest, deps_.catalog.wall_time()) : "";
+      redirect.to_member ? make_ticket(secret_.current, repository, digest, deps_.catalog.wall_time(), pull.began) : "";
   return {.url = std::move(redirect.url), .ticket = std::move(ticket)};
 }
 
@@ -159,9 +162,7 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
   }
   std::shared_ptr<const catalog::BlobState> state;
   bool stale = false;
-  const auto wanted = [&] {
-    return BlobRead{repository, digest, state->size, pull.offset, pull.length, pull.suffix, pull.further};
-  };
+  const auto wanted = [&] { return blob_read(repository, digest, state->size, pull); };
   if (caches_lookups()) {
     HANSA_CO_TRY(const auto barrier, co_await deps_.catalog.barrier());
     state = lookups_.find(barrier, repository, digest);
@@ -179,7 +180,7 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
       HANSA_CO_TRY(auto target, co_await deps_.plane.redirect(std::move(snapshot), wanted(), pull));
       if (target) {
         co_return BlobContent{make_blob_head(digest, *state, false), nullptr,
-                              to_client(*std::move(target), repository, digest)};
+                              to_client(*std::move(target), repository, digest, pull)};
       }
     }
   }
@@ -191,7 +192,9 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
   if (pull.check_only && !state->manifest) {
     co_return BlobContent{make_blob_head(digest, *state, stale), nullptr, std::nullopt};
   }
-  auto opened = co_await deps_.plane.open_range(wanted());
+  auto opening = traits_.reads_may_queue ? open_in_turn(deps_.plane, repository, digest, state->size, std::move(pull))
+                                         : deps_.plane.open_range(wanted());
+  auto opened = co_await std::move(opening);
   if (!opened && opened.error().code == ErrorCode::not_found) {
     deps_.log.error("failed to serve a blob: its file is missing",
                     {{"repository", repository.text()}, {"digest", digest.text()}});
@@ -204,9 +207,6 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
   BlobContent content{make_blob_head(digest, *state, stale), std::move(*opened), std::nullopt};
   // The catalog's size may come from a manifest, which can declare any size. The stored file is authoritative.
   content.head.size = content.reader->size();
-  const std::uint64_t bytes = std::min(pull.length, content.head.size - std::min(content.head.size, pull.offset));
-  if (auto load = deps_.plane.sending(bytes))
-    content.reader = attach_handle(std::move(content.reader), std::move(load));
   co_return content;
 }
 

@@ -50,8 +50,8 @@ class BlobService {
   // Mounts the blob from the first of `sources` that `who` may read and that still has it.
   io::Task<Result<bool>> mount_from(const auth::Access& who, const oci::RepositoryName& repository,
                                     const oci::Digest& digest, std::vector<oci::RepositoryName> sources);
-  BlobRedirect to_client(PlaneRedirect redirect, const oci::RepositoryName& repository,
-                         const oci::Digest& digest) const;
+  BlobRedirect to_client(PlaneRedirect redirect, const oci::RepositoryName& repository, const oci::Digest& digest,
+                         const BlobPull& pull) const;
 
   const Dependencies deps_;
   const PlaneTraits traits_;

@@ -6,6 +6,22 @@ io::Task<Result<std::shared_ptr<const std::string>>> ManifestLoader::load(const 
                                                                           oci::Digest digest, std::uint64_t size,
                                                                           std::string client) {
   if (auto cached = cache_.find(digest)) co_return cached;
+  // A fleet that asks for one large manifest would otherwise exhaust the memory limit with copies of it.
+  constexpr std::uint64_t max_unshared_size = 8 * KiB;
+  const auto read_own = [&] { return read(repository, digest, size, client); };
+  if (size <= max_unshared_size) co_return co_await read_own();
+  bool led = false;
+  const auto lead = [&] {
+    led = true;
+    return read_own();
+  };
+  auto shared = co_await reads_.run(repository.text() + "@" + digest.text(), lead);
+  if (shared || led || shared.error().code != ErrorCode::too_many) co_return shared;
+  co_return co_await read_own();  // The refusal may concern only the quota of another client.
+}
+
+io::Task<Result<ManifestLoader::Body>> ManifestLoader::read(const oci::RepositoryName& repository, oci::Digest digest,
+                                                            std::uint64_t size, std::string client) {
   auto opened = co_await plane_.open_range({.repository = repository, .digest = digest, .size = size, .length = size});
   if (!opened && opened.error().code == ErrorCode::not_found) {
     co_return make_error(ErrorCode::unavailable, Subject::manifest,

@@ -8,6 +8,7 @@
 #include <string>
 #include <type_traits>
 
+#include "base/io/single_flight.h"
 #include "base/io/wait.h"
 #include "catalog/catalog.h"
 #include "registry/body_cache.h"
@@ -31,8 +32,13 @@ class ManifestLoader {
   }
 
  private:
+  using Body = std::shared_ptr<const std::string>;
+  io::Task<Result<Body>> read(const oci::RepositoryName& repository, oci::Digest digest, std::uint64_t size,
+                              std::string client);
+
   BlobPlane& plane_;
   BodyCache cache_;
+  io::SingleFlight<std::string, Body> reads_;
 };
 
 // Calls `function`, which processes a manifest body of `size` bytes. Up to 64 KiB take about 0.1 ms and run on the

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "base/io/byte_source.h"
+#include "base/io/clock.h"
 #include "base/io/task.h"
 #include "base/oci/manifest.h"
 #include "base/oci/name.h"
@@ -80,6 +81,7 @@ struct BlobPull {
   // The offsets and lengths of the ranges that the caller will read after the first. They may reach past the end.
   std::vector<std::pair<std::uint64_t, std::uint64_t>> further = {};
   std::string direct_host = {};  // The Host field of the request, or empty if the request shows a sign of a proxy.
+  io::WallTime began = {};       // When the client began to pull from this repository, if known. A ticket carries it.
 };
 
 // Directs the client to another node or to a bucket for the blob's data.

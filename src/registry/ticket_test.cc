@@ -40,6 +40,15 @@ TEST(Ticket, IsInvalidForOtherBlobRepositoryOrCluster) {
   EXPECT_NE(refusal(ticket(), "team/app", "layer", now, "another cluster's"), "");
 }
 
+TEST(Ticket, CarriesTheAgeOfThePull) {
+  const std::string aged = make_ticket(secret, name("team/app"), digest("layer"), now, now - 12'345ms);
+  EXPECT_EQ(refusal(aged, "team/app", "layer", now), "");
+  EXPECT_EQ(pull_age_in(aged, now), 12'345ms);
+  EXPECT_EQ(pull_age_in(aged, now - 1min), 0ms);
+  EXPECT_EQ(pull_age_in(ticket(), now), 0ms);
+  EXPECT_EQ(pull_age_in("", now), 0ms);
+}
+
 TEST(Ticket, Expires) {
   EXPECT_NE(refusal(ticket(), "team/app", "layer", now + ticket_lifetime + 1s).find("expired"), std::string::npos);
   EXPECT_NE(refusal(ticket(), "team/app", "layer", now - 10min), "") << "the expiry exceeds the maximum lifetime";

@@ -28,6 +28,7 @@ struct PeerRequest {
 struct PeerResponse {
   std::string result;                // Compact JSON.
   std::shared_ptr<ByteSource> body;  // Null if there is no body.
+  bool background = false;           // No client waits for the body, so pulls go first on a paced link.
 };
 
 class PeerNetwork {

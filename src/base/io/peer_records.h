@@ -26,6 +26,7 @@ struct PeerRecord {
   bool silent = false;        // Its latest pings have failed. After about ten seconds the other fields are empty.
   bool unready = false;       // A fault that a ready member does not have has made it unready.
   bool cannot_store = false;  // It reports that it cannot keep a replica.
+  bool congested = false;     // It responds, and its link or that of this node is full, so its bytes may be late.
   Latencies latencies = {};
   // The resources in which it has been much slower than the other members for some time, each with their latency.
   Latencies slow = {};
@@ -56,6 +57,11 @@ class PeerRecords {
     const MutexLock guard(mutex_);
     const auto found = records_.find(id);
     return found != records_.end() && found->second.is_avoided();
+  }
+  bool is_congested(const NodeId& id) const {
+    const MutexLock guard(mutex_);
+    const auto found = records_.find(id);
+    return found != records_.end() && found->second.congested;
   }
   // Returns true if this node is slow. Some other member then responds and is not.
   bool is_self_slow() const {

@@ -1,4 +1,5 @@
 #include "base/io/semaphore.h"
+#include "base/io/stall_timeout.h"
 
 namespace hansa::io {
 
@@ -9,7 +10,14 @@ bool Semaphore::try_take() {
   return true;
 }
 
+bool Semaphore::is_queue_full() {
+  const MutexLock guard(mutex_);
+  if (waiting_.size() >= max_queue_length) std::erase_if(waiting_, [](const auto& waiter) { return waiter->settled; });
+  return waiting_.size() >= max_queue_length;
+}
+
 void Semaphore::release() {
+  progress_.fetch_add(1, std::memory_order_relaxed);
   const MutexLock guard(mutex_);
   while (!waiting_.empty()) {
     const auto next = std::move(waiting_.front());
@@ -47,11 +55,21 @@ Task<Result<void>> Semaphore::wait() {
 
 Task<Result<Semaphore::Permit>> Semaphore::take(Duration timeout) {
   if (try_take()) co_return Permit(*this);
-  auto waited = co_await with_deadline(timeout, wait());
-  if (waited) co_return Permit(*this);
-  if (waited.error().code != ErrorCode::timeout) co_return waited.error();
-  co_return make_error(ErrorCode::too_many,
-                       "too many concurrent operations: " + std::string(what_) + "; try again later");
+  co_return permit_after(co_await with_deadline(timeout, wait()), Subject::none);
+}
+
+Task<Result<Semaphore::Permit>> Semaphore::take_in_turn() {
+  if (try_take()) co_return Permit(*this);
+  if (is_queue_full()) co_return permit_after(make_error(ErrorCode::too_many, "the queue is full"), Subject::blob);
+  auto turn = with_stall_timeout([] { return max_queue_standstill; }, [this] { return progress_.load(); }, wait());
+  co_return permit_after(co_await std::move(turn), Subject::blob);
+}
+
+Result<Semaphore::Permit> Semaphore::permit_after(const Result<void>& waited, Subject subject) {
+  if (waited) return Permit(*this);
+  if (waited.error().code == ErrorCode::cancelled) return waited.error();
+  return make_error(ErrorCode::too_many, subject,
+                    "too many concurrent operations: " + std::string(what_) + "; try again later");
 }
 
 Task<Result<PerClientSemaphore::Permit>> PerClientSemaphore::take(std::string client, Duration timeout) {

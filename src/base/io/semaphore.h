@@ -12,10 +12,15 @@
 #include <string_view>
 #include <utility>
 
+#include <atomic>
 #include "base/io/wait.h"
 #include "base/mutex.h"
 
 namespace hansa::io {
+
+// The limits of Semaphore::take_in_turn(). Every transfer has a shorter timeout, after which it releases its permit.
+inline constexpr Duration max_queue_standstill = std::chrono::minutes(2);
+inline constexpr std::size_t max_queue_length = 100'000;
 
 class Semaphore {
  public:
@@ -33,6 +38,8 @@ class Semaphore {
     ~Permit() {
       if (owner_ != nullptr) owner_->release();
     }
+    // Tells the waiters of take_in_turn() that the work with this permit is advancing.
+    void note_progress() const { owner_->progress_.fetch_add(1, std::memory_order_relaxed); }
 
    private:
     Semaphore* owner_;
@@ -40,6 +47,11 @@ class Semaphore {
 
   // Acquires a permit. Fails with too_many if none becomes available within `timeout`, or with cancelled.
   Task<Result<Permit>> take(Duration timeout);
+  // Acquires a permit, and waits for as long as the queue moves. Use it for transfers that a pull needs, because load
+  // must not make a pull fail (P11). The queue moves when a permit is released or notes progress. Fails with
+  // too_many(blob) if the queue has max_queue_length waiters or has not moved for max_queue_standstill, or with
+  // cancelled.
+  Task<Result<Permit>> take_in_turn();
 
  private:
   struct Waiter {
@@ -48,10 +60,13 @@ class Semaphore {
   };
   void release();
   bool try_take();
+  bool is_queue_full();
+  Result<Permit> permit_after(const Result<void>& waited, Subject subject);
   Work queue(Completion<bool> completion);
   Task<Result<void>> wait();
 
   const std::string_view what_;
+  std::atomic<std::uint64_t> progress_ = 0;
   Mutex mutex_;
   std::size_t free_ HANSA_GUARDED_BY(mutex_);
   std::deque<std::shared_ptr<Waiter>> waiting_ HANSA_GUARDED_BY(mutex_);

@@ -25,6 +25,21 @@ class SemaphoreTest : public ::testing::Test {
     --running;
   }
 
+  // Holds a permit for `minutes`, and notes progress every minute if `advances` is set.
+  Task<void> work_in_turn(int id, int minutes, bool advances) {
+    const auto permit = co_await semaphore.take_in_turn();
+    if (!permit) refused.emplace_back(id, permit.error().code);
+    for (; permit && minutes > 0 && co_await sleep_for(1min); --minutes) {
+      if (advances) permit->note_progress();
+    }
+  }
+  void run_in_turn(std::size_t count, int minutes, bool advances) {
+    TaskScope scope(executor);
+    for (std::size_t i = 0; i < count; ++i) scope.spawn("work", work_in_turn(static_cast<int>(i), minutes, advances));
+    world.run_for(30min);
+    sim::run(world, executor, scope.join());
+  }
+
   sim::World world{{.seed = 5}};
   sim::SimExecutor executor{world, "n"};
   Semaphore semaphore{"tests", 2};
@@ -40,6 +55,25 @@ TEST_F(SemaphoreTest, LimitsConcurrencyAndServesWaitersInOrder) {
   sim::run(world, executor, scope.join());
   EXPECT_EQ(max_running, 2);
   EXPECT_EQ(order, (std::vector<int>{0, 1, 2, 3, 4, 5}));
+}
+
+TEST_F(SemaphoreTest, WaiterInTurnWaitsAsLongAsTheQueueMoves) {
+  run_in_turn(30, 1, false);
+  run_in_turn(3, 10, true);
+  EXPECT_TRUE(refused.empty());
+}
+
+TEST_F(SemaphoreTest, WaiterInTurnFailsIfTheQueueIsStuck) {
+  run_in_turn(3, 10, false);
+  EXPECT_EQ(refused, (std::vector<std::pair<int, ErrorCode>>{{2, ErrorCode::too_many}}));
+}
+
+TEST_F(SemaphoreTest, WaiterInTurnFailsAtOnceIfTheQueueIsFull) {
+  TaskScope scope(executor);
+  for (std::size_t i = 0; i < 2 + max_queue_length + 1; ++i) scope.spawn("work", work_in_turn(0, 10, true));
+  world.run_for(1min);
+  EXPECT_EQ(refused, (std::vector<std::pair<int, ErrorCode>>{{0, ErrorCode::too_many}}));
+  sim::run(world, executor, scope.close());
 }
 
 TEST_F(SemaphoreTest, WaiterFailsAfterTimeout) {

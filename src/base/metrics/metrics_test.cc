@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "base/metrics/download_metrics.h"
 #include "base/metrics/server_metrics.h"
 
 namespace hansa::metrics::metrics_test {
@@ -13,6 +14,22 @@ bool has_line(const std::string& text, const std::string& line) {
 
 BuildInfo build() {
   return {.version = "0.1", .spec_version = "1.1.1", .commit = "abc"};
+}
+
+TEST(DownloadMetrics, FollowTheBacklogAndListEveryReasonForACut) {
+  Registry registry;
+  io::Traffic traffic;
+  registry.before_scrape([&] { export_downloads(registry, traffic); });
+  traffic.report_backlog(this, {.running = 3, .waiting = 2, .bytes_to_go = 700, .held_by_pacing = 2});
+  traffic.add_cut(io::CutReason::shutdown);
+  for (const char* line :
+       {R"(hansa_downloads{state="running"} 3)", R"(hansa_downloads{state="waiting"} 2)",
+        "hansa_download_pending_bytes 700", "hansa_link_full 1", R"(hansa_downloads_cut_total{reason="shutdown"} 1)",
+        R"(hansa_downloads_cut_total{reason="wrong_content"} 0)"}) {
+    EXPECT_TRUE(has_line(registry.render(), line)) << line;
+  }
+  traffic.report_backlog(this, {});
+  EXPECT_TRUE(has_line(registry.render(), "hansa_link_full 0"));
 }
 
 TEST(ServerMetrics, CountsRequestsByMethodAndCode) {

@@ -12,6 +12,19 @@
 #include "cluster/speed/speed_rule.h"
 #include "cluster/status/condition.h"
 
+namespace hansa::io {
+
+void for_fields(Is<Backlog> auto& backlog, auto field) {
+  field("running", backlog.running);
+  field("waiting", backlog.waiting);
+  field("bytes_to_go", backlog.bytes_to_go);
+  field("load", backlog.load);
+  field("held_by_network", backlog.held_by_network);
+  field("held_by_pacing", backlog.held_by_pacing);
+}
+
+}  // namespace hansa::io
+
 namespace hansa::cluster {
 
 std::vector<io::NodeId> choose_pings(std::vector<PingCandidate> candidates, std::size_t peers) {
@@ -74,10 +87,10 @@ void HeartbeatMonitor::serve(PeerDispatch& dispatch, std::string boot) {
 }
 
 std::string HeartbeatMonitor::encode_pong(const io::NodeId& from) {
-  Json out = {{"node", members_.self().value()},
-              {"boot", boot_},
-              {"sending", sending_->load(std::memory_order_relaxed)},
-              {"leaving", leaving_.load(std::memory_order_relaxed)}};
+  Json out = {
+      {"node", members_.self().value()}, {"boot", boot_}, {"leaving", leaving_.load(std::memory_order_relaxed)}};
+  if (const io::Backlog backlog = own_backlog(); backlog != io::Backlog()) out["backlog"] = json_of(backlog);
+  if (traffic_ != nullptr && traffic_->cuts() > 0) out["cut"] = traffic_->cuts();
   const MemberList members = members_.members();
   if (members.size() > small_cluster_members) {
     if (report(from).failed_pings > 0) compare_state(from, State::responding);
@@ -98,6 +111,8 @@ std::string HeartbeatMonitor::encode_pong(const io::NodeId& from) {
     const MutexLock guard(mutex_);
     condition = condition_;
     speed = speed_;
+    if (const auto caller = known_.find(from); caller != known_.end())
+      caller->second.pinged_this_node = clock_.monotonic();
     // The boot keeps a restarted caller from taking a ping of its previous run for one of its own.
     if (const Heartbeat* last = last_heartbeat(from); last != nullptr && reaches_caller) out["reached"] = last->boot;
   }
@@ -142,9 +157,9 @@ io::Task<void> HeartbeatMonitor::loop(io::TaskScope& scope) {
   do {
     Report own;
     if (sample_load_) own.load = sample_load_();
-    record(members_.self(),
-           {.at = clock_.monotonic(), .sending = sending_->load(std::memory_order_relaxed), .leaving = leaving_},
-           std::move(own));
+    own.backlog = own_backlog();
+    if (traffic_ != nullptr) own.cut_downloads = traffic_->cuts();
+    record(members_.self(), {.at = clock_.monotonic(), .leaving = leaving_}, std::move(own));
     const MemberList members = members_.members();
     if (cluster_clock_ != nullptr) {
       cluster_clock_->update(members_.self(), [&members](const io::NodeId& id) { return members.find(id) != nullptr; });
@@ -208,7 +223,8 @@ std::vector<io::NodeId> HeartbeatMonitor::begin_round(const MemberList& members)
 io::Task<void> HeartbeatMonitor::ping(io::NodeId id) {
   const auto call = [&] { return peers_.call(id, {.verb = "ping", .arguments = "{}", .body = nullptr}); };
   const io::BootTime sent = clock_.boot();
-  const auto response = co_await io::with_deadline(heartbeat_timeout, call());
+  const io::Duration limit = is_congested(id) ? congested_heartbeat_ttl : heartbeat_timeout;
+  const auto response = co_await io::with_deadline(limit, call());
   if (response) {
     receive_pong(id, response->result, sent);
   } else {
@@ -238,7 +254,9 @@ void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& tex
                 .reverse_error = json_string(pong, "error"),
                 .received = clock_.monotonic(),
                 .reaches_this_node = find_json_string(pong, "reached") == boot_,
-                .reaches_others = json_flag(pong, "reaches_others")};
+                .reaches_others = json_flag(pong, "reaches_others"),
+                .cut_downloads = json_number(pong, "cut")};
+  read_json(json_member(pong, "backlog"), report.backlog, Strictness::lenient);
   read_json(json_member(pong, "load"), report.load, Strictness::lenient);
   if (const auto condition = pong.find("condition"); condition != pong.end() && condition->is_object()) {
     report.condition = std::make_shared<const Condition>(decode_condition(*condition));
@@ -248,7 +266,6 @@ void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& tex
   record(id,
          {.at = clock_.monotonic(),
           .validity = heartbeat_validity(std::max<std::size_t>(members_.members().size(), 1) - 1),
-          .sending = json_number(pong, "sending"),
           .leaving = json_flag(pong, "leaving"),
           .boot = json_string(pong, "boot")},
          std::move(report));
@@ -275,6 +292,7 @@ void HeartbeatMonitor::record_failure(const io::NodeId& id, const Error& error) 
   ++peer.report.failed_pings;
   peer.report.error = slow ? ping_timeout_error : error.message.substr(0, max_ping_error_bytes);
   peer.report.reverse_error.clear();
+  if (peer.report.failed_pings >= failed_pings_to_report) peer.report.backlog = {};
   // A refused or broken connection invalidates the last response at once, so that a client that retries immediately is
   // not redirected to the same member. A single timeout does not, because the member may only be slow.
   if (!slow && peer.heartbeat) peer.heartbeat->unreachable = true;
@@ -327,27 +345,24 @@ bool HeartbeatMonitor::leaving(const io::NodeId& id) const {
   return last != nullptr && last->leaving;
 }
 
-std::optional<std::uint64_t> HeartbeatMonitor::fresh(const io::NodeId& id) const {
+std::optional<HeartbeatMonitor::Load> HeartbeatMonitor::fresh(const io::NodeId& id) const {
   const MutexLock guard(mutex_);
   const Heartbeat* last = last_heartbeat(id);
   if (last == nullptr || last->unreachable) return std::nullopt;
-  const io::Duration validity = known_.at(id).report.failed_pings == 0 ? last->validity : heartbeat_ttl;
-  if (clock_.monotonic() - last->at > validity) return std::nullopt;
-  return last->sending;
+  const Peer& peer = known_.at(id);
+  const Load load{.bytes = peer.report.backlog.load, .at = last->at};
+  const io::MonotonicTime now = clock_.monotonic();
+  if (now - last->at <= (peer.report.failed_pings == 0 ? last->validity : heartbeat_ttl)) return load;
+  // The member's own pings must not hide a path that works in only one direction.
+  if (!is_congested(peer) || peer.report.failed_pings >= failed_pings_to_report) return std::nullopt;
+  if (now - std::max(last->at, peer.pinged_this_node) > congested_heartbeat_ttl) return std::nullopt;
+  return load;
 }
 
-std::shared_ptr<const void> HeartbeatMonitor::sending(std::uint64_t bytes) {
-  struct Handle {
-    Handle(std::shared_ptr<std::atomic<std::uint64_t>> all, std::uint64_t count) : total(std::move(all)), bytes(count) {
-      total->fetch_add(bytes, std::memory_order_relaxed);
-    }
-    ~Handle() { total->fetch_sub(bytes, std::memory_order_relaxed); }
-    Handle(const Handle&) = delete;
-    Handle& operator=(const Handle&) = delete;
-    const std::shared_ptr<std::atomic<std::uint64_t>> total;
-    const std::uint64_t bytes;
-  };
-  return std::make_shared<Handle>(sending_, bytes);
+bool HeartbeatMonitor::is_congested(const io::NodeId& id) const {
+  const MutexLock guard(mutex_);
+  const auto known = known_.find(id);
+  return known != known_.end() && is_congested(known->second);
 }
 
 }  // namespace hansa::cluster

@@ -24,6 +24,7 @@
 #include "base/io/clock.h"
 #include "base/io/peer_network.h"
 #include "base/io/scope.h"
+#include "base/io/traffic.h"
 #include "base/mutex.h"
 #include "cluster/membership/membership.h"
 #include "cluster/peer_dispatch.h"
@@ -62,6 +63,9 @@ std::uint64_t max_skipped_rounds(std::size_t peers);
 inline constexpr io::Duration heartbeat_interval = std::chrono::milliseconds(300);
 inline constexpr io::Duration heartbeat_timeout = std::chrono::milliseconds(800);  // The deadline of one ping.
 inline constexpr io::Duration heartbeat_ttl = std::chrono::seconds(1);             // How long a response stays valid.
+// A full link loses packets, and TCP needs time to repeat them. While the link of either member is full, this replaces
+// both times above, and a ping from the member counts like a response. Redirects to a frozen member end after it.
+inline constexpr io::Duration congested_heartbeat_ttl = std::chrono::milliseconds(2500);
 // After this many failed pings in a row, a node tells the member that it cannot reach it.
 inline constexpr std::uint64_t failed_pings_to_report = 5;
 // A member that has failed at most this many pings may be in the middle of a clean stop or a restart.
@@ -77,23 +81,32 @@ class HeartbeatMonitor {
   // Returns the load figures of this node. Called once per interval.
   using SampleLoad = std::function<MemberLoad()>;
   // With `sample_load`, responses carry the figures that a stateless node does not publish in the metadata. With
-  // `cluster_clock`, the pings also measure the clocks of the peers for it.
+  // `cluster_clock`, the pings also measure the clocks of the peers for it. `traffic` has the backlog of this node.
   HeartbeatMonitor(io::PeerNetwork& peers, const Membership& members, io::Clock& clock,
-                   SampleLoad sample_load = nullptr, ClusterClock* cluster_clock = nullptr)
+                   SampleLoad sample_load = nullptr, ClusterClock* cluster_clock = nullptr,
+                   const io::Traffic* traffic = nullptr)
       : peers_(peers),
         members_(members),
         clock_(clock),
         sample_load_(std::move(sample_load)),
-        cluster_clock_(cluster_clock) {}
+        cluster_clock_(cluster_clock),
+        traffic_(traffic) {}
 
   // Registers the handler of the peer verb "ping". `boot` identifies this run of the process.
   void serve(PeerDispatch& dispatch, std::string boot);
   void run(io::TaskScope& scope);
 
-  // Returns how many bytes the member reported to be sending to clients, or nullopt if it has not responded within
-  // heartbeat_ttl. The value for this node is also sampled once per interval, so that all values have a similar age.
-  // In a large cluster, an older response counts too, as long as the member has failed no ping since.
-  std::optional<std::uint64_t> fresh(const io::NodeId& id) const;
+  struct Load {
+    std::uint64_t bytes = 0;  // See io::Backlog::load.
+    io::MonotonicTime at;     // When the report arrived.
+  };
+  // Returns the load that the member last reported, or nullopt if it has not responded within heartbeat_ttl. The value
+  // for this node is also sampled once per interval, so that all values have a similar age. In a large cluster, an
+  // older response counts too, as long as the member has failed no ping since.
+  std::optional<Load> fresh(const io::NodeId& id) const;
+  // Returns true if the link of this node is full, or if that of the member was full at its last response. A late
+  // answer of the member is then no sign of a fault.
+  bool is_congested(const io::NodeId& id) const;
   // States that a request depends on the member. A large cluster then prefers it in every round for follow_duration.
   void follow(const io::NodeId& id) const;
 
@@ -114,6 +127,8 @@ class HeartbeatMonitor {
     std::shared_ptr<const SpeedReport> speed = nullptr;    // Likewise.
     bool reaches_this_node = false;                        // Its pings reach this process.
     bool reaches_others = false;                           // Its pings reach a member other than this node.
+    io::Backlog backlog = {};
+    std::uint64_t cut_downloads = 0;  // Since its process started.
   };
   Report report(const io::NodeId& id) const;
   // Sets the condition that this node's responses carry.
@@ -130,14 +145,10 @@ class HeartbeatMonitor {
   // Returns a sentence for each member whose clock is wrong.
   std::vector<std::string> wrong_clocks() const;
 
-  // Adds `bytes` to the load that this node reports, for as long as the returned handle exists.
-  std::shared_ptr<const void> sending(std::uint64_t bytes);
-
  private:
   struct Heartbeat {
     io::MonotonicTime at;
     io::Duration validity = heartbeat_ttl;  // How long it stays valid if no ping fails.
-    std::uint64_t sending = 0;
     bool leaving = false;
     std::string boot = {};
     bool unreachable = false;  // The last ping was refused or disconnected.
@@ -155,6 +166,7 @@ class HeartbeatMonitor {
     std::uint64_t last_round = 0;  // 0 until the first ping.
     std::uint64_t order = 0;       // See PingCandidate::order.
     io::MonotonicTime followed_until;
+    io::MonotonicTime pinged_this_node;
   };
   struct StateChange {
     io::NodeId id;
@@ -164,6 +176,10 @@ class HeartbeatMonitor {
   io::Task<void> loop(io::TaskScope& scope);
   std::vector<io::NodeId> begin_round(const MemberList& members);
   static PingUrgency urgency_of(const Peer& peer, const MemberState& member, io::MonotonicTime now);
+  io::Backlog own_backlog() const { return traffic_ != nullptr ? traffic_->backlog() : io::Backlog(); }
+  bool is_congested(const Peer& peer) const {
+    return peer.report.backlog.is_link_full() || own_backlog().is_link_full();
+  }
   io::Task<void> ping(io::NodeId id);
   std::string encode_pong(const io::NodeId& from);
   void receive_pong(const io::NodeId& id, const std::string& text, io::BootTime sent);
@@ -180,9 +196,9 @@ class HeartbeatMonitor {
   io::Clock& clock_;
   const SampleLoad sample_load_;
   ClusterClock* const cluster_clock_;
+  const io::Traffic* const traffic_;
   std::string boot_;  // Set by serve(), before any ping is sent or received.
   std::atomic<bool> unknown_caller_ = false;
-  const std::shared_ptr<std::atomic<std::uint64_t>> sending_ = std::make_shared<std::atomic<std::uint64_t>>(0);
   std::atomic<bool> leaving_ = false;
   mutable Mutex mutex_;
   mutable std::map<io::NodeId, Peer> known_ HANSA_GUARDED_BY(mutex_);  // The members, including this node.

@@ -51,7 +51,8 @@ struct PingingNode final : Membership {
   sim::SimClock clock;
   sim::SimPeer peer;
   PeerDispatch dispatch;
-  HeartbeatMonitor monitor{peer, *this, clock};
+  io::Traffic traffic;
+  HeartbeatMonitor monitor{peer, *this, clock, nullptr, nullptr, &traffic};
   io::TaskScope scope{executor};
   std::map<io::NodeId, std::size_t> pings_from;
   io::Duration delay{};  // Of each response.
@@ -159,12 +160,25 @@ TEST_F(Heartbeats, LossOfAThirdOfTheMembersIsNoticedWithinTheLimitOfARound) {
   EXPECT_LE(pings, rounds * max_fan_out);
 }
 
+TEST_F(Heartbeats, LateResponsesCountOnlyWhileALinkIsFull) {
+  start(2);
+  const auto stays_fresh = [this] {
+    return !world.run_until([this] { return !nodes[0].monitor.fresh(numbered_id(1)); }, 20s);
+  };
+  nodes[1].traffic.report_backlog(this, {.held_by_network = io::min_responses_on_full_link});
+  world.run_for(heartbeat_ttl);
+  nodes[1].delay = 2s;
+  EXPECT_TRUE(stays_fresh());
+  nodes[1].traffic.report_backlog(this, {});
+  EXPECT_FALSE(stays_fresh());
+}
+
 TEST_F(Heartbeats, FollowedMemberIsPingedInEveryRoundForAWhile) {
   start(60);
   nodes[0].monitor.follow(numbered_id(5));
-  const auto load = nodes[5].monitor.sending(123);
+  nodes[5].traffic.report_backlog(this, {.load = 123});
   world.run_for(heartbeat_interval + 20ms);
-  EXPECT_EQ(nodes[0].monitor.fresh(numbered_id(5)), 123U);
+  EXPECT_EQ(nodes[0].monitor.fresh(numbered_id(5)).value().bytes, 123U);
   world.run_for(2 * follow_duration);
   EXPECT_NEAR(static_cast<double>(nodes[5].pings_from[numbered_id(0)]),
               static_cast<double>(follow_duration / heartbeat_interval), 1);

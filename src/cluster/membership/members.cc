@@ -93,7 +93,19 @@ Result<MemberList> Members::load_some(const MemberList& previous, const std::set
   return MemberList(std::move(out));
 }
 
+// A full link, which may be that of etcd's leader, delays the renewal of a lease for longer than the lease lasts.
 MemberList Members::members() const {
+  const MemberList listed = members_in_view();
+  const auto is_in_doubt = [this](const MemberState& member) { return !member.alive && !avoids(member.id); };
+  if (std::ranges::none_of(listed, is_in_doubt)) return listed;
+  const io::PeerRecords::Map records = catalog_.peer_records().all();
+  if (std::ranges::none_of(records, [](const auto& one) { return one.second.congested; })) return listed;
+  std::vector<MemberState> members(listed.begin(), listed.end());
+  for (MemberState& member : members) member.alive |= records.contains(member.id) && is_in_doubt(member);
+  return MemberList(std::move(members));
+}
+
+MemberList Members::members_in_view() const {
   const MutexLock guard(mutex_);
   const Outdated outdated = take_outdated();
   if (loaded_ && !outdated.all && outdated.members.empty()) return members_;

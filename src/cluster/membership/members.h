@@ -2,6 +2,8 @@
 // liveness record or a watermark it reads that member again, and after a change to a node record or the layout all of
 // them. If the view cannot be read, it returns the previous list.
 //
+// A member is alive if it has a liveness lease. While any link is full, answering heartbeats is enough.
+//
 // Thread safety: all methods are thread-safe.
 #pragma once
 
@@ -31,6 +33,7 @@ class Members final : public Membership {
     bool all = false;
     std::set<std::string> members;
   };
+  MemberList members_in_view() const;
   void note(const meta::ChangeSet& set);
   Outdated take_outdated() const;
   Result<MemberList> load_all() const;

@@ -40,7 +40,7 @@ struct MemberLoad {
 struct MemberState {
   io::NodeId id;
   catalog::NodeRecord record;
-  bool alive = false;      // The member's liveness lease has not expired.
+  bool alive = false;      // The member's liveness lease has not expired, or is only late (see Members).
   bool in_layout = false;  // The member is in the newest layout, so its receipts count.
   MemberLoad load;
   std::shared_ptr<const catalog::ReplicationWatermark> watermark;  // Null if the member has not published one yet.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "cluster/remote/copy_source.h"
 #include "cluster/replication/blob_transfer.h"
 #include "store/blob/store.h"
 
@@ -12,8 +13,6 @@ namespace hansa::cluster {
 namespace {
 
 constexpr io::Duration copy_maintenance_interval = std::chrono::seconds(1);
-// ReplicaReader has shorter timeouts for each member, and needs time to try several.
-constexpr io::Duration fill_stall_timeout = std::chrono::seconds(30);
 // This much of a copy is verified before it is used, so that damage at its start leads to a replica, not an error.
 constexpr std::uint64_t verified_copy_prefix = 1 * MiB;
 
@@ -25,14 +24,18 @@ class RemoteBlobs::Origin final : public blob::BlobOrigin {
   Origin(RemoteBlobs& owner, oci::Digest digest, io::Semaphore& fills)
       : owner_(owner), digest_(digest), fills_(fills) {}
 
-  // A caller that would have to wait reads from a replica instead.
-  io::Task<Result<io::Semaphore::Permit>> admit() override { return fills_.take(io::Duration::zero()); }
+  io::Task<Result<io::Semaphore::Permit>> admit() override { return fills_.take_in_turn(); }
   io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override {
     const ReplicaReader::Request request{.digest = digest_, .offset = status.offset, .hash = false};
     HANSA_CO_TRY(auto reader, co_await ReplicaReader::open(owner_.replicas_, request));
     const std::uint64_t size = reader->size();
+    auto needs_stripes = [&owner = owner_, digest = digest_, size] {
+      return owner.whole_demand_.add(digest, 0, size, owner.ports_.cache.clock.monotonic()) >= pulls_per_extra_copy &&
+             owner.ports_.selector.any_link_is_full();
+    };
     co_return blob::Transfer{.size = size,
-                             .body = std::make_shared<blob::ReaderBody>(std::move(reader), status.offset)};
+                             .body = std::make_shared<CopySource>(owner_.replicas_, digest_, std::move(reader),
+                                                                  status.offset, std::move(needs_stripes))};
   }
   io::Task<Result<void>> recover(Error error, blob::FetchStatus) override {
     owner_.ports_.cache.log.error("failed to fetch a blob from any peer",
@@ -55,7 +58,7 @@ RemoteBlobs::RemoteBlobs(Ports ports, Options options)
              {.max_bytes = options_.copies.max_bytes,
               .reserved_bytes = options_.min_free_space,
               .verify_every = options_.verify_every}),
-      fills_(cache_, fill_stall_timeout),
+      fills_(cache_, max_peer_read_time),
       large_fills_("copying large blobs from peers", replicas_.options.max_fetches),
       small_fills_("copying small blobs from peers", replicas_.options.max_small_fetches) {}
 
@@ -101,6 +104,7 @@ io::Task<RemoteBlobs::Opened> RemoteBlobs::open(Read read) {
   const bool large = read.size >= replicas_.options.large_blob_size;
   if (loaded_ && read.length > 0 && cache_.accepts(read.size)) {
     if (whole || !large) {
+      if (large) whole_demand_.add(read.digest, bytes, read.size, ports_.cache.clock.monotonic());
       // A small blob is verified before its first byte is sent.
       auto fill = large && read.may_stream ? fills_.stream(fill_request(read.digest, large))
                                            : fills_.fetch(fill_request(read.digest, large));
@@ -114,9 +118,12 @@ io::Task<RemoteBlobs::Opened> RemoteBlobs::open(Read read) {
 }
 
 io::Task<RemoteBlobs::Opened> RemoteBlobs::open_replica(Read read) {
+  HANSA_CO_TRY(auto place, co_await passing_.take(std::min(read.length, read.size), read.client));
   // A response without a body needs only the size, so it requests one byte.
-  const ReplicaReader::Request request{
-      .digest = read.digest, .offset = read.offset, .length = std::max<std::uint64_t>(read.length, 1)};
+  const ReplicaReader::Request request{.digest = read.digest,
+                                       .offset = read.offset,
+                                       .length = std::max<std::uint64_t>(read.length, 1),
+                                       .place = std::move(place)};
   auto opened = co_await ReplicaReader::open(replicas_, request);
   if (!opened) replica_seen_at_.drop(read.digest);
   co_return opened;

@@ -21,12 +21,16 @@
 #include "cluster/routing/redirect_selector.h"
 #include "store/blob/cache/cache.h"
 #include "store/blob/fetch/fetcher.h"
+#include "store/blob/fetch/size_queues.h"
 
 namespace hansa::cluster {
 
 // Each push asks for its base layers, so without this the questions to peers would grow with the number of pushes.
 inline constexpr io::Duration replica_answer_lifetime = std::chrono::seconds(1);
 inline constexpr std::size_t max_replica_answers = 4096;
+// The reads of one size class that pass from replicas through memory at the same time. Further ones wait. Each occupies
+// one of a peer's ReplicationOptions::max_serves for as long as its client reads.
+inline constexpr std::size_t max_passing_reads = 256;
 
 class RemoteBlobs {
  public:
@@ -55,6 +59,7 @@ class RemoteBlobs {
     std::uint64_t offset = 0;
     std::uint64_t length = 0;  // May reach past the end.
     bool may_stream = true;    // False if the caller expects every read to fill its buffer.
+    std::string client = {};   // See blob::SizeQueues::take().
   };
   // Opens the blob. A read of a large blob may fail later if its digest does not match (H11). Fails with
   // ErrorCode::unavailable if no member supplies the blob.
@@ -82,7 +87,9 @@ class RemoteBlobs {
   blob::Fetcher fills_;
   io::Semaphore large_fills_;
   io::Semaphore small_fills_;
+  blob::SizeQueues passing_{"passing blobs from replicas to clients", max_passing_reads};
   PullDemand range_demand_;
+  PullDemand whole_demand_;  // Of large blobs that have no complete copy yet.
   LruCache<oci::Digest, io::BootTime> replica_seen_at_{{.weight = max_replica_answers}};
   std::atomic<bool> loaded_ = false;  // Loading removes temporary files, so no fill may begin earlier.
 };

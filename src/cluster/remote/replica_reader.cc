@@ -23,6 +23,7 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> ReplicaReader::open(Context&
 void ReplicaReader::begin_round() {
   failures_.clear();
   progressed_ = false;
+  peer_busy_ = false;
   for (const auto& source : context_.selector.fetch_sources(request_.digest)) sources_.push_back(source.id);
 }
 
@@ -31,7 +32,10 @@ void ReplicaReader::give_up_on_source(const Error& error) {
   // Most members are not expected to have the blob, and their answers would hide the reasons of the others.
   if (error.code != ErrorCode::not_found) append_failure(failures_, sources_.front(), error.message);
   sources_.erase(sources_.begin());
-  if (sources_.empty() && progressed_) begin_round();
+  peer_busy_ = peer_busy_ || error.code == ErrorCode::too_many;
+  if (!sources_.empty()) return;
+  busy_rounds_ = progressed_ ? 0 : busy_rounds_ + 1;
+  if (progressed_ || (peer_busy_ && busy_rounds_ < context_.options.max_busy_rounds)) begin_round();
 }
 
 io::Task<Result<void>> ReplicaReader::connect(std::uint64_t offset) {
@@ -51,8 +55,8 @@ io::Task<Result<void>> ReplicaReader::request_from(std::uint64_t offset) {
   body_.reset();
   const bool expected = offset >= request_.offset && offset - request_.offset < request_.length;
   const wire::GetOptions get{.length = expected ? request_.length - (offset - request_.offset) : 0};
-  HANSA_CO_TRY(auto response, co_await context_.selector.get(sources_, context_.options.request_timeout,
-                                                             wire::encode_get_arguments(request_.digest, offset, get)));
+  HANSA_CO_TRY(auto response,
+               co_await context_.selector.get(sources_, wire::encode_get_arguments(request_.digest, offset, get)));
   HANSA_CO_TRY(const std::uint64_t size, wire::decode_size(response.result));
   const bool wrongly_empty = size == 0 && oci::Digest::compute(request_.digest.algorithm(), {}) != request_.digest;
   if (wrongly_empty || size != size_.value_or(size) || size < offset) {
@@ -73,11 +77,12 @@ io::Task<Result<std::size_t>> ReplicaReader::read_some(std::uint64_t offset, Byt
     if (body_ == nullptr || offset != position_ || position_ == end_)
       HANSA_CO_RETURN_IF_ERROR(co_await connect(offset));
     const Bytes wanted = out.first(static_cast<std::size_t>(std::min<std::uint64_t>(out.size(), end_ - position_)));
-    auto got = co_await io::with_deadline(context_.options.fetch_stall_timeout, body_->read(wanted));
+    auto got = co_await body_->read(wanted);
     if (got && *got == 0) got = make_error(ErrorCode::disconnected, "the transfer ended early");
     if (got) {
       position_ += *got;
       progressed_ = true;
+      if (request_.place) request_.place->note_progress();
       context_.received_bytes += *got;
     }
     if (got || got.error().code == ErrorCode::cancelled) co_return got;

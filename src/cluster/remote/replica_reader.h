@@ -1,5 +1,5 @@
 // ReplicaReader reads any part of a blob from the replicas of other members, without storing it. If a member fails, the
-// next one continues at the same offset.
+// next one continues at the same offset. A member that is only busy is asked again.
 //
 // The sending member verifies each chunk against its checksum, as it would for a client that was redirected to it (P4).
 // If the whole blob is read in order, it is also hashed, and the last read fails unless the digest matches (H11).
@@ -19,6 +19,7 @@
 
 #include "base/io/byte_source.h"
 #include "cluster/replication/peer_selector.h"
+#include "store/blob/fetch/size_queues.h"
 #include "store/blob/store.h"
 
 namespace hansa::cluster {
@@ -34,8 +35,9 @@ class ReplicaReader final : public blob::BlobReader {
     oci::Digest digest;
     // The range that the caller expects to read. Other reads work too, but need a further request.
     std::uint64_t offset = 0;
-    std::uint64_t length = 0;  // 0 means up to the end.
-    bool hash = true;          // False if the caller verifies the digest itself.
+    std::uint64_t length = 0;                 // 0 means up to the end.
+    bool hash = true;                         // False if the caller verifies the digest itself.
+    blob::SizeQueues::Place place = nullptr;  // Optional. The reader keeps it, and notes its progress there.
   };
 
   // Returns once a member has confirmed that it has the blob.
@@ -63,6 +65,8 @@ class ReplicaReader final : public blob::BlobReader {
   std::vector<io::NodeId> sources_;       // The members that this round has yet to try. The first is the current one.
   std::string failures_;                  // The errors of this round.
   bool progressed_ = false;               // Bytes have arrived in this round, so another round may follow.
+  bool peer_busy_ = false;                // A member was too busy in this round, so another round may follow too.
+  int busy_rounds_ = 0;                   // Such rounds since the last byte.
   std::shared_ptr<io::ByteSource> body_;  // Supplies the bytes from position_ to end_.
   std::uint64_t position_ = 0;
   std::uint64_t end_ = 0;

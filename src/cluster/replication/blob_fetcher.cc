@@ -16,6 +16,11 @@ bool must_fetch(const Error& error) {
   return unreadable || error.code == ErrorCode::not_found || error.code == ErrorCode::corrupt;
 }
 
+// After ErrorCode::too_many, the caller uses a ReplicaReader, which waits for busy peers.
+bool ends_pass_through(const Error& error) {
+  return error.code == ErrorCode::cancelled || error.code == ErrorCode::too_many;
+}
+
 // Returns 0 if the local view does not know the blob.
 std::uint64_t known_size(catalog::Catalog& catalog, const oci::Digest& digest) {
   return catalog.read(&catalog::Snapshot::size_of, digest).value_or(0);
@@ -25,8 +30,8 @@ std::uint64_t known_size(catalog::Catalog& catalog, const oci::Digest& digest) {
 
 io::Task<Result<std::shared_ptr<blob::PassThroughReader>>> PassThroughFetcher::open_at(
     io::NodeId source, oci::Digest digest, ResourceBudget::Handle reservation) {
-  auto response = co_await call_peer(ports_.peers, options_.request_timeout, std::move(source), "blob.get",
-                                     wire::encode_get_arguments(digest, 0, {}));
+  std::vector<io::NodeId> sources{std::move(source)};
+  auto response = co_await selector_.get(sources, wire::encode_get_arguments(digest, 0, {}));
   if (!response) co_return blob::as_origin_error(response.error());
   HANSA_CO_TRY(const auto size, wire::decode_size(response->result));
   if (size > 0 && response->body == nullptr) {
@@ -35,8 +40,8 @@ io::Task<Result<std::shared_ptr<blob::PassThroughReader>>> PassThroughFetcher::o
   if (size == 0 && oci::Digest::compute(digest.algorithm(), {}) != digest) {
     co_return make_error(ErrorCode::invalid, Subject::digest, "the peer sent no data for a blob that is not empty");
   }
-  co_return std::make_shared<blob::PassThroughReader>(digest, size, std::move(response->body),
-                                                      options_.fetch_stall_timeout, std::move(reservation));
+  co_return std::make_shared<blob::PassThroughReader>(digest, size, std::move(response->body), max_peer_read_time,
+                                                      std::move(reservation));
 }
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> PassThroughFetcher::read_into_memory(oci::Digest digest) {
@@ -44,7 +49,7 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> PassThroughFetcher::read_int
   for (const auto& source : selector_.fetch_sources(digest)) {
     auto reader = co_await open_at(source.id, digest, nullptr);
     if (!reader) {
-      if (reader.error().code == ErrorCode::cancelled) co_return std::move(reader).error();
+      if (ends_pass_through(reader.error())) co_return std::move(reader).error();
       append_failure(failures, source.id, reader.error().message);
       continue;
     }
@@ -64,7 +69,7 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> PassThroughFetcher::stream(o
   for (const auto& source : selector_.fetch_sources(digest)) {
     auto reader = co_await open_at(source.id, digest, reservation);
     if (reader) co_return std::shared_ptr<blob::BlobReader>(*std::move(reader));
-    if (reader.error().code == ErrorCode::cancelled) co_return std::move(reader).error();
+    if (ends_pass_through(reader.error())) co_return std::move(reader).error();
     append_failure(failures, source.id, reader.error().message);
   }
   co_return blob_unavailable(digest, failures);
@@ -76,9 +81,7 @@ class BlobFetcher::PeerOrigin final : public blob::BlobOrigin {
   PeerOrigin(BlobFetcher& owner, oci::Digest digest, bool background)
       : owner_(owner), digest_(digest), background_(background) {}
 
-  io::Task<Result<io::Semaphore::Permit>> admit() override {
-    return semaphore().take(owner_.options_.local_queue_timeout);
-  }
+  io::Task<Result<io::Semaphore::Permit>> admit() override;
   io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override;
   io::Task<Result<void>> recover(Error error, blob::FetchStatus status) override;
   void on_stored(blob::FetchStatus status) override;
@@ -87,7 +90,7 @@ class BlobFetcher::PeerOrigin final : public blob::BlobOrigin {
   }
 
  private:
-  io::Semaphore& semaphore() const;
+  class RepairBody;
   void begin_round(bool urgent);
 
   BlobFetcher& owner_;
@@ -98,16 +101,45 @@ class BlobFetcher::PeerOrigin final : public blob::BlobOrigin {
   std::size_t unlikely_ = 0;         // So many peers at the end of sources_ are not expected to have the blob.
   bool bulk_ = false;                // In this round, a busy peer may refuse a large blob.
   bool peer_busy_ = false;           // A peer refused in this round because it was busy.
+  int busy_rounds_ = 0;              // Such rounds in a row, other than those of a bulk transfer.
   std::string failures_;             // The errors of the peers in this round.
   std::uint64_t previous_size_ = 0;  // The bytes received before this round.
+  bool needs_priority_ = false;      // RepairBody has ended the transfer, which is no fault of the peer.
+};
+
+// Ends a transfer that was requested as a repair once a client waits for it on a full link, where repairs get only a
+// small share. The fetch then requests the rest with the priority of a client.
+class BlobFetcher::PeerOrigin::RepairBody final : public io::ByteSource {
+ public:
+  RepairBody(PeerOrigin& origin, std::shared_ptr<io::ByteSource> body) : origin_(origin), body_(std::move(body)) {}
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    const BlobFetcher& fetcher = origin_.owner_;
+    origin_.needs_priority_ = fetcher.ports_.catalog.peer_records().is_congested(origin_.sources_.front()) &&
+                              fetcher.in_flight().is_urgent({.digest = origin_.digest_});
+    if (origin_.needs_priority_) co_return make_error(ErrorCode::disconnected, "a client now waits for the blob");
+    co_return co_await body_->read(out);
+  }
+
+ private:
+  PeerOrigin& origin_;
+  const std::shared_ptr<io::ByteSource> body_;
 };
 
 // Separate limits ensure that manifests never queue behind layers, and clients never queue behind backfills (T8).
-io::Semaphore& BlobFetcher::PeerOrigin::semaphore() const {
-  if (background_) return owner_.backfills_;
+io::Task<Result<io::Semaphore::Permit>> BlobFetcher::PeerOrigin::admit() {
+  // A backfill changes to the queue for clients when a client joins it.
+  constexpr io::Duration check_interval = std::chrono::seconds(1);
+  for (io::Duration waited = check_interval; !owner_.in_flight().is_urgent({.digest = digest_});
+       waited += check_interval) {
+    auto permit = co_await owner_.backfills_.take(check_interval);
+    if (permit || permit.error().code == ErrorCode::cancelled || waited >= owner_.options_.local_queue_timeout)
+      co_return permit;
+  }
   // A digest that the local view does not know yet belongs to a manifest that a peer looked up, so it counts as small.
   const std::uint64_t size = known_size(owner_.ports_.catalog, digest_);
-  return size < owner_.options_.large_blob_size ? owner_.small_fetches_ : owner_.large_fetches_;
+  io::Semaphore& fetches = size < owner_.options_.large_blob_size ? owner_.small_fetches_ : owner_.large_fetches_;
+  co_return co_await fetches.take_in_turn();
 }
 
 void BlobFetcher::PeerOrigin::begin_round(bool urgent) {
@@ -124,16 +156,16 @@ io::Task<Result<blob::Transfer>> BlobFetcher::PeerOrigin::open(blob::FetchStatus
   if (sources_.empty()) begin_round(status.is_urgent());
   if (sources_.empty()) co_return blob_unavailable(digest_, failures_);
   // The peer must be closer to a complete replica than this node. Otherwise the two could wait for each other forever.
-  const wire::GetOptions get{.background = bulk_, .distance = status.distance - 1};
-  auto response = co_await owner_.selector_.get(sources_, owner_.options_.request_timeout,
-                                                wire::encode_get_arguments(digest_, status.offset, get));
+  const wire::GetOptions get{.background = bulk_, .distance = status.distance - 1, .repair = !status.is_urgent()};
+  auto response = co_await owner_.selector_.get(sources_, wire::encode_get_arguments(digest_, status.offset, get));
   if (!response) co_return blob::as_origin_error(response.error());
   HANSA_CO_TRY(const auto size, wire::decode_size(response->result));
   auto body = std::move(response->body);
   if (body == nullptr && size > status.offset) {
     co_return make_error(ErrorCode::disconnected, "the peer's response has no body");
   }
-  if (background_ && body != nullptr) {
+  if (get.repair && body != nullptr) {
+    body = std::make_shared<RepairBody>(*this, std::move(body));
     auto delay = [&owner = owner_, is_urgent = status.is_urgent](std::size_t bytes) -> io::Duration {
       return is_urgent() ? io::Duration::zero() : owner.backfill_limiter_.take(bytes, owner.ports_.clock.monotonic());
     };
@@ -143,6 +175,10 @@ io::Task<Result<blob::Transfer>> BlobFetcher::PeerOrigin::open(blob::FetchStatus
 }
 
 io::Task<Result<void>> BlobFetcher::PeerOrigin::recover(Error error, blob::FetchStatus status) {
+  if (std::exchange(needs_priority_, false)) {
+    bulk_ = false;
+    co_return {};
+  }
   Logger& log = owner_.ports_.log;
   if (!sources_.empty()) {
     peer_busy_ = peer_busy_ || error.code == ErrorCode::too_many;
@@ -158,7 +194,9 @@ io::Task<Result<void>> BlobFetcher::PeerOrigin::recover(Error error, blob::Fetch
   if (!sources_.empty()) co_return {};
   // Keep the received bytes and continue for as long as each round adds some.
   const bool progressed = status.offset > std::exchange(previous_size_, status.offset);
-  if (progressed || (bulk_ && peer_busy_)) co_return co_await io::sleep_for(owner_.options_.retry_delay);
+  busy_rounds_ = progressed || bulk_ ? 0 : busy_rounds_ + 1;
+  if (progressed || (peer_busy_ && busy_rounds_ < owner_.options_.max_busy_rounds))
+    co_return co_await io::sleep_for(owner_.options_.retry_delay);
   Error failure = blob_unavailable(digest_, failures_);
   log.error("failed to fetch a blob from any peer", {{"digest", digest_.text()}, {"error", failure.message}});
   co_return failure;
@@ -184,7 +222,7 @@ BlobFetcher::BlobFetcher(const ReplicationPorts& ports, const ReplicationOptions
       selector_(selector),
       small_blobs_(small_blobs),
       store_(ports, staging),
-      fetcher_(store_, options.fetch_stall_timeout),
+      fetcher_(store_, max_peer_read_time),
       pass_through_(ports, options, selector),
       large_fetches_("fetching large blobs from peers", options.max_fetches),
       small_fetches_("fetching small blobs from peers", options.max_small_fetches),

@@ -8,7 +8,7 @@
 // All three operations fail with:
 //   ErrorCode::unavailable        if no peer can supply the blob now (Subject::blob)
 //   ErrorCode::out_of_space, io   if the local disk is full or fails
-//   ErrorCode::too_many           if a concurrency or memory limit is reached
+//   ErrorCode::too_many           if the queue of fetches is stuck, or as PassThroughFetcher does
 //   ErrorCode::cancelled          if the caller is cancelled or the node stops
 //
 // Thread safety: may be used from the thread of any executor.
@@ -48,7 +48,7 @@ inline constexpr std::uint64_t max_pass_through_streams = 16;
 //
 // Thread safety: may be used from the thread of any executor.
 // Both operations fail with ErrorCode::unavailable if no peer supplies the blob, and with ErrorCode::too_many if one of
-// the limits above is reached.
+// the limits above is reached or a peer is busy.
 class PassThroughFetcher {
  public:
   PassThroughFetcher(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector)

@@ -32,8 +32,10 @@ class StoredBlobSource final : public io::ByteSource {
       : reader_(std::move(reader)),
         offset_(offset),
         end_(length == 0 ? reader_->size() : offset + std::min(length, reader_->size() - offset)),
+        length_(end_ - offset),
         permit_(std::move(permit)) {}
   io::Task<Result<std::size_t>> read(Bytes out) override;
+  std::uint64_t declared_size() const override { return length_; }
   std::uint64_t offset() const { return offset_; }
   bool at_end() const { return offset_ >= end_; }
 
@@ -41,6 +43,7 @@ class StoredBlobSource final : public io::ByteSource {
   std::shared_ptr<blob::BlobReader> reader_;
   std::uint64_t offset_;
   const std::uint64_t end_;
+  const std::uint64_t length_;
   bool started_ = false;
   std::optional<io::Semaphore::Permit> permit_;
 };

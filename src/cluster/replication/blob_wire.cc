@@ -18,6 +18,7 @@ std::string encode_receipt_arguments(const oci::Digest& digest) {
 std::string encode_get_arguments(const oci::Digest& digest, std::uint64_t offset, const GetOptions& get) {
   Json json{{"digest", digest.text()}, {"offset", offset}, {"background", get.background}, {"distance", get.distance}};
   if (get.length != 0) json["length"] = get.length;
+  if (get.repair) json["repair"] = true;
   return json.dump();
 }
 
@@ -44,6 +45,7 @@ Result<BlobArguments> decode_arguments(std::string_view text) {
   arguments.get.distance = json_number(json, "distance");
   arguments.get.length = json_number(json, "length");
   arguments.get.background = json_flag(json, "background");
+  arguments.get.repair = json_flag(json, "repair");
   return arguments;
 }
 

@@ -19,6 +19,8 @@ struct GetOptions {
   std::uint64_t distance = 0;
   // The peer need not send more than this many bytes. 0 means up to the end.
   std::uint64_t length = 0;
+  // No client waits for the bytes, so pulls go first on a paced link. Unlike `background`, this causes no refusal.
+  bool repair = false;
 };
 
 // The arguments of any blob verb. Fields that the verb does not have keep their defaults.

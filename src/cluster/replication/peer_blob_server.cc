@@ -88,7 +88,8 @@ io::Task<Result<io::PeerResponse>> PeerBlobServer::on_get(io::PeerRequest reques
   ++served_whole_;
   auto body =
       std::make_shared<StoredBlobSource>(std::move(reader), arguments.offset, std::move(permit), arguments.get.length);
-  co_return io::PeerResponse{.result = wire::encode_size(size), .body = std::move(body)};
+  co_return io::PeerResponse{
+      .result = wire::encode_size(size), .body = std::move(body), .background = arguments.get.repair};
 }
 
 io::Task<Result<io::PeerResponse>> PeerBlobServer::serve_partial(oci::Digest digest, std::uint64_t offset,
@@ -103,7 +104,7 @@ io::Task<Result<io::PeerResponse>> PeerBlobServer::serve_partial(oci::Digest dig
   ++served_partial_;
   auto body =
       std::make_shared<PartialBlobSource>(std::move(partial.blob), std::move(reader), offset, std::move(permit));
-  co_return io::PeerResponse{.result = std::move(result), .body = std::move(body)};
+  co_return io::PeerResponse{.result = std::move(result), .body = std::move(body), .background = get.repair};
 }
 
 // Bulk transfers have their own limit, so that they never use capacity that clients are waiting for. So do small

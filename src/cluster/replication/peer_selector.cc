@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "base/io/peer_deadline.h"
 #include "cluster/replication/blob_transfer.h"
 
 namespace hansa::cluster {
@@ -46,17 +47,22 @@ std::vector<MemberState> in_rank_order(std::vector<std::pair<Rank, MemberState>>
   return order;
 }
 
-// The body of a peer's response. It delivers some bytes before it fails, because a fetch that makes progress returns to
-// the same peer if no other has the blob.
-class BodyUntilSlow final : public io::ByteSource {
+// The body of a peer's response. It delivers some bytes before it fails for slowness, because a fetch that makes
+// progress returns to the same peer if no other has the blob.
+class PeerBody final : public io::ByteSource {
  public:
-  BodyUntilSlow(const io::PeerRecords& records, io::NodeId peer, std::shared_ptr<io::ByteSource> body)
-      : records_(records), peer_(std::move(peer)), body_(std::move(body)) {}
+  PeerBody(const io::PeerRecords& records, io::NodeId peer, std::shared_ptr<io::ByteSource> body,
+           io::Duration stall_timeout)
+      : records_(records),
+        peer_(std::move(peer)),
+        body_(std::move(body)),
+        stall_timeout_(stall_timeout),
+        is_last_resort_(records.avoids(peer_)) {}
   io::Task<Result<std::size_t>> read(Bytes out) override {
-    if (std::exchange(begun_, true) && records_.avoids(peer_) && records_.of(peer_).is_slow()) {
+    if (std::exchange(begun_, true) && !is_last_resort_ && records_.avoids(peer_) && records_.of(peer_).is_slow()) {
       co_return make_error(ErrorCode::timeout, "the peer has become slow");
     }
-    co_return co_await body_->read(out);
+    co_return co_await io::with_peer_deadline(records_, peer_, stall_timeout_, body_->read(out));
   }
   std::uint64_t declared_size() const override { return body_->declared_size(); }
 
@@ -64,6 +70,8 @@ class BodyUntilSlow final : public io::ByteSource {
   const io::PeerRecords& records_;
   const io::NodeId peer_;
   const std::shared_ptr<io::ByteSource> body_;
+  const io::Duration stall_timeout_;
+  const bool is_last_resort_;  // The peer was chosen although it is avoided.
   bool begun_ = false;
 };
 
@@ -80,25 +88,27 @@ PeerSelector::ActiveSend::~ActiveSend() {
   if (--selector_.active_sends_[peer_] == 0) selector_.active_sends_.erase(peer_);
 }
 
-io::Task<Result<io::PeerResponse>> PeerSelector::get(std::vector<io::NodeId>& sources, io::Duration timeout,
-                                                     std::string arguments) {
+io::Task<Result<io::PeerResponse>> PeerSelector::get(std::vector<io::NodeId>& sources, std::string arguments) {
   std::optional<io::NodeId> second;
   if (sources.size() > 1 && !ports_.members.avoids(sources[1])) second = sources[1];
+  const io::PeerRecords& records = ports_.catalog.peer_records();
   PeerHedger::Ask<io::PeerResponse> request = [&](io::NodeId peer) {
     // Opening a blob may wait for the installation of another one.
-    return call_peer(ports_.peers, with_syncs(peer, timeout), peer, "blob.get", arguments);
+    return io::with_peer_deadline(
+        records, peer, with_syncs(peer, options_.request_timeout),
+        ports_.peers.call(peer, {.verb = "blob.get", .arguments = arguments, .body = nullptr}));
   };
   HANSA_CO_TRY(auto answer, co_await gets_.ask(sources.front(), second, 0, std::move(request)));
   if (answer.from_second) std::swap(sources[0], sources[1]);
-  if (auto& body = answer.value.body; body && !ports_.members.avoids(sources.front())) {
-    body = std::make_shared<BodyUntilSlow>(ports_.catalog.peer_records(), sources.front(), std::move(body));
+  if (auto& body = answer.value.body) {
+    body = std::make_shared<PeerBody>(records, sources.front(), std::move(body), options_.fetch_stall_timeout);
   }
   co_return std::move(answer.value);
 }
 
 void PeerSelector::note_slow(const io::NodeId& id, std::optional<io::Duration> time) {
   const MutexLock guard(mutex_);
-  slow_until_[id] = std::max(slow_until_[id], ports_.clock.monotonic() + time.value_or(slow_peer_penalty_));
+  slow_until_[id] = std::max(slow_until_[id], ports_.clock.monotonic() + time.value_or(options_.slow_peer_penalty));
 }
 
 bool PeerSelector::is_slow(const io::NodeId& id) const {

@@ -36,8 +36,7 @@ class PeerSelector {
     const io::NodeId peer_;
   };
 
-  PeerSelector(const ReplicationPorts& ports, const ReplicationOptions& options)
-      : ports_(ports), slow_peer_penalty_(options.slow_peer_penalty) {}
+  PeerSelector(const ReplicationPorts& ports, const ReplicationOptions& options) : ports_(ports), options_(options) {}
 
   // Returns the active members of the layout, best first. Only their receipts count towards a quorum. Members that are
   // full, were slow recently, lie outside the placement of `digest` or are backfilling rank behind the other live ones.
@@ -57,15 +56,20 @@ class PeerSelector {
   Result<std::shared_ptr<const catalog::Placement>> placement();
 
   // Sends blob.get to the first of `sources`, and also to the second if the first is late. Moves the one that answered
-  // to the front. Fails with the error of the first. The body fails once its sender has become slow, so that the caller
-  // resumes at another source.
-  io::Task<Result<io::PeerResponse>> get(std::vector<io::NodeId>& sources, io::Duration timeout, std::string arguments);
+  // to the front. Fails with the error of the first. The body fails once its sender has stalled or become slow, so that
+  // the caller resumes at another source. ErrorCode::too_many, from the call or the body, means that the peer works but
+  // is busy, so the caller should ask it again.
+  io::Task<Result<io::PeerResponse>> get(std::vector<io::NodeId>& sources, std::string arguments);
 
   // Notes that the peer delayed a request of this node, which its record need not show, because only the path between
   // the two may be slow. The note lasts for `time`, or else for slow_peer_penalty, or until the record shows it too.
   void note_slow(const io::NodeId& id, std::optional<io::Duration> time = std::nullopt);
   // Returns true if the peer has such a note, is avoided, or cannot store a replica.
   bool is_slow(const io::NodeId& id) const;
+  bool any_link_is_full() const {
+    return std::ranges::any_of(ports_.catalog.peer_records().all(),
+                               [](const auto& one) { return one.second.congested; });
+  }
   // See PeerRecords::with_syncs().
   io::Duration with_syncs(const io::NodeId& id, io::Duration base) const {
     return ports_.catalog.peer_records().with_syncs(id, base);
@@ -75,7 +79,7 @@ class PeerSelector {
   std::uint64_t load_of(const MemberState& member) const;
 
   const ReplicationPorts ports_;
-  const io::Duration slow_peer_penalty_;
+  const ReplicationOptions options_;
   catalog::PlacementCache placements_;
   PeerHedger gets_{ports_.clock};
   mutable Mutex mutex_;

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/io/peer_deadline.h"
 #include "base/io/stall_timeout.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/blob_wire.h"
@@ -168,8 +169,8 @@ io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::send(io::NodeId to, oci:
   // This node sees no progress during the peer's fsync, so a longer timeout applies after the last byte.
   const io::Duration sync =
       selector_.with_syncs(to, options_.sync_timeout) * static_cast<io::Duration::rep>(1 + size / GiB);
-  io::StallLimit limit = [source, sync, stall = options_.send_stall_timeout] {
-    return source->at_end() ? sync : stall;
+  io::StallLimit limit = [this, source, sync, to] {
+    return source->at_end() ? sync : io::stall_limit_for(peer_records(), to, options_.send_stall_timeout);
   };
   io::ProgressCounter progress = [source] { return source->offset(); };
   HANSA_CO_TRY(const auto response,

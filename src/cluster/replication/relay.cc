@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "base/io/peer_deadline.h"
 #include "base/io/stall_timeout.h"
 #include "cluster/replication/blob_wire.h"
 
@@ -118,6 +119,8 @@ bool Relay::delays_client() const {
   if (2 * waited_ < took) return false;
   const bool avoided = relays_.ports_.replication.writer().avoids(to_);
   if (avoided && waited_ >= min_peer_hedge_delay) return relays_.has_faster(to_);
+  // On a full link the relay shares the rate with downloads, which says nothing about the peer.
+  if (relays_.ports_.heartbeats.is_congested(to_)) return false;
   // Switching would resend all these bytes to another peer while the client waits for its response.
   if (acknowledged_ + feed_->taken() > relays_.options_.max_abandoned_bytes) return false;
   if (waited_ < relays_.options_.slow_after) return false;
@@ -157,7 +160,8 @@ io::Task<void> Relay::send_body(std::shared_ptr<Feed> feed) {
   io::StallLimit limit = [this, feed] {
     const RelayOptions& options = relays_.options_;
     const bool is_large = acknowledged_ + feed->taken() > options.max_abandoned_bytes;
-    return is_large ? options.large_stall_timeout : options.stall_timeout;
+    return io::stall_limit_for(relays_.ports_.replication.writer().peer_records(), to_,
+                               is_large ? options.large_stall_timeout : options.stall_timeout);
   };
   io::PeerRequest request{.verb = "relay.append", .arguments = arguments(acknowledged_), .body = feed};
   auto response = co_await io::with_stall_timeout(std::move(limit), std::move(progress),

@@ -25,17 +25,22 @@ struct ReplicationPorts {
   Logger& log;
 };
 
+// PeerSelector limits each step of a transfer from a peer. This only bounds the sum of the steps in one read.
+inline constexpr io::Duration max_peer_read_time = std::chrono::minutes(10);
+
 struct ReplicationOptions {
   // Bytes per second for all backfills together. 0 means no limit.
   std::uint64_t backfill_rate = 0;
 
   // Limits on concurrent transfers. Each kind has its own limit, so that it never waits for another kind (T8).
+  // Those for clients only bound the memory, which is 256 KiB for each transfer. They are high, so that a small image
+  // shares the link with huge layers instead of waiting for their end.
   std::size_t max_sends = 16;          // blob.put requests to peers
   std::size_t max_receives = 32;       // blob.put requests from peers
-  std::size_t max_fetches = 16;        // fetches of large blobs for clients
-  std::size_t max_small_fetches = 32;  // fetches of small blobs, including manifests, for clients
+  std::size_t max_fetches = 128;       // fetches of large blobs for clients
+  std::size_t max_small_fetches = 64;  // fetches of small blobs, including manifests, for clients
   std::size_t max_backfills = 16;      // background fetches
-  std::size_t max_serves = 64;         // blob.get requests from peers, except bulk transfers
+  std::size_t max_serves = 1024;       // blob.get requests from peers, except bulk transfers
   std::size_t max_bulk_serves = 1;     // bulk transfers to peers
 
   // A blob of at least this many bytes is large. The backfill of a large blob is a "bulk transfer", which a peer
@@ -46,9 +51,12 @@ struct ReplicationOptions {
   // After this many rounds over busy peers, a backfill requests the blob in the same way as a fetch for a client.
   int max_bulk_rounds = 60;
 
+  // A read for a client asks busy peers again for this many rounds without a byte. Each round waits in their queues.
+  int max_busy_rounds = 120;
   // The deadline for a peer's response to a request without a body.
   io::Duration request_timeout = std::chrono::seconds(2);
-  // A fetch that receives no byte for this long moves to another peer (T9).
+  // A fetch that receives no byte for this long moves to another peer (T9). On a full link, this and the
+  // previous deadline are longer (base/io/peer_deadline.h).
   io::Duration fetch_stall_timeout = std::chrono::seconds(2);
   // A blob.put that transfers no byte for this long fails, and the sender moves to another peer.
   io::Duration send_stall_timeout = std::chrono::seconds(5);
@@ -56,7 +64,7 @@ struct ReplicationOptions {
   io::Duration sync_timeout = std::chrono::seconds(10);
   // How long a peer's request may wait for one of the concurrency limits of this node.
   io::Duration peer_queue_timeout = std::chrono::seconds(1);
-  // How long a send or a fetch of this node may wait for its concurrency limit.
+  // How long a send or a backfill of this node may wait for its concurrency limit.
   io::Duration local_queue_timeout = std::chrono::seconds(30);
   // How long a peer that delayed a relay ranks behind the other live peers as a target for new replicas.
   io::Duration slow_peer_penalty = std::chrono::minutes(10);

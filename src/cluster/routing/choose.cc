@@ -22,6 +22,13 @@ std::string source_key(const oci::Digest& digest, std::uint64_t offset) {
   return fmt::format("{}:{}", digest.text(), offset / range_bucket);
 }
 
+std::vector<Source> without_silent_peers(std::vector<Source> sources, const io::NodeId& self) {
+  const bool any_answers =
+      std::ranges::any_of(sources, [&](const Source& one) { return one.id != self && !one.silent; });
+  if (any_answers) std::erase_if(sources, [](const Source& one) { return one.silent; });
+  return sources;
+}
+
 std::optional<std::size_t> choose_source(std::span<const Source> sources, std::string_view key, std::uint64_t bytes) {
   if (sources.empty()) return std::nullopt;
   const auto least = std::ranges::min_element(sources, {}, &Source::load)->load;

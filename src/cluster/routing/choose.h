@@ -19,6 +19,8 @@ namespace hansa::cluster {
 
 // Smaller blobs and ranges are served locally, because a redirect costs a round trip and often a new connection.
 inline constexpr std::uint64_t min_redirect_size = 1024 * 1024;  // bytes
+// The same for a node whose link is full, where the wait for the link costs more than a redirect.
+inline constexpr std::uint64_t min_redirect_size_when_full = 64 * 1024;  // bytes
 // Each bucket of this size is hashed separately, so that the ranges of one large blob spread over the members.
 inline constexpr std::uint64_t range_bucket = 16ULL * 1024 * 1024;  // bytes
 // Loads count as equal if they differ by less than this many requests of the current size.
@@ -29,8 +31,14 @@ inline constexpr double pulls_per_extra_copy = 4;
 
 struct Source {
   io::NodeId id;
-  std::uint64_t load = 0;  // Bytes that the member is sending, plus bytes recently assigned to it.
+  std::uint64_t load = 0;  // Bytes that the member still has to send, also to redirected clients that are on their way.
+  bool silent = false;     // The peer has answered nothing since a probe began, but a full link may be the cause.
 };
+
+// Returns the sources among which choose_source() should choose. A silent peer is omitted if another peer answers,
+// because the silent peer may have frozen. If all peers are silent, that says nothing about any of them, and a busy
+// node that served everything itself would only become busier.
+std::vector<Source> without_silent_peers(std::vector<Source> sources, const io::NodeId& self);
 
 // Returns the key for rendezvous hashing, which consists of the digest and the bucket that contains `offset`.
 std::string source_key(const oci::Digest& digest, std::uint64_t offset);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "cluster/routing/load_estimate.h"
 #include "sim/ports/random.h"
 
 namespace hansa::cluster::choose_test {
@@ -72,6 +73,18 @@ TEST(ChooseSource, RangesOfOneBlobSpreadOverMembers) {
   }
   EXPECT_EQ(chosen.size(), 5U);
   EXPECT_EQ(source_key(digest(1), 1), source_key(digest(1), range_bucket - 1));
+}
+
+TEST(LoadEstimate, CountsAnAssignmentOnceUntilTheReportsShowItsEnd) {
+  const io::MonotonicTime start{std::chrono::hours(1)};
+  LoadEstimate load;
+  load.assign(100, start);
+  load.report(60, start + client_arrival_time / 2);
+  EXPECT_EQ(load.bytes(), 100U);
+  load.report(300, start + client_arrival_time / 2);
+  EXPECT_EQ(load.bytes(), 300U);
+  load.report(20, start + 2 * client_arrival_time);
+  EXPECT_EQ(load.bytes(), 20U);
 }
 
 }  // namespace

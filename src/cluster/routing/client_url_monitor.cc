@@ -76,12 +76,12 @@ io::Task<void> ClientUrlMonitor::probe_once(io::NodeId id, std::string url, UrlP
   std::vector<Waiter> waiters;
   ProbeConnection connection = ProbeConnection::pooled;
   const std::size_t members = ports_.members.members().size();
+  const io::MonotonicTime now = ports_.clock.monotonic();
   {
     const MutexLock guard(mutex_);
     ProbedMember& target = targets_.at(id);
     waiters.swap(target.waiters);
-    const io::MonotonicTime now = ports_.clock.monotonic();
-    target.probing_since = now;
+    if (!target.probing_since) target.probing_since = now;
     const io::Duration max_age = scaled_interval(waiters.empty() ? fresh_probe_interval : max_fresh_probe_age, members);
     if (!target.last_fresh_probe || !target.failure.empty() || now - *target.last_fresh_probe >= max_age) {
       connection = ProbeConnection::fresh;
@@ -92,10 +92,19 @@ io::Task<void> ClientUrlMonitor::probe_once(io::NodeId id, std::string url, UrlP
   const auto answer = co_await prober.probe(std::move(url), connection);
   const ProbeVerdict verdict = judge_probe(answer, id);
   const bool cancelled = !answer && answer.error().code == ErrorCode::cancelled;
-  if (!cancelled) record(id, verdict, responded_before && responds(id));
+  const bool lost = !answer && may_be_lost(id, now);
+  if (!cancelled && !lost) record(id, verdict, responded_before && responds(id));
   for (const Waiter& waiter : waiters) {
     waiter.complete(verdict.ready ? Result<void>() : Result<void>(probe_not_confirmed()));
   }
+}
+
+bool ClientUrlMonitor::may_be_lost(const io::NodeId& id, io::MonotonicTime began) const {
+  const io::MonotonicTime now = ports_.clock.monotonic();
+  if (now - began < min_lost_probe_time || !ports_.heartbeats.is_congested(id)) return false;
+  const MutexLock guard(mutex_);
+  const ProbedMember& target = targets_.at(id);
+  return target.ready && now - *target.probing_since < max_unconfirmed_url_time;
 }
 
 // A failure says nothing about the URL if the member does not respond to heartbeats either.
@@ -135,7 +144,7 @@ io::Duration ClientUrlMonitor::pause_after_probe(const io::NodeId& id) const {
   const MutexLock guard(mutex_);
   const ProbedMember& target = targets_.at(id);
   if (target.reported()) return scaled_interval(reported_probe_interval, members);
-  if (!target.ready && member_responds) return probe_interval;
+  if ((!target.ready || target.probing_since) && member_responds) return probe_interval;
   // All targets begin together. Pauses of different lengths keep their probes from staying together.
   const io::Duration added = scaled_interval(probe_interval, members) - probe_interval;
   const auto part = static_cast<std::int64_t>(std::hash<std::string>{}(id.value()) % probe_pause_steps);
@@ -163,19 +172,35 @@ io::Task<Result<void>> ClientUrlMonitor::wait_for_probe(io::NodeId id, std::stri
   co_return co_await wait;
 }
 
-io::Task<bool> ClientUrlMonitor::confirm(io::NodeId id, std::string url) {
-  ports_.heartbeats.follow(id);  // The redirect changes the member's load.
-  auto wait = wait_for_probe(std::move(id), std::move(url));
-  const auto answered = co_await io::with_deadline(max_probe_wait, std::move(wait));
-  co_return answered.has_value();
+UrlState ClientUrlMonitor::late_state(const io::NodeId& id, io::MonotonicTime probe_began) const {
+  const auto heartbeat = ports_.heartbeats.fresh(id);
+  if (!heartbeat || !responds(id) || !ports_.heartbeats.is_congested(id)) return UrlState::unusable;
+  // A heartbeat that arrived right after the probe began may be from before the member froze.
+  const io::MonotonicTime recent =
+      std::max(probe_began + max_probe_wait / 4, ports_.clock.monotonic() + -heartbeat_ttl);
+  return heartbeat->at >= recent ? UrlState::late : UrlState::silent;
 }
 
-bool ClientUrlMonitor::usable(const io::NodeId& id, const std::string& url) const {
-  const MutexLock guard(mutex_);
-  const auto target = targets_.find(id);
-  if (target == targets_.end() || target->second.url != url || !target->second.ready) return false;
-  const auto& since = target->second.probing_since;
-  return !since || ports_.clock.monotonic() - *since < max_probe_wait;
+io::Task<UrlState> ClientUrlMonitor::confirm(io::NodeId id, std::string url) {
+  ports_.heartbeats.follow(id);  // The redirect changes the member's load.
+  const io::MonotonicTime began = ports_.clock.monotonic();
+  auto wait = wait_for_probe(id, std::move(url));
+  const auto answered = co_await io::with_deadline(max_probe_wait, std::move(wait));
+  if (answered) co_return UrlState::answering;
+  co_return answered.error().code == ErrorCode::timeout ? late_state(id, began) : UrlState::unusable;
+}
+
+UrlState ClientUrlMonitor::state_of(const io::NodeId& id, const std::string& url) const {
+  if (!responds(id)) return UrlState::unusable;
+  std::optional<io::MonotonicTime> since;
+  {
+    const MutexLock guard(mutex_);
+    const auto target = targets_.find(id);
+    if (target == targets_.end() || target->second.url != url || !target->second.ready) return UrlState::unusable;
+    since = target->second.probing_since;
+    if (!since || ports_.clock.monotonic() - *since < max_probe_wait) return UrlState::answering;
+  }
+  return late_state(id, *since);
 }
 
 std::vector<ClientUrlMonitor::Problem> ClientUrlMonitor::problems() const {

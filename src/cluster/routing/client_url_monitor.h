@@ -57,6 +57,18 @@ inline constexpr io::Duration fresh_probe_interval = std::chrono::seconds(50);
 // A URL is reported after this many consecutive failures. A starting member answers heartbeats before it listens.
 inline constexpr std::size_t probe_failures_to_report = 4;
 
+// On a full link, a probe that fails only after min_lost_probe_time may just have lost its packets. It is ignored,
+// unless the URL has not answered for max_unconfirmed_url_time. A refused connection fails sooner.
+inline constexpr io::Duration min_lost_probe_time = heartbeat_timeout;
+inline constexpr io::Duration max_unconfirmed_url_time = std::chrono::seconds(15);
+
+enum class UrlState : std::uint8_t {
+  answering,  // The member is ready at its URL.
+  late,    // A probe over a full link has had no answer within max_probe_wait, but the member has answered a heartbeat.
+  silent,  // The same without such a heartbeat. An earlier one is still valid.
+  unusable,  // It is not ready, or its URL fails, or a probe is late although no link is full.
+};
+
 struct ProbeVerdict {
   bool ready = false;   // Clients may be redirected to the member.
   std::string failure;  // Why the URL did not answer as the member. Empty if it did, even if the member is not ready.
@@ -77,10 +89,10 @@ class ClientUrlMonitor {
   // Starts probing. Until then no member is usable. `prober` must outlive the scope's tasks.
   void run(io::TaskScope& scope, UrlProber& prober);
 
-  // Returns true if the last probe found the member ready at `url`, and no probe has been pending for max_probe_wait.
-  bool usable(const io::NodeId& id, const std::string& url) const;
-  // Returns true if the member answers, within max_probe_wait, a probe of `url` that begins after this call.
-  io::Task<bool> confirm(io::NodeId id, std::string url);
+  // Returns what the probes so far say about the member at `url`.
+  UrlState state_of(const io::NodeId& id, const std::string& url) const;
+  // Returns the outcome of a probe of `url` that begins after this call. Takes at most max_probe_wait.
+  io::Task<UrlState> confirm(io::NodeId id, std::string url);
 
   struct Problem {
     io::NodeId id;
@@ -94,7 +106,7 @@ class ClientUrlMonitor {
     explicit ProbedMember(Mutex& mutex) : requested(mutex, "the next probe") {}
     std::string url;
     bool ready = false;
-    std::optional<io::MonotonicTime> probing_since;
+    std::optional<io::MonotonicTime> probing_since;  // When the oldest probe without an outcome began.
     std::optional<io::MonotonicTime> last_fresh_probe;
     std::size_t failures = 0;     // Consecutive failed probes while the member responded to heartbeats.
     std::string failure;          // The reason for the last of them.
@@ -108,6 +120,8 @@ class ClientUrlMonitor {
   io::Task<Result<bool>> wait_for_request(const io::NodeId& id, io::Duration limit);
   io::Task<Result<void>> wait_for_probe(io::NodeId id, std::string url);
   void record(const io::NodeId& id, const ProbeVerdict& verdict, bool member_responds);
+  bool may_be_lost(const io::NodeId& id, io::MonotonicTime began) const;
+  UrlState late_state(const io::NodeId& id, io::MonotonicTime probe_began) const;
   io::Duration pause_after_probe(const io::NodeId& id) const;
   bool is_current(const io::NodeId& id, const std::string& url) const;
   bool responds(const io::NodeId& id) const;

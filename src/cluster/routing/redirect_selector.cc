@@ -6,6 +6,17 @@
 #include <utility>
 
 namespace hansa::cluster {
+namespace {
+
+std::uint64_t added_load(const RedirectSelector::Wanted& wanted) {
+  return std::min(wanted.bytes, io::max_load_per_response);
+}
+
+std::string retry_key(const RedirectSelector::Wanted& wanted) {
+  return fmt::format("{} {} {}", wanted.client, wanted.digest.text(), wanted.offset);
+}
+
+}  // namespace
 
 double PullDemand::Demand::pulls_at(io::MonotonicTime now) const {
   return pulls * std::exp2(-std::chrono::duration<double>(now - at) / std::chrono::duration<double>(demand_half_life));
@@ -22,12 +33,6 @@ double PullDemand::add(const oci::Digest& digest, std::uint64_t bytes, std::uint
   const double share = bytes >= size ? 1 : static_cast<double>(bytes) / static_cast<double>(size);
   demand = {.pulls = demand.pulls_at(now) + share, .at = now};
   return demand.pulls;
-}
-
-double RedirectSelector::decayed_bytes(const AssignedLoad& assigned, io::MonotonicTime now) const {
-  const double half_lives =
-      std::chrono::duration<double>(now - assigned.at) / std::chrono::duration<double>(load_half_life);
-  return assigned.bytes * std::exp2(-half_lives);
 }
 
 std::optional<io::NodeId> RedirectSelector::previous_target(const std::string& key, io::MonotonicTime now) const {
@@ -48,14 +53,16 @@ void RedirectSelector::remember_redirect(std::string key, io::NodeId to, io::Mon
 bool RedirectSelector::accepts_client(const MemberState& member, const Wanted& wanted) const {
   if (member.id == members_.self()) return true;
   const std::string& url = member.record.addresses.client;
-  return member.alive && may_redirect_to(url, wanted.traits) && urls_.usable(member.id, url) &&
-         heartbeats_.fresh(member.id) && !heartbeats_.leaving(member.id) && !members_.avoids(member.id);
+  return member.alive && may_redirect_to(url, wanted.traits) && urls_.state_of(member.id, url) != UrlState::unusable &&
+         !members_.avoids(member.id);
 }
 
 std::vector<Source> RedirectSelector::find_sources(const MemberList& members, const catalog::Placement& placement,
                                                    const Wanted& wanted, catalog::Revision since) {
   const auto source_of = [this](const MemberState& member) {
-    return Source{.id = member.id, .load = heartbeats_.fresh(member.id).value_or(0)};
+    return Source{.id = member.id,
+                  .silent = member.id != members_.self() &&
+                            urls_.state_of(member.id, member.record.addresses.client) == UrlState::silent};
   };
   const std::vector<std::string> placed = placement.members_of(wanted.digest);
   std::vector<Source> sources;
@@ -70,12 +77,15 @@ std::vector<Source> RedirectSelector::find_sources(const MemberList& members, co
       fetching.push_back(source_of(*member));
     }
   }
-  if (!placement.is_partial()) return sources;
   // Right after a push no watermark covers the blob. Its members must fetch it anyway, which this node need not.
-  if (sources.empty()) sources = std::move(fetching);
-  if (wanted.size > max_copy_size_) return sources;
+  if (placement.is_partial() && sources.empty()) sources = std::exchange(fetching, {});
+  const bool may_copy = placement.is_partial() && wanted.size <= max_copy_size_;
+  if (!may_copy && fetching.empty()) return sources;
+  // A hot blob also goes to members that may have to fetch it first. A rollout often begins right after the push.
   const double pulls = demand_.add(wanted.digest, wanted.bytes, wanted.size, clock_.monotonic());
   if (pulls < pulls_per_extra_copy) return sources;
+  sources.insert(sources.end(), fetching.begin(), fetching.end());
+  if (!may_copy) return sources;
   std::vector<Source> others;
   for (const MemberState& member : members) {
     const bool has_space = member.record.state == catalog::NodeState::active && !member.load.full;
@@ -88,11 +98,10 @@ std::vector<Source> RedirectSelector::find_sources(const MemberList& members, co
   return sources;
 }
 
-Result<std::optional<RedirectSelector::Candidate>> RedirectSelector::choose(catalog::Snapshot& view,
-                                                                            const Wanted& wanted) {
-  const std::optional<Candidate> serve_locally;
-  const std::uint64_t bytes = std::min(wanted.bytes, max_load_per_response);
-  if (!ever_redirects(route_) || bytes < min_redirect_size) return serve_locally;
+Result<std::vector<Source>> RedirectSelector::candidates(catalog::Snapshot& view, const Wanted& wanted) {
+  const std::vector<Source> serve_locally;
+  if (!ever_redirects(route_) || wanted.bytes < min_redirect_size_when_full) return serve_locally;
+  if (wanted.bytes < min_redirect_size && !heartbeats_.is_congested(members_.self())) return serve_locally;
   const auto members = members_.members();
   if (members.size() < 2) return serve_locally;
   const MemberState* self = members.find(members_.self());
@@ -107,33 +116,71 @@ Result<std::optional<RedirectSelector::Candidate>> RedirectSelector::choose(cata
   if (sources.size() > 1 && members_.avoids(members_.self())) {
     std::erase_if(sources, [this](const Source& source) { return source.id == members_.self(); });
   }
-  const auto now = clock_.monotonic();
-  const std::string request_key = fmt::format("{} {} {}", wanted.client, wanted.digest.text(), wanted.offset);
+  if (wanted.client.empty()) return sources;
   const MutexLock guard(mutex_);
-  if (const auto before = wanted.client.empty() ? std::nullopt : previous_target(request_key, now)) {
+  if (const auto before = previous_target(retry_key(wanted), clock_.monotonic())) {
     std::erase_if(sources, [&](const Source& source) { return source.id == *before; });
   }
-  for (auto& source : sources) source.load += static_cast<std::uint64_t>(decayed_bytes(assigned_[source.id], now));
-  const auto chosen = choose_source(sources, source_key(wanted.digest, wanted.offset), bytes);
-  if (!chosen) return serve_locally;
-  AssignedLoad& assigned = assigned_[sources[*chosen].id];
-  assigned = {.bytes = decayed_bytes(assigned, now) + static_cast<double>(bytes), .at = now};
-  if (sources[*chosen].id == members_.self()) {
-    // Many clients may share one address, so the next request from it must not count as a retry.
-    recent_.erase(request_key);
-    return serve_locally;
-  }
-  if (!wanted.client.empty()) remember_redirect(request_key, sources[*chosen].id, now);
-  return std::optional(
-      Candidate{.id = sources[*chosen].id, .url = members.find(sources[*chosen].id)->record.addresses.client});
+  return sources;
 }
 
-io::Task<std::optional<std::string>> RedirectSelector::confirm(Candidate candidate) {
-  const bool answered = co_await urls_.confirm(candidate.id, candidate.url);
-  if (!answered) co_return std::nullopt;
-  ++redirects_;
-  while (candidate.url.ends_with('/')) candidate.url.pop_back();
-  co_return std::move(candidate.url);
+std::optional<Source> RedirectSelector::assign(std::vector<Source> sources, const Wanted& wanted,
+                                               io::MonotonicTime now) {
+  const MutexLock guard(mutex_);
+  for (Source& source : sources) {
+    const auto reported = heartbeats_.fresh(source.id).value_or(HeartbeatMonitor::Load{.at = now});
+    LoadEstimate& estimate = loads_[source.id];
+    estimate.report(reported.bytes, reported.at);
+    source.load = estimate.bytes();
+  }
+  const auto index = choose_source(sources, source_key(wanted.digest, wanted.offset), added_load(wanted));
+  if (!index) return std::nullopt;
+  const Source& chosen = sources[*index];
+  loads_[chosen.id].assign(added_load(wanted), now);
+  if (chosen.id == members_.self()) {
+    // Many clients may share one address, so the next request from it must not count as a retry.
+    recent_.erase(retry_key(wanted));
+  } else if (!wanted.client.empty()) {
+    remember_redirect(retry_key(wanted), chosen.id, now);
+  }
+  return chosen;
+}
+
+void RedirectSelector::retract(const io::NodeId& id, const Wanted& wanted, io::MonotonicTime assigned_at) {
+  const MutexLock guard(mutex_);
+  loads_[id].retract(added_load(wanted), assigned_at);
+}
+
+io::Task<std::optional<std::string>> RedirectSelector::choose(std::vector<Source> sources, const Wanted& wanted) {
+  const MemberList members = members_.members();
+  for (int probes = 0;;) {
+    // 1. Choose the least loaded member.
+    const io::MonotonicTime now = clock_.monotonic();
+    const auto chosen = assign(without_silent_peers(sources, members_.self()), wanted, now);
+    const MemberState* peer = chosen && chosen->id != members_.self() ? members.find(chosen->id) : nullptr;
+    if (peer == nullptr) co_return std::nullopt;
+
+    // 2. Redirect if it answers, or if no other peer answers either.
+    std::string url = peer->record.addresses.client;
+    const bool all_silent = chosen->silent || probes == max_probes_per_request;
+    UrlState state = urls_.state_of(peer->id, url);
+    if (state == UrlState::answering && !all_silent) {
+      ++probes;
+      state = co_await urls_.confirm(peer->id, url);
+    }
+    if (state == UrlState::answering || state == UrlState::late || (state == UrlState::silent && all_silent)) {
+      ++redirects_;
+      while (url.ends_with('/')) url.pop_back();
+      co_return url;
+    }
+
+    // 3. Serve the blob here if no link is full, because that is faster than a further probe. Otherwise choose again.
+    retract(peer->id, wanted, now);
+    if (!heartbeats_.is_congested(peer->id)) co_return std::nullopt;
+    const auto source = std::ranges::find(sources, peer->id, &Source::id);
+    source->silent = true;
+    if (state == UrlState::unusable) sources.erase(source);
+  }
 }
 
 }  // namespace hansa::cluster

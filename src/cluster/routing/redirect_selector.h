@@ -1,10 +1,13 @@
 // RedirectSelector decides whether this node serves a blob itself or redirects the client to another member. See
-// docs/design/replication.md.
+// docs/design/rollouts.md.
 //
-// A peer is eligible if its watermark covers the blob, it has answered a heartbeat within the last second, it is not
-// shutting down, it was ready at the last probe of its client URL, and the client accepts that URL (client_url.h). Its
-// load is the number of bytes that it reports to be sending, plus the bytes that this node has recently redirected to
-// it. The chosen peer must then answer a new probe, so a peer that failed before the request arrived gets no redirect.
+// A peer is eligible if its watermark covers the blob, it answers heartbeats, it is not shutting down, it was ready at
+// the last probe of its client URL, and the client accepts that URL (client_url.h). Its load is the number of bytes
+// that it still has to send, including those of redirected clients that have not arrived yet. The chosen peer must then
+// answer a new probe, so a peer that failed before the request arrived gets no redirect.
+//
+// A node whose link is full redirects more, not less. It also redirects small blobs, tries further peers if one is
+// silent, and takes a heartbeat in place of a late probe.
 //
 // If the layout has a number of replicas, a blob that is requested often through this node also gets members without a
 // replica as candidates. They make an extra copy when the first client arrives (docs/design/remote-reads.md).
@@ -34,6 +37,7 @@
 #include "cluster/routing/choose.h"
 #include "cluster/routing/client_url.h"
 #include "cluster/routing/client_url_monitor.h"
+#include "cluster/routing/load_estimate.h"
 
 namespace hansa::cluster {
 
@@ -56,12 +60,10 @@ class PullDemand {
   std::unordered_map<oci::Digest, Demand> demands_ HANSA_GUARDED_BY(mutex_);
 };
 
-// The half-life with which the bytes assigned to a member count towards its load.
-inline constexpr io::Duration load_half_life = std::chrono::seconds(5);
+// A request waits for the probes of at most this many peers.
+inline constexpr int max_probes_per_request = 3;
 // A request that is repeated within this time after a redirect counts as a retry.
 inline constexpr io::Duration retry_window = std::chrono::seconds(10);
-// One response adds at most this much load, so that a client that takes hours for 50 GB does not repel all others.
-inline constexpr std::uint64_t max_load_per_response = 256 * MiB;
 // The number of redirects that are remembered to detect retries.
 inline constexpr std::size_t max_recent_redirects = 10'000;
 
@@ -86,31 +88,18 @@ class RedirectSelector {
     std::string client;            // The client's address. If it is empty, retries are not detected.
     std::string direct_host = {};  // See registry::BlobPull::direct_host.
   };
-  struct Candidate {
-    io::NodeId id;
-    std::string url;
-  };
-  // Returns the peer that should serve the blob, or nullopt if this node should. The peer must pass confirm().
-  Result<std::optional<Candidate>> choose(catalog::Snapshot& view, const Wanted& wanted);
-  // Probes the peer. Returns the URL to redirect the client to, without a trailing slash, or nullopt if this node
-  // should serve the blob after all. Takes at most max_probe_wait.
-  io::Task<std::optional<std::string>> confirm(Candidate candidate);
-
-  // Adds a response of `bytes` bytes to this node's load for as long as the returned handle exists.
-  std::shared_ptr<const void> sending(std::uint64_t bytes) {
-    return heartbeats_.sending(std::min(bytes, max_load_per_response));
-  }
+  // Returns the members that could serve the blob, or none if this node must. It is separate from choose(), so that the
+  // caller can release the view before it waits.
+  Result<std::vector<Source>> candidates(catalog::Snapshot& view, const Wanted& wanted);
+  // Returns the URL to redirect the client to, without a trailing slash, or nullopt if this node should serve the blob.
+  // Takes at most max_probe_wait, and on a full link max_probes_per_request times as long.
+  io::Task<std::optional<std::string>> choose(std::vector<Source> sources, const Wanted& wanted);
 
   std::uint64_t redirects() const { return redirects_; }  // Returns the number of redirects since the process started.
   // Returns true if Route::automatic has ever prevented a redirect in this process.
   bool has_served_indirect_client() const { return has_served_indirect_client_; }
 
  private:
-  // The bytes assigned to a member, as of the time `at`.
-  struct AssignedLoad {
-    double bytes = 0;
-    io::MonotonicTime at;
-  };
   struct Redirect {
     io::NodeId to;
     io::MonotonicTime at;
@@ -118,7 +107,9 @@ class RedirectSelector {
   bool accepts_client(const MemberState& member, const Wanted& wanted) const;
   std::vector<Source> find_sources(const MemberList& members, const catalog::Placement& placement, const Wanted& wanted,
                                    catalog::Revision since);
-  double decayed_bytes(const AssignedLoad& assigned, io::MonotonicTime now) const;
+  // Chooses the least loaded source, and adds the request to its load.
+  std::optional<Source> assign(std::vector<Source> sources, const Wanted& wanted, io::MonotonicTime now);
+  void retract(const io::NodeId& id, const Wanted& wanted, io::MonotonicTime assigned_at);
   std::optional<io::NodeId> previous_target(const std::string& key, io::MonotonicTime now) const HANSA_REQUIRES(mutex_);
   void remember_redirect(std::string key, io::NodeId to, io::MonotonicTime now) HANSA_REQUIRES(mutex_);
 
@@ -131,7 +122,7 @@ class RedirectSelector {
   catalog::PlacementCache placements_;
   PullDemand demand_;
   Mutex mutex_;
-  std::map<io::NodeId, AssignedLoad> assigned_ HANSA_GUARDED_BY(mutex_);
+  std::map<io::NodeId, LoadEstimate> loads_ HANSA_GUARDED_BY(mutex_);
   std::map<std::string, Redirect> recent_ HANSA_GUARDED_BY(mutex_);  // By client, digest and offset.
   std::atomic<std::uint64_t> redirects_ = 0;
   std::atomic<bool> has_served_indirect_client_ = false;

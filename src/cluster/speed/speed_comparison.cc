@@ -17,6 +17,7 @@ constexpr int lags_per_request = 8;
 // A thin link fails many pings, so a report stays in use until this many have failed in a row.
 constexpr std::uint64_t failed_pings_to_forget = 12;
 constexpr std::uint64_t failed_pings_to_avoid = 3;
+constexpr std::uint64_t long_pings_to_avoid = 2;  // On a full link, each ping may take congested_heartbeat_ttl.
 
 io::Task<Result<io::PeerResponse>> answer_echo(io::NodeId, io::PeerRequest request) {
   if (!request.body) co_return make_error(ErrorCode::invalid, "the echo request has no body");
@@ -127,10 +128,16 @@ void SpeedComparison::publish(SpeedReport own) {
   for (const auto& [id, report] : reports_) {
     records[id] = peer_record_of(report.condition.get(), report.speed.get());
   }
-  keep_one_usable(records);
   for (const MemberState& member : ports_.members.members()) {
-    if (ports_.heartbeats.report(member.id).failed_pings >= failed_pings_to_avoid) records[member.id].silent = true;
+    const HeartbeatMonitor& heartbeats = ports_.heartbeats;
+    const bool congested = heartbeats.is_congested(member.id);
+    if (congested && heartbeats.fresh(member.id)) {
+      records[member.id].congested = true;
+    } else if (heartbeats.report(member.id).failed_pings >= (congested ? long_pings_to_avoid : failed_pings_to_avoid)) {
+      records[member.id].silent = true;
+    }
   }
+  keep_one_usable(records);
   const bool was_slow = ports_.records.is_self_slow();
   if (records[self].is_slow() && !was_slow) {
     ports_.log.warn("this node is much slower than the other members, which now avoid it",

@@ -98,7 +98,7 @@ void SpeedTracker::judge(std::optional<io::Duration> others, int stale_rounds) {
 }
 
 void keep_one_usable(io::PeerRecords::Map& records) {
-  const auto is_usable = [](const auto& one) { return !one.second.is_slow() && !one.second.unready; };
+  const auto is_usable = [](const auto& one) { return !one.second.is_avoided(); };
   if (std::ranges::any_of(records, is_usable)) return;
   for (auto& [id, record] : records) record.slow.clear();
 }

@@ -47,6 +47,13 @@ TEST(SpeedRule, LastWorkingMemberIsNotAvoided) {
   EXPECT_FALSE(records.begin()->second.is_avoided());
 }
 
+TEST(SpeedRule, SlowMemberIsNotAvoidedWhileAllOthersAreSilent) {
+  io::PeerRecords::Map records{{io::NodeId("a"), {.slow = {{io::Resource::cpu, 1ms}}}},
+                               {io::NodeId("b"), {.silent = true}}};
+  keep_one_usable(records);
+  EXPECT_FALSE(records.begin()->second.is_avoided());
+}
+
 TEST(SpeedRule, UnknownAndMalformedFiguresAreIgnored) {
   const auto report = decode_speed(parse_json(R"({"ms": {"cpu": 7, "link": -1, "gpu": 3}, "slow": 1})"));
   EXPECT_EQ(report.latencies, (io::Latencies{{io::Resource::cpu, 7ms}}));

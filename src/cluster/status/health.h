@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/io/peer_records.h"
+#include "base/io/traffic.h"
 #include "catalog/plan/member_plan.h"
 #include "cluster/membership/member_names.h"
 #include "cluster/membership/membership.h"
@@ -27,6 +28,9 @@ struct MemberFigures {
   bool scanning = false;                                   // See AliveHints.
   std::shared_ptr<const Condition> condition = nullptr;    // Null if it does not respond or reports none.
   io::PeerRecord speed = {};
+  // These two are as of its last heartbeat, and have no effect on the health.
+  io::Backlog backlog = {};
+  std::uint64_t cut_downloads = 0;
 };
 
 struct StatusInput {

@@ -46,6 +46,15 @@ Json repair_of(const MemberFigures& member) {
           {"seconds_left", load.seconds_left ? Json(*load.seconds_left) : Json(nullptr)}};
 }
 
+Json downloads_of(const MemberFigures& member) {
+  const io::Backlog backlog = member.state.alive ? member.backlog : io::Backlog();
+  return {{"running", backlog.running},
+          {"waiting", backlog.waiting},
+          {"cut", member.state.alive ? member.cut_downloads : 0},
+          {"pending_bytes", backlog.bytes_to_go},
+          {"link_full", backlog.is_link_full()}};
+}
+
 Json share_of(const StatusInput& input, const std::string& id) {
   if (input.layout.replicas == catalog::all_replicas || input.blobs.shares.empty()) return nullptr;
   const auto found = input.blobs.shares.find(id);
@@ -98,6 +107,7 @@ Json member_of(const StatusInput& input, const MemberFigures& member) {
           {"uploads", state.load.uploads},
           {"sent", state.load.sent},
           {"received", state.load.received},
+          {"downloads", downloads_of(member)},
           {"applied", state.load.applied},
           {"lag", input.newest - std::min(input.newest, state.load.applied)},
           {"watermark", watermark_of(input, member)},

@@ -20,6 +20,11 @@
 //     disk_total, disk_available, requests, uploads
 //                                as last published by the member
 //     sent, received             payload bytes since the member started
+//     downloads                  as of its last heartbeat; zero and false for a member that is down
+//       running, waiting         see io::Backlog
+//       cut                      the downloads that ended early since the member started, for any reason
+//       pending_bytes            what it still has to send to clients and peers
+//       link_full                whether it has more to send than its link carries, which is no fault
 //     applied, lag               the last published revision of its view, and how far that is behind `revision`
 //     watermark                  null if the member has not published one
 //       layout, revision         the layout number and the revision that it covers

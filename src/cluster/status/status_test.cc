@@ -390,6 +390,20 @@ TEST(ClusterStatus, DocumentHasTheDocumentedFields) {
   EXPECT_EQ(json.at("voters"), Json::object());
 }
 
+TEST(ClusterStatus, ShowsDownloadsOfLiveMembersAndAFullLinkIsNoFault) {
+  StatusInput input = healthy_cluster(3);
+  input.members[1].backlog = {.running = 3, .waiting = 2, .bytes_to_go = 700, .held_by_pacing = 2};
+  input.members[1].cut_downloads = 4;
+  const auto downloads = [&](std::size_t i) -> Json {
+    return Json::parse(status_json(input))["members"][i]["downloads"];
+  };
+  EXPECT_EQ(downloads(1),
+            (Json{{"running", 3}, {"waiting", 2}, {"cut", 4}, {"pending_bytes", 700}, {"link_full", true}}));
+  EXPECT_EQ(health_of(input), Health::healthy);
+  input.members[1].state.alive = false;
+  EXPECT_EQ(downloads(1), downloads(0));
+}
+
 TEST(ClusterStatus, ListsTheFirstExceptionsOfAWatermark) {
   StatusInput input = healthy_cluster(3);
   auto& exceptions = input.members[1].watermark->exceptions;

@@ -2,6 +2,7 @@
 #include <deque>
 
 #include "cluster/routing/choose.h"
+#include "extensions/mirror/blobs/passed_blobs.h"
 #include "extensions/mirror/images/mirrored_manifests.h"
 #include "extensions/mirror/shared_calls.h"
 #include "extensions/mirror/testing/mirror_fixture.h"
@@ -88,6 +89,34 @@ TEST_F(MirrorLimits, BeyondTheTotalOfIncompleteRecordsAPullWaitsForItsBlobs) {
   publish(*hub, "good/app", {"v1"}, {"layer"});
   ASSERT_EQ(pull("good/app", "v1"), body);
   EXPECT_TRUE(is_complete("good/app", body));
+}
+
+TEST_F(MirrorLimits, TheResponseBeginsWhileADeclaredBlobWaits) {
+  const std::string body = publish(*hub, "good/app", {"v1"}, {"layer"});
+  hub->piece_delay = std::chrono::seconds(35);
+  ASSERT_EQ(pull("good/app", "v1"), body);
+  const auto content = run(registry().get_blob(as("bob"), name("good/app"), digest("layer"), {})).value();
+  EXPECT_EQ(content.head.size, 5U);
+  EXPECT_EQ(hub->sent_bytes, 0U);
+  std::vector<std::byte> bytes(5);
+  ASSERT_EQ(run(content.reader->read(0, bytes)).value(), 5U);
+  EXPECT_EQ(as_text(bytes), "layer");
+  EXPECT_LE(hub->sent_bytes, 7U) << "the layer and the config, once each";
+}
+
+TEST(MirrorLimitsOnABucket, BlobsThatCannotBeStoredWaitForTheirTurn) {
+  std::deque<Download> clients(max_passed_blobs + 20);
+  MirrorWorld fixture(Plane::bucket);
+  for (std::size_t i = 0; i < 3; ++i) {
+    fixture.node(i).stop();
+    (*fixture.buckets)[MirrorWorld::id_of(i)].cache.max_bytes = 0;
+    fixture.node(i).start();
+  }
+  fixture.hub->add_blob("app", "layer");
+  fixture.hub->piece_delay = std::chrono::seconds(1);
+  for (Download& client : clients) fixture.begin_download("app", "layer", client);
+  fixture.world().run_for(std::chrono::seconds(20));
+  EXPECT_EQ(std::ranges::count(clients, std::string("layer"), &Download::bytes), std::ssize(clients));
 }
 
 TEST(MirrorLimitsInACluster, NodesThatStreamFromEachOtherDoNotDeadlock) {

@@ -15,7 +15,8 @@
 
 namespace hansa::mirror {
 
-inline constexpr std::size_t max_shared_calls = 1024;  // Per group.
+// Per group. This is the length of a queue: all but reqConcurrent of the calls wait for a slot of their upstream.
+inline constexpr std::size_t max_shared_calls = 8192;
 
 class SharedCalls {
  public:

@@ -354,8 +354,9 @@ io::Task<Result<scan::Status>> Judgement::await_scan(const oci::Digest& digest) 
     if (status.state != scan::State::pending || !may_wait || evidence_.catalog.boot_time() - began_ >= limit.scan_wait)
       co_return status;
     if (!permit) {
-      auto taken = co_await evidence_.scan_waiters.take(scan_poll_interval);
-      if (!taken) co_return status;
+      auto taken = co_await evidence_.scan_waiters.take(4 * scan_poll_interval);
+      if (!taken && taken.error().code == ErrorCode::cancelled) co_return taken.error();
+      if (!taken) continue;
       permit.emplace(*std::move(taken));
     }
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(scan_poll_interval));

@@ -17,7 +17,7 @@
 
 namespace hansa::policy {
 
-inline constexpr std::size_t max_scan_waiters = 1024;  // Further pulls of unscanned images are refused at once.
+inline constexpr std::size_t max_scan_waiters = 1024;  // Further pulls look at the state of their scan less often.
 inline constexpr std::size_t max_remembered_pulls = 10'000;
 // An approval is reused while the catalog is unchanged, but only this long, because signatures expire.
 inline constexpr io::Duration approval_lifetime = std::chrono::seconds(1);

@@ -129,36 +129,26 @@ std::string loggable_target(const http::Request& request) {
   return target;
 }
 
-void log_access(Logger& log, const http::Request& request, const http::Response& response, const std::string& user,
+void log_access(Logger& log, const http::Request& request, const http::Delivery& delivery, const std::string& user,
                 io::Duration latency) {
   if (!log.enabled(LogLevel::info)) return;
-  const std::string_view method = http::to_string(request.method);
-  const std::uint64_t size = body_size(response.body);
-  std::string headers = headers_text(request.headers);
-  const std::string latency_text = seconds_text(latency);
-  std::string target = loggable_target(request);
-  if (user.empty()) {
+  const auto write = [&](auto... further) {
     log.info("HTTP API", {{"module", "http"},
+                          std::move(further)...,
                           {"component", "session"},
                           {"clientIP", request.connection.client},
-                          {"method", method},
-                          {"path", std::move(target)},
-                          {"statusCode", response.status},
-                          {"latency", latency_text},
-                          {"bodySize", size},
-                          {"headers", std::move(headers)}});
-    return;
-  }
-  log.info("HTTP API", {{"module", "http"},
-                        {"username", user},
-                        {"component", "session"},
-                        {"clientIP", request.connection.client},
-                        {"method", method},
-                        {"path", std::move(target)},
-                        {"statusCode", response.status},
-                        {"latency", latency_text},
-                        {"bodySize", size},
-                        {"headers", std::move(headers)}});
+                          {"method", http::to_string(request.method)},
+                          {"path", loggable_target(request)},
+                          {"statusCode", delivery.status},
+                          {"latency", seconds_text(latency)},
+                          {"bodySize", delivery.bytes},
+                          {"headers", headers_text(request.headers)}});
+  };
+  const auto write_with_user = [&](auto... further) {
+    user.empty() ? write(std::move(further)...) : write(LogField{"username", user}, std::move(further)...);
+  };
+  if (!delivery.cut) return write_with_user();
+  write_with_user(LogField{"cut", io::name_of(*delivery.cut)}, LogField{"error", delivery.error});
 }
 
 void log_audit(Logger& audit, const http::Request& request, const http::Response& response, const std::string& user) {

@@ -30,9 +30,10 @@ std::uint64_t body_size(const http::Body& body);
 std::string loggable_target(const http::Request& request);
 
 // Logs one "HTTP API" line with clientIP, method, path, statusCode, latency, bodySize, headers and, if known, username.
-// `latency` is the time until the response was ready. In the headers, credentials are masked, long values are
+// Call it when the response has ended: `latency` is the whole duration, and bodySize has the bytes that were sent. The
+// line of a response that was cut also has `cut` and `error`. In the headers, credentials are masked, long values are
 // truncated, and the key "..." counts omitted headers.
-void log_access(Logger& log, const http::Request& request, const http::Response& response, const std::string& user,
+void log_access(Logger& log, const http::Request& request, const http::Delivery& delivery, const std::string& user,
                 io::Duration latency);
 
 // Logs one audit line if the request changed something, that is, if a POST, PUT, PATCH or DELETE returned 200, 201 or

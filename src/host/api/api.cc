@@ -178,8 +178,14 @@ class Api {
     const std::string repository = response.status < 400 ? info.repository : std::string();
     services_.metrics.request(http::to_string(request.method), response.status,
                               std::chrono::duration<double>(latency).count(), repository);
-    if (info.logged) log_access(services_.log, request, response, info.user, latency);
     if (services_.audit != nullptr && info.audited) log_audit(*services_.audit, request, response, info.user);
+    const bool is_download = response.transfer.priority == http::Priority::download;
+    if (!info.logged || (!is_download && !services_.log.enabled(LogLevel::info))) co_return response;
+    response.on_end = [this, start, is_download, user = std::move(info.user)](const http::Request& answered,
+                                                                              const http::Delivery& delivery) {
+      if (is_download) services_.metrics.sent(delivery.bytes);
+      log_access(services_.log, answered, delivery, user, services_.clock.monotonic() - start);
+    };
     co_return response;
   }
 

@@ -63,6 +63,7 @@ struct Services {
   std::function<std::string(const auth::Access&)> space_advice = nullptr;
   std::shared_ptr<AdminLimits> admin_limits = std::make_shared<AdminLimits>();
   FirstLoop* first_loop = nullptr;  // Required for long operations and AdminRoute::first_loop (host/api/admin/route.h).
+  http::Pacer* pacer = nullptr;     // Null without http.limits.bandwidth.
 };
 
 // Returns the handler for the network. It serves /livez, /readyz, /startupz, the metrics, and `routes` except those

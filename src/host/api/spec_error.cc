@@ -107,6 +107,7 @@ SpecError spec_error_of(const Error& error) {
     case ErrorCode::range: return with(error.subject == Subject::upload ? upload_invalid : size_invalid, 416);
     case ErrorCode::too_large: return with(about_manifest(error.subject) ? manifest_invalid : size_invalid, 413);
     case ErrorCode::too_many:
+      if (error.subject == Subject::blob) return unavailable;  // A queue of transfers is full or stuck (P11).
       // Too many tags in one URL give 414. In all other cases the client should slow down.
       return error.subject == Subject::tag ? with(manifest_invalid, 414) : too_many;
     case ErrorCode::out_of_space: return with(unavailable, 507);

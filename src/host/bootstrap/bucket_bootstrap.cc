@@ -91,6 +91,7 @@ Result<void> BucketBootstrap::open_peers() {
   options.self = io::NodeId(id_);
   options.secret = env_.random.hex(placeholder_secret_bytes);  // Admits no caller until the node has read the real one.
   options.traffic = &env_.traffic;
+  options.pacer = env_.pacer;
   options.limits.response_timeout = peer_answer_limit;
   options.tls = peer_tls();
   options.identity_is_host = true;

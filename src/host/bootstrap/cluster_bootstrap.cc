@@ -233,6 +233,7 @@ Result<void> ClusterBootstrap::open_peers() {
   options.self = io::NodeId(identity_.node);
   options.secret = secret_;
   options.traffic = &env_.traffic;
+  options.pacer = env_.pacer;
   options.limits.response_timeout = peer_answer_limit;
   if (directory_ && directory_->managed) {
     options.tls = peer::PeerTls{.ca = paths.ca, .certificate = paths.certificate, .key = paths.key};

@@ -107,6 +107,7 @@ Result<std::unique_ptr<http::Server>> listen_for_peers(const ClusterEnvironment&
   options.port = peer->port;
   options.tls = std::move(tls);
   options.traffic = &environment.traffic;
+  options.pacer = environment.pacer;
   options.limits.connections = server::member_connections(server::raise_open_files());
   options.limits.idle_timeout = 2 * peer::peer_idle_timeout;  // The caller closes first.
   options.limits.connections_per_client = default_client_quota(options.limits.connections);

@@ -31,6 +31,7 @@ struct ClusterEnvironment {
   io::asio::EventLoops& loops;
   Logger& log;
   io::Traffic& traffic;
+  http::Pacer* pacer;  // Null without http.limits.bandwidth.
   server::CertificateExpiries& certificates;
 };
 

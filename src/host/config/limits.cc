@@ -20,6 +20,21 @@ std::string above_total(const Setting& total) {
   return "above " + total.path() + "; lower it, or raise the total";
 }
 
+std::uint64_t to_link_rate(const Setting& key) {
+  constexpr std::uint64_t min_link_rate = 1'000'000 / 8;
+  if (!key.present()) return 0;
+  const auto rate = parse_rate(key.text());
+  if (!rate) {
+    key.error(
+        "must be the rate of this node's link with its unit, such as \"10Gbit/s\", \"500Mbit/s\" or \"125MB/s\", not "
+        "\"" +
+        key.text() + "\"");
+  } else if (*rate < min_link_rate) {
+    key.error("must be at least 1Mbit/s; remove the key to turn pacing off");
+  }
+  return rate.value_or(0);
+}
+
 std::string to_http_method(const Setting& key) {
   constexpr std::array<std::string_view, 7> methods = {"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"};
   const auto method = std::ranges::find(methods, lower(key.text()), lower);
@@ -54,6 +69,8 @@ Limits read_limits(const Keys& in) {
           "Maximum bytes in open uploads per user or anonymous address; default: 3/4 of the total; 0 means unlimited",
           limit_range(0, max_bytes))
       .unused_if(out.upload_bytes != 0 && out.upload_bytes_per_client > out.upload_bytes, above_total(bytes));
+  in.bind(out.bandwidth, "bandwidth", "",
+          "Rate of this node's link, such as 10Gbit/s; with it, the earliest pull finishes first", to_link_rate);
   return out;
 }
 

@@ -1,4 +1,5 @@
-// The "http.limits" section: limits on concurrent connections and uploads, in total and per client.
+// The "http.limits" section: limits on concurrent connections and uploads, in total and per client, and the
+// rate of the link.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +20,7 @@ struct Limits {
   std::size_t uploads_per_client = default_client_quota(registry::default_uploads);  // 0 means unlimited.
   std::uint64_t upload_bytes = 0;             // Total size of open uploads. 0 means unlimited.
   std::uint64_t upload_bytes_per_client = 0;  // 0 means unlimited.
+  std::uint64_t bandwidth = 0;  // The rate of the link in bytes per second. 0 means that nothing is paced.
   bool operator==(const Limits&) const = default;
 };
 

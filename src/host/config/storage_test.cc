@@ -219,5 +219,14 @@ TEST(Units, SizesHaveBinaryOrDecimalUnits) {
   for (const char* text : {"", "GiB", "-1", "1G", "1.5GiB", "9999999999TiB"}) EXPECT_FALSE(parse_size(text)) << text;
 }
 
+TEST(Units, RateNeedsAUnitThatTellsBitsFromBytes) {
+  EXPECT_EQ(parse_rate("10Gbit/s"), 1'250'000'000U);
+  EXPECT_EQ(parse_rate("2.5 Gbit/s"), 312'500'000U);
+  EXPECT_EQ(parse_rate("125MB/s"), 125'000'000U);
+  for (const char* bad : {"", "1000", "10G", "10Gb/s", "10GB", "-1Gbit/s", "nanGbit/s", "infGbit/s", "Gbit/s"}) {
+    EXPECT_FALSE(parse_rate(bad)) << bad;
+  }
+}
+
 }  // namespace
 }  // namespace hansa::config::storage_test

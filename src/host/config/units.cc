@@ -112,6 +112,22 @@ std::optional<std::uint64_t> parse_size(std::string_view text) {
   return static_cast<std::uint64_t>(*count * unit);
 }
 
+std::optional<std::uint64_t> parse_rate(std::string_view text) {
+  constexpr double max_rate = 1e15;
+  constexpr std::pair<std::string_view, double> suffixes[] = {
+      {"kbit/s", 1e3 / 8}, {"Mbit/s", 1e6 / 8}, {"Gbit/s", 1e9 / 8}, {"Tbit/s", 1e12 / 8},
+      {"MB/s", 1e6},       {"GB/s", 1e9},       {"MiB/s", 1 << 20},  {"GiB/s", 1 << 30}};
+  double count = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count, std::chars_format::fixed);
+  if (error != std::errc()) return std::nullopt;
+  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
+  if (text.starts_with(' ')) text.remove_prefix(1);
+  for (const auto& [suffix, bytes] : suffixes) {
+    if (text == suffix && count >= 0 && count * bytes <= max_rate) return static_cast<std::uint64_t>(count * bytes);
+  }
+  return std::nullopt;
+}
+
 std::size_t edit_distance(std::string_view first, std::string_view second) {
   const std::string a = lower(first);
   const std::string b = lower(second);

@@ -27,6 +27,10 @@ std::optional<std::int64_t> parse_integer(std::string_view text);
 // Parses a number of bytes, optionally followed by KiB, MiB, GiB or TiB, or by KB, MB, GB or TB for powers of 1000.
 std::optional<std::uint64_t> parse_size(std::string_view text);
 
+// Parses a rate such as "2.5Gbit/s" into bytes per second. The units are kbit/s, Mbit/s, Gbit/s and Tbit/s, and for
+// bytes MB/s, GB/s, MiB/s and GiB/s. A number without a unit is refused, because bits and bytes are easily confused.
+std::optional<std::uint64_t> parse_rate(std::string_view text);
+
 // Returns the case-insensitive number of insertions, deletions, substitutions and adjacent swaps that turn `a` into
 // `b`.
 std::size_t edit_distance(std::string_view a, std::string_view b);

@@ -55,7 +55,7 @@ void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, blob::BlobMaintenance&
   replication_->run(scope);
   attach_remote_blobs();
   heartbeats_ = std::make_unique<cluster::HeartbeatMonitor>(*parts_.ports.peers, *members_, parts_.ports.clock, nullptr,
-                                                            parts_.ports.cluster_clock);
+                                                            parts_.ports.cluster_clock, parts_.ports.traffic);
   watch_ = std::make_unique<cluster::MemberWatch>(*members_, *heartbeats_, parts_.ports.log);
   blob_counter_ =
       std::make_unique<cluster::BlobCounter>(parts_.catalog, parts_.ports.clock, [this] { return down_members(); });
@@ -281,15 +281,30 @@ ClusterRuntime::MemberCount ClusterRuntime::count_members() const {
 
 // ---- for the operator -------------------------------------------------------------------------------------------
 
+static std::string slow_commit_problem(io::Duration commit, const cluster::StatusInput& input) {
+  const bool links_overflow = std::ranges::any_of(input.members, [](const cluster::MemberFigures& member) {
+    return member.backlog.held_by_network >= io::min_responses_on_full_link;
+  });
+  return "etcd has a quorum but is slow: a commit takes up to " + std::to_string(io::milliseconds_in(commit)) +
+         " ms; " +
+         (links_overflow ? "downloads fill the links of the members, so set http.limits.bandwidth to the rate of a link"
+                         : "check the disks and links of its voters");
+}
+
 Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   const auto health = parts_.store.health();
   HANSA_TRY(auto input,
             parts_.catalog.read(cluster::status_input, parts_.options.cluster->cluster, parts_.identity.node));
+  const cluster::MemberList members = members_->members();
   for (auto& member : input.members) {
+    if (const auto* known = members.find(member.state.id)) member.state.alive |= known->alive;
     member.silent = !watch_->responds(member.state.id);
     member.state.alive = cluster::is_alive(member.state.alive, !member.silent, health.reachable);
     if (!member.silent) member.condition = heartbeats_->condition_of(member.state.id);
     member.speed = parts_.catalog.peer_records().of(member.state.id);
+    const auto report = heartbeats_->report(member.state.id);
+    member.backlog = report.backlog;
+    member.cut_downloads = report.cut_downloads;
   }
   input.metadata_writable = health.reachable && !health.out_of_space;
   input.blobs = blob_counter_->count();
@@ -300,9 +315,7 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
     input.also_degraded = std::move(summary.degraded);
   }
   if (health.slow_commit >= reported_commit_latency) {
-    input.also_degraded.push_back("etcd has a quorum but is slow: a commit takes up to " +
-                                  std::to_string(io::milliseconds_in(health.slow_commit)) +
-                                  " ms; check the disks and links of its voters");
+    input.also_degraded.push_back(slow_commit_problem(health.slow_commit, input));
   } else if (!health.reachable) {
     input.also_degraded.emplace_back("this member cannot reach the metadata store, or etcd has no quorum");
   }

@@ -20,6 +20,8 @@ Result<cluster::StatusInput> DiskNode::collect_status() {
     if (ports_.traffic == nullptr) continue;
     member.state.load.sent = ports_.traffic->sent();
     member.state.load.received = ports_.traffic->received();
+    member.backlog = ports_.traffic->backlog();
+    member.cut_downloads = ports_.traffic->cuts();
   }
   if (traffic_) input.history = traffic_->show();
   if (now.missing_blobs > 0) {

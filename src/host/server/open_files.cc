@@ -65,7 +65,7 @@ EffectiveLimits find_limits(const config::Limits& wanted, bool member, Logger& l
                             {"connections", effective.limits.connections},
                             {"active_connections", effective.max_active()},
                             {"uploads", effective.limits.uploads}};
-  if (wanted == config::Limits{}) {
+  if (wanted == config::Limits{.bandwidth = wanted.bandwidth}) {
     log.info(text, fields);
   } else {
     log.warn(text, fields);

@@ -62,6 +62,7 @@ struct PeerOptions {
                                .idle_timeout = peer_idle_timeout,
                                .abandoned_body_bytes = max_abandoned_answer_bytes};
   io::Traffic* traffic = nullptr;        // Optional counter of body bytes. Must outlive HttpPeers.
+  http::Pacer* pacer = nullptr;          // If null, request bodies are not paced.
   std::size_t replay_capacity = 65'536;  // The capacity of the ReplayGuard.
 };
 

@@ -131,8 +131,10 @@ io::Task<http::Response> HttpPeers::run(Call call, http::Request* request) {
     result = make_error(ErrorCode::internal, "the result of " + call.verb + " is too large for a response header");
   }
   if (!result) co_return respond({.status = failed, .text = error_text(result.error()), .body = false}, call.nonce);
-  co_return respond({.status = succeeded, .text = std::move(result->result), .body = false}, call.nonce,
-                    std::move(result->body));
+  http::Response response = respond({.status = succeeded, .text = std::move(result->result), .body = false}, call.nonce,
+                                    std::move(result->body));
+  response.transfer.priority = result->background ? http::Priority::background : http::Priority::peer;
+  co_return response;
 }
 
 }  // namespace hansa::peer

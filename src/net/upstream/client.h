@@ -47,6 +47,7 @@ struct Source {
   oci::RepositoryName repository;  // The name at the upstream.
   Via via = {};
   bool background = false;  // No client is waiting. Such requests give way to others at a concurrency limit.
+  bool large = false;       // The blob may take minutes. Such downloads leave some slots to the others.
 };
 
 struct FetchedManifest {

@@ -20,7 +20,7 @@
 
 namespace hansa::auth {
 
-inline constexpr std::size_t max_check_waiters = 4096;  // Requests that share one check.
+inline constexpr std::size_t max_check_waiters = io::max_queue_length;  // Requests that share one check.
 // The checks of one client that a verifier gets at once. The others wait for up to max_check_turn_wait, so that the
 // login of another client waits only for these few and not for a whole flood of guesses.
 inline constexpr std::size_t max_running_checks_per_client = 4;

@@ -155,10 +155,10 @@ TEST_F(PasswordTest, IdenticalLoginsShareOneCheckEvenIfTheFirstIsCancelled) {
     co_return;
   };
   for (int i = 0; i < 2; ++i) leaving.spawn("login", log_in("farm", "bob:right"));
-  for (int i = 0; i < 100; ++i) staying.spawn("login", log_in("farm", "bob:right"));
+  for (int i = 0; i < 5000; ++i) staying.spawn("login", log_in("farm", "bob:right"));
   staying.spawn("leave", leave());
   ASSERT_TRUE(world.run_until([&] { return staying.running() + leaving.running() == 0; }));
-  EXPECT_EQ(seen, (decltype(seen){{"farm ldap:bob", 101}, {"farm cancelled", 1}}));
+  EXPECT_EQ(seen, (decltype(seen){{"farm ldap:bob", 5001}, {"farm cancelled", 1}}));
   EXPECT_EQ(directory->calls, 1);
 }
 

@@ -49,6 +49,7 @@ struct BlobRead {
   std::uint64_t suffix = 0;                                               // See BlobPull::suffix.
   std::span<const std::pair<std::uint64_t, std::uint64_t>> further = {};  // See BlobPull::further.
   bool once = false;  // Background work reads the blob, and no client has asked for it, so a local copy is of no use.
+  std::string_view client = {};  // See BlobPull::client. It limits the share of one client in a queue.
 };
 
 struct PlaneRedirect {
@@ -110,6 +111,7 @@ struct PlaneTraits {
   // The files of fetch_store() are the plane's own copies, so renew() can prepare one for commit(). Otherwise they are
   // only cached, and the writer must stage their content.
   bool keeps_fetched = true;
+  bool reads_may_queue = false;  // open_range() may wait for a transfer from a peer or a bucket.
 };
 
 class BlobPlane {
@@ -136,8 +138,6 @@ class BlobPlane {
   // before it waits for anything.
   virtual io::Task<Result<std::optional<PlaneRedirect>>> redirect(catalog::Snapshot snapshot, BlobRead read,
                                                                   const BlobPull& pull);
-  // Counts `bytes` towards this node's load for as long as the result exists. Returns null if load is not tracked.
-  virtual std::shared_ptr<const void> sending(std::uint64_t /*bytes*/) { return nullptr; }
 
   // ---- Writing ----
 

@@ -16,29 +16,36 @@ using LocalReplica = cluster::BlobFetcher::LocalReplica;
 constexpr std::uint64_t min_streamed_size = 1 * MiB;
 // How long is_available() waits for a peer to start sending the blob.
 constexpr io::Duration availability_timeout = std::chrono::seconds(2);
-// A fetch may be queued behind those of other large blobs. After this time its client reads from a replica.
-constexpr io::Duration max_fetch_start_wait = std::chrono::seconds(2);
 
 cluster::RemoteBlobs::Read remote_read(const BlobRead& read, bool may_stream) {
   const std::uint64_t offset = read.suffix == 0 ? read.offset : read.size - std::min(read.size, read.suffix);
   const std::uint64_t length = read.suffix == 0 ? read.length : read.suffix;
-  return {.digest = read.digest, .size = read.size, .offset = offset, .length = length, .may_stream = may_stream};
+  return {.digest = read.digest,
+          .size = read.size,
+          .offset = offset,
+          .length = length,
+          .may_stream = may_stream,
+          .client = std::string(read.client)};
 }
 
 // Consumes the snapshot, so that it is released before the caller waits for the network.
-Result<std::optional<cluster::RedirectSelector::Candidate>> choose_member(cluster::RedirectSelector& redirects,
-                                                                          catalog::Snapshot snapshot,
-                                                                          const BlobRead& read, const BlobPull& pull) {
+Result<std::vector<cluster::Source>> redirect_candidates(cluster::RedirectSelector& redirects,
+                                                         catalog::Snapshot snapshot,
+                                                         const cluster::RedirectSelector::Wanted& wanted) {
+  return redirects.candidates(snapshot, wanted);
+}
+
+cluster::RedirectSelector::Wanted redirect_request(const BlobRead& read, const BlobPull& pull) {
   const std::uint64_t bytes = std::min(read.length, read.size - std::min(read.size, read.offset));
   const cluster::ClientTraits traits{.secure = pull.secure,
                                      .follows_private = cluster::follows_private_redirects(pull.user_agent)};
-  return redirects.choose(snapshot, {.digest = read.digest,
-                                     .size = read.size,
-                                     .offset = read.offset,
-                                     .bytes = bytes,
-                                     .traits = traits,
-                                     .client = pull.client,
-                                     .direct_host = pull.direct_host});
+  return {.digest = read.digest,
+          .size = read.size,
+          .offset = read.offset,
+          .bytes = bytes,
+          .traits = traits,
+          .client = pull.client,
+          .direct_host = pull.direct_host};
 }
 
 }  // namespace
@@ -50,6 +57,10 @@ io::Task<Result<bool>> ReplicatedDisks::is_available(const oci::RepositoryName& 
   const auto stream = co_await io::with_deadline(availability_timeout,
                                                  deps_.replication.fetcher().stream(digest, LocalReplica::unreadable));
   if (!stream && stream.error().code == ErrorCode::cancelled) co_return stream.error();
+  // The fetch may be waiting for its turn, and a client that pulls must not get 404 for that.
+  if (!stream && stream.error().code == ErrorCode::timeout && deps_.remote != nullptr) {
+    co_return co_await deps_.remote->has_replica(digest);
+  }
   // ErrorCode::too_many means that a peer has the blob, but this node lacks the memory to pass it through.
   co_return stream.has_value() || stream.error().code == ErrorCode::too_many;
 }
@@ -79,26 +90,26 @@ io::Task<BlobPlane::Opened> ReplicatedDisks::open_remote(BlobRead read, bool may
 // only at the end. So it serves only clients of the whole blob without a delay that grows with the size.
 io::Task<BlobPlane::Opened> ReplicatedDisks::open_assigned(BlobRead read, LocalReplica local) {
   auto& fetcher = deps_.replication.fetcher();
-  if (read.size < min_streamed_size) co_return co_await fetcher.fetch(read.digest, local);
+  const auto wanted = remote_read(read, true);
+  const bool small = read.size < min_streamed_size;
+  if (small || (wanted.offset == 0 && wanted.length >= read.size)) {
+    auto fetch = small ? fetcher.fetch(read.digest, local) : fetcher.stream(read.digest, local);
+    auto opened = co_await std::move(fetch);
+    // While the disk is full, the fetcher holds only a few blobs in memory. The others pass from a replica.
+    if (opened || opened.error().code != ErrorCode::too_many || deps_.remote == nullptr) co_return opened;
+    co_return co_await deps_.remote->open_replica(wanted);
+  }
   if (local == LocalReplica::usable) {
     auto stored = co_await deps_.blobs.open(read.digest);
     if (stored || stored.error().code == ErrorCode::cancelled) co_return stored;
   }
-  const auto wanted = remote_read(read, true);
-  const bool whole = wanted.offset == 0 && wanted.length >= read.size;
-  if (whole) {
-    auto arriving = co_await io::with_deadline(max_fetch_start_wait, fetcher.stream(read.digest, local));
-    if (arriving || arriving.error().code != ErrorCode::timeout) co_return arriving;
-  } else {
-    fetcher.start_backfill(read.digest);
-  }
+  fetcher.start_backfill(read.digest);
   if (deps_.remote != nullptr) {
     auto replica = co_await deps_.remote->open_replica(wanted);
     if (replica || replica.error().code == ErrorCode::cancelled) co_return replica;
   }
-  // The peers may refuse further readers while they still supply the fetch.
-  auto fetched = whole ? fetcher.stream(read.digest, local) : fetcher.fetch(read.digest, local);
-  co_return co_await std::move(fetched);
+  // A peer that is still receiving the blob supplies only a fetch.
+  co_return co_await fetcher.fetch(read.digest, local);
 }
 
 io::Task<BlobPlane::Opened> ReplicatedDisks::open_range(BlobRead read) {
@@ -124,9 +135,10 @@ io::Task<BlobPlane::Opened> ReplicatedDisks::open_range(BlobRead read) {
 
 io::Task<Result<std::optional<PlaneRedirect>>> ReplicatedDisks::redirect(catalog::Snapshot snapshot, BlobRead read,
                                                                          const BlobPull& pull) {
-  HANSA_CO_TRY(auto member, choose_member(deps_.redirects, std::move(snapshot), read, pull));
-  if (!member) co_return std::optional<PlaneRedirect>();
-  auto url = co_await deps_.redirects.confirm(*std::move(member));
+  const auto wanted = redirect_request(read, pull);
+  HANSA_CO_TRY(auto sources, redirect_candidates(deps_.redirects, std::move(snapshot), wanted));
+  if (sources.empty()) co_return std::optional<PlaneRedirect>();
+  auto url = co_await deps_.redirects.choose(std::move(sources), wanted);
   if (!url) co_return std::optional<PlaneRedirect>();
   co_return std::optional(PlaneRedirect{.url = *std::move(url), .to_member = true});
 }

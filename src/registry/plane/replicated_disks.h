@@ -35,7 +35,7 @@ class ReplicatedDisks final : public LocalDisk {
         relaying_{.blobs = deps.blobs, .replication = deps.replication, .relays = deps.relays, .buffers = buffers()} {}
 
   PlaneTraits traits() const override {
-    return {.redirects = true, .availability_is_local = false, .relaying = &relaying_};
+    return {.redirects = true, .availability_is_local = false, .relaying = &relaying_, .reads_may_queue = true};
   }
 
   io::Task<Opened> open(const oci::RepositoryName& repository, const oci::Digest& digest) override;
@@ -44,7 +44,6 @@ class ReplicatedDisks final : public LocalDisk {
   io::Task<Result<bool>> is_available(const oci::RepositoryName& repository, const oci::Digest& digest) override;
   io::Task<Result<std::optional<PlaneRedirect>>> redirect(catalog::Snapshot snapshot, BlobRead read,
                                                           const BlobPull& pull) override;
-  std::shared_ptr<const void> sending(std::uint64_t bytes) override { return deps_.redirects.sending(bytes); }
 
   // The file must exist at once, because a session search checks for it (upload/session_search.h).
   io::Task<Staged> stage(std::string id, const oci::RepositoryName&, oci::Algorithm algorithm) override {

@@ -76,7 +76,8 @@ SharedBucket::SharedBucket(catalog::Catalog& catalog, bucket::Storage& storage, 
 PlaneTraits SharedBucket::traits() const {
   return {.redirects = std::ranges::any_of(stores_, [](const auto& store) { return store.second.redirect; }),
           .staging_survives_restart = false,
-          .keeps_fetched = false};
+          .keeps_fetched = false,
+          .reads_may_queue = true};
 }
 
 std::string SharedBucket::store_of(const oci::RepositoryName& repository) const {
@@ -120,7 +121,8 @@ io::Task<BlobPlane::Opened> SharedBucket::open_range(BlobRead read) {
   const ObjectRange range = range_of(read, object.size);
   std::vector<bucket::Span> further;
   for (const auto& [offset, length] : read.further) further.push_back({.offset = offset, .end = offset + length});
-  co_return co_await storage_.open(std::move(object), range.offset, range.length, std::move(further));
+  co_return co_await storage_.open(std::move(object), range.offset, range.length, std::move(further),
+                                   std::string(read.client));
 }
 
 io::Task<Result<bool>> SharedBucket::is_available(const oci::RepositoryName& repository, const oci::Digest& digest) {

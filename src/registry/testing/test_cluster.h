@@ -120,8 +120,9 @@ class Member {
                                                                                              .catalog = *catalog,
                                                                                              .clock = clock,
                                                                                              .random = random,
-                                                                                             .log = log});
-    heartbeats = std::make_unique<cluster::HeartbeatMonitor>(*peer, *members, clock);
+                                                                                             .log = log},
+                                                             replication_options);
+    heartbeats = std::make_unique<cluster::HeartbeatMonitor>(*peer, *members, clock, nullptr, nullptr, &traffic);
     relays = std::make_unique<cluster::Relays>(cluster::Relays::Ports{.peers = *peer,
                                                                       .replication = *replication,
                                                                       .heartbeats = *heartbeats,
@@ -185,6 +186,11 @@ class Member {
     catalog.reset();
   }
 
+  // Reports what an HTTP server would: `load` bytes to go, and whether the link is full.
+  void set_backlog(std::uint64_t load, bool link_full) {
+    traffic.report_backlog(this, {.bytes_to_go = load, .load = load, .held_by_pacing = link_full});
+  }
+
   sim::World& world() { return shared_.world; }
   template <class T>
   T run(io::Task<T> task) {
@@ -242,6 +248,9 @@ class Member {
   std::map<std::string, int> asked;                    // The number of peer requests received, by verb.
   std::size_t max_uploads = 1000;                      // Takes effect at the next start().
   cluster::ExtraCopySettings extra_copies;             // Takes effect at the next start().
+  // Takes effect at the next start(). Low limits let tests go beyond them with few blobs.
+  cluster::ReplicationOptions replication_options{.max_fetches = 16, .max_serves = 64};
+  io::Traffic traffic;
   std::unique_ptr<meta::Lease> alive;
   std::unique_ptr<catalog::Catalog> catalog;
   std::unique_ptr<blob::disk::DiskBlobStore> blobs;

@@ -199,7 +199,7 @@ class ClusterBackfillStalled : public ClusterBackfill {
     return took;
   }
 
-  const std::size_t count = cluster::ReplicationOptions{}.max_fetches;
+  const std::size_t count = fixture["n3"].replication_options.max_fetches;
   const std::string manifest = image("{}", {large});
 };
 
@@ -211,6 +211,15 @@ TEST_F(ClusterBackfillStalled, ManifestPullDoesNotWaitForLayerFetches) {
 TEST_F(ClusterBackfillStalled, ClientPullDoesNotWaitForBackfills) {
   const auto pull = [this] { EXPECT_TRUE(fixture["n3"].pull_blob("team/app", digest(large)) == large); };
   EXPECT_LT(time_beside(backfill, pull), 1s);
+}
+
+TEST_F(ClusterBackfillStalled, QueuedBackfillStartsWhenAClientJoinsIt) {
+  const auto pull = [this] {
+    fixture["n3"].replication->fetcher().start_backfill(digest(large));
+    fixture.shared.world.run_for(100ms);
+    EXPECT_TRUE(fixture["n3"].pull_blob("team/app", digest(large)) == large);
+  };
+  EXPECT_LT(time_beside(backfill, pull), 2s);
 }
 
 TEST_F(ClusterBackfill, WrongBytesFromSourceDoNotSpread) {

@@ -77,23 +77,18 @@ TEST_F(ClusterFullDisk, PassThroughDoesNotCountAsBackfill) {
   EXPECT_TRUE(fails_with(*backfilled, ErrorCode::out_of_space));
 }
 
-// Slow readers occupy memory. Further layer pulls are rejected, but manifests are still served.
+// Slow readers occupy memory. Further layers then pass from a replica without being held whole.
 TEST_F(ClusterFullDisk, PassThroughMemoryIsLimited) {
   std::vector<BlobContent> slow;
-  std::optional<Error> refused;
-  for (std::uint64_t i = 0; i <= cluster::max_uncached_memory / layer.size() && !refused; ++i) {
-    const std::string content = layer + std::to_string(i);
+  std::string content;
+  for (std::uint64_t i = 0; i <= cluster::max_uncached_memory / layer.size(); ++i) {
+    content = layer + std::to_string(i);
     ASSERT_TRUE(fixture["n1"].push_blob("team/app", content));
-    auto got = full.get_blob("team/app", digest(content), {});
-    if (got) {
-      slow.push_back(*std::move(got));
-    } else {
-      refused = got.error();
-    }
+    slow.push_back(full.get_blob("team/app", digest(content), {}).value());
   }
-  ASSERT_TRUE(refused);
-  EXPECT_EQ(refused->code, ErrorCode::too_many);
-  EXPECT_GT(slow.size(), 10U);
+  EXPECT_FALSE(slow[10].reader->is_partial());
+  EXPECT_TRUE(slow.back().reader->is_partial());
+  EXPECT_TRUE(full.run(Member::read_all(slow.back().reader)) == content);
   EXPECT_EQ(full.pull("team/app", "v1"), manifest);
   slow.clear();
   EXPECT_TRUE(full.pull_blob("team/app", digest(layer)) == layer);

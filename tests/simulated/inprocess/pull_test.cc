@@ -123,8 +123,8 @@ TEST_F(ClusterPull, NodeThatJustFrozeGetsNoRedirectAndDelaysOnePullBriefly) {
 }
 
 io::Task<void> count_confirmation(cluster::ClientUrlMonitor* urls, int* confirmed) {
-  const bool answered = co_await urls->confirm(io::NodeId("n2"), "http://n2.example:5000");
-  if (answered) ++*confirmed;
+  const auto state = co_await urls->confirm(io::NodeId("n2"), "http://n2.example:5000");
+  if (state == cluster::UrlState::answering) ++*confirmed;
 }
 
 TEST_F(ClusterPull, ConcurrentRequestsShareAProbe) {
@@ -201,11 +201,16 @@ TEST_F(ClusterPull, NodeWithoutReplicaRedirectsAllPulls) {
   EXPECT_FALSE(pulls(30).contains(""));
 }
 
-TEST_F(ClusterPull, BlobNewerThanAllWatermarksIsServedLocally) {
+TEST_F(ClusterPull, BlobNewerThanAllWatermarksIsServedLocallyUntilItIsHot) {
   const std::string fresh(2'000'000, 'f');
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", fresh));
-  for (int i = 0; i < 6; ++i)
-    EXPECT_FALSE(fixture["n1"].get_blob("team/app", digest(fresh), redirectable())->elsewhere);
+  const auto redirects_in = [&](int times) {
+    int count = 0;
+    while (times-- > 0) count += fixture["n1"].get_blob("team/app", digest(fresh), redirectable())->elsewhere ? 1 : 0;
+    return count;
+  };
+  EXPECT_EQ(redirects_in(3), 0);
+  EXPECT_NEAR(redirects_in(30), 20, 3);
 }
 
 TEST_F(ClusterPull, RangesOfOneBlobAreSpreadOverNodes) {
@@ -223,6 +228,92 @@ TEST_F(ClusterPull, TlsClientIsNotRedirectedToPlainHttp) {
   BlobPull secure = redirectable();
   secure.secure = true;
   EXPECT_EQ(pulls(6, secure), (std::map<std::string, int>{{"", 6}}));
+}
+
+TEST_F(ClusterPull, LoadLastsAsLongAsItsDownloadsDo) {
+  fixture["n2"].set_backlog(100 * layer.size(), false);
+  fixture.shared.world.run_for(1min);
+  EXPECT_FALSE(pulls(30).contains("http://n2.example:5000"));
+  fixture["n2"].set_backlog(0, false);
+  propagate();
+  EXPECT_NEAR(pulls(30)["http://n2.example:5000"], 10, 2);
+}
+
+// The link of n1 is full, and n1 has much more to send than the others.
+class BusyClusterPull : public ClusterPull {
+ protected:
+  BusyClusterPull() {
+    fixture["n1"].set_backlog(1000 * layer.size(), true);
+    propagate();
+  }
+  // Makes a round trip take longer than a probe and a heartbeat may take on an idle link.
+  void delay_messages() { fixture.network.set({.min_delay = 200ms, .max_delay = 500ms}); }
+  // Pulls ten times a second for `time`, and returns how long after the start the last redirect to `url` was made.
+  io::Duration last_redirect_to(const std::string& url, io::Duration time) {
+    const auto began = fixture.shared.world.now();
+    io::Duration last{};
+    while (fixture.shared.world.now() - began < time) {
+      if (pulls(1).contains(url)) last = fixture.shared.world.now() - began;
+      fixture.shared.world.run_for(100ms);
+    }
+    return last;
+  }
+  const std::string third = "http://n3.example:5000";
+};
+
+TEST_F(BusyClusterPull, SmallBlobsAreRedirectedToo) {
+  BlobPull part = redirectable();
+  part.length = cluster::min_redirect_size_when_full;
+  EXPECT_FALSE(pulls(10, part).contains(""));
+  --part.length;
+  EXPECT_EQ(pulls(10, part)[""], 10);
+}
+
+TEST_F(BusyClusterPull, LateProbesNeitherEndRedirectsNorBlameTheUrl) {
+  delay_messages();
+  EXPECT_EQ(last_redirect_to("", 1min), 0s) << "n1 served a blob itself";
+  EXPECT_TRUE(fixture["n1"].client_urls->problems().empty());
+}
+
+TEST_F(BusyClusterPull, FrozenMemberGetsNoRedirectWhileAnotherAnswers) {
+  fixture["n3"].executor.pause(20s);
+  EXPECT_EQ(pulls(30), (std::map<std::string, int>{{"http://n2.example:5000", 30}}));
+}
+
+TEST_F(BusyClusterPull, RedirectsToAFrozenMemberEndWithinThreeSecondsThoughAllProbesAreLate) {
+  delay_messages();
+  ASSERT_GT(last_redirect_to(third, 5s), 0s);
+  fixture["n3"].executor.pause(30s);
+  EXPECT_LE(last_redirect_to(third, 25s), 3s);
+}
+
+TEST_F(BusyClusterPull, RedirectsToAKilledMemberEndWithinThreeSecondsThoughAllProbesAreLate) {
+  delay_messages();
+  ASSERT_GT(last_redirect_to(third, 5s), 0s);
+  fixture.stop("n3", false);
+  EXPECT_LE(last_redirect_to(third, 25s), 3s);
+}
+
+TEST_F(BusyClusterPull, WrongIdAndShutdownStillEndRedirects) {
+  fixture["n1"].prober->misdirected["n3"] = "n2";
+  EXPECT_FALSE(pulls(30).contains(third));
+  fixture["n2"].heartbeats->begin_shutdown();
+  propagate();
+  EXPECT_EQ(pulls(30)[""], 30);
+}
+
+TEST_F(BusyClusterPull, MemberWhoseLeaseIsLateIsAliveOnlyWhileItRespondsAndALinkIsFull) {
+  fixture["n3"].alive.reset();
+  fixture.shared.world.run_until([&] { return fixture.shared.now().mod_of(catalog::keys::alive("n3")).value() == 0; });
+  propagate();
+  const auto is_alive_with = [this](io::PeerRecord own, io::PeerRecord other) {
+    const io::NodeId self("n1");
+    fixture["n1"].catalog->peer_records().replace(self, {{self, own}, {io::NodeId("n3"), other}});
+    return fixture["n1"].members->members().find(io::NodeId("n3"))->alive;
+  };
+  EXPECT_TRUE(is_alive_with({.congested = true}, {}));
+  EXPECT_FALSE(is_alive_with({.congested = true}, {.silent = true}));
+  EXPECT_FALSE(is_alive_with({}, {}));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <set>
 #include <span>
 
+#include "base/io/peer_deadline.h"
 #include "catalog/placement/placement.h"
 #include "registry/testing/test_cluster.h"
 
@@ -158,6 +159,40 @@ TEST_F(RemoteRead, RedirectsGoToReplicasUntilTheBlobIsHot) {
   EXPECT_EQ(servers_of(30).size(), ids.size());
   fixture.shared.world.run_for(cluster::demand_half_life * 6);
   EXPECT_TRUE(std::ranges::includes(replicas, servers_of(3)));
+}
+
+TEST_F(RemoteRead, HotBlobIsCopiedOnceOverSeveralConnectionsOnAFullLink) {
+  entry.catalog->peer_records().replace(io::NodeId("n1"), {{io::NodeId(stored_on[0]), {.congested = true}}});
+  fixture.network.set_rate(io::NodeId("n1"), 500'000);
+  std::vector<std::shared_ptr<blob::BlobReader>> readers;
+  while (readers.size() < 6) readers.push_back(open(0, remote_layer_size));
+  for (const auto& reader : readers) EXPECT_TRUE(entry.run(Member::read_all(reader)) == content);
+  EXPECT_GT(fixture[stored_on[0]].asked["blob.get"] + fixture[stored_on[1]].asked["blob.get"], 8);
+  EXPECT_EQ(entry.remote->received_bytes(), content.size());
+}
+
+TEST_F(RemoteRead, ReaderWaitsUntilABusyReplicaCanServeIt) {
+  restart_with({.max_bytes = 0});
+  std::vector<std::shared_ptr<blob::BlobReader>> others;
+  while (others.size() < 2 * entry.replication_options.max_serves) others.push_back(open(0, remote_layer_size));
+  const auto waiting = open(0, remote_layer_size);
+  entry.executor.start_timer(1min, [&others] { others.clear(); });
+  EXPECT_TRUE(read(*waiting, 0, remote_layer_size) == content);
+  EXPECT_TRUE(others.empty());
+}
+
+TEST_F(RemoteRead, ReaderFailsIfTheQueuesOfAllReplicasAreStuck) {
+  restart_with({.max_bytes = 0});
+  std::vector<std::shared_ptr<blob::BlobReader>> others;
+  while (others.size() < 2 * entry.replication_options.max_serves) others.push_back(open(0, remote_layer_size));
+  EXPECT_EQ(read(*open(0, remote_layer_size), 0, 1), "unavailable");
+}
+
+TEST_F(RemoteRead, LateReplicasAreAwaitedOnlyOnAFullLink) {
+  for (const std::string& id : stored_on) fixture[id].executor.pause(3 * io::max_congested_wait);
+  EXPECT_EQ(entry.pull_blob("team/app", wanted), "unavailable");
+  entry.catalog->peer_records().replace(io::NodeId("n1"), {{io::NodeId(stored_on[0]), {.congested = true}}});
+  EXPECT_TRUE(entry.pull_blob("team/app", wanted) == content);
 }
 
 }  // namespace

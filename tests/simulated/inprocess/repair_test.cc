@@ -256,7 +256,7 @@ TEST_F(ClusterStream, LastBytesAreWithheldOnDigestMismatch) {
     at += *last;
   }
   EXPECT_FALSE(last.has_value());
-  EXPECT_EQ(last.error().code, ErrorCode::disconnected);
+  EXPECT_EQ(last.error().code, ErrorCode::invalid);
   EXPECT_LE(at, large.size() - blob::withheld_tail);
   EXPECT_FALSE(fixture[lacking].has_file(digest(large)));
 }
@@ -279,21 +279,26 @@ TEST_F(ClusterStream, RangeComesFromAReplicaWhileTheBlobIsFetched) {
   EXPECT_TRUE(fixture.shared.world.run_until([&, wanted = digest(large)] { return member.has_file(wanted); }, 5min));
 }
 
-TEST_F(ClusterStream, PullDoesNotQueueBehindTheFetchesOfOtherBlobs) {
+TEST_F(ClusterStream, QueuedReadersGetTheirHeaderAndShareOneFetch) {
   Member& member = fixture["n3"];
   member.disk.fail({.call = sim::Call::write, .code = ErrorCode::out_of_space, .permanent = true});
   ASSERT_EQ(lacks(large), "n3");
   std::vector<std::string> others;
-  for (std::size_t i = 0; i < cluster::ReplicationOptions().max_fetches; ++i) {
+  for (std::size_t i = 0; i < member.replication_options.max_fetches; ++i) {
     others.push_back(std::string(MiB, 'o') + std::to_string(i));
     ASSERT_EQ(lacks(others.back()), "n3");
   }
   member.disk.clear_faults();
   member.disk.set_sync_delay(1min);
   for (const std::string& other : others) ASSERT_TRUE(member.get_blob("team/app", digest(other), {}));
-  EXPECT_TRUE(member.pull_blob("team/app", digest(large)) == large);
-  EXPECT_EQ(member.replication->fetcher().fetched_blobs(), 0U);
+  const auto first = member.get_blob("team/app", digest(large), {});
+  const auto second = member.get_blob("team/app", digest(large), {});
+  ASSERT_TRUE(first && second);
+  EXPECT_EQ(member.replication->fetcher().fetched_blobs(), 0U) << "the queue has not moved yet";
   member.disk.set_sync_delay({});
+  EXPECT_TRUE(member.run(Member::read_all(first->reader)) == large);
+  EXPECT_TRUE(member.run(Member::read_all(second->reader)) == large);
+  EXPECT_EQ(member.remote->received_bytes(), 0U) << "no reader has a transfer of its own";
 }
 
 TEST_F(ClusterStream, FetchContinuesAfterClientDisconnects) {

@@ -45,6 +45,7 @@ Result<http::Response> stream_response(Result<Stream> opened) {
   http::Response response;
   response.headers.add("Content-Type", "application/octet-stream");
   response.body = http::StreamBody{.source = std::move(stream), .length = std::nullopt};
+  response.transfer.priority = http::Priority::background;
   return response;
 }
 

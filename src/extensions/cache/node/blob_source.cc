@@ -10,16 +10,17 @@
 namespace hansa::cache {
 namespace {
 
-constexpr io::Duration fill_queue_timeout = std::chrono::seconds(10);
-// An owner answers when the first bytes have arrived, and may have to fail over between store nodes for that.
-constexpr io::Duration owner_timeout = 2 * store_attempt_timeout;
+// An owner answers after blob::max_wait_before_header at the latest, and first has a store node check the grant.
+constexpr io::Duration owner_timeout = std::chrono::seconds(20);
 constexpr io::Duration peer_suspension = std::chrono::seconds(5);
 // Every attempt at a hung peer costs a client owner_timeout.
 constexpr io::Duration hung_peer_suspension = std::chrono::minutes(1);
 constexpr io::Duration wrong_bytes_suspension = std::chrono::minutes(10);
 constexpr std::size_t max_fruitless_transfers = 3;  // In a row, from store nodes.
+// How often a source is asked again that accepts a request and then sends nothing. Each time takes about 30 seconds.
+constexpr std::size_t max_queued_transfers = 20;
 // Covers a stall and the attempts that follow it.
-constexpr io::Duration pass_through_timeout = std::chrono::minutes(3);
+constexpr io::Duration pass_through_timeout = std::chrono::minutes(15);
 
 io::Duration suspension_after(ErrorCode failure) {
   if (failure == ErrorCode::invalid) return wrong_bytes_suspension;
@@ -55,7 +56,7 @@ class ReportingReader final : public blob::BlobReader {
 }  // namespace
 
 io::Task<Result<io::Semaphore::Permit>> BlobSource::admit() {
-  return permits_.take(fill_queue_timeout);
+  return permits_.take_in_turn();
 }
 
 io::Task<Result<http::ClientResponse>> BlobSource::send(std::uint64_t offset) {
@@ -84,11 +85,15 @@ io::Task<Result<blob::Transfer>> BlobSource::open(blob::FetchStatus status) {
                                      response.status == 200 ? " and a wrong size" : ""));
   }
   (at_owner() ? ports_.counters.peer_bytes : ports_.counters.store_bytes) += size - status.offset;
+  opened_at_ = status.offset;
   co_return blob::Transfer{.size = size, .body = std::move(response.body)};
 }
 
 io::Task<Result<void>> BlobSource::recover(Error error, blob::FetchStatus status) {
   if (error.code == ErrorCode::cancelled) co_return error;
+  // A source that has sent only the header works, and the blob waits in its queue. A hung one fails the next request.
+  const bool got_only_header = std::exchange(opened_at_, std::nullopt) == status.offset;
+  if (got_only_header && error.code == ErrorCode::timeout && ++queued_transfers_ <= max_queued_transfers) co_return {};
   const bool refused = error.code == ErrorCode::precondition || error.code == ErrorCode::unauthenticated;
   if (status.offset > furthest_) fruitless_transfers_ = 0;
   furthest_ = std::max(furthest_, status.offset);

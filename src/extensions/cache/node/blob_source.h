@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -73,8 +74,10 @@ class BlobSource final : public blob::BlobOrigin {
   const GrantedBlob blob_;
   const std::vector<Server> owners_;
   std::size_t failures_ = 0;
-  std::uint64_t furthest_ = 0;           // The highest offset at which a transfer has failed.
-  std::size_t fruitless_transfers_ = 0;  // From store nodes, since furthest_ last grew.
+  std::uint64_t furthest_ = 0;              // The highest offset at which a transfer has failed.
+  std::size_t fruitless_transfers_ = 0;     // From store nodes, since furthest_ last grew.
+  std::optional<std::uint64_t> opened_at_;  // The offset of the current transfer, once its source has accepted it.
+  std::size_t queued_transfers_ = 0;        // Those that were accepted but timed out before their first byte.
 };
 
 // Returns a reader that passes the blob from `origin` to one caller without storing it, as a blob::PassThroughReader

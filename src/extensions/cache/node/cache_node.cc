@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/io/wait.h"
+#include "base/metrics/download_metrics.h"
 #include "base/version.h"
 #include "host/api/access_log.h"
 #include "host/api/spec_error.h"
@@ -88,7 +89,9 @@ io::Task<http::Response> CacheNode::handle(http::Request& request) {
       .counter("hansa_cache_node_requests_total", "Requests of clients, by status",
                {{"code", std::to_string(response.status)}})
       .add();
-  api::log_access(ports_.access_log, request, response, {}, clock.monotonic() - began);
+  response.on_end = [this, began](const http::Request& answered, const http::Delivery& delivery) {
+    api::log_access(ports_.access_log, answered, delivery, {}, ports_.system.clock.monotonic() - began);
+  };
   co_return response;
 }
 
@@ -102,6 +105,7 @@ Report CacheNode::report() const {
 }
 
 void CacheNode::refresh_metrics() {
+  metrics::export_downloads(metrics_, ports_.traffic);
   const auto gauge = [this](const char* name, const char* help, std::uint64_t value) {
     metrics_.gauge(name, help).set(static_cast<double>(value));
   };

@@ -23,6 +23,7 @@ class CacheNode {
     http::Client& to_stores;
     http::Client& to_peers;
     Logger& access_log;
+    io::Traffic& traffic;
   };
   struct Options {
     JoinUrl join;

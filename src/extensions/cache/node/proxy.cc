@@ -148,14 +148,21 @@ io::Task<Result<http::Response>> Proxy::serve_client(http::Request& request) {
   const bool has_body = request.chunked || request.content_length.value_or(0) > 0;
   HANSA_CO_TRY(auto answer,
                co_await ask_store(request, has_body ? distribution::blob_inline : distribution::blob_check));
+  http::Transfer transfer;
   if (answer.status == 204 && answer.headers.get(grant_header)) {
+    request.awaits_blob = true;
+    transfer = {.priority = http::Priority::download,
+                .repository = std::string(answer.headers.get(distribution::blob_repository_header).value_or(""))};
     auto served = co_await serve_granted(request, answer.headers);
+    if (served) served->transfer = transfer;
     if (served || served.error().code == ErrorCode::cancelled) co_return served;
     ++counters_.bypasses;
     log_.debug("left a blob to a store node", {{"path", request.path()}, {"error", served.error().message}});
     HANSA_CO_TRY(answer, co_await ask_store(request, distribution::blob_inline));
   }
-  co_return forwarded_response(std::move(answer), request.method);
+  http::Response response = forwarded_response(std::move(answer), request.method);
+  response.transfer = std::move(transfer);
+  co_return response;
 }
 
 io::Task<Result<http::Response>> Proxy::serve_granted(const http::Request& request, const http::Headers& decision) {
@@ -195,6 +202,7 @@ io::Task<Result<http::Response>> Proxy::serve_peer(http::Request& request) {
   http::Response response;
   response.headers.add("Cache-Control", "no-store");
   response.body = distribution::body_of(reader, offset, size - offset);
+  response.transfer.priority = http::Priority::peer;
   co_return response;
 }
 

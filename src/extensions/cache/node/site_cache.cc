@@ -1,6 +1,7 @@
 #include "extensions/cache/node/site_cache.h"
 
 #include "base/io/wait.h"
+#include "store/blob/fetch/deferred_reader.h"
 
 namespace hansa::cache {
 namespace {
@@ -13,7 +14,18 @@ blob::FetchKey arrival_key(const Grant& grant) {
 }  // namespace
 
 SiteCache::Opened SiteCache::open(GrantedBlob blob, Use use) {
-  HANSA_CO_TRY(auto reader, co_await open_any(blob, use));
+  const auto deferred = std::make_shared<bool>(false);
+  blob::OpenBlob attempt = [this, blob, use, deferred]() -> Opened {
+    auto opened = co_await open_any(blob, use);
+    if (opened || !*deferred || opened.error().code == ErrorCode::cancelled) co_return opened;
+    // The response has begun, so the caller can no longer leave it to a store node.
+    ++ports_.counters.bypasses;
+    auto source = std::make_unique<BlobSource>(ports_, store_fills_.of(blob.grant.size), blob, std::vector<Server>());
+    co_return co_await pass_through(std::move(source), blob.grant.digest, nullptr);
+  };
+  auto opening = use == Use::ranges ? open_any(blob, use) : blob::open_or_defer(blob.grant.size, std::move(attempt));
+  HANSA_CO_TRY(auto reader, co_await std::move(opening));
+  *deferred = true;
   if (reader->size() == blob.grant.size) co_return reader;
   co_return make_error(ErrorCode::unavailable, Subject::blob, "the blob has another size than the registry has stated");
 }
@@ -32,7 +44,7 @@ SiteCache::Opened SiteCache::open_any(const GrantedBlob& blob, Use use) {
   if (!owners.empty() && use == Use::to_end) {
     if (auto reservation = pass_throughs_.reserve(1)) {
       ++ports_.counters.from_peers;
-      auto source = std::make_unique<BlobSource>(ports_, peer_fills_, blob, std::move(owners));
+      auto source = std::make_unique<BlobSource>(ports_, peer_fills_.of(blob.grant.size), blob, std::move(owners));
       co_return co_await pass_through(std::move(source), digest, *std::move(reservation));
     }
   }
@@ -52,7 +64,8 @@ SiteCache::Opened SiteCache::download(const GrantedBlob& blob, std::vector<Serve
     request.key.domain = owners.empty() ? "store" : "peer";
   }
   request.make_origin = [this, blob, owners] {
-    return std::make_unique<BlobSource>(ports_, owners.empty() ? store_fills_ : peer_fills_, blob, owners);
+    return std::make_unique<BlobSource>(ports_, (owners.empty() ? store_fills_ : peer_fills_).of(blob.grant.size), blob,
+                                        owners);
   };
   if (blob.arriving) co_return co_await follow_arrival(std::move(request));
   // The Fetcher then looks at the disk again, in case a download has just ended. A fetch that arriving blobs may join

@@ -16,10 +16,12 @@
 #include "extensions/cache/node/blob_source.h"
 #include "store/blob/cache/cache.h"
 #include "store/blob/fetch/fetcher.h"
+#include "store/blob/fetch/size_queues.h"
 
 namespace hansa::cache {
 
-inline constexpr std::size_t max_fills = 128;          // Concurrent downloads into the cache, for each kind of source.
+// Concurrent downloads into the cache, for each kind of source and each size class. Further ones wait.
+inline constexpr std::size_t max_fills = 64;
 inline constexpr std::size_t max_pass_throughs = 256;  // Each needs about a third of a MiB.
 // How long a read of a range waits for a whole blob of up to max_awaited_bytes. The download continues afterwards.
 inline constexpr io::Duration range_wait = std::chrono::seconds(3);
@@ -38,7 +40,7 @@ class SiteCache {
   void run(io::TaskScope& scope) { fetcher_.run(scope); }
 
   // Returns a reader of exactly the granted size. After any error but ErrorCode::cancelled, a store node may still be
-  // able to serve the client itself.
+  // able to serve the client itself. Returns after blob::max_wait_before_header even if the download still waits.
   io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(GrantedBlob blob, Use use);
 
  private:
@@ -52,8 +54,8 @@ class SiteCache {
   blob::Fetcher fetcher_;
   // Each kind of source has its own permits. A download from a peer waits for that peer's download from a store node,
   // so shared permits could deadlock two nodes (T8).
-  io::Semaphore store_fills_{"downloading blobs from the store nodes", max_fills};
-  io::Semaphore peer_fills_{"downloading blobs from other cache nodes", max_fills};
+  blob::SizeQueues store_fills_{"downloading blobs from the store nodes", max_fills};
+  blob::SizeQueues peer_fills_{"downloading blobs from other cache nodes", max_fills};
   ResourceBudget pass_throughs_{"blobs that pass through without being stored", max_pass_throughs};
 };
 

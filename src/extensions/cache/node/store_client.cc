@@ -58,12 +58,14 @@ io::Task<Result<http::ClientResponse>> StoreClient::send_to(Server store, http::
   co_return response;
 }
 
-io::Task<Result<http::ClientResponse>> StoreClient::send_watched(Server store, http::ClientRequest request) {
+io::Task<Result<http::ClientResponse>> StoreClient::send_watched(Server store, http::ClientRequest request,
+                                                                 bool& silent) {
   const auto waiting = stores_.await(store);
   io::StallLimit limit = [] { return store_silence_timeout; };
   io::ProgressCounter responses = [this, &store] { return stores_.responses(store); };
   auto response = co_await io::with_stall_timeout(std::move(limit), std::move(responses), send_to(store, request));
   if (response || response.error().code != ErrorCode::timeout) co_return response;
+  silent = true;
   co_return make_error(ErrorCode::timeout, store.url() + " does not answer");
 }
 
@@ -78,7 +80,9 @@ io::Task<Result<http::ClientResponse>> StoreClient::send(std::string key, http::
   for (std::size_t i = 0; i < order.servers.size(); ++i) {
     const Server& store = order.servers[i];
     const bool has_alternative = reads && i + 1 < order.reachable;
-    auto attempt = send_watched(store, request);
+    const std::uint64_t responses = stores_.responses(store);
+    bool silent = false;
+    auto attempt = send_watched(store, request, silent);
     if (has_alternative) attempt = io::with_deadline(attempt_timeout, std::move(attempt));
     auto response = co_await std::move(attempt);
     if (response) {
@@ -89,7 +93,9 @@ io::Task<Result<http::ClientResponse>> StoreClient::send(std::string key, http::
     const ErrorCode code = response.error().code;
     if (code == ErrorCode::cancelled || code == ErrorCode::invalid || (body && body->failed)) co_return response;
     if (code == ErrorCode::unauthenticated) co_return response;
-    stores_.set_state(store, code == ErrorCode::timeout ? StoreList::State::silent : StoreList::State::failing);
+    // A store node that answers other requests is only busy, and must remain a choice for later ones.
+    silent = silent || (code == ErrorCode::timeout && stores_.responses(store) == responses);
+    stores_.set_state(store, silent ? StoreList::State::silent : StoreList::State::failing);
     if (reason.empty()) reason = response.error().message;
     if (!reads && (code != ErrorCode::unavailable || (body && body->begun))) break;
   }

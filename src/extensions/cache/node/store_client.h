@@ -12,8 +12,9 @@
 
 namespace hansa::cache {
 
-// How long a read waits for one store node while another could be asked.
-inline constexpr io::Duration store_attempt_timeout = std::chrono::seconds(10);
+// How long a read waits for one store node while another could be asked. A store node may need
+// blob::max_wait_before_header to answer for a blob that waits in its queue.
+inline constexpr io::Duration store_attempt_timeout = std::chrono::seconds(12);
 // A request may take minutes, as when a mirror fetches a blob. It fails once its store node has answered nothing, not
 // even a probe, for between one and two times this long.
 inline constexpr io::Duration store_silence_timeout = std::chrono::seconds(5);
@@ -37,8 +38,8 @@ class StoreClient {
 
  private:
   io::Task<Result<http::ClientResponse>> send_to(Server store, http::ClientRequest request);
-  // Like send_to(), but fails with ErrorCode::timeout if the store node is silent.
-  io::Task<Result<http::ClientResponse>> send_watched(Server store, http::ClientRequest request);
+  // Like send_to(), but sets `silent` and fails with ErrorCode::timeout if the store node is silent.
+  io::Task<Result<http::ClientResponse>> send_watched(Server store, http::ClientRequest request, bool& silent);
 
   http::Client& http_;
   StoreList& stores_;

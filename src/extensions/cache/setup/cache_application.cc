@@ -71,7 +71,7 @@ Result<void> CacheApplication::start() {
   HANSA_TRY(auto options, node_options(std::move(join)));
   node_ = std::make_unique<cache::CacheNode>(
       cache::CacheNode::Ports{
-          {*disk_, clock_, *random_, log_}, loops_.executor(0), *to_stores_, *to_peers_, log_.batched()},
+          {*disk_, clock_, *random_, log_}, loops_.executor(0), *to_stores_, *to_peers_, log_.batched(), traffic_},
       std::move(options));
   HANSA_RETURN_IF_ERROR(read_client_authority());
   Result<void> started = wait_for_result(loops_.executor(0), node_->start());
@@ -94,6 +94,7 @@ Result<void> CacheApplication::open_clients() {
     const std::string& ca = settings_.cacert;
     http::ClientOptions options;
     if (tls) options.tls = http::ClientTls{ca, {}, {}, ca.empty() ? Trust::system : Trust::ca_file};
+    options.pacer = pacer_.get();
     options.limits.connect_timeout = connect_timeout;
     options.limits.response_timeout = store_response_timeout;
     options.limits.transfer_timeout = config_.http.transfer_timeout;
@@ -109,6 +110,8 @@ Result<void> CacheApplication::open_clients() {
 Result<void> CacheApplication::listen() {
   http::ServerOptions options = listener_options(config_.http, find_limits(config_.http.limits, true, log_));
   HANSA_TRY(options.inherited_socket, activated_socket(config_.http.port, log_));
+  options.traffic = &traffic_;
+  options.pacer = pacer_.get();
   http::Handler handler = [this](http::Request& request) { return startup_.handle(request); };
   HANSA_TRY(server_, http::listen(loops_, std::move(options), std::move(handler), log_));
   return {};

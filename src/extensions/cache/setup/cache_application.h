@@ -23,6 +23,7 @@
 #include "host/server/config_report.h"
 #include "host/server/log.h"
 #include "host/server/watch.h"
+#include "net/http/pacing/pacer.h"
 #include "net/http/server/server.h"
 #include "net/pki/files.h"
 
@@ -57,6 +58,8 @@ class CacheApplication {
   const std::unique_ptr<io::Disk> disk_;
   const std::unique_ptr<FileWatch> watch_;
   std::unique_ptr<io::DirectoryLock> lock_;
+  io::Traffic traffic_;
+  const std::unique_ptr<http::Pacer> pacer_ = http::make_pacer(config_.http.limits.bandwidth, clock_);
   io::asio::EventLoops loops_;
   api::Startup startup_;
   bool tls_to_stores_ = false;

@@ -24,7 +24,7 @@ void refuse_store_keys(const Keys& file) {
   allow_only(file.at("storage"), {"rootDirectory", "cacheSize", "verifyEvery"});
   allow_only(file.at("http"),
              {"address", "port", "tls", "trustedProxies", "limits", "readTimeout", "writeTimeout", "shutdownTimeout"});
-  allow_only(file.at("http.limits"), {"connections", "connectionsPerClient"});
+  allow_only(file.at("http.limits"), {"connections", "connectionsPerClient", "bandwidth"});
   allow_only(file.at("log"), {"level", "output"});
   allow_only(file.at("extensions"), {"metrics"});
 }

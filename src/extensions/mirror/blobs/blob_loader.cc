@@ -13,10 +13,7 @@
 namespace hansa::mirror {
 namespace {
 
-constexpr std::size_t max_downloads = 256;  // Per upstream and pool. Each has a buffer of blob::transfer_buffer_size.
-// A node holds its permit while it waits for an earlier member, which needs a permit too. To rule out a cycle, the
-// owner, its successor and the other members take theirs from separate pools.
-constexpr std::size_t download_pools = 3;
+constexpr std::size_t max_downloads = 256;  // Per queue_of(). Each has a buffer of blob::transfer_buffer_size.
 // The space for a larger blob is checked before the upstream is asked.
 constexpr std::uint64_t max_unchecked_size = 1 * MiB;
 constexpr io::Duration max_capacity_wait = std::chrono::milliseconds(500);
@@ -125,7 +122,7 @@ BlobLoader::BlobLoader(Context& context, const Owners& owners)
 
 std::unique_ptr<UpstreamOrigin> BlobLoader::make_origin(const Attempt& attempt, std::vector<io::NodeId> owners) {
   std::shared_ptr<const std::atomic<bool>> urgent(attempt.arrival, &attempt.arrival->urgent);
-  const std::pair pool(attempt.request.target.name(), std::min(owners.size(), download_pools - 1));
+  const std::string pool = queue_of(attempt.request, owners.size());
   io::Semaphore& permits =
       downloads_.try_emplace(pool, "downloading blobs from an upstream", max_downloads).first->second;
   return std::make_unique<UpstreamOrigin>(UpstreamOrigin::Dependencies{context_, owners_, &permits}, attempt.request,

@@ -49,8 +49,8 @@ class BlobLoader {
   Context& context_;
   const Owners& owners_;
   blob::Fetcher fetcher_;
-  std::map<std::pair<std::string, std::size_t>, io::Semaphore> downloads_;  // By upstream name and pool.
-  std::uint64_t arriving_bytes_ = 0;  // The declared sizes of the first attempts that are running.
+  std::map<std::string, io::Semaphore> downloads_;  // By queue_of().
+  std::uint64_t arriving_bytes_ = 0;                // The declared sizes of the first attempts that are running.
   io::Semaphore second_attempts_{"downloading a blob to a short disk", 1};
   std::map<blob::FetchKey, int> unlinked_;  // Verified downloads whose link is being committed, with their number.
 };

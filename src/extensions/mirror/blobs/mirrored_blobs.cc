@@ -10,7 +10,7 @@
 namespace hansa::mirror {
 namespace {
 
-constexpr std::size_t max_arrivals = 4096;  // Per upstream.
+constexpr std::size_t max_arrivals = 32'768;  // Per upstream. This is the length of the queue for downloads.
 // A download that another mirror joins may itself be waiting for that mirror. After this time without a first byte, the
 // request gets a download of its own, whose Via reveals the loop.
 constexpr io::Duration loop_suspicion = std::chrono::seconds(15);

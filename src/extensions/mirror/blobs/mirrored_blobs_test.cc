@@ -260,7 +260,14 @@ TEST(MirroredBlobsOnABucket, ABlobLargerThanTheCacheIsServedFromTheBucket) {
   }
   EXPECT_EQ(fixture.hub->sent_bytes, 3 * (layer.size() + 1));
   fixture.hub->repositories["app"].blobs[digest(layer)] = layer_of(1 * MiB, 'b');
-  EXPECT_LT(fixture.pull_blob("app", layer).size(), layer.size()) << "wrong bytes are never complete";
+  std::set<std::string> outcomes;
+  for (std::size_t i = 0; i < 3; ++i) {
+    const std::string outcome = fixture.pull_blob("app", layer, i);
+    ASSERT_LT(outcome.size(), layer.size()) << "wrong bytes are never complete";
+    outcomes.insert(outcome);
+    fixture.world().run_for(seconds(3));
+  }
+  EXPECT_TRUE(outcomes.contains("invalid")) << "the owner's client must not resume";
   EXPECT_FALSE(fixture.contains("app", layer));
 }
 

@@ -11,8 +11,6 @@
 namespace hansa::mirror {
 namespace {
 
-constexpr io::Duration passed_blob_timeout = 5 * download_stall_timeout;  // Covers the attempts that follow a stall.
-
 // Reads `start` until it ends or fails, and then the rest of the blob from `rest`.
 class ContinuedBody final : public io::ByteSource {
  public:
@@ -45,20 +43,28 @@ class StreamedReader : public blob::BlobReader {
   bool is_partial() const final { return true; }
 };
 
-// Hashes the rest of the blob before it returns the byte before `end`.
+// Hashes the rest of the blob before it returns the byte before `end`. The source detects stalls itself, and may
+// wait long for a slot of the upstream, so only syncTimeout limits a read.
 class PassedReader final : public StreamedReader {
  public:
   PassedReader(const BlobRequest& request, std::uint64_t end, std::shared_ptr<io::ByteSource> body,
-               std::shared_ptr<blob::ResumingBody> source, ResourceBudget::Handle place)
+               std::shared_ptr<blob::ResumingBody> source, std::shared_ptr<OriginReport> report,
+               ResourceBudget::Handle place)
       : end_(end),
         source_(std::move(source)),
-        reader_(request.digest, *request.size, std::move(body), passed_blob_timeout, std::move(place)) {}
+        report_(std::move(report)),
+        reader_(request.digest, *request.size, std::move(body), request.target.upstream->settings.sync_timeout,
+                std::move(place)) {}
 
   std::uint64_t size() const override { return reader_.size(); }
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
-    HANSA_CO_TRY(const std::size_t count, co_await read_and_report(offset, out));
-    if (offset + count >= end_) HANSA_CO_RETURN_IF_ERROR(co_await await_byte(size() - 1));
-    co_return count;
+    auto count = co_await read_and_report(offset, out);
+    if (count && offset + *count >= end_) {
+      if (auto last = co_await await_byte(size() - 1); !last) count = std::move(last);
+    }
+    if (count || !report_->wrong_content) co_return count;
+    // This code keeps the client from resuming after the bytes that it has received (H11).
+    co_return make_error(ErrorCode::invalid, Subject::digest, count.error().message);
   }
   io::Task<Result<std::size_t>> await_byte(std::uint64_t offset) {
     std::array<std::byte, 1> unused{};
@@ -75,6 +81,7 @@ class PassedReader final : public StreamedReader {
 
   const std::uint64_t end_;
   const std::shared_ptr<blob::ResumingBody> source_;
+  const std::shared_ptr<OriginReport> report_;
   blob::PassThroughReader reader_;
 };
 
@@ -119,10 +126,19 @@ std::optional<std::uint64_t> end_of_pull(const registry::BlobPull& pull, std::ui
 
 io::Task<PassedBlobs::Opened> PassedBlobs::open(BlobRequest request, registry::BlobPull pull,
                                                 std::shared_ptr<io::ByteSource> start, std::vector<io::NodeId> from) {
-  HANSA_CO_TRY(auto place, readers_.reserve(1));
+  const io::Duration timeout = request.target.upstream->settings.sync_timeout;  // As in UpstreamOrigin::admit().
+  const std::string queue = queue_of(request, from.size());
+  using Permit = io::PerClientSemaphore::Permit;
+  std::optional<Permit> share;
+  if (!pull.client.empty()) {
+    HANSA_CO_TRY(auto taken, co_await shares_.take(queue + " " + pull.client, timeout));
+    share.emplace(std::move(taken));
+  }
+  HANSA_CO_TRY(auto permit, co_await readers_.take(queue, timeout));
+  auto place = std::make_shared<std::pair<std::optional<Permit>, Permit>>(std::move(share), std::move(permit));
+  const auto report = std::make_shared<OriginReport>();
   auto origin = std::make_unique<UpstreamOrigin>(UpstreamOrigin::Dependencies{context_, owners_, nullptr}, request,
-                                                 std::move(from), std::make_shared<std::atomic<bool>>(true),
-                                                 std::make_shared<OriginReport>());
+                                                 std::move(from), std::make_shared<std::atomic<bool>>(true), report);
   const auto source = std::make_shared<blob::ResumingBody>(std::move(origin), download_stall_timeout);
   std::shared_ptr<io::ByteSource> body = source;
   if (start && request.size) {
@@ -139,7 +155,7 @@ io::Task<PassedBlobs::Opened> PassedBlobs::open(BlobRequest request, registry::B
         ErrorCode::out_of_space, Subject::blob,
         "blob " + request.digest.text() + " cannot be stored here; ask for its ranges in ascending order");
   }
-  const auto reader = std::make_shared<PassedReader>(request, *end, std::move(body), source, std::move(place));
+  const auto reader = std::make_shared<PassedReader>(request, *end, std::move(body), source, report, std::move(place));
   HANSA_CO_RETURN_IF_ERROR(co_await reader->await_byte(0));
   context_.count(request.target.name(), &Counters::passed_blobs);
   co_return std::shared_ptr<blob::BlobReader>(reader);

@@ -1,8 +1,8 @@
 // PassedBlobs serves the blobs that this node cannot store (ADR 107). Each reader hashes the whole blob, and withholds
 // the last bytes that its caller wants until the digest has matched (P4). It can only read forwards.
 //
-// Opening and reading fail with the errors of UpstreamOrigin, with ErrorCode::unavailable if the bytes are wrong, and
-// with ErrorCode::too_many beyond max_passed_blobs.
+// Opening and reading fail with the errors of UpstreamOrigin. If the bytes are wrong, opening fails with
+// ErrorCode::unavailable, and reading with ErrorCode::invalid. Beyond max_passed_blobs, opening waits for its turn.
 //
 // Thread safety: may be used from any executor. A reader must be used on the executor that opened it.
 #pragma once
@@ -12,13 +12,14 @@
 #include <optional>
 #include <vector>
 
-#include "base/resource_budget.h"
+#include "base/io/semaphore.h"
+#include "base/per_client_quota.h"
 #include "extensions/mirror/blobs/arrival.h"
 #include "extensions/mirror/blobs/owners.h"
 
 namespace hansa::mirror {
 
-inline constexpr std::size_t max_passed_blobs = 512;  // Per node. Each has a buffer of up to 1 MiB.
+inline constexpr std::size_t max_passed_blobs = 512;  // Per queue_of(). Each has a buffer of up to 1 MiB.
 
 // Returns the offset after the last byte that `pull` reads, or nullopt if its ranges are not in ascending order.
 std::optional<std::uint64_t> end_of_pull(const registry::BlobPull& pull, std::uint64_t size);
@@ -40,7 +41,9 @@ class PassedBlobs {
  private:
   Context& context_;
   const Owners& owners_;
-  ResourceBudget readers_{"blobs that are passed on without being stored", max_passed_blobs};
+  io::PerClientSemaphore readers_{"blobs that are passed on without being stored", max_passed_blobs};
+  // A client that stops reading must leave places to the others.
+  io::PerClientSemaphore shares_{"blobs that are passed on to this client", default_client_quota(max_passed_blobs)};
 };
 
 }  // namespace hansa::mirror

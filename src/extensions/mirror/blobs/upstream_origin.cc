@@ -8,7 +8,7 @@
 namespace hansa::mirror {
 namespace {
 
-constexpr io::Duration download_queue_timeout = std::chrono::minutes(10);
+constexpr std::size_t download_pools = 3;
 constexpr int max_owner_failures = 2;     // In a row without progress, before the next member is asked.
 constexpr int max_upstream_failures = 4;  // In a row without progress.
 constexpr io::Duration resume_delay = std::chrono::milliseconds(250);  // Grows with each failure.
@@ -48,6 +48,10 @@ class UpstreamBody final : public io::ByteSource {
 
 }  // namespace
 
+std::string queue_of(const BlobRequest& request, std::size_t owners) {
+  return fmt::format("{} {} {}", request.target.name(), std::min(owners, download_pools - 1), is_large(request));
+}
+
 UpstreamOrigin::UpstreamOrigin(Dependencies deps, BlobRequest request, std::vector<io::NodeId> owners,
                                std::shared_ptr<const std::atomic<bool>> urgent, std::shared_ptr<OriginReport> report)
     : deps_(deps),
@@ -57,8 +61,10 @@ UpstreamOrigin::UpstreamOrigin(Dependencies deps, BlobRequest request, std::vect
       report_(std::move(report)),
       deadline_(deps.context.ports.clock.monotonic() + request_.target.upstream->settings.sync_timeout) {}
 
+// The admitted downloads may themselves wait in a queue of the upstream's client or of an owner, so a standstill
+// here proves nothing. They have their own timeouts.
 io::Task<Result<io::Semaphore::Permit>> UpstreamOrigin::admit() {
-  return deps_.downloads->take(download_queue_timeout);
+  return deps_.downloads->take(request_.target.upstream->settings.sync_timeout);
 }
 
 Result<void> UpstreamOrigin::accept_size(std::uint64_t size) {
@@ -109,6 +115,7 @@ io::Task<Result<blob::Transfer>> UpstreamOrigin::open_first_source(std::uint64_t
 }
 
 io::Task<Result<blob::Transfer>> UpstreamOrigin::open_upstream(std::uint64_t offset) {
+  request_.target.source.large = is_large(request_);
   const MirroredRepository& target = request_.target;
   HANSA_CO_TRY(auto download, co_await target.client().open_blob(target.source, request_.digest, offset));
   if (!download.size) download.size = request_.size;
@@ -126,6 +133,7 @@ io::Task<Result<blob::Transfer>> UpstreamOrigin::open_upstream(std::uint64_t off
 }
 
 Error UpstreamOrigin::give_up(Error error) {
+  report_->wrong_content = error.code == ErrorCode::invalid;
   if (!final_ && error.code != ErrorCode::not_found && error.code != ErrorCode::denied) {
     error = make_error(is_permanent(error) ? ErrorCode::unsupported : ErrorCode::unavailable, Subject::blob,
                        "cannot fetch blob " + request_.digest.text() + " from the upstream " + request_.target.name() +

@@ -8,20 +8,33 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "extensions/mirror/blobs/owners.h"
 #include "store/blob/fetch/origin.h"
+#include "store/blob/fetch/size_queues.h"
 
 namespace hansa::mirror {
 
 inline constexpr io::Duration download_stall_timeout = std::chrono::seconds(45);
+
+// Returns true if the blob is known to be so large that smaller ones must not wait behind it.
+inline bool is_large(const BlobRequest& request) {
+  return request.size.value_or(0) > blob::max_ordinary_blob_size;
+}
+
+// Returns the name of the queue for a transfer that asks `owners` members before the upstream. A node holds its permit
+// while it waits for an earlier member, which needs a permit too. To rule out a cycle, the owner, its successor and the
+// other members take theirs from three separate pools.
+std::string queue_of(const BlobRequest& request, std::size_t owners);
 
 // What an origin tells the caller that created it.
 struct OriginReport {
   bool from_owner = false;            // The latest transfer came from another member.
   std::optional<Error> error;         // The latest failure.
   std::optional<std::uint64_t> size;  // Set once a transfer has begun.
+  bool wrong_content = false;         // The failure is that the bytes do not match the digest or the size.
 };
 
 class UpstreamOrigin final : public blob::BlobOrigin {

@@ -10,6 +10,7 @@
 #include "catalog/plan/plan_mirror.h"
 #include "extensions/mirror/blobs/forwarded_ranges.h"
 #include "extensions/mirror/on_demand/confirmation.h"
+#include "store/blob/fetch/deferred_reader.h"
 #include "store/blob/fetch/transfer.h"
 
 namespace hansa::mirror {
@@ -194,7 +195,7 @@ io::Task<Result<registry::BlobContent>> BlobPulls::get(auth::Access who, Route r
   const Error& error = stored.error();
   // A ticket is valid only for a stored blob, which may have been evicted since the redirect.
   if (!pull.ticket.empty() && !was_evicted(context_, route.local, digest).value_or(false)) co_return stored;
-  if (error.code == ErrorCode::not_found) co_return co_await get_missing(who, route, digest, pull);
+  if (error.code == ErrorCode::not_found) co_return co_await get_or_defer(who, route, digest, pull);
   if (error.subject != Subject::blob || (error.code != ErrorCode::unavailable && error.code != ErrorCode::corrupt)) {
     co_return stored;
   }
@@ -222,6 +223,28 @@ io::Task<Result<registry::ManifestPushed>> BlobPulls::put_manifest(auth::Access 
     const auto stored = co_await store_from_any(blobs_, sources, blob_text(route, digest));
     if (!stored) co_return stored.error().code == ErrorCode::not_found ? pushed.error() : stored.error();
   }
+}
+
+io::Task<Result<registry::BlobContent>> BlobPulls::get_or_defer(auth::Access who, Route route, oci::Digest digest,
+                                                                registry::BlobPull pull) {
+  HANSA_CO_TRY(const BlobSources sources, context_.ports.catalog.read(find_blob_sources, route, digest));
+  const auto size = sources.requests.empty() ? std::nullopt : sources.requests.front().size;
+  // A pull rule may still refuse the blob, and another mirror needs the status code that reveals a loop.
+  if (!size || needs_pull_hook(context_, route, size) || !who.options.mirror.via.empty()) {
+    co_return co_await get_missing(who, route, digest, pull);
+  }
+  const auto wanted = std::make_shared<registry::BlobPull>(std::move(pull));
+  const auto content = std::make_shared<registry::BlobContent>();
+  content->head = sources.head(digest, *size);
+  blob::OpenBlob open = [this, who, route, digest, wanted, content]() -> io::Task<PassedBlobs::Opened> {
+    HANSA_CO_TRY(*content, co_await get_missing(who, route, digest, *wanted));
+    co_return std::move(content->reader);
+  };
+  HANSA_CO_TRY(auto reader, co_await blob::open_or_defer(*size, std::move(open)));
+  wanted->may_redirect = wanted->check_only = false;  // A deferred call must supply the bytes.
+  registry::BlobContent answer = *content;
+  answer.reader = std::move(reader);
+  co_return answer;
 }
 
 io::Task<Result<registry::BlobContent>> BlobPulls::get_missing(const auth::Access& who, const Route& route,

@@ -33,6 +33,9 @@ class BlobPulls {
   io::Task<Result<registry::BlobHead>> find(auth::Access who, const Route& route, oci::Digest digest);
   io::Task<Result<registry::BlobContent>> get_missing(const auth::Access& who, const Route& route,
                                                       const oci::Digest& digest, const registry::BlobPull& pull);
+  // Works like get_missing(), but does not wait long for a blob whose size a manifest has declared.
+  io::Task<Result<registry::BlobContent>> get_or_defer(auth::Access who, Route route, oci::Digest digest,
+                                                       registry::BlobPull pull);
   // Records in the background that a blob without a manifest is in use, for garbage collection and the size limit.
   void note_use(const oci::RepositoryName& repository, const oci::Digest& digest);
 

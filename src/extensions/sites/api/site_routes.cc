@@ -76,6 +76,7 @@ io::Task<Result<http::Response>> get_blob(Site& site, api::AdminCall& call) {
   response.headers.add("Content-Type", "application/octet-stream");
   response.body = http::StreamBody{std::make_shared<blob::ReaderBody>(reader, offset),
                                    reader->size() - std::min(offset, reader->size())};
+  response.transfer.priority = http::Priority::background;
   co_return response;
 }
 

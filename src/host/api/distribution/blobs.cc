@@ -6,7 +6,9 @@
 #include "host/api/distribution/common.h"
 #include "host/api/distribution/handlers.h"
 #include "host/api/external_url.h"
+#include "net/http/pacing/pacer.h"
 #include "net/http/server/client_network.h"
+#include "registry/ticket.h"
 
 namespace hansa::api::distribution {
 namespace {
@@ -47,6 +49,10 @@ registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
   pull.client = call.request.connection.client;
   if (!http::shows_sign_of_proxy(call.request)) pull.direct_host = call.request.headers.get("Host").value_or("");
   pull.ticket = call.ticket;
+  if (call.services.pacer != nullptr && pull.ticket.empty()) {
+    const io::Duration age = call.services.pacer->age_of_pull(pull.client, call.repository.text());
+    pull.began = call.services.clock.wall() - age;
+  }
   pull.user_agent = call.request.headers.get("User-Agent").value_or("");
   if (none_match_hits(call.request.headers, digest)) {
     pull.length = 0;  // A 304 response has no body, so it needs no verification and no redirect.
@@ -107,6 +113,7 @@ ResponseTask get_blob(Call& call) {
   HANSA_CO_TRY(const oci::Digest digest, digest_of(call));
   registry::Registry& store = call.services.registry;
   const auto& headers = call.request.headers;
+  call.request.awaits_blob = true;
   auto found = co_await store.get_blob(call.access, call.repository, digest, pull_of(call, digest));
   // As in zot, a GET of the whole blob never mounts it.
   if (!found && headers.get("Range") && should_hydrate(call, found.error())) {
@@ -127,7 +134,8 @@ ResponseTask get_blob(Call& call) {
     co_return decision(std::move(response), call, content);
   }
   HANSA_CO_TRY(response, with_content(std::move(response), headers, content));
-  call.services.metrics.sent(body_size(response.body));
+  response.transfer = {.priority = http::Priority::download, .repository = call.repository.text()};
+  if (!call.ticket.empty()) response.transfer.pull_age = registry::pull_age_in(call.ticket, call.services.clock.wall());
   co_return response;
 }
 

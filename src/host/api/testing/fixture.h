@@ -123,7 +123,9 @@ class Fixture {
     request.connection.certificate = std::make_shared<ClientCertificate>(ClientCertificate{.common_name = "carol"});
     io::MemorySource source(as_bytes(body));
     request.body = &source;
-    return sim::run(world, executor, handler(request));
+    http::Response response = sim::run(world, executor, handler(request));
+    if (response.on_end) response.on_end(request, {.status = response.status, .bytes = body_size(response.body)});
+    return response;
   }
   http::Response get(const std::string& target, const Fields& fields = {}) {
     return send(http::Method::get, target, fields);

@@ -59,8 +59,8 @@ PeerGroup::PeerGroup(Parts parts, std::unique_ptr<cluster::Members> members, cat
     : parts_(parts),
       members_(std::move(members)),
       heartbeats_(
-          *parts.ports.peers, *members_, parts.ports.clock, [this] { return sample_load(); },
-          parts.ports.cluster_clock),
+          *parts.ports.peers, *members_, parts.ports.clock, [this] { return sample_load(); }, parts.ports.cluster_clock,
+          parts.ports.traffic),
       watch_(*members_, heartbeats_, parts.ports.log),
       member_(
           {.store = parts.store,
@@ -119,7 +119,10 @@ bucket::Peers PeerGroup::cache_peers() const {
     }
     return ids;
   };
-  return {.network = parts_.ports.peers, .self = members_->self(), .responding = std::move(responding)};
+  return {.network = parts_.ports.peers,
+          .self = members_->self(),
+          .responding = std::move(responding),
+          .records = &parts_.catalog.peer_records()};
 }
 
 io::Task<Result<void>> PeerGroup::register_node(io::TaskScope& scope) {
@@ -250,6 +253,8 @@ void PeerGroup::add_status(cluster::StatusInput& input) const {
     member.silent = !member.state.alive;
     member.error = std::move(report.error);
     member.state.load = report.load;
+    member.backlog = report.backlog;
+    member.cut_downloads = report.cut_downloads;
     if (member.state.alive) member.condition = heartbeats_.condition_of(id);
     member.speed = parts_.catalog.peer_records().of(id);
     if (id == members_->self()) {

@@ -126,7 +126,9 @@ io::Task<Result<void>> Exchange::send_body() {
                     .length = request_.length,
                     .chunked = !request_.length.has_value(),
                     .should_stop = [this] { return response_started(); }};
+  channel_.flow.begin({.priority = Priority::peer}, {}, 0, request_.length.value_or(0));
   auto end = co_await send_source(channel_, request_.body, std::move(body));
+  channel_.flow.end();
   fully_sent_ = end.kind == OutgoingEnd::Kind::complete;
   if (!fully_sent_) channel_.stream.abort();  // The server must not mistake a partial body for a complete one.
   source_failed_ = end.kind == OutgoingEnd::Kind::source;

@@ -23,6 +23,8 @@
 
 namespace hansa::http {
 
+class Pacer;  // See net/http/pacing/pacer.h.
+
 // As in the server, timeouts limit inactivity and not the total duration of a transfer.
 struct ClientLimits {
   std::size_t header_bytes = 64 * 1024;  // Maximum size of a response head.
@@ -43,6 +45,7 @@ struct ClientOptions {
   std::optional<ClientTls> tls;  // If absent, the client uses plain TCP.
   ClientLimits limits;
   io::Traffic* traffic = nullptr;  // Optional counter of body bytes. Must outlive the client.
+  Pacer* pacer = nullptr;          // If set, request bodies are paced with Priority::peer.
 };
 
 struct ClientRequest {

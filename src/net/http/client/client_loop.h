@@ -47,7 +47,8 @@ using ConnectionPtr = std::unique_ptr<ClientConnection>;
 class ClientLoop final : public LoopContext {
  public:
   ClientLoop(std::shared_ptr<ClientShared> s, io::asio::Loop& l, io::Executor& e)
-      : LoopContext(l, e, s->limits, s->options.traffic, [this] { close_expired(); }), shared(std::move(s)) {}
+      : LoopContext(l, e, s->limits, s->options.traffic, s->options.pacer, [this] { close_expired(); }),
+        shared(std::move(s)) {}
   const std::shared_ptr<ClientShared> shared;
 
   // Returns the most recently used idle connection to `target` that still appears open, or null.

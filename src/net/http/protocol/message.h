@@ -14,7 +14,9 @@
 
 #include "base/client_certificate.h"
 #include "base/io/byte_source.h"
+#include "base/io/clock.h"
 #include "base/io/task.h"
+#include "base/io/traffic.h"
 #include "base/result.h"
 
 namespace hansa::http {
@@ -93,6 +95,8 @@ struct Request {
   // Stops counting this connection against the limits of its client. A handler calls it once it has authenticated
   // another member of the cluster. Null if the request did not come from a server.
   std::function<void()> exempt_from_client_limits = nullptr;
+  // A handler sets this while it looks for a blob, so that the server counts the request as a waiting download.
+  bool awaits_blob = false;
 
   std::string_view path() const;  // Returns the target without the query.
 };
@@ -101,7 +105,7 @@ struct Request {
 //
 // The file is sent in pieces of at most 512 KiB that end at multiples of that size. The server awaits `prepare` with
 // the file offset of each piece before sending it, which lets the caller verify the data. If `prepare` fails for the
-// first piece, the response is 503. A later failure resets the connection.
+// first piece, the response is 503. A later failure cuts the response (see Delivery).
 struct FileBody {
   int descriptor = -1;
   std::uint64_t offset = 0;
@@ -113,7 +117,7 @@ struct FileBody {
 };
 
 // A body read from a source. Without `length` it is sent chunked, or delimited by closing the connection for HTTP/1.0.
-// If the source fails or ends before `length`, the connection is reset.
+// If the source fails or ends before `length`, the response is cut (see Delivery).
 struct StreamBody {
   std::shared_ptr<io::ByteSource> source;
   std::optional<std::uint64_t> length;
@@ -122,6 +126,33 @@ struct StreamBody {
 using Body = std::variant<std::monostate, std::string, std::shared_ptr<const std::string>, FileBody, StreamBody,
                           std::vector<std::variant<std::string, FileBody>>>;  // The vector is for multipart/byteranges.
 
+// Who waits for a body. It decides what goes first on a paced link (net/http/pacing/schedule.h).
+enum class Priority : std::uint8_t {
+  interactive,  // Any answer to a client other than a blob. It goes first, up to a share for each client.
+  peer,         // A transfer between nodes for which a client waits. It goes first.
+  download,     // A blob for a client. The earliest pull goes first.
+  background,   // A repair, a backup, or a copy for a standby. It has a guaranteed share, and gets what is left.
+};
+
+struct Transfer {
+  Priority priority = Priority::interactive;
+  std::string repository = {};  // Of a download. With the client's address, it identifies the pull.
+  io::Duration pull_age{};      // How long ago the pull began at the member that redirected the client.
+};
+
+// How a response ended.
+//
+// The server cuts a response that it cannot finish. If the length was declared, it closes the connection in order: the
+// client sees that bytes are missing (RFC 9112, section 8), and containerd then resumes, which it does not after a
+// reset. The server resets the connection if no length was declared, if the client has stopped reading, and if the body
+// fails with ErrorCode::invalid or corrupt, because the bytes that the client has may then be wrong (H11).
+struct Delivery {
+  int status = 0;           // Differs from the handler's status if the content turned out to be unreadable.
+  std::uint64_t bytes = 0;  // Of the body and its chunk framing, as far as they were written to the connection.
+  std::optional<io::CutReason> cut = std::nullopt;
+  std::string error = {};  // Describes the cut.
+};
+
 struct Response {
   int status = 200;
   Headers headers;  // The server sets Content-Length, Transfer-Encoding, Connection and Date itself.
@@ -129,6 +160,9 @@ struct Response {
   // For a HEAD response with an empty `body`, the Content-Length that GET would return.
   std::optional<std::uint64_t> head_length;
   bool close = false;  // Closes the connection after this response.
+  Transfer transfer = {};
+  // Optional. The server calls it once, on the connection's loop, when the response has ended or has been cut.
+  std::function<void(const Request&, const Delivery&)> on_end = nullptr;
 };
 
 }  // namespace hansa::http

@@ -129,7 +129,7 @@ Admission ServerState::record(Decision decision, const std::string& client) {
 }
 
 LoopState::LoopState(ServerState& s, io::asio::Loop& l, io::Executor& e)
-    : LoopContext(l, e, s.options.limits, s.options.traffic, [this] { cancel_abandoned(); }),
+    : LoopContext(l, e, s.options.limits, s.options.traffic, s.options.pacer, [this] { on_tick(); }),
       server(s),
       acceptors(e),
       connections(e) {}
@@ -139,7 +139,27 @@ void LoopState::wake_idle() {
   for (Session* session : sessions_) session->drain();
 }
 
-void LoopState::cancel_abandoned() {
+std::uint64_t LoopState::hold(Peak& peak, std::uint64_t count) const {
+  constexpr io::Duration memory = std::chrono::seconds(2);
+  // Without connections, no further tick would lower the value.
+  if (count >= peak.value || idle_timer.now() > peak.until || sessions_.empty()) {
+    peak = {.value = count, .until = idle_timer.deadline(memory)};
+  }
+  return peak.value;
+}
+
+void LoopState::report_backlog() {
+  if (server.options.traffic == nullptr) return;
+  io::Backlog sum;
+  for (Session* session : sessions_) sum += session->backlog();
+  sum.held_by_network = hold(held_by_network_, sum.held_by_network);
+  sum.held_by_pacing = hold(held_by_pacing_, sum.held_by_pacing);
+  server.options.traffic->report_backlog(this, sum);
+  link_is_full = server.options.traffic->backlog().is_link_full();
+}
+
+void LoopState::on_tick() {
+  report_backlog();
   if (!limits.abandoned_timeout) return;
   // As above, a cancelled task resumes through a posted handler.
   for (Session* session : sessions_) session->cancel_if_abandoned();

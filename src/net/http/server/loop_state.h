@@ -95,20 +95,31 @@ class LoopState final : public LoopContext {
   std::atomic<std::size_t> open = 0;  // Admitted connections on this loop that have not ended.
   std::size_t refusals = 0;           // Rejected connections that are still being sent their error response.
   bool draining = false;
+  io::TimerId drain_timer = 0;  // Cancels the connections that outlast Limits::drain_timeout.
 
   using Sessions = std::list<Session*>;
   Sessions::iterator enter_session(Session& session) { return sessions_.insert(sessions_.end(), &session); }
   void leave_session(Sessions::iterator entry) { sessions_.erase(entry); }
   // Wakes the idle connections, so that they notice `draining`.
   void wake_idle();
-  // Cancels the requests whose clients have left. See Limits::abandoned_timeout.
-  void cancel_abandoned();
+  // Tells ServerOptions::traffic what the connections of this loop still have to send.
+  void report_backlog();
 
   // Returns the value of the Date field, which is formatted at most once per second.
   std::string_view date();
 
  private:
+  // The highest recent value of a count.
+  struct Peak {
+    std::uint64_t value = 0;
+    Tick until = 0;
+  };
+  void on_tick();
+  std::uint64_t hold(Peak& peak, std::uint64_t count) const;
+
   Sessions sessions_;
+  Peak held_by_network_;
+  Peak held_by_pacing_;
   std::int64_t date_second_ = -1;
   std::string date_;
 };

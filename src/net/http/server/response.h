@@ -13,8 +13,9 @@ inline constexpr std::uint64_t file_piece = 512 * KiB;  // Files are sent in pie
 struct ResponseContext {
   bool head = false;  // The request was HEAD.
   bool http10 = false;
-  bool close = false;  // The connection closes after the response.
-  bool tls = false;    // Set by send_response(). Such responses have Strict-Transport-Security.
+  bool close = false;                   // The connection closes after the response.
+  bool tls = false;                     // Set by send_response(). Such responses have Strict-Transport-Security.
+  const std::string* client = nullptr;  // The client's address, for pacing. Null if no request was read.
 };
 
 // Describes how a response body is framed.
@@ -33,7 +34,8 @@ Result<std::string> make_head(const Response& response, const BodyPlan& plan, co
 // Builds a plain-text error response.
 Response text_response(int status, std::string_view message);
 
-// Sends the whole response. After an error the caller must reset the connection, because part of it may have been sent.
+// Sends the whole response. After an error the caller must end the connection, because a part may have been sent.
+// It begins a message in the channel's Flow, which the caller must end.
 io::Task<Result<void>> send_response(LoopState& loop, Channel& channel, Response& response, ResponseContext facts);
 
 }  // namespace hansa::http

@@ -17,6 +17,9 @@ namespace {
 
 using Sent = Result<void>;
 
+// The head does not wait longer for a first piece that is still arriving, because clients limit that wait.
+constexpr io::Duration max_wait_for_first_piece = std::chrono::seconds(2);
+
 // Returns the length of the piece at `offset`. Pieces end at multiples of file_piece.
 std::uint64_t piece_at(std::uint64_t offset, std::uint64_t left) {
   return std::min(left, file_piece - offset % file_piece);
@@ -78,20 +81,23 @@ Result<Step> copy_some(Channel& channel, int file, std::uint64_t offset, std::ui
 io::Task<Sent> send_piece(Channel& channel, int file, std::uint64_t offset, std::uint64_t length) {
   const bool by_kernel = channel.stream.can_send_file();
   while (length > 0) {
+    if (channel.flow.allowed(length) == 0 && !co_await channel.flow.wait_for_tokens(length)) {
+      co_return wake_error(Wake::cancelled, "the response");
+    }
+    const std::uint64_t allowed = channel.flow.allowed(length);
     Step step;
     if (by_kernel) {
-      step = channel.stream.send_file(file, offset, length);
+      step = channel.stream.send_file(file, offset, allowed);
     } else {
-      HANSA_CO_TRY(step, copy_some(channel, file, offset, length));
+      HANSA_CO_TRY(step, copy_some(channel, file, offset, allowed));
     }
     offset += step.bytes;
     length -= step.bytes;
+    channel.flow.wrote(step.bytes);
     channel.loop.count_sent(step.bytes);
     if (step.kind == Step::Kind::moved) continue;
     if (step.kind == Step::Kind::end) co_return short_file();
-    if (!step.would_block()) co_return step_error(step, "the response");
-    const Wake wake = co_await channel.wait(step, channel.loop.idle_timer.deadline(channel.limits().transfer_timeout));
-    if (wake != Wake::ready) co_return wake_error(wake, "the response");
+    HANSA_CO_RETURN_IF_ERROR(co_await channel.await_space(step, "the response"));
   }
   co_return Sent{};
 }
@@ -156,8 +162,20 @@ io::Task<Result<bool>> prepare_first(const Response& response, const BodyPlan& p
   const auto* file = std::get_if<FileBody>(&response.body);
   if (!plan.send || file == nullptr || !file->prepare) co_return false;
   auto prepare = file->prepare(file->offset, first_piece(*file));
-  HANSA_CO_RETURN_IF_ERROR(co_await std::move(prepare));
-  co_return true;
+  auto limited =
+      file->first_piece == 0 ? std::move(prepare) : io::with_deadline(max_wait_for_first_piece, std::move(prepare));
+  const auto prepared = co_await std::move(limited);
+  if (!prepared && prepared.error().code != ErrorCode::timeout) co_return prepared.error();
+  co_return prepared.has_value();
+}
+
+void begin_flow(Flow& flow, const Response& response, const BodyPlan& plan, const ResponseContext& facts,
+                std::size_t head) {
+  // A message without a body counts as a small one.
+  if (!plan.send || facts.client == nullptr) return flow.begin({.priority = Priority::peer}, {}, head, 0);
+  const auto* stream = std::get_if<StreamBody>(&response.body);
+  const std::uint64_t length = plan.length.value_or(stream != nullptr ? stream->source->declared_size() : 0);
+  flow.begin(response.transfer, *facts.client, head, length);
 }
 
 }  // namespace
@@ -175,15 +193,19 @@ io::Task<Result<void>> send_response(LoopState& loop, Channel& channel, Response
     plan = plan_body(response, facts);
     head = make_head(response, plan, facts, loop.date());
   }
+  begin_flow(channel.flow, response, plan, facts, head->size());
   if (!plan.send) co_return co_await channel.send(as_bytes(*head), {}, false);
   if (const auto* text = std::get_if<std::string>(&response.body)) co_return co_await send_text(channel, *head, *text);
   if (const auto* shared = std::get_if<std::shared_ptr<const std::string>>(&response.body)) {
     co_return co_await send_text(channel, *head, **shared);
   }
-  // Flush the head before a stream, whose data may be slow to arrive.
-  const bool more = !std::holds_alternative<StreamBody>(response.body);
+  // Only the head of a small body that follows at once waits for that body. Clients limit their wait for a head, and a
+  // full link drops a short packet far less often than a full one.
+  const auto* file = std::get_if<FileBody>(&response.body);
+  const bool more =
+      file != nullptr && (*prepared || !file->prepare) && file->length <= max_small_body && !loop.link_is_full;
   HANSA_CO_RETURN_IF_ERROR(co_await channel.send(as_bytes(*head), {}, more));
-  if (const auto* file = std::get_if<FileBody>(&response.body)) co_return co_await send_file(channel, *file, *prepared);
+  if (file != nullptr) co_return co_await send_file(channel, *file, *prepared);
   if (const auto* stream = std::get_if<StreamBody>(&response.body)) {
     co_return co_await send_stream(channel, *stream, plan);
   }

@@ -26,7 +26,14 @@ constexpr io::Duration exhausted_pause = std::chrono::milliseconds(100);
 constexpr int accepts_per_turn = 64;
 // Limits unsent data in the kernel per connection. Without a limit, a client that stops reading pins megabytes. A lower
 // limit causes more wakeups (docs/design/performance.md).
-constexpr int unsent_bytes = 1024 * 1024;
+constexpr std::uint64_t max_unsent_bytes = 1 * MiB;
+// On a paced link the limit is lower, so that a slow client does not collect tokens for bytes that leave much later.
+constexpr std::uint64_t min_unsent_bytes = 64 * KiB;
+
+int unsent_limit(const Pacer* pacer) {
+  const std::uint64_t wanted = pacer == nullptr ? max_unsent_bytes : 2 * pacer->max_grant();
+  return static_cast<int>(std::clamp(wanted, min_unsent_bytes, max_unsent_bytes));
+}
 
 LoopState& least_loaded(LoopState& own) {
   LoopState* best = &own;
@@ -51,6 +58,7 @@ void refuse_session(LoopState& own, Accepted accepted) {
 
 void assign_connection(LoopState& own, int descriptor, const sockaddr_storage& from) {
   const int on = 1;
+  const int unsent_bytes = unsent_limit(own.pacer);
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof unsent_bytes);
   ::setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
@@ -122,14 +130,14 @@ io::Task<void> stop_accepting(LoopState& loop) {
 io::Task<void> begin_drain(LoopState& loop) {
   loop.draining = true;
   loop.wake_idle();
+  loop.drain_timer = loop.executor.start_timer(loop.limits.drain_timeout, [&loop] { loop.connections.cancel(); });
   co_return;
 }
 
-// Waits for the connections to end, and cancels those that remain after `limit`.
-io::Task<void> finish_drain(LoopState& loop, io::Duration limit) {
-  const io::TimerId timer = loop.executor.start_timer(limit, [&loop] { loop.connections.cancel(); });
+io::Task<void> finish_drain(LoopState& loop) {
   co_await loop.connections.join();
-  loop.executor.cancel_timer(timer);
+  loop.executor.cancel_timer(loop.drain_timer);
+  loop.report_backlog();
   loop.idle_timer.stop();
 }
 
@@ -184,12 +192,7 @@ class RealServer final : public Server {
     // Finish each phase on all loops before the next, because an acceptor can assign a connection to any loop.
     for (auto& loop : state_.loops) io::asio::run_and_wait(loop->executor, stop_accepting(*loop));
     for (auto& loop : state_.loops) io::asio::run_and_wait(loop->executor, begin_drain(*loop));
-    const io::MonotonicTime began = state_.clock->monotonic();
-    for (auto& loop : state_.loops) {
-      const io::Duration used = state_.clock->monotonic() - began;
-      const io::Duration left = std::max(io::Duration(0), state_.options.limits.drain_timeout - used);
-      io::asio::run_and_wait(loop->executor, finish_drain(*loop, left));
-    }
+    for (auto& loop : state_.loops) io::asio::run_and_wait(loop->executor, finish_drain(*loop));
   }
 
   Counters counters() const override {

@@ -23,6 +23,8 @@ class EventLoops;
 
 namespace hansa::http {
 
+class Pacer;  // See net/http/pacing/pacer.h.
+
 inline constexpr std::size_t default_connections = 20'000;
 inline constexpr std::size_t client_min_progress = 16 * 1024;  // Bytes per minute, or 2.2 kbit/s.
 
@@ -65,7 +67,8 @@ struct ServerOptions {
   std::uint16_t port = 0;             // If 0, the kernel chooses. See Server::port().
   std::optional<TlsFiles> tls;
   Limits limits;
-  io::Traffic* traffic = nullptr;  // Optional counter of body bytes. Must outlive the server.
+  io::Traffic* traffic = nullptr;  // Optional counter of body bytes and downloads. Must outlive the server.
+  Pacer* pacer = nullptr;          // If null, nothing is paced.
   // A listening TCP or Unix socket that replaces `address` and `port`. The server duplicates it and leaves it open.
   std::optional<int> inherited_socket = std::nullopt;
   // The proxies whose X-Forwarded-For names the client. The connection of such a proxy counts against the limits of a

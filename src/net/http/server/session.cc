@@ -8,6 +8,7 @@
 
 #include "base/io/wait.h"
 #include "net/http/server/client_network.h"
+#include "net/http/transport/send_queue.h"
 
 namespace hansa::http {
 namespace {
@@ -16,6 +17,7 @@ constexpr std::byte tls_handshake_record{0x16};
 constexpr std::uint32_t max_pipelined = 16;  // Pipelined requests to serve before yielding to other connections.
 constexpr std::size_t empty_head = 2;  // Length of a CRLF before the request line, which is tolerated (RFC 9112, 2.2).
 constexpr int max_empty_heads = 4;
+constexpr std::uint64_t tls_handshake_bytes = 4 * KiB;  // What the server sends, with a usual certificate chain.
 constexpr const char* retry_after_seconds = "1";
 
 Refusal refusal_of(Admission admission) {
@@ -23,6 +25,19 @@ Refusal refusal_of(Admission admission) {
     return {429, "this client has reached its connection limit; close some connections or try again later"};
   }
   return {503, "this server has reached its connection limit; try again later"};
+}
+
+// `by_client` is true if the connection has failed, and `stopping` if the server has cancelled the session.
+io::CutReason cut_reason_of(ErrorCode error, bool by_client, bool stopping) {
+  if (by_client) return error == ErrorCode::timeout ? io::CutReason::client_stalled : io::CutReason::client_left;
+  if (error == ErrorCode::invalid || error == ErrorCode::corrupt) return io::CutReason::wrong_content;
+  if (stopping) return io::CutReason::shutdown;
+  return error == ErrorCode::cancelled ? io::CutReason::client_left : io::CutReason::source_failed;
+}
+
+// See Delivery.
+bool may_resume(io::CutReason reason, const BodyPlan& plan) {
+  return plan.length && (reason == io::CutReason::shutdown || reason == io::CutReason::source_failed);
 }
 
 bool has_hung_up(int descriptor) {
@@ -104,13 +119,30 @@ void Session::drain() {
 void Session::cancel_if_abandoned() {
   if (request_context_ == nullptr || request_context_->cancelled()) return;
   Socket& socket = channel_.stream.socket();
-  if (socket.waiting()) {
+  if (socket.waiting() || channel_.flow.waits_for_tokens()) {
     abandoned_deadline_ = no_deadline;
   } else if (abandoned_deadline_ < loop_.idle_timer.now()) {
     request_context_->cancel();
   } else if (abandoned_deadline_ == no_deadline && has_hung_up(socket.descriptor())) {
     abandoned_deadline_ = loop_.idle_timer.deadline(*channel_.limits().abandoned_timeout);
   }
+}
+
+io::Backlog Session::backlog() {
+  if (handled_ != nullptr) return {.waiting = handled_->awaits_blob};
+  if (!sending_) return {};
+  const Flow& flow = channel_.flow;
+  const SendQueue queue = inspect_send_queue(channel_.stream.socket().descriptor());
+  if (!delivering_ && queue.bytes == 0) sending_.reset();
+  const bool is_download = sending_ == Priority::download;
+  const bool waits = delivering_ && (flow.body_written() == 0 || flow.waits_for_turn());
+  const std::uint64_t bytes = flow.body_left() + queue.bytes;
+  return {.running = is_download && !waits,
+          .waiting = is_download && waits,
+          .bytes_to_go = bytes,
+          .load = std::min(bytes, io::max_load_per_response),
+          .held_by_network = queue.held_by_network,
+          .held_by_pacing = flow.waits_for_tokens()};
 }
 
 // This frame lasts as long as the connection. The compiler may put the frame of an inlined coroutine into it, so the
@@ -126,7 +158,8 @@ io::Task<void> Session::run() {
     more = co_await await_request();
     if (more) more = co_await exchange();
   }
-  if (end_ == End::linger) co_await linger();
+  if (end_ == End::linger) co_await linger(channel_.limits().idle_timeout);
+  if (end_ == End::cut) co_await close_after_cut();
 }
 
 [[gnu::noinline]] io::Task<bool> Session::handshake() {
@@ -161,6 +194,7 @@ io::Task<void> Session::run() {
     const Wake wake = co_await channel_.wait(step, deadline);
     if (wake != Wake::ready) co_return false;
   }
+  if (loop_.pacer != nullptr) loop_.pacer->count(tls_handshake_bytes);
   peer_.tls = true;
   peer_.tls_version = stream.tls_version();
   peer_.certificate = stream.client_certificate();
@@ -279,6 +313,32 @@ io::Task<Result<void>> Session::send_stream(Response& response, ResponseContext 
   co_return co_await send_response(loop_, channel_, response, facts).in(watched.context());
 }
 
+io::Task<bool> Session::deliver(const Request& request, Response& response, ResponseContext facts) {
+  const auto on_end = std::move(response.on_end);  // An error response may replace this one.
+  sending_ = response.transfer.priority;
+  delivering_ = true;
+  auto sending = std::holds_alternative<StreamBody>(response.body) ? send_stream(response, facts)
+                                                                   : send_response(loop_, channel_, response, facts);
+  const auto sent = co_await std::move(sending);
+  delivering_ = false;
+  channel_.flow.end();
+
+  Delivery delivery{.status = response.status, .bytes = channel_.flow.body_written()};
+  if (!sent) {
+    const bool stopping = (co_await io::current_context()).cancelled();
+    delivery.cut = cut_reason_of(sent.error().code, channel_.has_failed(), stopping);
+    delivery.error = sent.error().message;
+    end_ = may_resume(*delivery.cut, plan_body(response, facts)) ? End::cut : End::reset;
+    io::Traffic* const traffic = loop_.server.options.traffic;
+    if (traffic != nullptr && sending_ == Priority::download) traffic->add_cut(*delivery.cut);
+    loop_.server.log.debug("failed to send a response", {{"path", request.path()}, {"error", describe(sent.error())}});
+  }
+  // The kernel is not asked about the many small answers, such as heartbeats.
+  if (sending_ != Priority::download && delivery.bytes <= max_small_body) sending_.reset();
+  if (on_end) on_end(request, delivery);
+  co_return sent.has_value();
+}
+
 [[gnu::noinline]] io::Task<bool> Session::exchange() {
   Request request;
   const auto head = co_await read_head(request);
@@ -305,20 +365,18 @@ io::Task<Result<void>> Session::send_stream(Response& response, ResponseContext 
                                .expects_continue = head->expect_continue,
                                .min_progress = channel_.limits().min_progress});
   request.body = &body;
+  handled_ = &request;
   Response response = co_await call_handler(request);
+  handled_ = nullptr;
 
   const std::size_t limit = channel_.limits().drain_body;
   const bool keep = head->keep_alive && !response.close && !loop_.draining && body.worth_draining(limit);
-  const ResponseContext facts{.head = request.method == Method::head, .http10 = head->http10, .close = !keep};
+  const ResponseContext facts{.head = request.method == Method::head,
+                              .http10 = head->http10,
+                              .close = !keep,
+                              .client = &request.connection.client};
   const bool closes = !keep || plan_body(response, facts).until_close;
-  auto sending = std::holds_alternative<StreamBody>(response.body) ? send_stream(response, facts)
-                                                                   : send_response(loop_, channel_, response, facts);
-  const auto sent = co_await std::move(sending);
-  if (!sent) {
-    loop_.server.log.debug("failed to send a response", {{"path", request.path()}, {"error", describe(sent.error())}});
-    end_ = End::reset;
-    co_return false;
-  }
+  if (!co_await deliver(request, response, facts)) co_return false;
   ++answered_;
   if (!closes && body.finished()) co_return true;
   // Free both before waiting for the rest of the body, which the client may never send.
@@ -333,21 +391,27 @@ io::Task<Result<void>> Session::send_stream(Response& response, ResponseContext 
   Response response = text_response(refusal.status, refusal.message);
   if (refusal.status == 429 || refusal.status == 503) response.headers.add("Retry-After", retry_after_seconds);
   const auto sent = co_await send_response(loop_, channel_, response, {.close = true});
+  channel_.flow.end();
   end_ = sent ? End::linger : End::reset;
 }
 
-io::Task<void> Session::linger() {
+// A cut is often due to the cancellation of this session, which must not end the wait too.
+[[gnu::noinline]] io::Task<void> Session::close_after_cut() {
+  co_await io::uncancelled(linger(cut_grace));
+}
+
+io::Task<void> Session::linger(io::Duration limit) {
   channel_.release();
   Stream& stream = channel_.stream;
   stream.shutdown();
-  const Tick last = loop_.idle_timer.deadline(channel_.limits().idle_timeout);
+  const Tick last = loop_.idle_timer.deadline(limit);
   std::uint64_t discarded = 0;
   while (discarded < linger_bytes && loop_.idle_timer.now() <= last) {
     const Step step = stream.discard();
     discarded += step.bytes;
     if (step.kind == Step::Kind::moved) continue;
     if (!step.would_block()) co_return;
-    const io::Duration quiet_timeout = loop_.draining ? drain_grace : linger_timeout;
+    const io::Duration quiet_timeout = loop_.draining && end_ != End::cut ? drain_grace : linger_timeout;
     const Wake wake = co_await channel_.wait(step, std::min(last, loop_.idle_timer.deadline(quiet_timeout)));
     if (wake != Wake::ready) co_return;
   }

@@ -17,6 +17,10 @@ inline constexpr io::Duration drain_grace = std::chrono::seconds(1);
 inline constexpr io::Duration linger_timeout = std::chrono::seconds(2);
 inline constexpr std::uint64_t linger_bytes = 64 * MiB;
 
+// After a cut, the connection stays open for up to this long, so that the client receives the queued bytes and the end
+// of the stream. The kernel could not deliver them once a stopped container has lost its network.
+inline constexpr io::Duration cut_grace = std::chrono::seconds(2);
+
 // A newly accepted connection.
 struct Accepted {
   int descriptor = -1;
@@ -42,6 +46,8 @@ class Session {
   void drain();
   // Cancels the running request once its client has been gone for Limits::abandoned_timeout. Call it on every tick.
   void cancel_if_abandoned();
+  // Returns what this connection still has to send. Call it on every tick.
+  io::Backlog backlog();
   // Returns the client against whose limits the connection counts. It is empty after an exemption.
   const std::string& network() const { return network_; }
 
@@ -51,7 +57,8 @@ class Session {
   enum class End : std::uint8_t {
     close,   // Close immediately. The client expects no more data.
     linger,  // The client may still be sending. Let it read the response before closing.
-    reset,   // The response is incomplete. Reset the connection.
+    cut,     // The response is incomplete, and the client may resume it. Close in order.
+    reset,   // The response is incomplete, and must not be resumed. Reset the connection.
   };
 
   // Performs the TLS handshake. Returns false if the connection must end.
@@ -67,8 +74,11 @@ class Session {
   Admission identify_client(Request& request, const Head& head);
   io::Task<Response> call_handler(Request& request);
   io::Task<Result<void>> send_stream(Response& response, ResponseContext facts);
+  // Sends the response and reports its end. Returns false, and sets end_, if the response was cut.
+  io::Task<bool> deliver(const Request& request, Response& response, ResponseContext facts);
   io::Task<void> refuse(Refusal refusal);
-  io::Task<void> linger();
+  io::Task<void> close_after_cut();
+  io::Task<void> linger(io::Duration limit);
 
   LoopState& loop_;
   Channel channel_;
@@ -78,6 +88,7 @@ class Session {
   std::shared_ptr<TlsContext> verified_by_;  // The context that verified peer_.certificate. Null if that is null.
   // Set while the request may wait for something other than this connection, and so would not notice its end.
   io::TaskContext* request_context_ = nullptr;
+  const Request* handled_ = nullptr;  // Set while the handler runs.
   Tick abandoned_deadline_ = no_deadline;
   std::uint64_t answered_ = 0;
   std::uint32_t pipelined_ = 0;  // Pipelined requests served without waiting.
@@ -85,6 +96,9 @@ class Session {
   Admission admission_;
   const bool trusted_proxy_;
   bool idle_ = false;
+  // The priority of the response that is being sent, or that the kernel may still be sending.
+  std::optional<Priority> sending_;
+  bool delivering_ = false;
 };
 
 }  // namespace hansa::http

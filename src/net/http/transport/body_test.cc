@@ -302,7 +302,7 @@ TEST(ResponseBody, StreamsWithAndWithoutALength) {
   EXPECT_TRUE(until_close.body == noise(100'000));
 }
 
-TEST(ResponseBody, FailedOrShortStreamResetsConnection) {
+TEST(ResponseBody, FailedOrShortStreamEndsConnection) {
   TestServer running(streamed);
   EXPECT_EQ(Client(running.port()).get("/fail").status, -1);
   EXPECT_LT(Client(running.port()).get("/fail/100001").body.size(), 100'001u);

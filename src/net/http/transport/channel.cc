@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "net/http/transport/send_queue.h"
+
 namespace hansa::http {
 
 Error wake_error(Wake wake, std::string_view what) {
@@ -61,19 +63,35 @@ void Channel::release() {
 
 io::Task<Result<void>> Channel::send(ConstBytes first, ConstBytes second, bool more, std::string_view what) {
   while (!first.empty() || !second.empty()) {
-    const std::array<iovec, 2> parts = {iovec{const_cast<std::byte*>(first.data()), first.size()},
-                                        iovec{const_cast<std::byte*>(second.data()), second.size()}};
+    const std::size_t left = first.size() + second.size();
+    if (flow.allowed(left) == 0 && !co_await flow.wait_for_tokens(left)) co_return wake_error(Wake::cancelled, what);
+    const std::size_t allowed = flow.allowed(left);
+    const std::size_t of_first = std::min(allowed, first.size());
+    const std::array<iovec, 2> parts = {iovec{const_cast<std::byte*>(first.data()), of_first},
+                                        iovec{const_cast<std::byte*>(second.data()), allowed - of_first}};
     const Step step = stream.write(parts, more);
+    flow.wrote(step.bytes);
     if (step.kind == Step::Kind::moved) {
       const std::size_t from_first = std::min(step.bytes, first.size());
       first = first.subspan(from_first);
       second = second.subspan(step.bytes - from_first);
       continue;
     }
-    if (!step.would_block()) co_return step_error(step, what);
-    const Wake wake = co_await wait(step, loop.idle_timer.deadline(limits().transfer_timeout));
-    if (wake != Wake::ready) co_return wake_error(wake, what);
+    HANSA_CO_RETURN_IF_ERROR(co_await await_space(step, what));
   }
+  co_return {};
+}
+
+io::Task<Result<void>> Channel::await_space(Step step, std::string_view what) {
+  failed_ = !step.would_block();
+  if (failed_) co_return step_error(step, what);
+  flow.socket_is_full();
+  const Wake wake = co_await wait(step, loop.idle_timer.deadline(limits().transfer_timeout));
+  // A full link can lose the same packet for minutes, which is no fault of the reader. TCP has its own limit for that.
+  if (wake == Wake::timeout && loop.link_is_full && inspect_send_queue(stream.socket().descriptor()).held_by_network)
+    co_return {};
+  failed_ = wake == Wake::timeout;
+  if (wake != Wake::ready) co_return wake_error(wake, what);
   co_return {};
 }
 

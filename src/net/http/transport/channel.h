@@ -5,6 +5,7 @@
 #include <array>
 #include <string_view>
 
+#include "net/http/pacing/flow.h"
 #include "net/http/transport/loop_context.h"
 #include "net/http/transport/stream.h"
 
@@ -13,7 +14,10 @@ namespace hansa::http {
 class Channel {
  public:
   Channel(LoopContext& context, int descriptor)
-      : loop(context), stream(context.loop, descriptor), timer_entry_(context.idle_timer.add(stream.socket())) {}
+      : loop(context),
+        stream(context.loop, descriptor),
+        flow(context.pacer),
+        timer_entry_(context.idle_timer.add(stream.socket())) {}
   ~Channel() {
     release();
     loop.idle_timer.remove(timer_entry_);
@@ -23,6 +27,7 @@ class Channel {
 
   LoopContext& loop;
   Stream stream;
+  Flow flow;
 
   const Limits& limits() const { return loop.limits; }
   // Waits until `step` can be retried. REQUIRES: step.would_block().
@@ -44,6 +49,10 @@ class Channel {
 
   // Writes both parts completely. Fails if a wait exceeds the transfer timeout. `what` names the data in errors.
   io::Task<Result<void>> send(ConstBytes first, ConstBytes second, bool more, std::string_view what = "the response");
+  // Handles a write that made no progress: waits until the socket has space, or fails like send().
+  io::Task<Result<void>> await_space(Step step, std::string_view what);
+  // Returns true if a write has failed because of the remote side, as opposed to the source of the bytes.
+  bool has_failed() const { return failed_; }
 
  private:
   IdleTimer::Entry timer_entry_;
@@ -51,6 +60,7 @@ class Channel {
   std::size_t capacity_ = 0;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;
+  bool failed_ = false;
 };
 
 // Convert a failed wait or step to an Error. `what` names the data, such as "the request body".

@@ -92,16 +92,18 @@ class BufferPool {
 
 class LoopContext {
  public:
-  // `lim` and `traffic` must outlive this object. `traffic` may be null. See IdleTimer for `on_tick`.
-  LoopContext(io::asio::Loop& l, io::Executor& e, const Limits& lim, io::Traffic* traffic,
+  // The arguments must outlive this object. The pointers may be null. See IdleTimer for `on_tick`.
+  LoopContext(io::asio::Loop& l, io::Executor& e, const Limits& lim, io::Traffic* traffic, Pacer* p,
               std::function<void()> on_tick = nullptr)
-      : loop(l), executor(e), limits(lim), idle_timer(e, lim, std::move(on_tick)), traffic_(traffic) {}
+      : loop(l), executor(e), limits(lim), pacer(p), idle_timer(e, lim, std::move(on_tick)), traffic_(traffic) {}
 
   io::asio::Loop& loop;
   io::Executor& executor;
   const Limits& limits;
+  Pacer* const pacer;
   IdleTimer idle_timer;
   BufferPool buffers;
+  bool link_is_full = false;  // As of the last tick. Only a server sets it.
 
   // Add body bytes to the traffic counters.
   void count_sent(std::uint64_t bytes) const {

@@ -191,7 +191,7 @@ Step Stream::write(std::span<const iovec> parts, bool more) {
     msghdr message{};
     message.msg_iov = const_cast<iovec*>(parts.data());
     message.msg_iovlen = parts.size();
-    const int flags = MSG_NOSIGNAL | (more ? MSG_MORE : 0);
+    const int flags = MSG_NOSIGNAL | (more ? MSG_MORE : MSG_EOR);
     return system_step(retried([&] { return ::sendmsg(socket_.descriptor(), &message, flags); }),
                        Step::Kind::want_write);
   }

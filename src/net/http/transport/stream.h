@@ -52,7 +52,8 @@ class Stream {
   Step peek(std::byte& first);
 
   Step read(Bytes out);
-  // Writes a prefix of `parts`. Set `more` if more data follows immediately, to avoid small packets.
+  // Writes a prefix of `parts`. Set `more` if more data follows immediately, to avoid small packets. Without
+  // it, later data never joins the last packet, not even when TCP repeats that packet.
   Step write(std::span<const iovec> parts, bool more);
   bool can_send_file() const;
   Step send_file(int file, std::uint64_t offset, std::size_t length);

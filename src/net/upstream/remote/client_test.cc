@@ -196,13 +196,6 @@ TEST(UpstreamLimits, ReferrersWithOverlongTypesAreDropped) {
   }
 }
 
-TEST(UpstreamLimits, AClientWaitsLongForASlotOnlyToDownloadABlob) {
-  EXPECT_EQ(slot_timeout(3h, RequestKind::manifest, false), 30s);
-  EXPECT_EQ(slot_timeout(3h, RequestKind::lookup, false), 30s);
-  EXPECT_EQ(slot_timeout(3h, RequestKind::blob, false), 3h);
-  EXPECT_EQ(slot_timeout(3h, RequestKind::manifest, true), 3h);
-}
-
 TEST_F(UpstreamClient, RetriesAsOftenAsConfigured) {
   script({status(500), status(429), manifest()});
   EXPECT_EQ(outcome(get()), "ok");

@@ -154,6 +154,7 @@ io::Task<Result<Reply>> Host::perform(const Request& request, Exchange& exchange
   reply.host = index_;
   reply.url = exchange.audience.url;
   HANSA_CO_TRY(io::HttpAnswer answer, co_await follow_redirects(request, exchange));
+  throttle_.note_answer(request);
   exchange.status = reply.status = answer.status;
   if (!cloud::is_success(answer.status)) {
     exchange.retry_after = requested_delay(answer.headers, ports_.clock.wall());

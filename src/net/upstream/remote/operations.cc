@@ -205,6 +205,7 @@ io::Task<Result<BlobDownload>> Operations::open_blob(Source source, oci::Digest 
   BlobDownload download;
   Request request = request_for(source, "blobs/" + digest.text());
   request.kind = RequestKind::blob;
+  request.large = source.large;
   request.is_range = length.has_value();
   if (offset > 0 || length) {
     const std::string last = length ? std::to_string(offset + *length - 1) : "";

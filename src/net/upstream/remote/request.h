@@ -55,6 +55,7 @@ struct Request {
   std::uint64_t upload_size = 0;
   Via via = {};
   bool background = false;
+  bool large = false;     // See Source::large.
   bool is_range = false;  // A part of a blob that is read at the pace of a client.
   // True if a waiting client can often be served from the cache instead. The request then fails at once while all URLs
   // are known to be down.

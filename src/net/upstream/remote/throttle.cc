@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/io/stall_timeout.h"
 #include "base/io/wait.h"
 
 namespace hansa::upstream::remote {
@@ -18,13 +19,10 @@ io::Duration request_interval(double per_second) {
 
 }  // namespace
 
-io::Duration slot_timeout(io::Duration sync_timeout, RequestKind kind, bool background) {
-  return background || kind == RequestKind::blob ? sync_timeout : std::min(sync_timeout, max_foreground_slot_wait);
-}
-
 Throttle::Slots::Slots(std::size_t count)
     : all("requests to an upstream registry", count),
-      background("background requests to an upstream registry", std::max<std::size_t>(count / 2, 1)) {}
+      background("background requests to an upstream registry", std::max<std::size_t>(count / 2, 1)),
+      large("downloads of large blobs from an upstream registry", count - count / 4) {}
 
 Throttle::Throttle(const io::Clock& clock, const Settings& settings)
     : clock_(clock),
@@ -34,16 +32,31 @@ Throttle::Throttle(const io::Clock& clock, const Settings& settings)
       ranges_(settings.concurrent_requests),
       others_(settings.concurrent_requests) {}
 
+Throttle::Slots& Throttle::slots_of(const Request& request) {
+  return request.is_range ? ranges_ : request.kind == RequestKind::blob ? blobs_ : others_;
+}
+
 io::Task<Result<Throttle::Slot>> Throttle::enter(const Request& request) {
-  const RequestKind kind = request.is_range ? RequestKind::lookup : request.kind;
-  Slots& slots = request.is_range ? ranges_ : kind == RequestKind::blob ? blobs_ : others_;
+  Slots& slots = slots_of(request);
   std::optional<io::Semaphore::Permit> share;
   if (request.background) {
     HANSA_CO_TRY(auto taken, co_await slots.background.take(timeout_));
     share.emplace(std::move(taken));
   }
-  HANSA_CO_TRY(auto permit, co_await slots.all.take(slot_timeout(timeout_, kind, request.background)));
-  co_return Slot{std::move(share), std::move(permit)};
+  std::optional<io::Semaphore::Permit> large;
+  if (request.large) {
+    HANSA_CO_TRY(auto taken, co_await slots.large.take(timeout_));
+    large.emplace(std::move(taken));
+  }
+  auto turn = slots.all.take(timeout_);
+  if (!request.background && &slots != &blobs_) {
+    turn = io::with_stall_timeout([] { return max_slot_standstill; }, [&slots] { return slots.answers.load(); },
+                                  std::move(turn));
+  }
+  auto permit = co_await std::move(turn);
+  if (permit) co_return Slot{std::move(share), std::move(large), *std::move(permit)};
+  if (permit.error().code != ErrorCode::timeout) co_return permit.error();
+  co_return make_error(ErrorCode::too_many, "too many requests wait for an upstream registry; try again later");
 }
 
 io::Duration Throttle::reserve_turn() {

@@ -10,6 +10,7 @@ namespace hansa::blob {
 struct Fetcher::Download {
   const FetchKey& key;
   BlobOrigin& origin;
+  const io::Semaphore::Permit& permit;
   std::shared_ptr<const std::string> staged_id;
   std::shared_ptr<StagedBlob> staged = nullptr;
   PartialReplica partial = {};
@@ -75,7 +76,7 @@ io::Task<Result<FetchResult>> Fetcher::store_or_buffer(const FetchRequest& reque
   if (request.background && co_await store_.contains(request.key.digest)) co_return FetchResult{};
   const auto origin = request.make_origin();
   HANSA_CO_TRY(const auto permit, co_await origin->admit());
-  auto stored = co_await store(request.key, *origin);
+  auto stored = co_await store(request.key, *origin, permit);
   if (stored) co_return FetchResult{};
   if (stored.error().code != ErrorCode::out_of_space || !in_flight_.is_urgent(request.key)) {
     co_return std::move(stored).error();
@@ -86,8 +87,8 @@ io::Task<Result<FetchResult>> Fetcher::store_or_buffer(const FetchRequest& reque
 
 // ---- Downloading into the local store ---------------------------------------------------------------------------
 
-io::Task<Result<void>> Fetcher::store(const FetchKey& key, BlobOrigin& origin) {
-  Download download{.key = key, .origin = origin, .staged_id = store_.new_staged_id()};
+io::Task<Result<void>> Fetcher::store(const FetchKey& key, BlobOrigin& origin, const io::Semaphore::Permit& permit) {
+  Download download{.key = key, .origin = origin, .permit = permit, .staged_id = store_.new_staged_id()};
   HANSA_CO_TRY(download.staged, co_await store_.create_staged(*download.staged_id, key.digest.algorithm()));
   auto result = co_await transfer_with_retries(download);
   if (!result) {
@@ -107,6 +108,7 @@ io::Task<Result<void>> Fetcher::transfer_with_retries(Download& download) {
     if (result || is_local_error(result.error().code)) co_return result;
     if (result.error().code == ErrorCode::invalid) {
       // The data was corrupted at the origin or in transit, so the next transfer must start from the beginning.
+      if (download.partial.blob) download.partial.blob->mark_wrong();
       co_await discard(download);
       HANSA_CO_TRY(download.staged,
                    co_await store_.create_staged(*download.staged_id, download.key.digest.algorithm()));
@@ -126,6 +128,7 @@ io::Task<Result<void>> Fetcher::transfer(Download& download) {
     in_flight_.set_partial(download.key, download.partial);
   }
   const auto on_progress = [this, &download](std::uint64_t written) {
+    download.permit.note_progress();
     download.partial.blob->advance(written);
     in_flight_.note_bytes_written(download.key);
   };

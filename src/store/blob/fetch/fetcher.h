@@ -70,7 +70,7 @@ class Fetcher {
   void start(FetchRequest request);
   io::Task<void> run_fetch(FetchRequest request);
   io::Task<Result<FetchResult>> store_or_buffer(const FetchRequest& request);
-  io::Task<Result<void>> store(const FetchKey& key, BlobOrigin& origin);
+  io::Task<Result<void>> store(const FetchKey& key, BlobOrigin& origin, const io::Semaphore::Permit& permit);
   io::Task<Result<void>> transfer_with_retries(Download& download);
   io::Task<Result<void>> transfer(Download& download);
   io::Task<void> discard(Download& download);

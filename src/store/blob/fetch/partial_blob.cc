@@ -3,13 +3,11 @@
 #include <algorithm>
 
 namespace hansa::blob {
-namespace {
 
-Error fetch_interrupted() {
+Error PartialBlob::failure() const {
+  if (wrong_) return make_error(ErrorCode::invalid, Subject::digest, "the fetched blob data does not match the digest");
   return make_error(ErrorCode::disconnected, Subject::blob, "the fetch of this blob was interrupted; try again");
 }
-
-}  // namespace
 
 void PartialBlob::advance(std::uint64_t written) {
   const MutexLock guard(mutex_);
@@ -61,13 +59,13 @@ io::Task<Result<void>> PartialBlobReader::verify(std::uint64_t offset, std::uint
   const std::uint64_t end = offset + std::min(length, partial_->size() - offset);
   HANSA_CO_TRY(const std::uint64_t releasable, co_await partial_->wait_for_releasable(end - 1));
   if (releasable >= end) co_return {};
-  co_return fetch_interrupted();
+  co_return partial_->failure();
 }
 
 io::Task<Result<std::size_t>> PartialBlobReader::read(std::uint64_t offset, Bytes out) {
   if (offset >= partial_->size()) co_return std::size_t{0};
   HANSA_CO_TRY(const std::uint64_t releasable, co_await partial_->wait_for_releasable(offset));
-  if (releasable <= offset) co_return fetch_interrupted();
+  if (releasable <= offset) co_return partial_->failure();
   const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(out.size(), releasable - offset));
   HANSA_CO_TRY(const std::size_t got, co_await reader_->read(offset, out.first(count)));
   if (got == 0) {

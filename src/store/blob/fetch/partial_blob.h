@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include <atomic>
 #include "base/io/wakeup.h"
 #include "base/mutex.h"
 #include "store/blob/store.h"
@@ -34,6 +35,11 @@ class PartialBlob {
   // bytes that have arrived stay readable in either case.
   void end(bool verified = false);
   bool is_verified() const;
+  // Records that the bytes do not match the digest. Call it before end().
+  void mark_wrong() { wrong_ = true; }
+  // Returns the error for a reader that needs more bytes than a failed download has released: ErrorCode::invalid after
+  // mark_wrong(), and otherwise ErrorCode::disconnected, after which a client may resume.
+  Error failure() const;
 
   // Waits until more than `offset` bytes are written or the download has ended, and returns the number of written
   // bytes.
@@ -48,6 +54,7 @@ class PartialBlob {
 
   const std::string staged_id_;
   const std::uint64_t size_;
+  std::atomic<bool> wrong_ = false;
   mutable Mutex mutex_;
   std::uint64_t written_ HANSA_GUARDED_BY(mutex_) = 0;
   bool ended_ HANSA_GUARDED_BY(mutex_) = false;
@@ -56,7 +63,7 @@ class PartialBlob {
 };
 
 // Reads a PartialBlob for a client. verify() and read() wait until the requested bytes may be released. They fail with
-// ErrorCode::disconnected if the download fails before that.
+// PartialBlob::failure() if the download fails before that.
 class PartialBlobReader final : public BlobReader {
  public:
   PartialBlobReader(std::shared_ptr<PartialBlob> partial, std::shared_ptr<StagedReader> reader)

@@ -424,3 +424,4 @@ class Commands(Case):
         reference = (ht.ROOT / 'docs/reference/metrics.md').read_text()
         types = [line.split()[2:] for line in node.request('GET', '/metrics').body.decode().splitlines() if '# TYPE' in line]
         self.assertEqual([name for name, kind in types if f'| `{name}` | {kind} |' not in reference], [])
+        self.assertIn(['hansa_downloads', 'gauge'], types)

@@ -1,0 +1,18 @@
+// Asks the kernel what it still has to send on a connection. May be called from any thread, and does not block.
+#pragma once
+
+#include <cstdint>
+
+namespace hansa::http {
+
+struct SendQueue {
+  std::uint64_t bytes = 0;  // Written to the socket, and not yet acknowledged by the receiver.
+  // Some of those bytes are unsent although the receiver's window has space for them. So congestion control holds them
+  // back (RFC 5681), and not a slow reader. Always false before Linux 5.4, which does not report that window.
+  bool held_by_network = false;
+};
+
+// Returns an empty queue if the kernel cannot tell.
+SendQueue inspect_send_queue(int socket);
+
+}  // namespace hansa::http
