@@ -66,6 +66,10 @@ service:
 # and logs. Every pod in such a range can claim any address, so the chart trusts none by default.
 trustedProxies: []
 
+# http.limits.bandwidth: the rate at which one pod can send, such as 10Gbit/s or 500MB/s. With it, the first workers of
+# a rollout finish first, and pushes stay quick. The chart cannot know the rate, so by default nothing is paced.
+bandwidth: ""
+
 ingress:
   enabled: false
   className: ""

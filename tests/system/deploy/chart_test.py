@@ -40,6 +40,15 @@ class Templates(ht.TestCase):
         self.assertNotIn('trustedProxies', chart.template({}).stdout)
         self.assertRegex(chart.template({'trustedProxies': ['10.42.7.0/24']}).stdout, r'trustedProxies\W+10\.42\.7\.0/24')
 
+    def test_bandwidth_needs_a_unit_and_is_never_guessed(self):
+        def limits(values):
+            return json.loads(chart.config_map(chart.render(values))['data']['config.json'])['http'].get('limits', {})
+        for mode, rate in [('disk', '10Gbit/s'), ('bucket', '2.5Gbit/s'), ('cache', '500MiB/s')]:
+            self.assertNotIn('bandwidth', limits(chart.guide_values(mode)))
+            self.assertEqual(limits(chart.guide_values(mode) | {'bandwidth': rate})['bandwidth'], rate)
+        for rate in (1000, '1000', '10G', '10Gbit', '10Gb/s', '-1Gbit/s'):
+            self.assertIn('bandwidth', chart.template({'bandwidth': rate}, check=False).stderr)
+
     def test_bad_values_are_explained(self):
         monitor = {'serviceMonitor': {'enabled': True}}
         for values, message in [({'replicas': 3}, "'replicas' not allowed"), ({'mode': 's3'}, "'disk', 'bucket'"),

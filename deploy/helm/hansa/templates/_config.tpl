@@ -65,6 +65,9 @@ http:
   {{- if and .Values.ingress.enabled (ne .Values.mode "cache") }}
   externalUrl: {{ include "hansa.ingressUrl" . }}
   {{- end }}
+  {{- with .Values.bandwidth }}
+  limits: {bandwidth: {{ quote . }}}
+  {{- end }}
   {{- with .Values.trustedProxies }}
   trustedProxies: {{ toJson . }}
   {{- end }}
