@@ -63,6 +63,20 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} refuses connections or uploads because of its limits.'
           runbook_url: docs/how-to/runbook.md#hansaclientsrefused
+      - alert: HansaDownloadsCut
+        expr: increase(hansa_downloads_cut_total{reason=~"source_failed|wrong_content"}[10m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} keeps ending downloads early ({{ $labels.reason }}).'
+          runbook_url: docs/how-to/runbook.md#hansadownloadscut
+      - alert: HansaLinkFull
+        expr: avg_over_time(hansa_link_full[10m]) > 0.8
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The link of {{ $labels.instance }} has been full for more than half an hour.'
+          runbook_url: docs/how-to/runbook.md#hansalinkfull
       - alert: HansaCertificateExpiring
         expr: hansa_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

@@ -1,15 +1,18 @@
 """Tests the cluster page without extensions.ui in a real browser: on a cluster, on a single node, behind a login, and
 with a fake status."""
+import contextlib
 import copy
 import http.server
 import json
 import threading
+import urllib.request
 
 import pytest
 
 import cluster_testing as ct
 import hansa_testing as ht
 import continuous_pushes as pushes
+import mirror_testing
 from browser import Browser
 
 MIB = 1024 * 1024
@@ -165,6 +168,50 @@ class SingleNodePage(PageCase):
         self.assertIn('log in', self.text('#connection'))
 
 
+class Downloads(PageCase):
+    """Follows a download that the client stops reading and then abandons."""
+
+    def check(self, kind):
+        nodes = mirror_testing.Deployment(self.enterContext(contextlib.ExitStack()), self.directory / kind, kind, nodes=2)
+        clients = [self.enterContext(contextlib.closing(ct.Node(url, 60.0))) for url in nodes.urls]
+        size = 16 * MIB  # more than the buffers of both sockets hold
+        _, (_, layer) = clients[0].push_image('page/app', 'v1', layers=1, layer_size=size)
+        self.browser.open(f'{nodes.urls[-1]}/cluster')
+
+        def shows(client, wanted):
+            members = json.loads(client.expect(200, 'GET', '/v2/_hansa/cluster').body)['members']
+            return wanted == {name: sum(member['downloads'][name] for member in members) for name in wanted}
+
+        def wait_shown(text, **wanted):
+            nodes.wait(lambda: all(shows(client, wanted) for client in clients), f'the status of each node has {wanted}')
+            self.browser.wait('return document.getElementById("members")?.innerText.includes(arguments[0])', text, what=text)
+
+        def printed():
+            return ht.run(ht.BINARY, 'cluster', 'status', nodes.config_files[-1], check=False).stdout
+
+        with urllib.request.urlopen(f'{nodes.urls[0]}/v2/page/app/blobs/{layer}', timeout=60) as download:
+            download.read(1)
+            wait_shown('1 download running', running=1, waiting=0, cut=0, link_full=0)
+            self.assertEqual(nodes.metric('hansa_downloads', state='running'), 1)
+            self.assertGreater(nodes.metric('hansa_download_pending_bytes'), size / 4)
+            self.assertRegex(printed(), r'LINK FULL *\n.* 1 +0 +0 +[\d.]+ MiB +no')
+        wait_shown('1 download cut', running=0, waiting=0, cut=1, pending_bytes=0)
+        self.assertEqual(nodes.metric('hansa_downloads'), 0)
+        self.assertEqual(nodes.metric('hansa_downloads_cut_total', reason='client_left'), 1)
+        self.assertNotIn('DOWNLOADS', printed())
+
+    def test_single_node_shows_an_open_download_and_its_cut(self):
+        self.check('single')
+
+    @pytest.mark.slow
+    def test_members_on_disks_show_an_open_download_and_its_cut(self):
+        self.check('disks')
+
+    @pytest.mark.slow
+    def test_members_on_a_bucket_show_an_open_download_and_its_cut(self):
+        self.check('bucket')
+
+
 class FakeStatusHandler(http.server.BaseHTTPRequestHandler):
     """Serves the page's files from a real node and the status JSON from the test."""
     protocol_version = 'HTTP/1.1'
@@ -279,6 +326,17 @@ class FakeStatusPage(PageCase):
         self.assertEqual(self.text('#rebalancing'), 'Rebalancing: 2.0 GiB to fetch, 1.0 GiB to drop, about 3 min left.')
         self.assertEqual(' '.join(self.text('#shares tbody tr:nth-child(2)').split()), 'n4 a 100 4.0 GiB in 500 blobs 2.0 GiB –')
         self.assertEqual([self.browser.run(MEMBERS)[name][1] for name in ('n2', 'n4')], ['disk full', 'rebalancing'])
+
+    def test_full_link_is_shown_and_is_no_fault(self):
+        status = self.members(2)
+        status['members'][1]['downloads'].update(running=12, waiting=188, pending_bytes=3 * 2**30, link_full=True)
+        self.respond_with(status)
+        self.open()
+        self.assertEqual(self.text('[data-member=n1] [data-downloads]'), '')
+        self.assertEqual(' '.join(self.text('[data-member=n2] [data-downloads]').split()),
+                         '12 downloads running 188 waiting 3.0 GiB to send link full')
+        self.assertEqual(self.text('[data-member=n2] .cell-state .good'), 'alive')
+        self.assertIsNone(self.text('#alarms'))
 
     def test_page_lists_the_cache_nodes(self):
         self.respond_with(self.members(2) | {'cache_nodes': [

@@ -152,6 +152,44 @@ tests:
       - {series: 'hansa_uploads_refused_total{job="hansa",instance="a"}', values: 0+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaClientsRefused}
+  - name: HansaDownloadsCut fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_downloads_cut_total{job="hansa",instance="a",reason="source_failed"}', values: 0+1x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaDownloadsCut
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, instance: a, reason: source_failed}
+            exp_annotations:
+              summary: 'a keeps ending downloads early (source_failed).'
+              runbook_url: docs/how-to/runbook.md#hansadownloadscut
+  - name: HansaDownloadsCut is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_downloads_cut_total{job="hansa",instance="a",reason="source_failed"}', values: 0+0x52 40+0x37}
+      - {series: 'hansa_downloads_cut_total{job="hansa",instance="a",reason="client_left"}', values: 0+1x90}
+      - {series: 'hansa_downloads_cut_total{job="hansa",instance="a",reason="client_stalled"}', values: 0+1x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaDownloadsCut}
+  - name: HansaLinkFull fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_link_full{job="hansa",instance="a"}', values: 1+0x45 0 1+0x43}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaLinkFull
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, instance: a}
+            exp_annotations:
+              summary: 'The link of a has been full for more than half an hour.'
+              runbook_url: docs/how-to/runbook.md#hansalinkfull
+  - name: HansaLinkFull is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_link_full{job="hansa",instance="a"}', values: 0+0x35 1+0x54}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaLinkFull}
   - name: HansaCertificateExpiring fires
     interval: 1m
     input_series:

@@ -71,6 +71,31 @@ class Limits(ht.TestCase):
             self.hansa('hansa namespaces update NAME --quota SIZE', SIZE='10MiB')
         self.push(200_000)
 
+    def test_bandwidth_that_is_too_low_is_raised(self):
+        self.start({'http': {'limits': {'bandwidth': '1MB/s'}}})
+        blob = self.client.push_blob('web/app', os.urandom(6 * MIB))
+        with self.after_a_crash('HansaLinkFull', traffic=lambda: self.client.blob('web/app', blob)):
+            self.assertRegex(self.hansa('hansa cluster status'), '^healthy')
+            restart(self.node, {'http': {'limits': {'bandwidth': '1000Gbit/s'}}})
+
+    def test_downloads_are_cut_until_the_disk_stops_damaging_a_blob(self):
+        self.start({'storage': {'verifyEvery': '0s'}})
+        content, disk_is_faulty = os.urandom(8 * MIB), True
+
+        def push_and_pull():
+            blob = self.client.push_blob('web/app', content)
+            if disk_is_faulty:
+                file = self.node.root / bk.file_of(blob)
+                file.chmod(0o600)
+                with open(file, 'r+b') as stored:  # The node finds damage at the end only after the header has left.
+                    stored.seek(-16, os.SEEK_END)
+                    stored.write(bytes(16))
+            self.client.blob('web/app', blob)
+        with self.after_a_crash('HansaDownloadsCut', traffic=push_and_pull):
+            self.assertIn('wrong_content', self.node.log())
+            disk_is_faulty = False
+        push_and_pull()
+
     def test_share_of_a_client_is_raised(self):
         self.start({'http': {'limits': {'uploadsPerClient': 4}}})
         with self.after_a_crash('HansaClientsRefused', traffic=lambda: bt.begin_upload(self.client, 'web/app')):

@@ -15,6 +15,7 @@ export interface Member {
   ready?: boolean | null;
   unready_reason?: string;
   slow_reason?: string;
+  downloads?: { running: number; waiting: number; cut: number; pending_bytes: number; link_full: boolean };
   faults?: Record<string, string>;
   in_layout?: boolean;
   zone?: string;

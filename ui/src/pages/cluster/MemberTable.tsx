@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import type { ClusterStatus, Member } from '../../api/operations';
 import { Bar, Card, Table } from '../../components/display';
 import { WithCode } from '../../components/WithCode';
-import { counted, sizeText } from '../../lib/format';
+import { counted, numberText, sizeText } from '../../lib/format';
 import { webUrl } from '../../lib/paths';
 import { contentOf, currentRate, hasFault, listedMembers, nameOf, rateText } from '../../model/cluster';
 
@@ -53,12 +53,41 @@ function StateCell({ status, member }: MemberProps) {
   );
 }
 
+function Downloads({ member: { downloads } }: { member: Member }) {
+  if (!downloads) return null;
+  const { running, waiting, cut, pending_bytes: pending, link_full: full } = downloads;
+  const active = running + waiting > 0;
+  return (
+    <div data-downloads>
+      {active && <div>{counted(running, 'download')} running</div>}
+      {waiting > 0 && <div>{numberText(waiting)} waiting</div>}
+      {(active || full) && <div>{sizeText(pending)} to send</div>}
+      {cut > 0 && (
+        <div title="Since the member started, including clients that left">{counted(cut, 'download')} cut</div>
+      )}
+      {full && (
+        <span class="badge" title="The member has more to send than its link carries. This is no fault.">
+          link full
+        </span>
+      )}
+    </div>
+  );
+}
+
 function LoadCell({ status, member }: MemberProps) {
   if (!member.alive) return <Cell name="load" />;
   const traffic = status.history?.members.find(({ id }) => id === member.id);
   const open = `${member.requests ? `${counted(member.requests, 'request')}, ` : ''}${counted(member.uploads ?? 0, 'upload')} open`;
   return (
-    <Cell name="load" detail={open}>
+    <Cell
+      name="load"
+      detail={
+        <>
+          {open}
+          <Downloads member={member} />
+        </>
+      }
+    >
       {traffic && `↑ ${rateText(currentRate(traffic.sent))} ↓ ${rateText(currentRate(traffic.received))}`}
     </Cell>
   );
