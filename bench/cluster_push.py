@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Measures the cost of replication for pushes to clusters of 1, 3 and 5 nodes with rate-limited links.
 
-It uses the network of cluster_pull.py and limits the client's link too. Layers are pushed sequentially, with one PATCH
+Each node and the client have a network namespace and a limited link. Layers are pushed sequentially, with one PATCH
 each. A node has a blob once the file exists under its final name. Needs root (ip, tc).
 """
 import argparse
 import json
+import os
 import pathlib
 import random
 import shutil
@@ -13,11 +14,19 @@ import sys
 import tempfile
 import time
 
-import cluster_pull as harness
-from cluster_pull import ct, ht
+import cluster_testing as ct
+import hansa_testing as ht
+import net_cluster
+import report
 
 HEADING = '## Pushes over rate-limited links'
 BYTES = {'Content-Type': 'application/octet-stream'}
+
+
+def busy():
+    """Returns the machine's (busy, total) CPU ticks."""
+    ticks = [int(word) for word in pathlib.Path('/proc/stat').read_text().splitlines()[0].split()[1:9]]
+    return sum(ticks) - ticks[3] - ticks[4], sum(ticks)
 
 
 def random_bytes(source, mib):
@@ -57,22 +66,36 @@ def measure(cluster, network, blobs):
 
 def inside(options):
     directory = pathlib.Path(tempfile.mkdtemp(prefix='hansa-bench-'))
-    cluster, source = harness.NetCluster(directory / 'cluster'), random.Random(options.inside)
-    network = harness.Network(options.inside, options.rate)
+    cluster, source = net_cluster.NetCluster(directory / 'cluster'), random.Random(options.inside)
+    network = net_cluster.Network(options.inside, options.rate)
     try:
-        cluster.prepare(options.inside, {}, harness.NetNode)
+        cluster.prepare(options.inside, {}, net_cluster.NetNode)
         cluster.up()
         time.sleep(2)
-        ticks, rows = harness.busy(), []
+        ticks, rows = busy(), []
         for layers, mib in ((1, options.blob_mib), (options.layers, options.blob_mib // options.layers)):
             rows.append(measure(cluster, network, [random_bytes(source, mib) for _ in range(layers)]))
-        later = harness.busy()
+        later = busy()
         print(json.dumps({'nodes': options.inside, 'rows': rows, 'busy': (later[0] - ticks[0]) / (later[1] - ticks[1])}))
     except ct.tool.ClusterError as problem:
         sys.exit(f'cluster-push: {problem}')
     finally:
         cluster.down()
         shutil.rmtree(directory, ignore_errors=True)
+
+
+def measure_sizes(options):
+    """Runs this program in the client's namespace for each cluster size, and yields its results."""
+    if os.geteuid():
+        sys.exit('cluster-push: needs root, for network namespaces')
+    for count in map(int, options.nodes.split(',')):
+        with net_cluster.Network(count, options.rate, options.rate):
+            done = net_cluster.run('ip', 'netns', 'exec', net_cluster.CLIENT, sys.executable, __file__,
+                                   '--inside', count, '--rate', options.rate, '--blob-mib', options.blob_mib,
+                                   '--layers', options.layers, check=False)
+        if done.returncode:
+            sys.exit(f'cluster-push: {done.stdout}{done.stderr}')
+        yield json.loads(done.stdout.strip().splitlines()[-1])
 
 
 def main():
@@ -95,14 +118,17 @@ def main():
              '| nodes | layers | push, s | vs. one node | time from the 201 to full replication, in transfers | copies sent by the first node | copies sent in total | CPU busy |',
              '|---|---|---|---|---|---|---|---|']
     alone = {}
-    for figures in harness.sizes(__file__, options, options.rate, ('--blob-mib', options.blob_mib, '--layers', options.layers)):
+    for figures in measure_sizes(options):
         for layers, row in zip((1, options.layers), figures['rows']):
-            transfer = row['size'] * 8 / (options.rate * 1e6 * harness.TBF_PAYLOAD)
+            transfer = row['size'] * 8 / (options.rate * 1e6 * net_cluster.PAYLOAD_SHARE)
             base = alone.setdefault(layers, row['push'])
             lines.append(f'| {figures["nodes"]} | {layers} | {row["push"]:.2f} | {row["push"] / base:.2f} | {row["spread"] / transfer:.2f} | '
                          f'{row["first"]:.2f} | {row["all"]:.2f} | {figures["busy"] * 100:.0f} % |')
             print(lines[-1], file=sys.stderr)
-    harness.show(lines, HEADING, options.write)
+    text = '\n'.join(lines) + '\n'
+    print(text)
+    if options.write:
+        report.write(text, HEADING)
 
 
 if __name__ == '__main__':

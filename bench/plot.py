@@ -6,41 +6,39 @@ import pathlib
 WIDTH, HEIGHT, LEFT, BOTTOM, TOP = 640, 320, 64, 44, 40
 
 
-def chart(file, title, series, rate, least):
-    """Draws throughput by number of nodes, with lines for the combined link rate and for the target.
+def shares_done(file, title, lines):
+    """Draws the share of workers that are done over time.
 
-    `series` is {name: {nodes: Mbit/s}}, `rate` is one link's Mbit/s, and `least` is the target fraction of N links."""
-    sizes = sorted({nodes for figures in series.values() for nodes in figures})
-    top = max(sizes) * rate * 1.05
-    slot, colours, inks = (WIDTH - LEFT - 16) / len(sizes), ('#2f6f9f', '#9fc5e8'), ('#fff', '#222')
+    `lines` is {one of up to four names: the second at which each worker was done, or None if it failed}."""
+    colours, width, right = ('#b03030', '#2f6f9f', '#2f8f4f', '#c07020'), 900, 650
+    longest = max(end or 1 for ends in lines.values() for end in ends)
+    step = next(step for step in (1, 2, 5, 10, 20, 30, 60, 600) if longest <= 10 * step)
+    span = step * math.ceil(longest / step)
 
-    def y(value):
-        return HEIGHT - BOTTOM - value / top * (HEIGHT - BOTTOM - TOP)
-    out = [f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {HEIGHT}" font-family="sans-serif" font-size="12" role="img">',
-           f'<title>{title}</title>', f'<rect width="{WIDTH}" height="{HEIGHT}" fill="#fff"/>',
-           f'<text x="{LEFT}" y="22" font-size="14" fill="#222">{title}</text>']
-    for step in range(0, int(top) + 1, rate):
-        out.append(f'<line x1="{LEFT}" x2="{WIDTH - 16}" y1="{y(step):.1f}" y2="{y(step):.1f}" stroke="#ddd"/>')
-        out.append(f'<text x="{LEFT - 6}" y="{y(step) + 4:.1f}" text-anchor="end" fill="#444">{step}</text>')
-    for index, nodes in enumerate(sizes):
-        left = LEFT + index * slot
-        width = slot * 0.7 / len(series)
-        for number, (name, figures) in enumerate(series.items()):
-            if nodes not in figures:
-                continue
-            x, value = left + slot * 0.15 + number * width, figures[nodes]
-            out.append(f'<rect x="{x:.1f}" y="{y(value):.1f}" width="{width - 3:.1f}" height="{y(0) - y(value):.1f}" '
-                       f'fill="{colours[number % len(colours)]}"><title>{name}, {nodes} nodes: {value:.0f} Mbit/s</title></rect>')
-            out.append(f'<text x="{x + width / 2 - 1:.1f}" y="{y(0) - 6:.1f}" text-anchor="middle" fill="{inks[number % len(inks)]}">{value:.0f}</text>')
-        for share, dash in ((1.0, ''), (least, ' stroke-dasharray="5 4"')):
-            height = y(nodes * rate * share)
-            out.append(f'<line x1="{left + slot * 0.08:.1f}" x2="{left + slot * 0.92:.1f}" y1="{height:.1f}" y2="{height:.1f}" '
-                       f'stroke="#b03030" stroke-width="1.5"{dash}/>')
-        out.append(f'<text x="{left + slot / 2:.1f}" y="{HEIGHT - BOTTOM + 16}" text-anchor="middle" fill="#222">'
-                   f'{nodes} node{"s" if nodes > 1 else ""}</text>')
-    legend = '  '.join(f'<tspan fill="{colours[i % len(colours)]}">&#9632;</tspan> {name}' for i, name in enumerate(series))
-    out.append(f'<text x="{LEFT}" y="{HEIGHT - 8}" fill="#222">Mbit/s of payload. {legend} '
-               f'<tspan fill="#b03030">&#8212;</tspan> N links, <tspan fill="#b03030">- -</tspan> {least:.2f} of them</text>')
+    def x(second):
+        return round(LEFT + second / span * (right - LEFT), 1)
+
+    def y(share):
+        return round(HEIGHT - BOTTOM - share * (HEIGHT - BOTTOM - TOP), 1)
+    out = [f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {HEIGHT}" font-family="sans-serif" '
+           'font-size="12" role="img" fill="#222">',
+           f'<title>{title}</title><rect width="{width}" height="{HEIGHT}" fill="#fff"/>',
+           f'<text x="{LEFT}" y="22" font-size="14">{title}</text>',
+           f'<text transform="translate(16 {y(0.5)}) rotate(-90)" text-anchor="middle">Workers with their image</text>',
+           f'<text x="{x(span / 2)}" y="{HEIGHT - 8}" text-anchor="middle">Seconds</text>']
+    for share in (0, 0.25, 0.5, 0.75, 1):
+        out.append(f'<path d="M{LEFT} {y(share)}H{right}" stroke="#ddd"/>'
+                   f'<text x="{LEFT - 6}" y="{y(share) + 4}" text-anchor="end">{share:.0%}</text>')
+    for second in range(0, span + 1, step):
+        out.append(f'<text x="{x(second)}" y="{y(0) + 18}" text-anchor="middle">{second}</text>')
+    for index, (colour, (name, ends)) in enumerate(zip(colours, lines.items())):
+        done, top = sorted(end for end in ends if end is not None), TOP + 14 + 48 * index
+        steps = ''.join(f'H{x(end)}V{y(count / len(ends))}' for count, end in enumerate(done, 1))
+        half = f'half after {done[(len(ends) - 1) // 2]:.0f} s, ' if 2 * len(done) >= len(ends) else ''
+        rest = f'all after {done[-1]:.0f} s' if len(done) == len(ends) else f'{len(ends) - len(done)} failed'
+        out += [f'<path d="M{x(0)} {y(0)}{steps}" fill="none" stroke="{colour}" stroke-width="2"/>',
+                f'<text x="{right + 20}" y="{top}" font-size="14" fill="{colour}">&#9679; {html.escape(name)}</text>',
+                f'<text x="{right + 36}" y="{top + 17}" fill="#555">{half}{rest}</text>']
     pathlib.Path(file).write_text('\n'.join([*out, '</svg>', '']))
 
 

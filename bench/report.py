@@ -18,7 +18,7 @@ import hansa_testing as ht
 DOCS = ht.ROOT / 'docs'
 PAGE, RESULTS, README = DOCS / 'benchmarks.md', DOCS / 'benchmarks.json', ht.ROOT / 'README.md'
 OVERVIEW, METHOD = '## Overview', '## How the results were measured'
-CHARTS = ('overview.svg', 'one-node.svg', 'hot-image.svg', 'scale.svg', 'scale-out.svg')
+CHARTS = ('overview.svg', 'one-node.svg', 'rollout.svg', 'scale.svg', 'scale-out.svg')
 # Matches the section about etcd, or a sentence such as "These figures are from the release build of commit 726a5538".
 INDEPENDENT_SECTION = re.compile(r'\A## etcd |\bbuild\s+of\s[^|]*?commit\s+[0-9a-f]{8}\b')
 README_TABLE = r'(<!-- {} -->\n)(?:\|.*\n)*'

@@ -9,7 +9,7 @@ import plot
 import report
 
 PICTURE = 'overview.svg'
-ORDER = ['footprint', 'large-push', 'cluster-pull', 'cluster-reads', 'small-pushes']  # Other benchmarks follow these.
+ORDER = ['footprint', 'large-push', 'rollout', 'cluster-reads', 'small-pushes']  # Other benchmarks follow these.
 TIE = 1.1  # Results within this factor differ by less than two runs do.
 
 

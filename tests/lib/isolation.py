@@ -20,16 +20,23 @@ def run(*words):
     return ht.run(program, *words[1:])
 
 
+def enter_namespaces():
+    """Moves this thread into new mount and network namespaces. Returns the reason if that is not possible."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS | CLONE_NEWNET) != 0:
+        return f'failed to create namespaces: {os.strerror(ctypes.get_errno())}'
+    run('mount', '--make-rprivate', '/')
+    run('ip', 'link', 'set', 'lo', 'up')
+    return None
+
+
 def isolated(test):
     """Decorates a test method, which receives an ExitStack for everything that it starts.
 
     Namespaces belong to a thread and are inherited by its threads and processes, so the test runs on a new thread.
     """
     def inside(self):
-        if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS | CLONE_NEWNET) != 0:
-            self.skipTest(f'failed to create namespaces: {os.strerror(ctypes.get_errno())}')
-        run('mount', '--make-rprivate', '/')
-        run('ip', 'link', 'set', 'lo', 'up')
+        if reason := enter_namespaces():
+            self.skipTest(reason)
         with contextlib.ExitStack() as stack:
             test(self, stack)
 

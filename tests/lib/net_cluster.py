@@ -15,6 +15,7 @@ import hansa_testing as ht
 # Each test worker has its own prefix (tests/conftest.py). The subnet exists only inside the namespaces and cannot collide.
 PREFIX = os.environ.get('HANSA_NETNS_PREFIX', 'hansa')
 SWITCH, CLIENT = f'{PREFIX}-sw', f'{PREFIX}-client'
+PAYLOAD_SHARE = 0.957  # The fraction of a link's rate that remains after Ethernet, IP and TCP headers.
 
 
 def run(*words, check=True):
@@ -78,13 +79,17 @@ class Network:
         if rate:
             self.shape(name, port, rate)
 
+    def queues(self, name, port):
+        """Returns the namespace and the device that limit each direction of a link."""
+        return (name, 'eth0'), (SWITCH, port)
+
     def shape(self, name, port, rate):
-        for place, device in ((name, 'eth0'), (SWITCH, port)):
+        for place, device in self.queues(name, port):
             run('tc', '-n', place, 'qdisc', 'replace', 'dev', device, 'root', 'tbf', 'rate', f'{rate}mbit', 'burst', '256k',
                 'latency', '50ms')
 
     def unshape(self, name, port):
-        for place, device in ((name, 'eth0'), (SWITCH, port)):
+        for place, device in self.queues(name, port):
             run('tc', '-n', place, 'qdisc', 'del', 'dev', device, 'root')
 
     def sent(self):
@@ -130,7 +135,7 @@ class NetNode(ct.tool.Node):
 class NetCluster(ct.tool.Cluster):
     def init_cluster(self):
         node = self.nodes[0]
-        done = run(*node.within(ct.tool.binaries()[0], 'cluster', 'init', node.config), check=False)
+        done = run(*node.within(self.binaries()[0], 'cluster', 'init', node.config), check=False)
         self.join_url = next((word for word in done.stdout.split() if word.startswith('hansa://')), None)
         if not self.join_url:
             raise ct.tool.ClusterError(f'hansa cluster init failed:\n{done.stdout}{done.stderr}')

@@ -24,10 +24,9 @@ bench() {
     need_go "etcd $ETCD_VERSION" && etcd_clients
     set -- "$@" --etcd /usr/bin/etcd "$CLIENTS/etcd"
   fi
-  if [ "${1:-}" = cluster ]; then
-    shift
-    /usr/bin/python3 bench/cluster_pull.py --layer-mib 64 --both "$@"
-    exec /usr/bin/python3 bench/cluster_push.py "$@"
+  if [ "${1:-}" = rollout ]; then
+    need "a rollout" etcd-server iproute2 haproxy && install_seaweedfs && need_go "the workers of a rollout" && fleet
+    if [ -z "${ZOT_BIN:-}" ]; then zot && export ZOT_BIN=$CLIENTS/zot; fi
   fi
   if [[ ${1:-} =~ ^(s3|push-mirror)$ ]]; then need_go "the rows with crane" && go_programs "${GO_CLIENTS[0]}"; fi
   for ((at = 1; at < $#; at++)); do

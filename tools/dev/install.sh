@@ -36,18 +36,22 @@ clients() {
   go_programs "${GO_CLIENTS[@]}" "$FAKE_GCS_MODULE"
   module_program notation "$NOTATION_MODULE/cmd/notation" "$NOTATION_MODULE" "$NOTATION_VERSION"
   etcd_clients
-  porcupine
+  own_program porcupine-check tests/tools/porcupine
+  fleet
 }
 
-# Builds the second linearizability checker, from tests/tools/porcupine.
-porcupine() {
-  local version
-  version=$(cat tests/tools/porcupine/main.go tests/tools/porcupine/go.sum | sha256sum)
-  if [ -x "$CLIENTS/porcupine-check" ] && [ "$(cat "$CLIENTS/porcupine-check.version" 2>/dev/null)" = "$version" ]; then return; fi
-  say "building porcupine-check"
-  (cd tests/tools/porcupine && go_compile build -o "$CLIENTS/porcupine-check" .) || die "go build of tests/tools/porcupine failed"
-  echo "$version" >"$CLIENTS/porcupine-check.version"
+# Builds a Go program of this repository, unless its sources are unchanged.
+own_program() { # name, directory
+  local name=$1 directory=$2 version
+  version=$(cat "$directory"/*.go "$directory/go.sum" | sha256sum)
+  if [ -x "$CLIENTS/$name" ] && [ "$(cat "$CLIENTS/$name.version" 2>/dev/null)" = "$version" ]; then return; fi
+  say "building $name"
+  mkdir -p "$CLIENTS"
+  (cd "$directory" && go_compile build -o "$CLIENTS/$name" .) || die "go build of $directory failed"
+  echo "$version" >"$CLIENTS/$name.version"
 }
+
+fleet() { own_program fleet tests/tools/fleet; }
 
 oha() {
   if [ "$(cat "$CLIENTS/oha.version" 2>/dev/null)" = "$OHA_VERSION" ]; then return; fi

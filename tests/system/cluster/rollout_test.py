@@ -1,0 +1,85 @@
+"""Tests that load makes the pulls of a fleet slower, and does not make them fail. `./dev bench rollout` has the times.
+
+HANSA_ROLLOUT_LOGS: a directory that receives the logs of the members.
+"""
+import pytest
+
+import cluster_testing
+import fleet
+import isolation
+import proxies
+import rollout_testing
+
+pytestmark = [pytest.mark.slow, pytest.mark.release_only]
+
+
+class RolloutCase(cluster_testing.TestCase):
+    def setUp(self):
+        super().setUp()
+        rollout_testing.require()
+
+
+class ThroughOneMember(RolloutCase):
+    """All layers are below 1 MiB, so an idle member would serve them itself."""
+    MEMBERS, RATE = 3, 40
+    MAX_EXCESS = 1.4  # The most that a member may send, as a multiple of an even share.
+
+    def check(self, stack, config):
+        images = fleet.images(layers=range(100_000, 500_000, 50_000))
+        cluster = rollout_testing.Cluster(stack, self.directory, self.MEMBERS, config)
+        cluster.push(images)
+        result = cluster.roll_out([fleet.Group(36, images)], self.RATE)
+        self.assertEqual(result.errors, {}, cluster.log())
+        self.assertLess(max(result.sent), self.MAX_EXCESS * sum(result.sent) / self.MEMBERS, result.sent)
+
+    @isolation.isolated
+    def test_members_share_the_bytes(self, stack):
+        self.check(stack, {})
+
+    @isolation.isolated
+    def test_paced_members_share_the_bytes(self, stack):
+        self.check(stack, rollout_testing.pacing(self.RATE))
+
+
+class ManyImagesCase(RolloutCase):
+    """With two replicas and no redirects, the members must fetch many layers from each other over their full links."""
+    MEMBERS = RATE = GROUP = None
+
+    def check(self, stack, paced=False, balancer=None):
+        config = {'cluster': {'replicas': 2, 'route': 'proxy'}} | (rollout_testing.pacing(self.RATE) if paced else {})
+        cluster = rollout_testing.Cluster(stack, self.directory, self.MEMBERS, config, balancer)
+        cluster.push(self.GROUP.images)
+        result = cluster.roll_out([self.GROUP], self.RATE, spread=True)
+        self.assertFalse(result.errors, cluster.log())
+        # Other tests share the processors and the disk, which may therefore really be slow.
+        slow = [verdict for verdict in result.slow if verdict.endswith(': link')]
+        self.assertEqual({'slow': slow, 'dead': result.dead}, {'slow': [], 'dead': []}, result.reasons)
+
+
+class ManyImages(ManyImagesCase):
+    MEMBERS, RATE, GROUP = 4, 40, fleet.Group(300, fleet.images(41, layers=[200_000] * 3))
+
+    @isolation.isolated
+    def test_load_is_no_fault(self, stack):
+        self.check(stack)
+
+
+@pytest.mark.nightly
+class StartOfKubernetesCluster(ManyImagesCase):
+    MEMBERS, RATE, GROUP = 6, 100, fleet.Group(240, fleet.images(41))
+
+    @isolation.isolated
+    def test_load_is_no_fault(self, stack):
+        self.check(stack)
+
+    @isolation.isolated
+    def test_load_is_no_fault_with_pacing(self, stack):
+        self.check(stack, paced=True)
+
+    @isolation.isolated
+    def test_load_is_no_fault_behind_haproxy(self, stack):
+        self.check(stack, balancer=proxies.HAProxy)
+
+    @isolation.isolated
+    def test_load_is_no_fault_behind_haproxy_with_pacing(self, stack):
+        self.check(stack, paced=True, balancer=proxies.HAProxy)
