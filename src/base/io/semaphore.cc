@@ -16,17 +16,32 @@ bool Semaphore::is_queue_full() {
   return waiting_.size() >= max_queue_length;
 }
 
-void Semaphore::release() {
-  progress_.fetch_add(1, std::memory_order_relaxed);
-  const MutexLock guard(mutex_);
+// Gives a permit to the first waiter. Returns false if there is none.
+bool Semaphore::wake_next() {
   while (!waiting_.empty()) {
     const auto next = std::move(waiting_.front());
     waiting_.pop_front();
     if (std::exchange(next->settled, true)) continue;
     next->completion.complete(true);
-    return;
+    return true;
   }
-  ++free_;
+  return false;
+}
+
+void Semaphore::release() {
+  progress_.fetch_add(1, std::memory_order_relaxed);
+  const MutexLock guard(mutex_);
+  if (wake_next()) return;
+  if (added_ > 0) {
+    --added_;
+  } else {
+    ++free_;
+  }
+}
+
+void Semaphore::add_permit() {
+  const MutexLock guard(mutex_);
+  if (count_ + added_ < count_ * max_permit_factor && wake_next()) ++added_;
 }
 
 // Checks free_ again, because a permit may have been released since try_take().
@@ -61,8 +76,14 @@ Task<Result<Semaphore::Permit>> Semaphore::take(Duration timeout) {
 Task<Result<Semaphore::Permit>> Semaphore::take_in_turn() {
   if (try_take()) co_return Permit(*this);
   if (is_queue_full()) co_return permit_after(make_error(ErrorCode::too_many, "the queue is full"), Subject::blob);
+  Executor& executor = (co_await current_context()).executor();
+  const TimerId overdue = executor.start_timer(max_silent_wait, [this, before = progress_.load()] {
+    if (progress_ != before) add_permit();
+  });
   auto turn = with_stall_timeout([] { return max_queue_standstill; }, [this] { return progress_.load(); }, wait());
-  co_return permit_after(co_await std::move(turn), Subject::blob);
+  const auto waited = co_await std::move(turn);
+  executor.cancel_timer(overdue);
+  co_return permit_after(waited, Subject::blob);
 }
 
 Result<Semaphore::Permit> Semaphore::permit_after(const Result<void>& waited, Subject subject) {

@@ -21,11 +21,15 @@ namespace hansa::io {
 // The limits of Semaphore::take_in_turn(). Every transfer has a shorter timeout, after which it releases its permit.
 inline constexpr Duration max_queue_standstill = std::chrono::minutes(2);
 inline constexpr std::size_t max_queue_length = 100'000;
+// Proxies and kubelets end a download that gets no byte for long. So each waiter that has waited this long in a moving
+// queue adds one permit, up to max_permit_factor times the usual number. The added permits end with the queue.
+inline constexpr Duration max_silent_wait = std::chrono::seconds(15);
+inline constexpr std::size_t max_permit_factor = 8;
 
 class Semaphore {
  public:
   // `what` names the work in error messages and must be a string literal.
-  Semaphore(std::string_view what, std::size_t count) : what_(what), free_(count) {}
+  Semaphore(std::string_view what, std::size_t count) : what_(what), count_(count), free_(count) {}
   Semaphore(const Semaphore&) = delete;
   Semaphore& operator=(const Semaphore&) = delete;
 
@@ -61,14 +65,18 @@ class Semaphore {
   void release();
   bool try_take();
   bool is_queue_full();
+  void add_permit();
+  bool wake_next() HANSA_REQUIRES(mutex_);
   Result<Permit> permit_after(const Result<void>& waited, Subject subject);
   Work queue(Completion<bool> completion);
   Task<Result<void>> wait();
 
   const std::string_view what_;
+  const std::size_t count_;
   std::atomic<std::uint64_t> progress_ = 0;
   Mutex mutex_;
   std::size_t free_ HANSA_GUARDED_BY(mutex_);
+  std::size_t added_ HANSA_GUARDED_BY(mutex_) = 0;
   std::deque<std::shared_ptr<Waiter>> waiting_ HANSA_GUARDED_BY(mutex_);
 };
 

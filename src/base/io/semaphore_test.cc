@@ -25,13 +25,16 @@ class SemaphoreTest : public ::testing::Test {
     --running;
   }
 
-  // Holds a permit for `minutes`, and notes progress every minute if `advances` is set.
+  // Holds a permit for `minutes`, and notes progress every ten seconds if `advances` is set.
   Task<void> work_in_turn(int id, int minutes, bool advances) {
     const auto permit = co_await semaphore.take_in_turn();
     if (!permit) refused.emplace_back(id, permit.error().code);
-    for (; permit && minutes > 0 && co_await sleep_for(1min); --minutes) {
+    if (!permit) co_return;
+    max_running = std::max(max_running, ++running);
+    for (int step = 0; step < minutes * 6 && co_await sleep_for(10s); ++step) {
       if (advances) permit->note_progress();
     }
+    --running;
   }
   void run_in_turn(std::size_t count, int minutes, bool advances) {
     TaskScope scope(executor);
@@ -59,8 +62,15 @@ TEST_F(SemaphoreTest, LimitsConcurrencyAndServesWaitersInOrder) {
 
 TEST_F(SemaphoreTest, WaiterInTurnWaitsAsLongAsTheQueueMoves) {
   run_in_turn(30, 1, false);
-  run_in_turn(3, 10, true);
+  run_in_turn(20, 10, true);
   EXPECT_TRUE(refused.empty());
+}
+
+TEST_F(SemaphoreTest, LongWaitsAddPermitsUpToALimitUntilTheQueueHasEnded) {
+  run_in_turn(40, 1, true);
+  EXPECT_EQ(std::exchange(max_running, 0), 2 * static_cast<int>(max_permit_factor));
+  run_in_turn(4, 1, false);
+  EXPECT_EQ(max_running, 2);
 }
 
 TEST_F(SemaphoreTest, WaiterInTurnFailsIfTheQueueIsStuck) {

@@ -229,7 +229,7 @@ class Member(FrozenFormat):
             verb, *message = json.loads(request)
             status, result, body = peer.call(verb, *message)
             if verb == 'ping':  # The other fields are optional, and depend on the moment.
-                result = {name: result[name] for name in ('node', 'boot', 'sending', 'leaving')}
+                result = {name: result[name] for name in ('node', 'boot', 'leaving')}
             if status != 200:
                 del result['message']
             replies.append(formats.line(f'{verb} {status}', [result, body]))

@@ -18,9 +18,10 @@ void Flow::begin(const Transfer& transfer, const std::string& client, std::uint6
   written_ = 0;
   if (pacer_ == nullptr) return;
   const bool is_small = length > 0 && length <= max_small_body;
-  const bool starts_at_once = transfer.priority == Priority::interactive || transfer.priority == Priority::peer;
-  if (is_small && starts_at_once) return;
-  exempt_ = head + (starts_at_once ? max_small_body : 0);
+  const bool is_answer = transfer.priority == Priority::interactive && length > 0;
+  if (is_answer ? length <= max_unpaced_answer : is_small && transfer.priority == Priority::peer) return;
+  // The head of an answer takes tokens too, so that it is written together with the body.
+  exempt_ = is_answer ? 0 : head + (transfer.priority == Priority::peer ? max_small_body : 0);
   in_turn_ = false;
   body_ = pacer_->begin(transfer, client);
   if (is_small && transfer.priority == Priority::download) body_->priority = Priority::interactive;

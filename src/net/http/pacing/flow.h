@@ -15,13 +15,15 @@ namespace hansa::http {
 
 // A body of up to this many bytes is small: 64 KiB, and the framing of its chunks.
 inline constexpr std::uint64_t max_small_body = 65 * KiB;
+// An answer with a body of up to this size never waits, because it may be the health check of a busy proxy.
+inline constexpr std::uint64_t max_unpaced_answer = 1 * KiB;
 
 class Flow {
  public:
   explicit Flow(Pacer* pacer) : pacer_(pacer) {}  // `pacer` may be null.
 
   // Begins a message whose body follows a head of `head` bytes. `length` is that of the body, or 0 if it is unknown.
-  // Heads, and the first max_small_body bytes of interactive and peer transfers, are counted but never wait.
+  // The heads of downloads, and the first max_small_body bytes of transfers to peers, are counted but never wait.
   void begin(const Transfer& transfer, const std::string& client, std::uint64_t head, std::uint64_t length);
   void end();
 

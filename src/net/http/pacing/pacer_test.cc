@@ -139,6 +139,25 @@ TEST_F(Pacing, SmallResponsesGoFirstButSmallRangesOvertakeNoPull) {
   EXPECT_LT(first.took, 5500ms) << "the rotation and the share of small responses take 15%";
 }
 
+TEST_F(Pacing, FloodOfManifestsOvertakesNoPull) {
+  const Sender& first = start({.client = "first", .size = 4 * per_second});
+  for (int i = 0; i < 50; ++i)
+    start(
+        {.client = "greedy", .priority = Priority::interactive, .size = 16'000, .bodies = 10'000, .blocks_for = 10ms});
+  world.run_for(10s);
+  EXPECT_LT(first.took, 5500ms);
+}
+
+TEST_F(Pacing, FloodOfHeadersSilencesNoTransfer) {
+  start({.client = "a"});
+  start({.priority = Priority::peer});
+  for (int i = 0; i < 10'000; ++i) {
+    pacer.count(link_rate);
+    world.run_for(1ms);
+  }
+  for (const Sender& sender : senders) EXPECT_GT(link_seconds(sender), 0.4);
+}
+
 TEST_F(Pacing, PeersGoFirstWhileDownloadsAndRepairsKeepTheirShares) {
   const Sender& download = start({.client = "a"});
   const Sender& repair = start({.priority = Priority::background});

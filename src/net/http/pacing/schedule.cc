@@ -15,7 +15,7 @@ std::uint64_t tokens_in(io::Duration time, double rate) {
 
 std::optional<PacingRule> choose_pacing_rule(const PacingState& state) {
   if (state.background_waits && state.background_has_tokens) return PacingRule::background_share;
-  if (state.download_waits && state.rotation_has_tokens) return PacingRule::rotation;
+  if ((state.download_waits || state.urgent_waits) && state.rotation_has_tokens) return PacingRule::rotation;
   if (state.urgent_waits) return PacingRule::urgent;
   if (state.download_waits) return PacingRule::earliest_pull;
   if (state.background_waits) return PacingRule::leftover;
@@ -90,7 +90,9 @@ std::optional<PacingSchedule::Grant> PacingSchedule::next(io::MonotonicTime now)
   if (!rule) return std::nullopt;
 
   Queue* queue = &downloads_;
-  if (rule == PacingRule::urgent) queue = &urgent_;
+  const bool urgent_waited_longest =
+      !urgent_.empty() && (downloads_.empty() || urgent_.begin()->first < downloads_.begin()->first);
+  if (rule == PacingRule::urgent || (rule == PacingRule::rotation && urgent_waited_longest)) queue = &urgent_;
   if (rule == PacingRule::background_share || rule == PacingRule::leftover) queue = &background_;
   Bucket* bucket = &all_;
   if (rule == PacingRule::rotation) bucket = &rotation_share_;
@@ -101,7 +103,7 @@ std::optional<PacingSchedule::Grant> PacingSchedule::next(io::MonotonicTime now)
   const std::uint64_t equal_part = std::max(min_grant, tokens_in(rotation_period, bucket->rate) / queue->size());
   const Grant grant{.bytes = rule == PacingRule::earliest_pull ? waiter.wanted : std::min(waiter.wanted, equal_part),
                     .waiter = id,
-                    .in_turn = rule != PacingRule::rotation || chosen == earliest_download()};
+                    .in_turn = queue != &downloads_ || chosen == earliest_download()};
   // A guaranteed share does not wait for the common bucket, which a flood of small responses could keep empty.
   if (bucket == &all_ && all_.tokens < static_cast<double>(grant.bytes)) return std::nullopt;
 

@@ -33,7 +33,7 @@ inline constexpr std::uint64_t min_grant = 1 * KiB;
 // The rule by which a transfer gets tokens.
 enum class PacingRule : std::uint8_t {
   background_share,  // The background transfer that has waited longest, from the guaranteed share.
-  rotation,          // The download that has waited longest, from the guaranteed share, so that none is silent.
+  rotation,          // The other transfer that has waited longest, from the guaranteed share, so that none is silent.
   urgent,            // The transfer to a peer, or the small response, that has waited longest.
   earliest_pull,     // The earliest download of the earliest pull.
   leftover,          // The background transfer that has waited longest, because nothing else waits.

@@ -17,8 +17,9 @@ namespace {
 
 using Sent = Result<void>;
 
-// The head does not wait longer for a first piece that is still arriving, because clients limit that wait.
-constexpr io::Duration max_wait_for_first_piece = std::chrono::seconds(2);
+// Clients and proxies limit the time without a byte. If a piece is still arriving after this time, the head or a
+// smaller piece is sent first.
+constexpr io::Duration max_wait_for_piece = std::chrono::seconds(2);
 
 // Returns the length of the piece at `offset`. Pieces end at multiples of file_piece.
 std::uint64_t piece_at(std::uint64_t offset, std::uint64_t left) {
@@ -102,14 +103,27 @@ io::Task<Sent> send_piece(Channel& channel, int file, std::uint64_t offset, std:
   co_return Sent{};
 }
 
+// Returns false if the piece is still arriving after max_wait_for_piece.
+io::Task<Result<bool>> prepare_in_time(const FileBody& file, std::uint64_t offset, std::uint64_t length) {
+  auto prepare = file.prepare(offset, length);
+  auto limited = file.first_piece == 0 ? std::move(prepare) : io::with_deadline(max_wait_for_piece, std::move(prepare));
+  const auto prepared = co_await std::move(limited);
+  if (!prepared && (file.first_piece == 0 || prepared.error().code != ErrorCode::timeout)) co_return prepared.error();
+  co_return prepared.has_value();
+}
+
 // `prepared` is true if prepare() has already run for the first piece.
 io::Task<Sent> send_file(Channel& channel, const FileBody& file, bool prepared) {
   Turn turn;
   std::uint64_t offset = file.offset;
   std::uint64_t left = file.length;
   while (left > 0) {
-    const std::uint64_t length = offset == file.offset ? first_piece(file) : piece_at(offset, left);
+    std::uint64_t length = offset == file.offset ? first_piece(file) : piece_at(offset, left);
     if (file.prepare && !prepared) {
+      HANSA_CO_TRY(prepared, co_await prepare_in_time(file, offset, length));
+    }
+    if (file.prepare && !prepared) {
+      length = std::min(length, file.first_piece);
       auto prepare = file.prepare(offset, length);
       HANSA_CO_RETURN_IF_ERROR(co_await std::move(prepare));
     }
@@ -161,12 +175,7 @@ io::Task<Sent> send_parts(Channel& channel, const std::vector<std::variant<std::
 io::Task<Result<bool>> prepare_first(const Response& response, const BodyPlan& plan) {
   const auto* file = std::get_if<FileBody>(&response.body);
   if (!plan.send || file == nullptr || !file->prepare) co_return false;
-  auto prepare = file->prepare(file->offset, first_piece(*file));
-  auto limited =
-      file->first_piece == 0 ? std::move(prepare) : io::with_deadline(max_wait_for_first_piece, std::move(prepare));
-  const auto prepared = co_await std::move(limited);
-  if (!prepared && prepared.error().code != ErrorCode::timeout) co_return prepared.error();
-  co_return prepared.has_value();
+  co_return co_await prepare_in_time(*file, file->offset, first_piece(*file));
 }
 
 void begin_flow(Flow& flow, const Response& response, const BodyPlan& plan, const ResponseContext& facts,

@@ -5,7 +5,10 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <thread>
+
 #include "net/http/client/client.h"
+#include "net/http/pacing/pacer.h"
 #include "net/http/testing/certificates.h"
 #include "net/http/testing/socket_client.h"
 
@@ -122,6 +125,25 @@ TEST_P(TrafficTest, BodiesAreCountedOnBothSidesWithoutHeadsAndFraming) {
   EXPECT_EQ(exchange(Method::get, "/parts"), (Moved{.sent = text_bytes + file_bytes, .received = 0}));
   EXPECT_EQ(exchange(Method::put, "/none", 700'000), (Moved{.sent = 0, .received = 700'000}));
   EXPECT_EQ(exchange(Method::put, "/text", 700'000, true), (Moved{.sent = text_bytes, .received = 700'000}));
+}
+
+TEST(PacedTraffic, ClientsOfSeveralLoopsGetEveryKindOfBodyWhole) {
+  const auto clock = io::asio::real_clock();
+  Pacer pacer(40'000'000, *clock);
+  io::Traffic traffic;
+  const TestServer running(serve, {}, std::nullopt, &traffic, &pacer);
+  std::vector<std::jthread> clients;
+  for (in_addr_t i = 0; i < 8; ++i) {
+    clients.emplace_back([&running, i] {
+      Client client(running.port(), INADDR_LOOPBACK + i);
+      EXPECT_EQ(client.get("/file").body.size(), file_bytes);
+      EXPECT_EQ(client.get("/text").body.size(), text_bytes);
+      EXPECT_EQ(client.get("/stream").body.size(), stream_bytes);
+      EXPECT_EQ(client.get("/chunked").body.size(), stream_bytes);
+      EXPECT_EQ(client.get("/parts").body.size(), text_bytes + file_bytes);
+      client.send("GET /file HTTP/1.1\r\nHost: x\r\n\r\n");  // The client leaves while the response waits.
+    });
+  }
 }
 
 INSTANTIATE_TEST_SUITE_P(PlainAndTls, TrafficTest, testing::Bool(),

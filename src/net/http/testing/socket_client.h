@@ -156,12 +156,13 @@ class Client {
 class TestServer {
  public:
   explicit TestServer(Handler handler, Limits limits = {}, std::optional<TlsFiles> tls = std::nullopt,
-                      io::Traffic* traffic = nullptr)
+                      io::Traffic* traffic = nullptr, Pacer* pacer = nullptr)
       : loops_(2) {
     ServerOptions options;
     options.limits = limits;
     options.tls = std::move(tls);
     options.traffic = traffic;
+    options.pacer = pacer;
     auto server = listen(loops_, options, std::move(handler), log_);
     HANSA_ASSERT(server.has_value(), "failed to listen on a loopback port");
     server_ = std::move(*server);
