@@ -45,9 +45,9 @@ class ManyImagesCase(RolloutCase):
     """With two replicas and no redirects, the members must fetch many layers from each other over their full links."""
     MEMBERS = RATE = GROUP = None
 
-    def check(self, stack, paced=False, balancer=None):
+    def check(self, stack, paced=False, balancer=None, tls=False):
         config = {'cluster': {'replicas': 2, 'route': 'proxy'}} | (rollout_testing.pacing(self.RATE) if paced else {})
-        cluster = rollout_testing.Cluster(stack, self.directory, self.MEMBERS, config, balancer)
+        cluster = rollout_testing.Cluster(stack, self.directory, self.MEMBERS, config, balancer, tls)
         cluster.push(self.GROUP.images)
         result = cluster.roll_out([self.GROUP], self.RATE, spread=True)
         self.assertFalse(result.errors, cluster.log())
@@ -79,6 +79,14 @@ class StartOfKubernetesCluster(ManyImagesCase):
     @isolation.isolated
     def test_load_is_no_fault_behind_haproxy(self, stack):
         self.check(stack, balancer=proxies.HAProxy)
+
+    @isolation.isolated
+    def test_load_is_no_fault_over_tls(self, stack):
+        self.check(stack, tls=True)
+
+    @isolation.isolated
+    def test_load_is_no_fault_behind_haproxy_over_tls(self, stack):
+        self.check(stack, balancer=proxies.HAProxy, tls=True)
 
     @isolation.isolated
     def test_load_is_no_fault_behind_haproxy_with_pacing(self, stack):

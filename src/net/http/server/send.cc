@@ -20,6 +20,7 @@ using Sent = Result<void>;
 // Clients and proxies limit the time without a byte. If a piece is still arriving after this time, the head or a
 // smaller piece is sent first.
 constexpr io::Duration max_wait_for_piece = std::chrono::seconds(2);
+constexpr std::uint64_t max_tokens_ahead = 3 * file_piece;
 
 // Returns the length of the piece at `offset`. Pieces end at multiples of file_piece.
 std::uint64_t piece_at(std::uint64_t offset, std::uint64_t left) {
@@ -79,10 +80,12 @@ Result<Step> copy_some(Channel& channel, int file, std::uint64_t offset, std::ui
   return all;
 }
 
-io::Task<Sent> send_piece(Channel& channel, int file, std::uint64_t offset, std::uint64_t length) {
+// `further` bytes are ready after this piece. Their tokens are requested with those of the piece, which saves wakeups.
+io::Task<Sent> send_piece(Channel& channel, int file, std::uint64_t offset, std::uint64_t length,
+                          std::uint64_t further) {
   const bool by_kernel = channel.stream.can_send_file();
   while (length > 0) {
-    if (channel.flow.allowed(length) == 0 && !co_await channel.flow.wait_for_tokens(length)) {
+    if (channel.flow.allowed(length) == 0 && !co_await channel.flow.wait_for_tokens(length + further)) {
       co_return wake_error(Wake::cancelled, "the response");
     }
     const std::uint64_t allowed = channel.flow.allowed(length);
@@ -129,7 +132,8 @@ io::Task<Sent> send_file(Channel& channel, const FileBody& file, bool prepared) 
     }
     prepared = false;
     co_await warm(file.descriptor, offset, length);
-    HANSA_CO_RETURN_IF_ERROR(co_await send_piece(channel, file.descriptor, offset, length));
+    const std::uint64_t further = file.prepare ? 0 : std::min(left - length, max_tokens_ahead);
+    HANSA_CO_RETURN_IF_ERROR(co_await send_piece(channel, file.descriptor, offset, length, further));
     offset += length;
     left -= length;
     if (turn.over(length)) co_await io::yield();

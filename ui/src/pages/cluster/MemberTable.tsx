@@ -63,7 +63,7 @@ function Downloads({ member: { downloads } }: { member: Member }) {
       {waiting > 0 && <div>{numberText(waiting)} waiting</div>}
       {(active || full) && <div>{sizeText(pending)} to send</div>}
       {cut > 0 && (
-        <div title="Since the member started, including clients that left">{counted(cut, 'download')} cut</div>
+        <div title="Since the member started, including clients that left">{counted(cut, 'download')} cut so far</div>
       )}
       {full && (
         <span class="badge" title="The member has more to send than its link carries. This is no fault.">
