@@ -244,7 +244,8 @@ def write(stored):
             summary.Row(f'The {which} of 200 workers has its image, five members with pacing', 's',
                         own * paced.links_time, 'one zot', other * zot.links_time, more_is_better=False)
             for which, own, other in (('last', paced.last, zot.last), ('median', paced.median, zot.median))
-            if math.isfinite(own + other)])
+            # If pulls have failed, the last worker never has its image.
+            if math.isfinite(own + other) and (which == 'median' or not (paced.failed or zot.failed))])
 
 
 def run(names, options, stored):

@@ -63,7 +63,7 @@ class Proxy:
             ht.missing_tool(f'{self.program} is not installed; ./dev test --nightly=proxies installs it')
         with open(self.directory / 'log', 'ab') as log:
             self.process = subprocess.Popen([program, *self.configure()], stdout=log, stderr=log,
-                                            env={'HOME': str(self.directory)})
+                                            env={'HOME': str(self.directory)}, start_new_session=True)
         ht.wait_for(self.is_listening, ht.START_SECONDS, f'{self.program} listens')
         return self
 

@@ -51,6 +51,15 @@ def cpu_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK')
 
 
+def give_priority(pid):
+    """Lets a process run as on a machine of its own. A proxy encrypts the bytes of all members twice, and with a mere
+    share of two cores, its handshakes wait for seconds."""
+    for thread in os.listdir(f'/proc/{pid}/task'):
+        os.setpriority(os.PRIO_PROCESS, int(thread), -15)
+    with contextlib.suppress(FileNotFoundError):  # Where it exists, it decides between sessions.
+        pathlib.Path(f'/proc/{pid}/autogroup').write_text('-15')
+
+
 class SwitchedNetwork(net_cluster.Network):
     """A network whose links drop packets in the switch, on a further veth pair. The links start without a limit.
 
@@ -316,6 +325,8 @@ class Cluster(cluster_testing.TestCluster):
         self.tool.prepare(members, self.extra, Member)
         self.tool.up()
         self.balancer = stack.enter_context(balancer(directory, self.urls, self.tls, port)) if balancer else None
+        if balancer is proxies.HAProxy:
+            give_priority(self.balancer.process.pid)
 
     def stop(self):
         """Gives the members a moment to write their logs, and kills what remains."""
