@@ -105,7 +105,9 @@ std::optional<PacingSchedule::Grant> PacingSchedule::next(io::MonotonicTime now)
                     .waiter = id,
                     .in_turn = queue != &downloads_ || chosen == earliest_download()};
   // A guaranteed share does not wait for the common bucket, which a flood of small responses could keep empty.
-  if (bucket == &all_ && all_.tokens < static_cast<double>(grant.bytes)) return std::nullopt;
+  // The earliest pull is absent while it writes. Later pulls must not use up the remainder in small grants meanwhile.
+  const std::uint64_t needed = rule == PacingRule::urgent ? grant.bytes : max_grant_;
+  if (bucket == &all_ && all_.tokens < static_cast<double>(needed)) return std::nullopt;
 
   if (bucket != &all_) bucket->add(-static_cast<double>(grant.bytes));
   count(grant.bytes);
