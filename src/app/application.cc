@@ -21,6 +21,7 @@
 #include "cluster/status/readiness.h"
 #include "host/admin/node_routes.h"
 #include "host/admin/paths.h"
+#include "host/admin/read_only_routes.h"
 #include "host/api/admin/route.h"
 #include "host/api/distribution/distribution.h"
 #include "host/bootstrap/bucket_bootstrap.h"
@@ -119,9 +120,10 @@ Result<void> Application::start_extensions() {
   metrics_->registry().before_scrape([this] { metrics::export_downloads(metrics_->registry(), traffic_); });
   endpoints_.emplace(metrics_->registry(), &node_->registry(),
                      std::bind_front(&node::Node::cluster_status, node_.get()), api::distribution::routes());
+  for (const auto& [type, extension] : extensions_) HANSA_RETURN_IF_ERROR(extension->start(config_, *endpoints_));
+  // These come later, because their cluster/{operation} would hide an extension's route such as cluster/adopt.
   const auto join_url = [this] { return cluster_ ? cluster_->join_url() : node::not_in_a_cluster(); };
   std::ranges::move(admin::node_routes(*node_, join_url), std::back_inserter(endpoints_->routes));
-  for (const auto& [type, extension] : extensions_) HANSA_RETURN_IF_ERROR(extension->start(config_, *endpoints_));
   return {};
 }
 
@@ -253,12 +255,15 @@ std::string Application::unready_reason() const {
 
 std::vector<api::Route> Application::all_routes(const api::Options& options) {
   std::vector<api::Route> routes = std::move(endpoints_->routes);
+  admin::add_read_only_routes(node_->catalog(), routes);
   // This route is local, because the fingerprint of a password would allow guessing it.
-  routes.push_back(api::json_route({.pattern = admin::fixed_keys_path, .need = api::Need::local},
-                                   std::bind_front(answer_with, Json(config_.key_values.fixed))));
+  routes.push_back(
+      api::json_route({.pattern = admin::fixed_keys_path, .need = api::Need::local, .modes = catalog::modes::all},
+                      std::bind_front(answer_with, Json(config_.key_values.fixed))));
   const auto table = std::make_shared<Json>();  // It also lists its own route.
-  routes.push_back(api::json_route({.pattern = admin::routes_path, .need = api::Need::full_admin},
-                                   [table](api::AdminCall& call) { return answer_with(*table, call); }));
+  routes.push_back(
+      api::json_route({.pattern = admin::routes_path, .need = api::Need::full_admin, .modes = catalog::modes::all},
+                      [table](api::AdminCall& call) { return answer_with(*table, call); }));
   *table = api::describe_routes(options, routes);
   return routes;
 }
@@ -283,6 +288,7 @@ void Application::serve_api() {
                                      .rate_limits = config_.http.rate_limits},
                          .cluster = endpoints_->status,
                          .audit = audit_.get()};
+  services.catalog = &node_->catalog();
   services.pacer = pacer_.get();
   services.hydrate_blobs = std::bind_front(&Hydration::applies_to, &hydration_);
   services.space_advice = std::bind_front(node::advice_for_full_disk, std::ref(*node_));

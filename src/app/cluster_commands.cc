@@ -12,6 +12,7 @@
 
 #include "app/core_commands.h"
 #include "app/help.h"
+#include "app/job_output.h"
 #include "app/mirrors.h"
 #include "base/json.h"
 #include "base/strings.h"
@@ -264,6 +265,7 @@ void print_status(const Commands& commands, const Json& status) {
     print_line();
     print_line(format_rows(rows));
   }
+  if (status.contains("read_only")) print_line("read-only: " + json_string(status, "read_only"));
   for (const auto print : commands.status_printers) print(status);
   const auto problems = status.value("degraded", std::vector<std::string>{});
   if (health_text(status) != "healthy") print_line();
@@ -271,9 +273,11 @@ void print_status(const Commands& commands, const Json& status) {
     print_line(fmt::format("degraded: {}", line));
   }
   print_unready_members(status);
+  print_failed_jobs(status);
   for (const auto& rule : status.value("drift", Json::array())) {
     print_line(fmt::format("drift: {} differs between members: {}", text(rule, "rule"), drift_groups(status, rule)));
   }
+  for (const std::string& line : json_strings(status, "retention_waits")) print_line(line);
   for (const auto& line : status.value("balancing", std::vector<std::string>{})) {
     print_line(fmt::format("balancing: {}", line));
   }
@@ -289,7 +293,8 @@ Result<void> show_status(const Commands& commands, Call& call) {
     return {};
   }
   HANSA_TRY(const Json status, std::move(answer));
-  call.print(status, std::bind_front(print_status, std::cref(commands)));
+  call.print(status,
+             [&](const Json& shown) { call.has("--jobs") ? print_jobs(shown) : print_status(commands, shown); });
   const std::string health = health_text(status);
   if (health != "healthy") call.set_exit_code(health == "degraded" ? status_degraded : status_down);
   return {};
@@ -427,7 +432,9 @@ void add_cluster_commands(Commands& commands) {
   cluster.verb("token", "Print a join URL that is valid for one day")
       .details(token_help)
       .local("the URL gives a machine all data and secrets", show_join_url);
-  cluster.verb("status", "Show the members, the etcd voters and any problems")
+  cluster
+      .verb("status", "Show the members, the etcd voters and any problems",
+            {flag("--jobs", "Show the background jobs of the node instead")})
       .details(status_help)
       .anywhere(std::bind_front(show_status, std::cref(commands)));
   add_cluster_operations(cluster);

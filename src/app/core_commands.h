@@ -8,6 +8,6 @@ namespace hansa::cli {
 void add_healthcheck_command(Commands& commands);
 void add_cluster_commands(Commands& commands);      // cluster and client-config. `commands` must outlive their calls.
 void add_login_commands(Commands& commands);        // login, logout and registries.
-void add_maintenance_commands(Commands& commands);  // gc and scrub.
+void add_maintenance_commands(Commands& commands);  // gc, scrub and read-only.
 
 }  // namespace hansa::cli

@@ -19,4 +19,4 @@ HANSA_EXTENSION(cache)
 HANSA_EXTENSION(search)
 HANSA_EXTENSION(ui)
 HANSA_EXTENSION(backup)
-HANSA_EXTENSION(sites)  // It is the last, because it guards the routes of all others.
+HANSA_EXTENSION(sites)

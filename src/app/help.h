@@ -70,6 +70,16 @@ Examples:
   hansa scrub config.json
   hansa scrub --rate 50MiB config.json    Read at most 50 MiB per second)";
 
+inline constexpr const char* read_only_help =
+    R"(Once `on` has returned, no member accepts a push or a delete, and no background job removes a hosted image.
+Pulls, logins, caches, revocations and backups go on. The switch survives restarts. It is not part of a backup,
+and a standby does not copy it. See docs/how-to/make-a-registry-read-only.md.
+
+Examples:
+  hansa read-only on --reason "moving to new storage until 18:00 UTC" config.json
+  hansa read-only status config.json
+  hansa read-only off config.json)";
+
 inline constexpr const char* gc_help = R"(Examples:
   hansa gc config.json
   hansa gc --dry-run config.json

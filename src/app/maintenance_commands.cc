@@ -1,4 +1,5 @@
 // `hansa gc` runs, previews or undoes garbage collection, and `hansa scrub` verifies the stored blobs.
+// `hansa read-only` stops and resumes the changes of hosted images.
 #include <fmt/core.h>
 #include <unistd.h>
 
@@ -74,6 +75,10 @@ void print_scrub(const Json& report) {
         "{} missing: images reference these blobs, but their files are gone; push the images again to repair them",
         missing));
   }
+  if (!corrupt.empty() || json_number(report, "missing") > 0) {
+    print_line(
+        "then scrub again. If a client has skipped an image as present, use `skopeo copy --all` or `crane copy`");
+  }
   if (const std::uint64_t unlisted = json_number(report, "unlisted"); unlisted > 0) {
     print_line(fmt::format("{} directories and files could not be listed; see the log for their paths", unlisted));
   }
@@ -105,6 +110,26 @@ Result<void> run_scrub(Call& call) {
   return {};
 }
 
+void print_read_only(const Json& state) {
+  print_line(json_flag(state, "readOnly") ? "read-only is on: " + json_string(state, "reason") : "read-only is off");
+}
+
+void add_read_only_command(Commands& commands) {
+  Command& command = commands.add(Topic::backup, "read-only", "Stop pushes and deletes for a move or for maintenance");
+  command.details(read_only_help);
+  command.verb("on", "Refuse all changes of hosted images")
+      .with({text_option("--reason", "TEXT", "What clients are told").required().field("reason")})
+      .anywhere([](Call& call) {
+        return call.show({.method = "PUT", .path = admin::read_only_path, .body = call.fields()}, print_read_only);
+      });
+  command.verb("off", "Accept changes again").anywhere([](Call& call) {
+    return call.show({.method = "DELETE", .path = admin::read_only_path}, print_read_only);
+  });
+  command.verb("status", "Show whether the registry is read-only, and why").anywhere([](Call& call) {
+    return call.show({.path = admin::read_only_path}, print_read_only);
+  });
+}
+
 }  // namespace
 
 void add_maintenance_commands(Commands& commands) {
@@ -123,6 +148,7 @@ void add_maintenance_commands(Commands& commands) {
                 .field("bytesPerSecond")})
       .details(scrub_help)
       .anywhere(run_scrub);
+  add_read_only_command(commands);
 }
 
 }  // namespace hansa::cli

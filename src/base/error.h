@@ -68,6 +68,7 @@ enum class ErrorCause : std::uint8_t {
   voters_unsettled,  // etcd refuses a membership change until all members have been connected for a few seconds.
   log_forked,        // A restore needs the operator to choose a branch of the commit log.
   metadata_full,     // etcd is out of space, as opposed to a disk. The message says how to free space.
+  wrong_mode,        // The role of the site or the read-only switch forbids the operation (catalog/mode.h).
 };
 
 // Values for programs, which the API sends as members of an error's "detail" (docs/reference/api.md).

@@ -169,17 +169,17 @@ HANSA_MUTANT(watermark_passes_unlinked_blob, "cluster_test --gtest_filter=Cluste
 HANSA_MUTANT(repository_removed_despite_push, "registry_maintenance_test --gtest_filter=RedundantRecords.*", 1000,
              "H5: The removal of an empty repository does not compare the push guard, so it takes the guards and the "
              "description of a repository that has just received an image.")
-HANSA_MUTANT(standby_keeps_deleted, "sites_test", 100,
+HANSA_MUTANT(standby_keeps_deleted, "sites_test --gtest_filter=-RepositoryKinds.*", 100,
              "A standby keeps a manifest that its primary has deleted, and reports that it has caught up.")
-HANSA_MUTANT(standby_ignores_order, "sites_test", 100,
+HANSA_MUTANT(standby_ignores_order, "sites_test --gtest_filter=-RepositoryKinds.*", 100,
              "A standby grants access before it has removed the images that the primary deleted first.")
-HANSA_MUTANT(switch_without_catching_up, "sites_test", 100,
+HANSA_MUTANT(switch_without_catching_up, "sites_test --gtest_filter=-RepositoryKinds.*", 100,
              "A planned switch exchanges the roles while the standby still lacks acknowledged pushes.")
-HANSA_MUTANT(rejoin_without_export, "sites_test", 100,
+HANSA_MUTANT(rejoin_without_export, "sites_test --gtest_filter=-RepositoryKinds.*", 100,
              "A fenced site takes every image for sent, and discards the only copy when it rejoins.")
-HANSA_MUTANT(restored_primary_followed, "sites_test", 100,
+HANSA_MUTANT(restored_primary_followed, "sites_test --gtest_filter=-RepositoryKinds.*", 100,
              "A standby follows a primary whose store was set back, and loses what it had copied.")
-HANSA_MUTANT(site_pulls_assumed_known, "sites_test", 100,
+HANSA_MUTANT(site_pulls_assumed_known, "sites_test --gtest_filter=-RepositoryKinds.*", 100,
              "Retention by pulls removes images while the pulls of a paired site are unknown.")
 HANSA_MUTANT(outdated_pulls_used, "registry_maintenance_test --gtest_filter=Expire.*", 1000,
              "A collection removes images by the pulls that it fetched from paired sites, however long ago.")
@@ -199,6 +199,14 @@ HANSA_MUTANT(running_push_ages, "year_test", 1000,
              "P7: The parts of a push age although its other parts keep arriving, so a slow push loses them.")
 HANSA_MUTANT(learner_not_compared, "cluster_managed_etcd_test --gtest_filter=*LearnerWithOtherData*", 1000,
              "H3: A learner becomes a voter although its data was not compared with the leader's.")
+HANSA_MUTANT(kind_not_enforced, "sites_test --gtest_filter=RepositoryKinds.*", 100,
+             "A commit ignores the kind of its repository, so pushed and cached images meet under one name.")
+HANSA_MUTANT(hosted_name_sent_upstream, "sites_test --gtest_filter=RepositoryKinds.*", 100,
+             "A pull from a hosted repository asks the upstreams of caches.")
+HANSA_MUTANT(standby_keeps_cache, "sites_test --gtest_filter=RepositoryKinds.*", 100,
+             "A standby keeps the images of its own cache when the primary hosts that name.")
+HANSA_MUTANT(polled_index_lacks_platforms, "sites_test --gtest_filter=RepositoryKinds.*", 100,
+             "A pull through a polling rule stores an index without its platforms, so a hosted image is not whole.")
 HANSA_MUTANT(nemesis_control, "nemesis control", 1000,
              "Commits compare neither the conflict keys between pushes and deletes nor the tag that they write. The "
              "cluster loses updates and parts of images, and the nemesis checkers must report that.")

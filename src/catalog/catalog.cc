@@ -93,8 +93,12 @@ Result<void> Catalog::start() {
   }
   HANSA_TRY(const Revision revision, learn_tick());
   const auto listener = [this](const meta::ChangeSet& changes) {
-    if (changes.more) tick_stale_ = true;
+    if (changes.more) {
+      tick_stale_ = true;
+      mode_.invalidate();
+    }
     for (const meta::Change& change : changes.changes) {
+      if (ModeSource::depends_on(change.now.key)) mode_.invalidate();
       if (change.now.key != keys::tick || change.deleted) continue;
       if (const auto tick = decoded_.tick(change.now.value)) {
         newest_tick_.store(tick->number, std::memory_order_release);

@@ -26,6 +26,8 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "catalog/change.h"
+#include "catalog/job_table.h"
+#include "catalog/mode.h"
 #include "catalog/plan/record_writes.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/view/view.h"
@@ -187,6 +189,8 @@ class Catalog {
   // Makes submit() add each change of a tag to the history. Null turns that off. `rules` must exist until it has been
   // replaced and all calls have returned.
   void set_history(const HistoryRules* rules) { history_ = rules; }
+  // Returns the owner of the registry's mode, by which submit() may refuse a change.
+  ModeSource& mode() { return mode_; }
   // Makes submit() pass each plan to `guard`, which may be null.
   void set_site_guard(SiteGuard guard) { site_guard_ = guard; }
   // Returns true if any barrier that this process started within the last `span` (of boot time) has succeeded.
@@ -222,6 +226,9 @@ class Catalog {
   TickNumber newest_tick();
   // Returns what this node knows about the speed of the members. It is empty on a single node.
   io::PeerRecords& peer_records() { return peer_records_; }
+  // Returns the state of this node's background jobs.
+  JobTable& jobs() { return jobs_; }
+  io::Task<Result<std::unique_ptr<meta::Lease>>> lease(io::Duration ttl) { return store_.lease(ttl); }
   io::Duration stretched(io::Duration base) const { return store_.stretched(base); }  // See MetadataStore.
 
  private:
@@ -246,12 +253,14 @@ class Catalog {
   std::atomic<ReadLeases*> leases_ = nullptr;
   std::atomic<const HistoryRules*> history_ = nullptr;
   std::atomic<SiteGuard> site_guard_ = nullptr;
+  ModeSource mode_{[this] { return snapshot(); }};
   io::Clock& clock_;
   io::Random& random_;
   Logger& log_;
   const std::unique_ptr<WriteQueue> queue_;
   const std::unique_ptr<NodeTurns> turns_;
   io::PeerRecords peer_records_;
+  JobTable jobs_;
   DecodeCaches decoded_;
   std::atomic<TickNumber> newest_tick_ = 0;
   std::atomic<bool> tick_stale_ = false;  // The view was reloaded, so newest_tick_ must be read from it again.

@@ -4,7 +4,9 @@
 
 #include "catalog/plan/plan_eviction.h"
 #include "catalog/plan/plan_history.h"
+#include "catalog/plan/plan_kind.h"
 #include "catalog/plan/plan_namespace.h"
+#include "catalog/plan/read_only.h"
 
 namespace hansa::catalog {
 namespace {
@@ -48,16 +50,19 @@ Result<PlannedChange> plan_change(Planning planning, const Change& change, const
   // 5. Writes that do not fit, such as the marks of an index's many attestations, are committed first and alone. The
   //    change is then planned again.
   if (plan.commit && plan.preparation) plan = preparing_plan(std::move(plan));
+  HANSA_TRY(plan.only_caches, plan.commit ? changes_only_caches(planning.view, *plan.commit) : false);
 
-  // 6. At a paired site, a compare of the site's role (extensions/sites/state/guard.cc). A standby refuses the push.
+  // 6. Compares of the mode: the role of a paired site (extensions/sites/state/guard.cc) and the read-only switch. A
+  //    standby and a read-only registry refuse the push.
   if (rules.site_guard != nullptr && plan.commit && !plan.skips_site_guard) {
-    HANSA_RETURN_IF_ERROR(rules.site_guard(planning, plan));
+    HANSA_RETURN_IF_ERROR(rules.site_guard(planning, *rules.mode, plan));
   }
+  if (plan.commit && !plan.skips_site_guard) HANSA_RETURN_IF_ERROR(guard_hosted_images(planning, plan));
 
   // 7. If a tag changes or a referrer is new, one entry of the history with the author and the old and new digests.
-  //    A history that is at its limit may refuse the change.
+  //    A history that is at its limit may refuse the change. A cache has no history.
   PlannedChange planned{std::move(plan)};
-  if (rules.history != nullptr) {
+  if (rules.history != nullptr && !planned.plan.only_caches) {
     HANSA_TRY(planned.history_entry, add_tag_history(planning, *rules.history, planned.plan));
   }
   return planned;

@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 
+#include "catalog/mode.h"
 #include "catalog/plan/plan.h"
 
 namespace hansa::catalog {
@@ -49,12 +50,13 @@ struct Change {
 
 struct HistoryRules;  // plan/plan_history.h
 // Sees every plan that has a commit. See extensions/sites/state/guard.h.
-using SiteGuard = Result<void> (*)(const Planning&, Plan&);
+using SiteGuard = Result<void> (*)(const Planning&, const ModeSource&, Plan&);
 
 // The rules that apply to every change of a registry. Each may be null.
 struct CommitRules {
   SiteGuard site_guard = nullptr;
   const HistoryRules* history = nullptr;
+  const ModeSource* mode = nullptr;  // Required with `site_guard`.
 };
 
 struct PlannedChange {

@@ -114,7 +114,8 @@ io::Task<Result<Submission::Attempt>> Submission::plan() {
 
 Result<Plan> Submission::plan_one(const Change& change, Planning planning, CommitShare& share) const {
   share.planned_at = planning.view.revision();
-  HANSA_TRY(PlannedChange planned, plan_change(std::move(planning), change, {catalog_.site_guard_, history_}));
+  HANSA_TRY(PlannedChange planned,
+            plan_change(std::move(planning), change, {catalog_.site_guard_, history_, &catalog_.mode_}));
   share.entry = std::move(planned.history_entry);
   return std::move(planned.plan);
 }

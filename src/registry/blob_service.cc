@@ -98,7 +98,7 @@ io::Task<BlobPlane::Opened> open_in_turn(BlobPlane& plane, oci::RepositoryName r
 
 io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryName repository, oci::Digest digest) {
   HANSA_CO_RETURN_IF_ERROR(require(who, auth::Action::read, repository));
-  const bool may_push = who.may_push(repository);
+  const bool may_push = who.may_be_pushing(repository);
   const catalog::TickNumber tick = deps_.catalog.newest_tick();
   auto lookup = may_push ? find_blob_for_push(deps_.reader, who, repository, digest, deps_.ticks_per_lease)
                          : find_blob(deps_.reader, who, repository, digest);
@@ -111,7 +111,8 @@ io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryNa
   // A pushing client skips the upload after a 200. The data must therefore exist, and the blob needs a new grace period
   // (H6). An anonymous client may be pushing too, because some clients send credentials only when challenged. The check
   // is skipped for them if it could fetch the data from a peer, which should not happen for every HEAD.
-  if (!stale && (may_push || (traits_.availability_is_local && who.identity().anonymous()))) {
+  const bool may_log_in_to_push = who.identity().anonymous() && !who.options.reads_cache;
+  if (!stale && (may_push || (traits_.availability_is_local && may_log_in_to_push))) {
     HANSA_CO_TRY(const bool available, co_await deps_.plane.is_available(repository, digest));
     if (!available) {
       deps_.log.warn("blob data missing; returning 404 so that the client uploads it again",

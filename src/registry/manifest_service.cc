@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "registry/lost_parts.h"
 #include "registry/permissions.h"
 
 namespace hansa::registry {
@@ -16,6 +17,13 @@ ManifestHead make_manifest_head(const catalog::ManifestState& state, bool stale)
 
 std::shared_ptr<const catalog::ManifestState> share_state(catalog::ManifestState state) {
   return std::make_shared<const catalog::ManifestState>(std::move(state));
+}
+
+Error lost_part_error(ErrorCode code, const oci::Digest& part) {
+  return make_error(code, Subject::manifest,
+                    "the image is damaged, because the data of " + part.text() +
+                        " is lost; push the whole image again from another copy")
+      .with_details({{"digest", part.text()}});
 }
 
 // Returns the tags of a push in request order, without duplicates.
@@ -132,14 +140,20 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
                                                      oci::Reference reference) {
   // A tag protects its manifest, and the manifest gets a new grace period when the tag is removed.
   const bool tagged = std::holds_alternative<oci::Tag>(reference);
-  const bool renews = !tagged && who.may_push(repository);
+  const bool renews = !tagged && who.may_be_pushing(repository);
   // A renewal depends on the GC clock, which a lease does not keep current.
   const ReadMode freshness = renews ? ReadMode::barrier_or_stale : ReadMode::lease;
   HANSA_CO_TRY(const auto found, co_await find(who, repository, reference, freshness));
   // A host that has the content from another repository would otherwise run it (RFC 9110, section 9.3.2).
-  if (PullHook* hook = pull_hook(repository); hook != nullptr && !who.may_push(repository)) {
+  if (PullHook* hook = pull_hook(repository); hook != nullptr && !who.may_be_pushing(repository)) {
     ManifestRead read{.who = who, .repository = repository, .digest = found.state->digest};
     HANSA_CO_RETURN_IF_ERROR(co_await deps_.reader.once_stable(hook->check(std::move(read))));
+  }
+  // After a 200 this client would send nothing, and its push could not repair the image.
+  if (who.options.head_decides_push && found.renewable && who.may_be_pushing(repository)) {
+    const auto lost =
+        co_await find_lost_part(deps_.catalog, deps_.plane, repository, found.state->digest, ImageParts::all);
+    if (lost) co_return lost_part_error(ErrorCode::not_found, *lost);
   }
   // Another registry's periodic sync asks for all tags, which would make them look equally popular.
   if (deps_.pulls != nullptr && !renews && who.options.mirror.via.empty() && !who.options.is_preview) {
@@ -206,6 +220,11 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
   };
   HANSA_CO_TRY(auto parsed, co_await offload_if_large(size, std::move(parse)));
   auto manifest = std::make_shared<const oci::Manifest>(std::move(parsed));
+  // A client that only adds a tag has asked for none of the blobs.
+  if (who.options.origin) {
+    const auto lost = co_await find_lost_part(deps_.catalog, deps_.plane, repository, digest, ImageParts::own_blobs);
+    if (lost) co_return lost_part_error(ErrorCode::missing_reference, *lost);
+  }
 
   // 2. Ask the features. They may refuse the push now, or return an amendment for its commit.
   Amendment amendment;
@@ -234,7 +253,8 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
                            .check_sizes = push.check_sizes};
   put.credential = credential_of(who.identity());
   put.from_history = push.from_history;
-  put.origin_ms = push.origin_ms;
+  put.pushed = push.pushed;
+  if (push.into_cache) put.source.kind = catalog::RepositoryKind::cache;
   set_permission_checks(put, who);
   const auto plan_push = [&put](const catalog::Planning& planning) {
     auto plan = plan_put_manifest(planning, planning.with_durability(put));

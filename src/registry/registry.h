@@ -27,6 +27,7 @@
 #include "base/io/task.h"
 #include "base/oci/manifest.h"
 #include "base/oci/name.h"
+#include "base/oci/push_time.h"
 #include "registry/auth/access.h"
 #include "registry/end_bytes.h"
 #include "store/blob/store.h"
@@ -128,7 +129,8 @@ struct ManifestPush {
   bool check_sizes = true;    // Reject descriptors whose size is not that of the content. An import does not.
   bool from_history = false;  // See catalog::ManifestPut. No client's request may set it.
   std::optional<EndBytes> end_state = std::nullopt;  // Only with `from_history`.
-  std::int64_t origin_ms = 0;                        // Unix time of the push at another site, or 0.
+  std::optional<oci::PushTime> pushed = {};          // Set if it comes from another registry.
+  bool into_cache = false;  // The takeover of zot's storage fills a cache. No client's request may set it.
 };
 
 struct ManifestPushed {
@@ -176,6 +178,11 @@ class Registry {
   // Returns true if `id` is this registry's own id as a mirror (upstream::Via). The API uses it to refuse a request
   // that the registry has sent to itself.
   virtual bool has_mirror_id(std::string_view /*id*/) const { return false; }
+  // Fails with catalog::push_into_cache() if a push of this caller would. Pushes ask for themselves, so this only lets
+  // a preview or a long copy fail early. The arguments must outlive the task.
+  virtual io::Task<Result<void>> admit_push(const auth::Access& /*who*/, const oci::RepositoryName& /*name*/) {
+    co_return {};
+  }
 
   // head_manifest() and get_manifest() pass a barrier or use a read lease, so they see every acknowledged write
   // (docs/design/metadata.md).

@@ -31,6 +31,9 @@ constexpr auto client_cases = std::to_array<ClientCase>({
     // stargz-snapshotter 0.19.1 asks for two bytes to learn whether a blob is redirected, and fails on a later
     // redirect. If that probe were redirected, it would keep a URL whose ticket expires.
     {ClientQuirk::reads_lazily, "Go-http-client"},
+    // crane 0.22.1, oras 1.3.6 and regctl 0.11.5 ask for no blob if the manifest exists, and they pull with GET. Their
+    // libraries are not listed, because controllers resolve the tags of a deployment with them.
+    {ClientQuirk::skips_existing_images, "crane oras regclient"},
     // Every browser names a download after the URL of a redirect, and reads with the user's login for any web page.
     {ClientQuirk::is_browser, "Mozilla"},
     // go-containerregistry 0.22.1 refuses a redirect to a private address. Programs that embed it can replace its
@@ -52,6 +55,12 @@ bool has_quirk(std::string_view user_agent, ClientQuirk quirk) {
   return std::ranges::any_of(client_cases, [&](const ClientCase& one) {
     return one.quirk == quirk && std::ranges::any_of(std::views::split(one.agents, ' '), matches);
   });
+}
+
+// containerd 1.6.20 accepts "MEDIA_TYPE, */*" before a push, and lists all types of manifests before a pull.
+bool head_decides_push(std::string_view user_agent, std::string_view accept) {
+  const bool names_one_type = accept.ends_with(", */*") && std::ranges::count(accept, ',') == 1;
+  return names_one_type || has_quirk(user_agent, ClientQuirk::skips_existing_images);
 }
 
 }  // namespace hansa::oci

@@ -1,7 +1,7 @@
 // The special cases for clients. One table in clients.cc has all of them, each with a version and a reason, and
 // docs/reference/clients.md repeats it. Any client can send any User-Agent, so no special case may grant a right.
 //
-// Thread safety: the function is pure.
+// Thread safety: the functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -17,11 +17,16 @@ enum class ClientQuirk : std::uint8_t {
   needs_upload_url,           // An upload has Docker-Upload-Location.
   needs_blob_location,        // A blob has its own path as Location, and is not redirected.
   reads_lazily,               // A range with "Accept-Encoding: identity" is not redirected.
+  skips_existing_images,      // Its HEAD of a manifest with lost data gets 404 if it may push.
   is_browser,                 // A blob is neither redirected nor mounted by a read.
   follows_private_redirects,  // It may be redirected to a private IP address.
   refuses_private_redirects,  // This overrides the previous one.
 };
 
 bool has_quirk(std::string_view user_agent, ClientQuirk quirk);
+
+// Returns true if the HEAD of a manifest with these headers is one by which a client decides what it must push. It is
+// false for the HEAD with which a container runtime begins a pull.
+bool head_decides_push(std::string_view user_agent, std::string_view accept);
 
 }  // namespace hansa::oci

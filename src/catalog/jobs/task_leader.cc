@@ -36,10 +36,10 @@ io::Task<Result<std::optional<catalog::TaskLeadership>>> TaskLeader::hold() {
   release();
   // Each lease costs a slow store several fsyncs, so the view alone decides there that the task is taken.
   const bool is_slow = catalog_.stretched(lease_ttl) >= slow_store_factor * lease_ttl;
-  if (is_slow && catalog_.read(&catalog::Snapshot::mod_of, key_).value_or(0) != 0) {
+  if (is_slow && is_taken()) {
     co_return std::optional<catalog::TaskLeadership>{};
   }
-  HANSA_CO_TRY(lease_, co_await store_.lease(lease_ttl));
+  HANSA_CO_TRY(lease_, co_await catalog_.lease(lease_ttl));
   auto acquired = co_await catalog_.submit(plan_acquire(key_, lease_->id()));
   if (!acquired) {
     lease_.reset();
@@ -59,6 +59,10 @@ io::Task<Result<std::optional<catalog::TaskLeadership>>> TaskLeader::hold_unless
   if (!catalog_.peer_records().is_self_slow()) co_return co_await hold();
   release();
   co_return std::optional<catalog::TaskLeadership>{};
+}
+
+bool TaskLeader::is_taken() const {
+  return !held_ && catalog_.read(&catalog::Snapshot::mod_of, key_).value_or(0) != 0;
 }
 
 void TaskLeader::release() {

@@ -20,8 +20,10 @@
 #include <vector>
 
 #include "base/io/clock.h"
+#include "base/oci/push_time.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/records/activity_records.h"
+#include "catalog/records/kind_record.h"
 #include "catalog/records/object_records.h"
 #include "catalog/records/records.h"
 #include "store/meta/store.h"
@@ -100,11 +102,13 @@ struct Plan {
   bool queues = false;
   std::uint64_t growth = 0;  // The most bytes that it adds to what any of its quotas counts.
   // For Catalog::set_site_guard(), through which paired sites see every plan.
-  bool skips_site_guard = false;  // It is a standby's copy or a part of a restore, which no role of the site refuses.
+  bool skips_site_guard = false;  // It is a standby's copy or a part of a restore, which no mode refuses.
   std::string purges = {};        // The repository whose history it purges, or empty.
   // Writes that must precede `commit` and do not fit in it. Catalog::submit() commits them and then plans again, so
   // they must be harmless without `commit`.
   std::optional<meta::Commit> preparation = std::nullopt;
+  // True if every repository that the commit changes is a cache, before and afterwards. plan_change() sets it.
+  bool only_caches = false;
 };
 
 // ---- pushes -----------------------------------------------------------------------------------------------------
@@ -146,7 +150,15 @@ Result<Plan> plan_confirm_manifest(const Planning& planning, const oci::Reposito
 Result<bool> may_need_renewal(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
                               const BlobState& blob, std::uint64_t missed_ticks);
 
+// Says into which kind of repository a manifest or a tag may go (plan_kind.h). The default is that of a client's push.
+struct KindClaim {
+  RepositoryKind kind = RepositoryKind::hosted;
+  std::string upstream = {};  // The upstream::Client::name() of the rule that delivers the content.
+  bool by_wildcard = false;   // That rule does not name the repository, and so must stay out of a namespace.
+};
+
 // Stores a manifest and its tags. Fails with
+// - the errors of claim_kind(),
 // - ErrorCode::missing_reference for the first config or layer that is absent (the children of an index may be),
 // - ErrorCode::invalid if a descriptor of a new manifest has another size than the content in the repository,
 // - ErrorCode::precondition if `if_match` or `if_none_match` is violated,
@@ -168,13 +180,13 @@ struct ManifestPut {
   std::function<Result<void>(bool exists)> may_put_manifest;  // Called once, whether or not there are tags.
   bool check_sizes = true;  // False skips the check of the descriptors' sizes, as imports and restores do.
   std::optional<ObjectSource> object = std::nullopt;  // The manifest body in a bucket. `receipts` is then ignored.
-  std::string upstream = {};    // ManifestRecord::upstream. Only the planners in plan_mirror.h may get a value here.
-  std::string credential = {};  // See ManifestRecord::first_credential.
+  KindClaim source = {};                              // Only the planners in plan_mirror.h may get another value here.
+  std::string credential = {};                        // See ManifestRecord::first_credential.
   // True for a restore from the history. If the manifest is absent, the history must keep its tombstone, or the push
   // fails with ErrorCode::not_found. Its blobs need not be present in the repository, because the tombstone has
   // protected them.
   bool from_history = false;
-  std::int64_t origin_ms = 0;    // When the tags were pushed at another site (base/oci/push_time.h), or 0.
+  std::optional<oci::PushTime> pushed = {};  // Set if it comes from another registry.
   bool is_standby_copy = false;  // The primary has accepted it, so this site's own tombstones do not refuse it.
 };
 Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put);

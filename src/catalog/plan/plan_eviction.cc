@@ -6,6 +6,7 @@
 
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/history.h"
+#include "catalog/query/repository_kind.h"
 #include "catalog/records/key_names.h"
 
 namespace hansa::catalog {
@@ -28,42 +29,28 @@ Result<void> draft_evicted_file(const Planning& planning, const oci::Digest& dig
 }
 
 Result<void> draft_blob_release(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
-                                bool has_parent, Draft& draft) {
+                                bool in_cache, Draft& draft) {
   HANSA_TRY(const auto blob, planning.view.blob(name, digest));
   if (blob && (blob->referenced || blob->manifest)) return {};
   HANSA_TRY(const auto link, planning.view.link(name, digest));
-  HANSA_TRY(const Revision confirmed, planning.view.mod_of(keys::confirmed(digest)));
-  if (confirmed != 0) {
-    if (!blob || !has_parent) return {};
-    // Without the tombstone, only a young link keeps the blob for the pusher (H6).
-    LinkRecord record = link ? link->record : LinkRecord();
-    record.size = blob->size;
-    draft.replace(keys::link(name, digest), link ? link->mod : 0, record);
-    return {};
-  }
-  if (link && link->record.upstream.empty()) return {};
-  draft.same(keys::confirmed(digest), 0);
+  if (!in_cache && link && link->record.upstream.empty()) return {};  // A first push has uploaded the blob.
   // A `gone` link overrides older tombstones, and so must outlast them (H14). It does not keep the file.
   if (link && !link->record.gone) draft.erase(keys::link(name, digest), link->mod);
   return draft_evicted_file(planning, digest, draft);
 }
 
-// Returns false if the tombstone has changed.
+// Returns false if the tombstone or the kind of its repository has changed.
 Result<bool> compare_deleted_copy(const Planning& planning, const DeletedCopy& copy, Draft& draft) {
   const std::string key = keys::tombstone(copy.repository, copy.digest);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
   draft.same(key, copy.mod);
-  return mod == copy.mod;
+  return mod == copy.mod ? is_cache(planning.view, copy.repository) : false;
 }
 
 }  // namespace
 
 std::string keys::evicted(const oci::Digest& digest) {
   return std::string(evicted_file_prefix) + digest.text();
-}
-
-std::string keys::confirmed(const oci::Digest& digest) {
-  return key_name::eviction + std::string("confirmed/") + digest.text();
 }
 
 Result<std::vector<oci::Digest>> list_evicted(Snapshot& view, const std::optional<oci::Digest>& after,
@@ -79,20 +66,14 @@ Result<std::vector<oci::Digest>> list_evicted(Snapshot& view, const std::optiona
 
 Result<std::optional<DeletedCopy>> find_deleted_copy(Snapshot& view, const oci::RepositoryName& name,
                                                      const oci::Digest& digest) {
-  HANSA_TRY(const auto tombstone, view.tombstone(name, digest));
-  if (!tombstone || tombstone->record.manifest.upstream.empty()) return std::optional<DeletedCopy>();
+  HANSA_TRY(const bool cached, is_cache(view, name));
+  HANSA_TRY(const Revision mod, view.mod_of(keys::tombstone(name, digest)));
+  if (!cached || mod == 0) return std::optional<DeletedCopy>();
   HANSA_TRY(const bool kept, History(view).keeps_tombstone(name, digest));
   HANSA_TRY(const auto references, view.references(name, digest));
-  if (!references) return std::optional<DeletedCopy>();
-  if (kept) {
-    constexpr std::size_t max_entries = 10'000;
-    HANSA_TRY(const auto entries, History(view).oldest_keeping(name.text(), max_entries));
-    const auto by_others = [](const EntryRow& entry) { return entry.action != cause::mirror; };
-    if (entries.size() == max_entries || std::ranges::any_of(entries, by_others)) return std::optional<DeletedCopy>();
-  }
+  if (kept || !references) return std::optional<DeletedCopy>();
   const std::set<oci::Digest> blobs(references->blobs.begin(), references->blobs.end());
-  return std::optional(DeletedCopy{
-      name, digest, tombstone->record.manifest.upstream, tombstone->mod, {blobs.begin(), blobs.end()}, kept});
+  return std::optional(DeletedCopy{name, digest, mod, {blobs.begin(), blobs.end()}});
 }
 
 Result<std::vector<DeletedCopy>> list_deleted_copies(Snapshot& view, std::string& cursor, std::size_t scan) {
@@ -109,20 +90,10 @@ Result<std::vector<DeletedCopy>> list_deleted_copies(Snapshot& view, std::string
   return copies;
 }
 
-Result<Plan> plan_confirm(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
-  HANSA_TRY(const auto state, planning.view.repository_state(name));
-  HANSA_TRY(const auto link, planning.view.link(name, digest));
-  if (link && link->record.upstream.empty() && state && state->mirrored == 0) return Plan{};
-  HANSA_TRY(const Revision mod, planning.view.mod_of(keys::confirmed(digest)));
-  HANSA_TRY(const std::uint64_t age, planning.view.age(mod));
-  if (mod != 0 && age < renew_age) return Plan{};
-  Draft draft(planning.operation);
-  draft.replace(keys::confirmed(digest), mod, Marker{});
-  return plan_if_writing(std::move(draft));
-}
-
 Result<Plan> plan_release_blobs(const Planning& planning, const oci::RepositoryName& name,
                                 std::span<const oci::Digest> blobs, const DeletedCopy* parent) {
+  HANSA_TRY(const NameState state, name_state(planning.view, name));
+  if (state.kind == RepositoryKind::hosted) return Plan{};
   HANSA_RETURN_IF_ERROR(require_loaded(planning, name));
   Draft draft(planning.operation);
   if (parent != nullptr) {
@@ -130,7 +101,7 @@ Result<Plan> plan_release_blobs(const Planning& planning, const oci::RepositoryN
     if (!unchanged) return Plan{};
   }
   for (const oci::Digest& digest : blobs) {
-    HANSA_RETURN_IF_ERROR(draft_blob_release(planning, name, digest, parent != nullptr, draft));
+    HANSA_RETURN_IF_ERROR(draft_blob_release(planning, name, digest, state.kind.has_value(), draft));
   }
   if (draft.writes() > 0) HANSA_RETURN_IF_ERROR(add_delete_guards(planning, name, draft));
   return plan_if_writing(std::move(draft));

@@ -3,8 +3,6 @@
 //
 //   eviction/file/<digest>
 //     A node may delete the unreferenced file. Each write ends all earlier receipts for it (H1).
-//   eviction/confirmed/<digest>
-//     A pusher has got 200 for a HEAD, so the blob or manifest stays for the grace period (P7).
 #pragma once
 
 #include <cstddef>
@@ -21,35 +19,28 @@ inline constexpr std::size_t max_released_digests = 32;  // Per commit, for the 
 
 namespace keys {
 std::string evicted(const oci::Digest& digest);
-std::string confirmed(const oci::Digest& digest);
 }  // namespace keys
 
 // Lists the digests with a record eviction/file/, in order.
 Result<std::vector<oci::Digest>> list_evicted(Snapshot& view, const std::optional<oci::Digest>& after,
                                               std::size_t limit);
 
-// The tombstone of a mirrored manifest.
+// The tombstone of a manifest in a cache.
 struct DeletedCopy {
   oci::RepositoryName repository;
   oci::Digest digest;
-  std::string upstream;
   Revision mod = 0;
   std::vector<oci::Digest> blobs;
-  bool in_history = false;  // The history keeps it, because the mirror has moved or removed its tag.
 };
-// Returns nullopt if there is no such tombstone, or if the history may keep it for a client's change.
+// Returns nullopt if there is no such tombstone, or if the history keeps it from a time when the repository was hosted.
 Result<std::optional<DeletedCopy>> find_deleted_copy(Snapshot& view, const oci::RepositoryName& name,
                                                      const oci::Digest& digest);
 // Examines the next `scan` tombstones of the registry. `cursor` is empty before the first page and after the last.
 Result<std::vector<DeletedCopy>> list_deleted_copies(Snapshot& view, std::string& cursor, std::size_t scan);
 
-// Records a pusher's HEAD. The plan is empty if a recent record exists, or if the repository has nothing mirrored that
-// could take the content with it.
-Result<Plan> plan_confirm(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest);
-
-// Removes the mirrored links of those `blobs` that no manifest of the repository references, and marks their files as
-// evicted. A confirmed blob stays. If the blobs are those of the tombstone `parent`, which may be null, a confirmed
-// blob gets a new link, and the plan is empty once the tombstone has changed.
+// Removes the links of those `blobs` that no manifest of the repository references, and marks their files as evicted.
+// The plan is empty if the repository is hosted. If the blobs are those of the tombstone `parent`, which may be null,
+// the plan is also empty once the tombstone has changed.
 Result<Plan> plan_release_blobs(const Planning& planning, const oci::RepositoryName& name,
                                 std::span<const oci::Digest> blobs, const DeletedCopy* parent);
 // Removes the tombstone unless it has changed. REQUIRES: plan_release_blobs() was committed for all its blobs.
@@ -61,7 +52,7 @@ Result<Plan> plan_end_receipts(const Planning& planning, std::span<const oci::Di
 // ErrorCode::conflict if the record has changed.
 Result<void> compare_eviction(const Planning& planning, const oci::Digest& digest, Revision seen, Plan& plan);
 
-// Removes those of the next records of both kinds that have reached `age`. `after` is empty for the first page, and
+// Removes those of the next records eviction/file/ that have reached `age`. `after` is empty for the first page, and
 // `next` becomes empty after the last.
 Result<Plan> plan_sweep_eviction_records(const Planning& planning, const SweepAge& age, const std::string& after,
                                          std::string& next);

@@ -153,7 +153,7 @@ class ChangeFinder {
     if (!keeps) return {};
     HANSA_TRY(const oci::Digest digest, oci::Digest::parse(parts.rest));
     HANSA_TRY(const auto manifest, view_.manifest_record(name_, digest));
-    if (!manifest || !manifest->record.upstream.empty()) return {};
+    if (!manifest) return {};
     HANSA_TRY(const bool needed, needs_own_hold(view_, name_, digest));
     if (!needed) return {};
     record_.changes.push_back({.from = digest, .deletes_manifest = true, .subject = manifest->record.subject});
@@ -170,7 +170,7 @@ class ChangeFinder {
     const auto deleted = view_.tombstone(name_, digest).value_or(std::nullopt);
     if (deleted && deleted->record.swept) return {};
     HANSA_TRY(const ManifestRecord manifest, decode<ManifestRecord>(value));
-    if (!deleted && (!manifest.subject || !manifest.upstream.empty())) return {};
+    if (!deleted && !manifest.subject) return {};
     record_.changes.push_back({.to = digest, .subject = manifest.subject});
     return follow_last_change(std::string(deleted_manifest_mark) + digest.text());
   }
@@ -438,8 +438,7 @@ Result<std::optional<ActivityRecord>> add_tag_history(const Planning& planning, 
   }
   if (record.changes.empty() || is_internal(name)) return none;
   const bool loses = std::ranges::any_of(record.changes, [](const TagChange& one) { return one.from.has_value(); });
-  // An eviction exists to free space, and the upstream has the image.
-  HANSA_TRY(const bool keeps, loses&& plan.cause != cause::eviction ? rules.keeps_content(planning.view, name) : false);
+  HANSA_TRY(const bool keeps, loses ? rules.keeps_content(planning.view, name) : false);
   if (keeps && !finder.complete()) {
     return make_error(ErrorCode::too_many, Subject::repository,
                       fmt::format("the manifest has more tags than the history can record at once ({} bytes of names); "

@@ -5,7 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "catalog/plan/plan_kind.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/reachability.h"
+#include "catalog/records/push_order.h"
 
 namespace hansa::catalog {
 namespace {
@@ -35,14 +38,15 @@ Result<std::vector<PendingEntry>> pending_tags_for(Snapshot& view, const oci::Re
 // Returns the current state of the claimed tag, or fails if the claim is lost.
 Result<MirrorTag> check_claim(const Planning& planning, const MirrorChange& change) {
   HANSA_TRY(MirrorTag state, mirror_tag(planning.view, change.repository, change.claim->tag));
-  if (!state.pushed && (state.version == change.claim->seen || state.digest == change.digest)) return state;
+  const bool is_own = state.follows(change.source.upstream);
+  if (is_own && (state.version == change.claim->seen || state.digest == change.digest)) return state;
   return make_error(ErrorCode::precondition, Subject::tag,
                     "tag " + change.claim->tag.text() + " of repository " + change.repository.text() +
-                        (state.pushed ? " was pushed here" : " changed while the upstream was asked"));
+                        (!is_own ? " has another source" : " changed while the upstream was asked"));
 }
 
 bool is_as_claimed(const MirrorTag& state, const MirrorChange& change) {
-  return state.digest == change.digest && (state.upstream.empty() || state.upstream == change.upstream);
+  return state.digest == change.digest && (state.upstream.empty() || state.upstream == change.source.upstream);
 }
 
 void draft_mirrored_tag(const Planning& planning, const MirrorChange& change, const std::string& media_type,
@@ -51,7 +55,9 @@ void draft_mirrored_tag(const Planning& planning, const MirrorChange& change, co
   record.digest = change.digest;
   record.media_type = media_type;
   record.pushed_ms = wall_ms(planning);
-  record.upstream = change.upstream;
+  record.upstream = change.source.upstream;
+  if (change.claim && change.claim->pushed)
+    set_push_time(record, oci::time_on_arrival(*change.claim->pushed, record.pushed_ms));
   draft.replace(keys::tag(change.repository, tag), mod, record);
 }
 
@@ -69,7 +75,7 @@ Result<void> draft_completion(const Planning& planning, const MirrorChange& chan
     draft.erase(keys::pending_tag(name, entry.tag), entry.mod);
     HANSA_TRY(const MirrorTag state, mirror_tag(planning.view, name, entry.tag));
     if (!state.pending) continue;
-    const MirrorChange own{name, change.digest, entry.record.upstream};
+    const MirrorChange own{name, change.digest, {.upstream = entry.record.upstream}};
     draft_mirrored_tag(planning, own, media_type, entry.tag, state.version.tag, draft);
   }
   if (!change.claim) return {};
@@ -103,7 +109,7 @@ Result<void> draft_pending_tag(const Planning& planning, const MirrorChange& cha
   HANSA_TRY(const auto others, pending_tags_for(planning.view, name, change.digest));
   if (others.size() >= max_tags_per_incomplete) return mirror_limit(name);
   PendingTag record;
-  record.upstream = change.upstream;
+  record.upstream = change.source.upstream;
   record.digest = change.digest;
   record.replaces = state.version.tag;
   const std::string key = keys::pending_tag(name, change.claim->tag);
@@ -135,8 +141,9 @@ Result<Plan> plan_add_incomplete(const Planning& planning, const MirrorChange& c
   Draft draft(planning.operation);
   if (change.claim) HANSA_RETURN_IF_ERROR(draft_pending_tag(planning, change, draft));
   if (mod != 0 && draft.writes() == 0) return Plan{};
+  HANSA_RETURN_IF_ERROR(claim_kind(planning, name, change.source, draft));
   IncompleteManifest record;
-  record.upstream = change.upstream;
+  record.upstream = change.source.upstream;
   record.media_type = media_type;
   record.body = body;
   draft.same(keys::manifest(name, change.digest), 0).replace(key, mod, record);
@@ -150,7 +157,7 @@ Result<Plan> plan_mirror_manifest(const Planning& planning, const MirrorChange& 
   if (existing) return plan_mirror_tag(planning, change);
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(draft_completion(planning, change, put.manifest->media_type, draft));
-  put.upstream = change.upstream;
+  put.source = change.source;
   HANSA_TRY(Plan plan, plan_put_manifest(planning, put));
   plan.cause = cause::mirror;
   meta::Commit more = *std::move(draft).plan().commit;
@@ -169,6 +176,7 @@ Result<Plan> plan_mirror_tag(const Planning& planning, const MirrorChange& chang
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(draft_completion(planning, change, manifest->media_type, draft));
   if (draft.writes() == 0) return Plan{};
+  HANSA_RETURN_IF_ERROR(claim_kind(planning, change.repository, change.source, draft));
   draft.same(keys::manifest(change.repository, change.digest), manifest->mod);
   HANSA_RETURN_IF_ERROR(add_push_guards(planning, change.repository, draft));
   return mirror_plan(std::move(draft));
@@ -196,19 +204,33 @@ Result<Plan> plan_remove_pending_tag(const Planning& planning, const oci::Reposi
   return mirror_plan(std::move(draft));
 }
 
-// A push of the manifest or of a tag writes the push guard, which the delete compares.
 Result<Plan> plan_evict(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
                         const std::optional<TaskLeadership>& task) {
   HANSA_TRY(const auto manifest, planning.view.manifest_record(name, digest));
   if (!manifest) return Plan{};
-  HANSA_TRY(const bool tag_pushed, has_pushed_tag(planning.view, name, digest));
-  if (manifest->record.upstream.empty() || tag_pushed) {
+  HANSA_TRY(const bool cached, is_cache(planning.view, name));
+  if (!cached)
     return make_error(ErrorCode::referenced, Subject::manifest,
-                      "manifest " + digest.text() + " was pushed to repository " + name.text() + " and is not evicted");
-  }
+                      name.text() + " is hosted, so nothing in it is evicted");
   HANSA_TRY(Plan plan, plan_delete_manifest(planning, name, digest));
   plan.cause = cause::eviction;
   if (task) plan.commit->compares.push_back({task->key, task->create, meta::Compare::Field::create});
+  return plan;
+}
+
+// A push of the manifest or of a tag writes the push guard, which the delete compares.
+Result<Plan> plan_remove_mirrored_attachment(const Planning& planning, const oci::RepositoryName& name,
+                                             const oci::Digest& digest, const std::string& upstream) {
+  HANSA_TRY(const auto manifest, planning.view.manifest_record(name, digest));
+  if (!manifest || manifest->record.upstream != upstream) return Plan{};
+  HANSA_TRY(const auto tags, planning.view.tags_of(name, digest, max_examined_tags));
+  if (tags.size() == max_examined_tags) return Plan{};  // A further tag may be an ordinary one.
+  for (const oci::Tag& tag : tags) {
+    HANSA_TRY(const MirrorTag state, mirror_tag(planning.view, name, tag));
+    if (!state.follows(upstream) || !oci::subject_of(tag.text(), digest)) return Plan{};
+  }
+  HANSA_TRY(Plan plan, plan_delete_manifest(planning, name, digest));
+  plan.cause = cause::mirror;
   return plan;
 }
 
@@ -232,7 +254,8 @@ Result<Plan> plan_evict_blob(const Planning& planning, const oci::RepositoryName
                              Revision mod, const TaskLeadership& task) {
   HANSA_TRY(const Revision current, planning.view.mod_of(keys::link(name, digest)));
   HANSA_TRY(const auto awaited, find_awaited_blob(planning.view, name, digest));
-  if (current != mod || awaited) return Plan{};
+  HANSA_TRY(const NameState state, name_state(planning.view, name));
+  if (current != mod || awaited || state.kind == RepositoryKind::hosted) return Plan{};
   HANSA_TRY(Plan plan, plan_delete_blob(planning, name, digest));
   plan.cause = cause::eviction;
   plan.commit->compares.push_back({task.key, task.create, meta::Compare::Field::create});
@@ -240,11 +263,13 @@ Result<Plan> plan_evict_blob(const Planning& planning, const oci::RepositoryName
 }
 
 Result<Plan> plan_remove_mirrored_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag,
-                                      const std::string& upstream) {
+                                      const KindClaim& source) {
+  HANSA_TRY(const auto kind, kind_record(planning.view, name));
   HANSA_TRY(const MirrorTag state, mirror_tag(planning.view, name, tag));
-  if (!state.digest || state.upstream != upstream) return Plan{};
+  if (!state.digest || state.upstream != source.upstream || kind.record.kind != source.kind) return Plan{};
   if (state.pending) return plan_remove_pending_tag(planning, name, tag);
   HANSA_TRY(Plan plan, plan_delete_tag(planning, name, tag));
+  plan.commit->compares.push_back({keys::repository_kind(name), kind.mod});
   plan.cause = cause::mirror;
   return plan;
 }

@@ -9,17 +9,18 @@
 
 namespace hansa::catalog {
 
-// A tag to set, and its version before the upstream was asked. A planner fails with ErrorCode::precondition if a client
-// has pushed the tag, or if it has changed since and does not point to the wanted manifest.
+// A tag to set, and its version before the upstream was asked. A planner fails with ErrorCode::precondition if the tag
+// came from a client or another upstream, or if it has changed since and does not point to the wanted manifest.
 struct TagClaim {
   oci::Tag tag;
   TagVersion seen;
+  std::optional<oci::PushTime> pushed = {};  // If unset, the tag counts as pushed at its arrival.
 };
 
 struct MirrorChange {
   oci::RepositoryName repository;
   oci::Digest digest;
-  std::string upstream;  // The result of upstream::Client::name().
+  KindClaim source;  // A planner that adds content also fails as claim_kind() does.
   std::optional<TagClaim> claim = std::nullopt;
 };
 
@@ -40,11 +41,16 @@ Result<Plan> plan_remove_incomplete(const Planning& planning, const oci::Reposit
                                     const oci::Digest& digest);
 Result<Plan> plan_remove_pending_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag);
 
-// Deletes a mirrored manifest and its tags, like plan_delete_manifest(). Garbage collection removes the blobs that
+// Deletes a manifest of a cache and its tags, like plan_delete_manifest(). Garbage collection removes the blobs that
 // nothing else references. Evict an index before its children. The plan is empty if the manifest is absent. Fails with
-// ErrorCode::referenced if a client pushed the manifest or one of its tags, or if an index lists it.
+// ErrorCode::referenced if the repository is hosted, or if an index lists the manifest.
 Result<Plan> plan_evict(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
                         const std::optional<TaskLeadership>& task = std::nullopt);
+
+// Deletes a manifest because `upstream` no longer has it. The plan is empty unless the manifest and all its tags came
+// from that upstream, and the tags are those of attachments. Fails like plan_delete_manifest().
+Result<Plan> plan_remove_mirrored_attachment(const Planning& planning, const oci::RepositoryName& name,
+                                             const oci::Digest& digest, const std::string& upstream);
 
 // Rewrites the link of a mirrored blob that no manifest needs, so that its age is the time since its last use. The plan
 // is empty for any other blob, and if the link is younger than `min_age` ticks.
@@ -55,9 +61,9 @@ Result<Plan> plan_note_blob_use(const Planning& planning, const oci::RepositoryN
 Result<Plan> plan_evict_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
                              Revision mod, const TaskLeadership& task);
 
-// Deletes a tag that came from `upstream`, because the upstream no longer has it. The plan is empty for any other tag.
+// Deletes a tag that came from `source`, because that upstream no longer has it. The plan is empty for any other tag.
 Result<Plan> plan_remove_mirrored_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag,
-                                      const std::string& upstream);
+                                      const KindClaim& source);
 // Deletes the records that retention saved when it removed these tags (plan_retention.h). It considers only the first
 // max_sweep_records tags.
 Result<Plan> plan_forget_expired(const Planning& planning, const oci::RepositoryName& name,

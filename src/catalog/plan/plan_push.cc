@@ -5,6 +5,7 @@
 
 #include "base/mutant.h"
 #include "base/oci/attachment.h"
+#include "catalog/plan/plan_kind.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/covered_links.h"
 #include "catalog/query/former_order.h"
@@ -91,7 +92,7 @@ Result<Plan> plan_rewrite_manifest(const Planning& planning, const oci::Reposito
 // order to pull or sign it, and a referrer stays with its subject anyway.
 Result<bool> may_become_child(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
                               const ManifestRecord& record) {
-  if (!record.upstream.empty() || record.is_build_cache || record.owning_subject()) return false;
+  if (record.is_build_cache || record.owning_subject()) return false;
   if (record.kind != oci::ManifestKind::index) return true;
   return view.is_child(name, digest);
 }
@@ -258,7 +259,7 @@ Result<void> draft_needed_links(const Planning& planning, const ManifestPut& put
     HANSA_TRY(auto link, find_or_default<LinkRecord>(planning.view, key));
     HANSA_TRY(const std::uint64_t age, planning.view.age(link.mod));
     // A young link outlasts this commit, which compares the tick.
-    if (link.mod != 0 && (link.record.gone || !link.record.upstream.empty() || age < sweep_age)) continue;
+    if (link.mod != 0 && (link.record.gone || age < sweep_age)) continue;
     if (max_links-- == 0) {
       return make_error(ErrorCode::too_many, Subject::manifest,
                         "too many non-distributable layers of the manifest are ordinary layers of other images; push "
@@ -310,13 +311,6 @@ Result<std::optional<meta::Commit>> draft_listed_attestations(const Planning& pl
   return std::optional<meta::Commit>();
 }
 
-Result<bool> is_mirrored_subject(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
-  HANSA_TRY(const auto stored, planning.view.manifest_record(name, digest));
-  if (stored) return !stored->record.upstream.empty();
-  HANSA_TRY(const Revision incomplete, planning.view.mod_of(keys::incomplete(name, digest)));
-  return incomplete != 0;
-}
-
 Error not_as_expected(const std::string& what) {
   return make_error(ErrorCode::precondition, Subject::manifest, what + "; fetch the current state and retry");
 }
@@ -340,8 +334,7 @@ ManifestRecord record_for_push(const Planning& planning, const ManifestPut& put)
   if (!record.first_credential.empty()) {
     record.first_pushed_ms = earlier != nullptr ? earlier->first_pushed_ms : wall_ms(planning);
   }
-  // A client's push of a mirrored manifest is its first one.
-  if (earlier != nullptr && earlier->upstream.empty()) {
+  if (earlier != nullptr) {
     record.created_ms = earlier->first_push_ms();
     record.created_by = earlier->first_pusher();
   }
@@ -366,8 +359,17 @@ Result<void> keep_former_push(Snapshot& view, const ManifestPut& put, ManifestRe
   set_push_order(record, order);
   HANSA_TRY(const auto present, view.manifest_record(put.repository, put.digest));
   HANSA_TRY(const auto deleted, view.tombstone(put.repository, put.digest));
-  if (present || deleted) record.pushed_ms = (present ? present->record : deleted->record.manifest).pushed_ms;
+  if (!present && !deleted) return {};
+  const ManifestRecord& former = present ? present->record : deleted->record.manifest;
+  record.pushed_ms = former.pushed_ms;
+  if (const PushTime time = push_time_of(former); !time.is_local()) set_push_time(record, time);
   return {};
+}
+
+template <class Record>
+void set_stated_time(Record& record, PushTime stated, const std::optional<Stored<Record>>& stored) {
+  const auto stored_time = stored ? std::optional(push_time_of(stored->record)) : std::nullopt;
+  set_push_time(record, oci::time_on_arrival(stated, record.pushed_ms, stored_time));
 }
 
 // Checks the permissions and preconditions for one tag, then compares and writes its record.
@@ -394,9 +396,11 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
     HANSA_TRY(const PushTime time, former_push_time(planning.view, put.repository, put.digest, tag));
     set_push_time(record, time);
   }
-  // Any client can state a time. One in the future would outrank the pushes that are still to come.
-  if (put.origin_ms > 0)
-    set_push_time(record, {.wall_ms = std::min(put.origin_ms, record.pushed_ms), .is_copied = true});
+  if (put.pushed) {
+    const bool is_repeated = digest != nullptr && *digest == put.digest;
+    set_stated_time(record, *put.pushed,
+                    is_repeated ? planning.view.tag_record(put.repository, tag).value_or(std::nullopt) : std::nullopt);
+  }
   if (put.from_history) set_history_restore_revision(record, planning.view.revision() + 1);
   const bool unchecked = (mutant(Mutant::tag_not_compared) && mod != 0) || mutant(Mutant::nemesis_control);
   if (!unchecked) draft.same(key, mod);
@@ -408,7 +412,9 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const s
 
 // Main path: the records of a push.
 Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put) {
-  // 1. Check the permissions, the preconditions, and that the repository has the configuration and the layers.
+  // 1. Check the repository's kind, the permissions, the preconditions, and that the layers are there.
+  Draft draft(planning.operation);
+  HANSA_RETURN_IF_ERROR(claim_kind(planning, put.repository, put.source, draft));
   std::vector<oci::Tag> tags = put.tags;
   std::ranges::sort(tags);
   const auto repeated = std::ranges::unique(tags);
@@ -430,7 +436,6 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   if (put.check_sizes && mod == 0) HANSA_RETURN_IF_ERROR(check_sizes(planning, put));
 
   // 2. Compare the records that prove the body durable: the tick, and the object or the layout and the nodes (H1).
-  Draft draft(planning.operation);
   if (put.object) {
     HANSA_RETURN_IF_ERROR(compare_tick(planning, draft));
     HANSA_RETURN_IF_ERROR(guard_object(planning, put.repository, put.digest, *put.object, draft));
@@ -452,9 +457,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   if (record.subject) {
     HANSA_TRY(const auto subject, planning.view.manifest(put.repository, *record.subject));
     HANSA_TRY(const auto before, planning.view.manifest_record(put.repository, put.digest));
-    HANSA_TRY(const bool mirrored, is_mirrored_subject(planning, put.repository, *record.subject));
-    // A mirrored subject may go at any time, and must not take a pushed referrer with it (ADR 26).
-    const bool independent = put.upstream.empty() && (mirrored || (!subject && tags.empty()));
+    const bool independent = put.source.upstream.empty() && !subject && tags.empty();
     record.alone = (before && before->record.alone) || independent;
     if (!subject) {  // A stale view may be missing the subject (H9).
       const std::string subject_key = keys::manifest(put.repository, *record.subject);
@@ -464,9 +467,13 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   }
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
-  record.upstream = put.upstream;
+  record.upstream = put.source.upstream;
   if (mod != 0 && tags.empty() && !put.from_history && !record.confirmed) {  // Some clients send no HEAD.
     HANSA_TRY(record.confirmed, may_become_child(planning.view, put.repository, put.digest, record));
+  }
+  if (put.pushed) {
+    set_stated_time(record, *put.pushed,
+                    planning.view.manifest_record(put.repository, put.digest).value_or(std::nullopt));
   }
   if (put.from_history && !record.owning_subject()) HANSA_RETURN_IF_ERROR(keep_former_push(planning.view, put, record));
   draft.replace(key, mod, record);

@@ -1,6 +1,7 @@
 #include "catalog/plan/plan_retention.h"
 
 #include "catalog/plan/plan_parts.h"
+#include "catalog/records/push_order.h"
 
 namespace hansa::catalog {
 namespace {
@@ -98,6 +99,23 @@ Result<Plan> plan_restore_tag(const Planning& planning, const oci::RepositoryNam
   if (mod != 0) return Plan{};  // The tag was pushed again, and a client then deleted its manifest.
   draft.same(manifest, target->mod).replace(key, 0, record).erase(expired_key, expired->mod);
   return std::move(draft).plan(cause::undo);
+}
+
+Result<Plan> plan_confirm_push_times(const Planning& planning, const oci::RepositoryName& name,
+                                     std::span<const ExpiringTag> tags) {
+  Draft draft(planning.operation);
+  for (const ExpiringTag& one : tags.first(std::min(tags.size(), max_sweep_records))) {
+    HANSA_TRY(const auto visible, planning.view.tag(name, one.tag));
+    HANSA_TRY(auto stored, planning.view.tag_record(name, one.tag));
+    if (!visible || !stored || stored->mod != one.mod) continue;
+    TagRecord& record = stored->record;
+    record.pushed_mod = record.pushed_at(stored->mod);
+    set_push_time(record, {push_time_of(record).wall_ms, PushTime::Basis::confirmed});
+    draft.replace(keys::tag(name, one.tag), stored->mod, record);
+  }
+  if (draft.writes() == 0) return Plan{};
+  HANSA_RETURN_IF_ERROR(add_push_guards(planning, name, draft));  // A write must not bring back a hidden tag (H13).
+  return std::move(draft).plan();
 }
 
 }  // namespace hansa::catalog

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "catalog/plan/plan.h"
@@ -32,5 +33,10 @@ Result<Plan> plan_restore_manifest(const Planning& planning, const oci::Reposito
 // Restores a tag that retention removed, with its original age. The plan is empty if the tag exists or has no expired
 // record. Fails with ErrorCode::missing_reference while its manifest is absent.
 Result<Plan> plan_restore_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag);
+
+// Marks the guessed push times of the first max_sweep_records tags as confirmed. Each tag keeps its age and its place
+// in the order of arrival. A tag that has changed since `mod` is skipped.
+Result<Plan> plan_confirm_push_times(const Planning& planning, const oci::RepositoryName& name,
+                                     std::span<const ExpiringTag> tags);
 
 }  // namespace hansa::catalog

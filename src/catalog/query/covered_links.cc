@@ -1,17 +1,18 @@
 #include "catalog/query/covered_links.h"
 
 #include "base/mutant.h"
+#include "catalog/query/repository_kind.h"
 #include "catalog/view/interning.h"
 
 namespace hansa::catalog {
 namespace {
 
-// In these queries, ?1 is the id of a blob and ?2 that of a repository. Origin 1 is a mirror.
+// In these queries, ?1 is the id of a blob and ?2 that of a repository. No link of a cache is covered.
 constexpr std::string_view plain_link_query =
     "SELECT mod FROM catalog_link WHERE digest=?1 AND repo=?2 AND gone=0 AND mirrored=0";
 constexpr std::string_view oldest_cover_query =
     "SELECT h.digest FROM catalog_ref r CROSS JOIN catalog_parent h ON h.id=r.parent WHERE r.digest=?1 AND r.repo=?2 "
-    "AND r.kind<2 AND h.manifest_create>0 AND h.origin<>1 AND h.is_index=0 ORDER BY r.parent LIMIT 1";
+    "AND r.kind<2 AND h.manifest_create>0 AND h.is_index=0 ORDER BY r.parent LIMIT 1";
 constexpr std::string_view reference_needs_link_query =
     "SELECT 1 FROM catalog_link l CROSS JOIN catalog_ref r ON r.digest=l.digest AND r.repo=l.repo "
     "WHERE l.digest=?1 AND l.repo=?2 AND (r.kind>=2 OR r.size<>l.size) LIMIT 1";
@@ -43,6 +44,9 @@ Result<std::optional<ManifestState>> CoveredLinks::cover_of(const oci::Repositor
   if (!cover_is_old) return none;
   HANSA_TRY(const Snapshot::Id needed, view_.lookup(reference_needs_link_query, digest, repo));
   if (needed != 0) return none;
+  // The link of a polled blob lets the upstream's other repositories share the file without a download.
+  const auto link = view_.link(name, blob).value_or(std::nullopt);
+  if (link && !link->record.upstream.empty()) return none;
   return view_.manifest(name, cover);
 }
 
@@ -89,10 +93,12 @@ Result<bool> CoveredLinks::has_unlinked_reference(const oci::Digest& blob) {
 Result<void> CoveredLinks::require_known_absence(const oci::RepositoryName& name, const oci::Digest& blob) {
   HANSA_TRY(const auto state, view_.repository_state(name));
   if (!state || state->unloaded == 0) return {};
+  HANSA_TRY(const bool cached, is_cache(view_, name));
+  if (cached) return {};
   HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
   HANSA_TRY(const Snapshot::Id parent,
             view_.lookup("SELECT digest FROM catalog_parent INDEXED BY catalog_parent_unloaded WHERE loaded=0 AND "
-                         "repo=?1 AND manifest_create>0 AND origin<>1 AND is_index=0 LIMIT 1",
+                         "repo=?1 AND manifest_create>0 AND is_index=0 LIMIT 1",
                          repo));
   if (parent == 0) return {};
   HANSA_TRY(const oci::Digest manifest, view_.digest_name(parent));

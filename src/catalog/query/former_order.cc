@@ -42,9 +42,9 @@ Result<PushTime> former_push_time(Snapshot& view, const oci::RepositoryName& nam
     }
   }
   HANSA_TRY(const auto present, view.manifest_record(name, digest));
-  if (present) return PushTime{.wall_ms = present->record.pushed_ms};
+  if (present) return push_time_of(present->record);
   HANSA_TRY(const auto deleted, view.tombstone(name, digest));
-  return PushTime{.wall_ms = deleted ? deleted->record.manifest.pushed_ms : 0};
+  return deleted ? push_time_of(deleted->record.manifest) : PushTime{};
 }
 
 }  // namespace hansa::catalog

@@ -2,23 +2,12 @@
 
 #include <utility>
 
-#include "catalog/plan/plan_adoption.h"
+#include "catalog/query/repository_kind.h"
 
 namespace hansa::catalog {
 namespace {
 
-// A manifest with more tags is treated as if one of them had been pushed.
-constexpr std::size_t max_examined_tags = 10'000;
-
-Result<void> add_tags(Snapshot& view, const oci::RepositoryName& name, MirroredManifest& manifest) {
-  HANSA_TRY(manifest.tags, view.tags_of(name, manifest.digest, max_examined_tags));
-  manifest.has_pushed_tag = manifest.tags.size() == max_examined_tags;
-  for (const oci::Tag& tag : manifest.tags) {
-    HANSA_TRY(const auto stored, view.tag_record(name, tag));
-    if (stored && is_pushed(stored->record)) manifest.has_pushed_tag = true;
-  }
-  return {};
-}
+constexpr std::size_t max_listed_tags = 10'000;  // Per manifest. One with more tags is not evicted.
 
 Result<void> add_references(Snapshot& view, const oci::RepositoryName& name, const ManifestRecord& record,
                             MirroredManifest& manifest) {
@@ -44,20 +33,21 @@ Result<MirroredPage> list_mirrored(Snapshot& view, const oci::RepositoryName& na
   const std::string any_key = keys::manifest(name, {});
   const std::string prefix = any_key.substr(0, any_key.find('@') + 1);
   HANSA_TRY(const auto rows, view.range(prefix, after ? keys::manifest(name, *after) : std::string(), scan));
+  HANSA_TRY(const NameState state, name_state(view, name));
   MirroredPage page;
   for (const meta::KeyValue& row : rows) {
     MirroredManifest manifest;
     HANSA_TRY(manifest.digest, oci::Digest::parse(split_key(row.key).rest));
     if (rows.size() == scan) page.next = manifest.digest;
     HANSA_TRY(const ManifestRecord record, decode<ManifestRecord>(row.value));
-    if (record.upstream.empty()) continue;
-    manifest.upstream = record.upstream;
+    manifest.upstream = record.upstream.empty() ? state.upstream : record.upstream;
+    if (manifest.upstream.empty()) continue;
     manifest.kind = record.kind;
     manifest.size = record.size;
     manifest.stored_ms = record.pushed_ms;
     manifest.mod = row.mod;
     manifest.subject = record.owning_subject();
-    HANSA_RETURN_IF_ERROR(add_tags(view, name, manifest));
+    HANSA_TRY(manifest.tags, view.tags_of(name, manifest.digest, max_listed_tags));
     HANSA_RETURN_IF_ERROR(add_references(view, name, record, manifest));
     page.manifests.push_back(std::move(manifest));
   }
@@ -87,25 +77,6 @@ Result<MirroredLinks::Page> MirroredLinks::unattached(const oci::RepositoryName&
   }
 }
 
-Result<bool> has_pushed_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
-  MirroredManifest manifest;
-  manifest.digest = digest;
-  HANSA_RETURN_IF_ERROR(add_tags(view, name, manifest));
-  return manifest.has_pushed_tag;
-}
-
-bool is_pushed(const TagRecord& tag) {
-  return tag.upstream.empty() && tag.pushed_by != adoption_user;
-}
-
-Result<bool> has_only_pushed_manifests(Snapshot& view, const oci::RepositoryName& name) {
-  HANSA_TRY(const auto state, view.repository_state(name));
-  if (!state || state->manifests == 0 || state->mirrored + state->imported > 0) return false;
-  if (state->has_mirrored_tag) return false;  // A client has pushed a cached image again, under another tag.
-  HANSA_TRY(const auto arriving, view.range(keys::incomplete_of(name), {}, 1));
-  return arriving.empty();
-}
-
 Result<MirrorTag> mirror_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Tag& tag) {
   MirrorTag state;
   HANSA_TRY(const auto stored, view.tag_record(name, tag));
@@ -114,7 +85,8 @@ Result<MirrorTag> mirror_tag(Snapshot& view, const oci::RepositoryName& name, co
   if (stored && visible) {
     state.digest = stored->record.digest;
     state.upstream = stored->record.upstream;
-    state.pushed = is_pushed(stored->record);
+    HANSA_TRY(const bool has_upstream, state.upstream.empty() ? is_cache(view, name) : true);
+    state.pushed = !has_upstream;
   }
   HANSA_TRY(auto row, find_stored<PendingTag>(view, keys::pending_tag(name, tag)));
   if (!row) return state;

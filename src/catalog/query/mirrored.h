@@ -12,7 +12,7 @@
 
 namespace hansa::catalog {
 
-// A manifest that came from an upstream, and that no client has pushed.
+// A manifest of a cache.
 struct MirroredManifest {
   oci::Digest digest;
   std::string upstream;  // upstream::Client::name().
@@ -22,7 +22,6 @@ struct MirroredManifest {
   Revision mod = 0;
   std::optional<oci::Digest> subject;
   std::vector<oci::Tag> tags;
-  bool has_pushed_tag = false;  // If so, it cannot be evicted.
   struct Blob {
     oci::Digest digest;
     std::uint64_t size = 0;
@@ -61,14 +60,6 @@ class MirroredLinks {
   Snapshot& view_;
 };
 
-// Returns true if a client pushed the tag, so that the mirror must not change it. An imported tag counts as mirrored.
-bool is_pushed(const TagRecord& tag);
-Result<bool> has_pushed_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);
-
-// Returns true if the repository has manifests, and none was mirrored or imported, is being mirrored or has a
-// mirrored tag.
-Result<bool> has_only_pushed_manifests(Snapshot& view, const oci::RepositoryName& name);
-
 // The revisions of a tag's record and of its PendingTag. Each is 0 if the record is absent.
 struct TagVersion {
   Revision tag = 0;
@@ -81,8 +72,12 @@ struct MirrorTag {
   TagVersion version;
   std::optional<oci::Digest> digest;  // Unset if there is no such tag.
   std::string upstream;               // Empty if the tag was pushed or imported.
-  bool pushed = false;
-  bool pending = false;  // `digest` comes from a PendingTag, so Snapshot::tag() does not know it.
+  bool pushed = false;                // It has no upstream, and its repository is hosted.
+  bool pending = false;               // `digest` comes from a PendingTag, so Snapshot::tag() does not know it.
+
+  // Returns true if the upstream may set the tag. An upstream moves only the tags that came from it. In a repository
+  // that was turned into a cache, a tag without an upstream follows the first one that has it.
+  bool follows(const std::string& name) const { return !pushed && (upstream.empty() || upstream == name); }
 };
 Result<MirrorTag> mirror_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Tag& tag);
 

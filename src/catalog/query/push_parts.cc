@@ -15,11 +15,11 @@ Result<Revision> possible_part_since(Snapshot& view, const oci::RepositoryName& 
   if (item.kind == SweepKind::tombstone) {
     const auto gone = view.tombstone(name, item.digest).value_or(std::nullopt);
     const bool collected = gone && gone->record.swept && gone->record.state == TombstoneState::recent;
-    return collected && gone->record.manifest.upstream.empty() ? gone->mod : Revision{0};
+    return collected ? gone->mod : Revision{0};
   }
   if (item.kind == SweepKind::link) {
     const auto link = view.link(name, item.digest).value_or(std::nullopt);
-    if (!link || link->record.gone || !link->record.upstream.empty()) return Revision{0};
+    if (!link || link->record.gone) return Revision{0};
     HANSA_TRY(const Revision released, Reachability(view).last_release(name, item.digest));
     return link->mod > released ? link->mod : Revision{0};
   }
@@ -34,7 +34,6 @@ Result<Revision> possible_part_since(Snapshot& view, const oci::RepositoryName& 
 
 Result<bool> is_possible_part(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
                               const Stored<ManifestRecord>& manifest) {
-  if (!manifest.record.upstream.empty()) return false;
   if (manifest.record.confirmed) return true;
   HANSA_TRY(const auto tags, view.tags_of(name, digest, 1));
   HANSA_TRY(const Revision released, Reachability(view).last_release(name, digest));

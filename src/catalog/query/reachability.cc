@@ -61,7 +61,7 @@ class Reachability::SizeWalk {
     HANSA_TRY(const Id pushed, push_ != nullptr ? id_of(push_->digest) : Result<Id>(Id{0}));
     if (pushed != 0) reach(pushed);
     HANSA_TRY(auto list, view_.read_->connection().prepare("SELECT digest FROM catalog_parent "
-                                                           "WHERE repo=?1 AND manifest_create>0 AND origin<>1"));
+                                                           "WHERE repo=?1 AND manifest_create>0"));
     list.bind(1, repo_);
     while (true) {
       HANSA_TRY(const bool row, list.step());
@@ -336,7 +336,8 @@ Result<std::uint64_t> Reachability::bytes_with_optional_parts(const oci::Reposit
 
 Result<std::uint64_t> Reachability::repositories_with_manifests() {
   HANSA_TRY(auto count, view_.read_->connection().prepare(
-                            "SELECT count(*) FROM catalog_repo WHERE manifests>mirrored AND name<>?1"));
+                            "SELECT count(*) FROM catalog_repo r WHERE manifests>0 AND name<>?1 "
+                            "AND NOT EXISTS(SELECT 1 FROM catalog_kind k WHERE k.name=r.name AND k.is_cache=1)"));
   count.bind(1, internal_repository_name);
   HANSA_RETURN_IF_ERROR(count.step());
   return unsigned_of(count.column_int(0));

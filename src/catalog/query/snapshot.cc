@@ -125,10 +125,9 @@ Result<Snapshot::Id> Snapshot::lookup(std::string_view sql, Id a, Id b) {
 // ---- what exists ------------------------------------------------------------------------------------------------
 
 Result<std::optional<RepositoryState>> Snapshot::repository_state(const oci::RepositoryName& name) {
-  HANSA_TRY(auto find, read_->connection().prepare(
-                           "SELECT manifests, tags, links, tombstones, touched, unloaded, "
-                           "mirrored, imported, EXISTS(SELECT 1 FROM catalog_tag t INDEXED BY catalog_tag_mirrored "
-                           "WHERE t.repo=r.id AND t.mirrored=1) FROM catalog_repo r WHERE name=?1"));
+  HANSA_TRY(auto find,
+            read_->connection().prepare(
+                "SELECT manifests, tags, links, tombstones, touched, unloaded FROM catalog_repo WHERE name=?1"));
   find.bind(1, std::string_view(name.text()));
   HANSA_TRY(const bool found, find.step());
   if (!found) return std::optional<RepositoryState>();
@@ -139,9 +138,6 @@ Result<std::optional<RepositoryState>> Snapshot::repository_state(const oci::Rep
   state.tombstones = unsigned_of(find.column_int(3));
   state.touched = unsigned_of(find.column_int(4));
   state.unloaded = unsigned_of(find.column_int(5));
-  state.mirrored = unsigned_of(find.column_int(6));
-  state.imported = unsigned_of(find.column_int(7));
-  state.has_mirrored_tag = find.column_int(8) != 0;
   return std::optional(state);
 }
 

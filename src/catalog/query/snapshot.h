@@ -37,11 +37,8 @@ struct RepositoryState {
   std::uint64_t tags = 0;   // Tag records, including invisible ones.
   std::uint64_t links = 0;  // Excludes `gone` links.
   std::uint64_t tombstones = 0;
-  Revision touched = 0;           // Revision of the last change to any of its records except the push guard.
-  std::uint64_t unloaded = 0;     // Unloaded parents. While there are any, only tombstones are swept (H15).
-  std::uint64_t mirrored = 0;     // Of `manifests`, those with ManifestRecord::upstream.
-  std::uint64_t imported = 0;     // Those that an import has stored.
-  bool has_mirrored_tag = false;  // A tag record has TagRecord::upstream.
+  Revision touched = 0;        // Revision of the last change to any of its records except the push guard.
+  std::uint64_t unloaded = 0;  // Unloaded parents. While there are any, only tombstones are swept (H15).
   bool populated() const { return manifests + links > 0; }  // Only populated repositories are listed.
 };
 

@@ -52,7 +52,8 @@ Result<bool> Snapshot::sweepable_by_id(Id repo, SweepKind kind, Id digest, const
               lookup("SELECT r.parent FROM catalog_link l CROSS JOIN catalog_ref r ON r.digest=l.digest AND "
                      "r.repo=l.repo CROSS JOIN catalog_parent h ON h.id=r.parent WHERE l.digest=?1 AND l.repo=?2 "
                      "AND (h.manifest_create>0 OR r.kind>=2 OR l.gone=1) "
-                     "AND (r.kind<2 OR r.size>=l.size OR h.origin<>0 OR l.gone=1) ORDER BY r.parent DESC LIMIT 1",
+                     "AND (r.kind<2 OR r.size>=l.size OR h.outside_quota=1 OR l.gone=1) "
+                     "ORDER BY r.parent DESC LIMIT 1",
                      digest, repo));
     if (referenced != 0) return false;
     HANSA_TRY(const Id released, lookup(released_by_parents_query, digest, repo));
@@ -97,12 +98,11 @@ Result<bool> Snapshot::is_standalone_referrer(Id repo, Id digest) {
 }
 
 // Garbage collection of the subject counts only if the same user pushed both. Otherwise a user with only push rights
-// could push an untagged copy of the subject and have another user's referrer collected with it. The removal of a
-// mirrored subject is an eviction, and never counts.
+// could push an untagged copy of the subject and have another user's referrer collected with it.
 Result<bool> Snapshot::subject_deleted_since(const oci::RepositoryName& name, const Stored<ManifestRecord>& referrer) {
   if (!referrer.record.subject) return false;
   HANSA_TRY(const auto gone, tombstone(name, *referrer.record.subject));
-  if (!gone || !gone->record.manifest.upstream.empty()) return false;
+  if (!gone) return false;
   if (gone->record.swept && gone->record.manifest.pushed_by != referrer.record.pushed_by) return false;
   return gone->record.deleted_at(gone->mod) > referrer.record.pushed_at(referrer.mod);
 }

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "catalog/plan/plan_history.h"
+#include "catalog/plan/plan_kind.h"
 #include "catalog/query/history.h"
 #include "catalog/testing/fixture.h"
 
@@ -155,15 +156,17 @@ TEST(Usage, APageOfLooseItemsStartsInAnIndexAndSortsNothing) {
   }
 }
 
-TEST(Usage, CountsAMirroredManifestOnlyOnceAClientHasPushedIt) {
+TEST(Usage, CountsARepositoryOnlyWhileItIsHosted) {
   testing::Fixture fixture;
   fixture.link("team/a", "one");
   ManifestPut put = fixture.push("team/a", "m", testing::image({"one"}));
-  put.upstream = "hub";
+  put.source = {RepositoryKind::cache, "hub"};
   fixture.must([put](const Planning& planning) { return plan_put_manifest(planning, put); });
   EXPECT_EQ(usage_of(fixture, "team"), 0U);
-  fixture.put("team/a", "m", testing::image({"one"}));
+  fixture.must([put](const Planning& planning) { return plan_change_kind(planning, put.repository, {}); });
   EXPECT_EQ(usage_of(fixture, "team"), 103U);
+  fixture.must([put](const Planning& planning) { return plan_change_kind(planning, put.repository, put.source); });
+  EXPECT_EQ(usage_of(fixture, "team"), 0U);
 }
 
 }  // namespace

@@ -6,14 +6,18 @@
 
 #include "catalog/records/record_json.h"
 
+namespace hansa::oci {
+
+auto for_items(Is<PushTime> auto& time) {
+  return std::tie(time.wall_ms, time.basis);
+}
+
+}  // namespace hansa::oci
+
 namespace hansa::catalog {
 
 auto for_items(Is<PushOrder> auto& order) {
   return std::tie(order.revision, order.rank);
-}
-
-auto for_items(Is<PushTime> auto& time) {
-  return std::tie(time.wall_ms, time.is_copied);
 }
 
 void for_fields(Is<TagChange> auto& change, auto field) {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/oci/push_time.h"
 #include "catalog/records/key_names.h"
 #include "catalog/records/records.h"
 
@@ -44,11 +45,7 @@ struct PushOrder {
   auto operator<=>(const PushOrder&) const = default;
 };
 
-// When a client pushed a tag. Unlike a PushOrder, it has a meaning at other sites (ADR 65).
-struct PushTime {
-  std::int64_t wall_ms = 0;  // By the clock of the site that received the push.
-  bool is_copied = false;    // True if another site received the push, and its push mirror has stated the time.
-};
+using oci::PushTime;  // Unlike a PushOrder, it has a meaning at other sites.
 
 // Tags that one commit changed in the same way. For manifests A and B:
 // - A tag moves: `from` is A, `to` is B, and `tags` has the tag.
@@ -77,7 +74,8 @@ struct ActivityRecord : RecordBase {
   std::vector<TagChange> changes;  // Empty in an administrative entry.
 };
 
-// Stored at activity_dropped_key. The history may lack earlier values of tags up to this time.
+// Stored at activity_dropped_key. The history is complete from this time on. Before it, entries were dropped, or
+// another site took the changes.
 inline constexpr std::string_view activity_dropped_key = key_name::activity_dropped;
 struct DroppedActivity : RecordBase {
   static const Codec<DroppedActivity> codec;

@@ -11,6 +11,7 @@
 namespace hansa::catalog::key_name {
 
 // Repositories and their content.
+inline constexpr const char* repository_kind = "kind/";
 inline constexpr const char* link = "link/";
 inline constexpr const char* manifest = "manifest/";
 inline constexpr const char* tag = "tag/";
@@ -32,9 +33,11 @@ inline constexpr const char* folded_batches = "folded-batches/";
 // Conflict keys and work in progress.
 inline constexpr const char* push_guard = "push-guard/";
 inline constexpr const char* pushing = "pushing/";
+inline constexpr const char* retention_wait = "retention-wait/";
 inline constexpr const char* quota = "quota/";
 inline constexpr const char* task = "task/";
 inline constexpr const char* restore = "restore";
+inline constexpr const char* read_only = "read-only-switch";
 inline constexpr const char* sync = "sync/";
 inline constexpr const char* incomplete = "incomplete/";
 inline constexpr const char* pending_tag = "pending/";
@@ -43,6 +46,8 @@ inline constexpr const char* event_progress = "event-progress";
 
 // What a target shares with this registry.
 inline constexpr const char* push_mirror = "push-mirror/";
+// Written when a site begins or ceases to follow a primary. It ends the epochs of all push mirrors.
+inline constexpr const char* push_mirror_role_change = "push-mirror/role-change";
 
 // Deleted content.
 inline constexpr const char* eviction = "eviction/";

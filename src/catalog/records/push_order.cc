@@ -10,7 +10,15 @@ namespace {
 
 constexpr const char* history_restore_field = "restored";
 constexpr const char* push_time_field = "origin";
-constexpr const char* copied_field = "copied";
+constexpr const char* basis_field = "basis";
+
+PushTime stored_push_time(const RecordBase& record, std::int64_t arrival_ms) {
+  if (record.extra.empty()) return {.wall_ms = arrival_ms};
+  const Json extra = parse_json(record.extra);
+  const PushTime time{static_cast<std::int64_t>(json_number(extra, push_time_field)),
+                      static_cast<PushTime::Basis>(json_number(extra, basis_field))};
+  return time == PushTime{} ? PushTime{.wall_ms = arrival_ms} : time;
+}
 
 // Converts the orders in one record.
 class Ranker {
@@ -45,16 +53,17 @@ Revision history_restore_revision(const RecordBase& record) {
 }
 
 PushTime push_time_of(const TagRecord& record) {
-  if (record.extra.empty()) return {.wall_ms = record.pushed_ms};
-  const Json extra = parse_json(record.extra);
-  const auto stated = static_cast<std::int64_t>(json_number(extra, push_time_field));
-  return {.wall_ms = stated != 0 ? stated : record.pushed_ms, .is_copied = json_flag(extra, copied_field)};
+  return stored_push_time(record, record.pushed_ms);
 }
 
-void set_push_time(TagRecord& record, PushTime time) {
+PushTime push_time_of(const ManifestRecord& record) {
+  return stored_push_time(record, record.pushed_ms);
+}
+
+void set_push_time(RecordBase& record, PushTime time) {
   Json extra = record.extra.empty() ? Json::object() : parse_json(record.extra);
   extra[push_time_field] = time.wall_ms;
-  if (time.is_copied) extra[copied_field] = true;
+  extra[basis_field] = static_cast<unsigned>(time.basis);
   record.extra = format_json(extra);
 }
 

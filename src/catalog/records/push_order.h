@@ -30,9 +30,10 @@ void set_push_order(Record& record, PushOrder order) {
 void set_history_restore_revision(RecordBase& record, Revision revision);
 Revision history_restore_revision(const RecordBase& record);
 
-// The time of a tag's push is TagRecord::pushed_ms, unless a restore or a push mirror has set an earlier one.
+// A record's `pushed_ms` is the time of its arrival. That is also the time of its push, unless another one was set.
 PushTime push_time_of(const TagRecord& record);
-void set_push_time(TagRecord& record, PushTime time);
+PushTime push_time_of(const ManifestRecord& record);
+void set_push_time(RecordBase& record, PushTime time);
 
 struct RankedRecord {
   std::string value;

@@ -9,6 +9,8 @@ namespace {
 
 constexpr RecordKind record_kinds[] = {
     // Repositories and their content.
+    {key_name::repository_kind, InBackup::data, LeaseScope::repository, KeyKind::repository_kind,
+     Shared::repository_kind},
     {key_name::link, InBackup::data, LeaseScope::repository, KeyKind::link},
     {key_name::manifest, InBackup::data, LeaseScope::repository, KeyKind::manifest, Shared::manifest},
     {key_name::tag, InBackup::data, LeaseScope::repository, KeyKind::tag, Shared::tag},
@@ -28,9 +30,11 @@ constexpr RecordKind record_kinds[] = {
     // Conflict keys and work in progress.
     {key_name::push_guard, InBackup::omitted, LeaseScope::none, KeyKind::push_guard},
     {key_name::pushing, InBackup::omitted, LeaseScope::none},
+    {key_name::retention_wait, InBackup::omitted, LeaseScope::none},
     {key_name::quota, InBackup::omitted, LeaseScope::none},
     {key_name::task, InBackup::omitted, LeaseScope::none},
     {key_name::restore, InBackup::omitted, LeaseScope::key},
+    {key_name::read_only, InBackup::omitted, LeaseScope::key},
     {key_name::sync, InBackup::omitted, LeaseScope::none},
     {key_name::incomplete, InBackup::omitted, LeaseScope::repository},
     {key_name::pending_tag, InBackup::omitted, LeaseScope::repository},

@@ -43,6 +43,7 @@ enum class Shared : std::uint8_t {
   manifest,
   tag,
   description,
+  repository_kind,
   purge,
   blob_deletion
 };

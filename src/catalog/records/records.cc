@@ -81,6 +81,7 @@ KeyParts split_key(std::string_view key) {
   };
   switch (kind) {
     case KeyKind::other: return {};
+    case KeyKind::repository_kind:
     case KeyKind::delete_guard:
     case KeyKind::push_guard: return {kind, body, {}};
     case KeyKind::manifest:

@@ -63,6 +63,7 @@ enum class KeyKind : std::uint8_t {
   head,
   tick,
   layout,
+  repository_kind,
   delete_guard,
   push_guard,
   manifest,

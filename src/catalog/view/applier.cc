@@ -7,6 +7,7 @@
 #include "catalog/records/key_names.h"
 #include "catalog/view/activity_tables.h"
 #include "catalog/view/interning.h"
+#include "catalog/view/kind_table.h"
 #include "catalog/view/release.h"
 
 namespace hansa::catalog {
@@ -62,6 +63,7 @@ Result<void> Applier::change(const meta::Change& change) {
   }
   const KeyParts parts = split_key(change.now.key);
   switch (parts.kind) {
+    case KeyKind::repository_kind: return apply_kind(connection_, usage_, parts.repository, change);
     case KeyKind::delete_guard:
     case KeyKind::manifest:
     case KeyKind::tag:
@@ -112,18 +114,17 @@ Result<void> Applier::manifest(const meta::Change& change, std::int64_t reposito
   const ManifestRecord record = decode<ManifestRecord>(change.now.value).value_or(unreadable_manifest());
   HANSA_TRY(const ParentRow parent, ensure_parent(repository, digest, change.now.key, record));
   const bool rebuilding = change.now.mod < revision_;  // The view is being built from existing records.
-  HANSA_TRY(auto update, connection_.prepare(
-                             "UPDATE catalog_parent SET manifest_create=?2, manifest_mod=?3, origin=?6, is_cache=?7, "
-                             "lost=CASE WHEN ?4 THEN ?5 WHEN manifest_create=0 THEN 0 ELSE lost END WHERE id=?1"));
+  HANSA_TRY(auto update,
+            connection_.prepare("UPDATE catalog_parent SET manifest_create=?2, manifest_mod=?3, is_cache=?7, "
+                                "outside_quota=?6, "
+                                "lost=CASE WHEN ?4 THEN ?5 WHEN manifest_create=0 THEN 0 ELSE lost END WHERE id=?1"));
   update.bind(1, parent.id).bind(2, signed_of(change.now.create)).bind(3, signed_of(change.now.mod));
   update.bind(4, std::int64_t{rebuilding}).bind(5, signed_of(revision_)).bind(7, std::int64_t{record.is_build_cache});
-  const Origin origin = !record.upstream.empty()            ? Origin::mirrored
-                        : record.pushed_by == adoption_user ? Origin::imported
-                                                            : Origin::pushed;
-  HANSA_RETURN_IF_ERROR(update.bind(6, static_cast<std::int64_t>(origin)).run());
+  // No quota has admitted such a manifest by the sizes that it declares.
+  const bool outside_quota = !record.upstream.empty() || record.pushed_by == adoption_user;
+  HANSA_RETURN_IF_ERROR(update.bind(6, std::int64_t{outside_quota}).run());
   usage_.note_parent(parent.id);
-  deltas_[repository].count(origin, 1);
-  if (parent.manifest_create != 0) deltas_[repository].count(parent.origin, -1);
+  if (parent.manifest_create == 0) deltas_[repository].manifests += 1;
   if (parent.manifest_create != 0) HANSA_RETURN_IF_ERROR(drop_referrer(parent.id));
   return record.subject ? put_referrer(repository, parent.id, digest, record) : Result<void>();
 }
@@ -132,7 +133,7 @@ Result<void> Applier::manifest_removed(std::int64_t repository, const oci::Diges
   HANSA_TRY(const std::int64_t id, find_digest(digest));
   HANSA_TRY(ParentRow parent, find_parent(repository, id));
   if (parent.id == 0 || parent.manifest_create == 0) return {};
-  deltas_[repository].count(parent.origin, -1);
+  deltas_[repository].manifests -= 1;
   parent.manifest_create = 0;
   HANSA_RETURN_IF_ERROR(drop_referrer(parent.id));
   // The tombstone's key sorts first and was already applied, so this never drops references that are still needed.
@@ -166,11 +167,8 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest, deleted_revision));
     if (parent.tombstone_mod == 0) deltas_[repository].tombstones += 1;
     state = record.state;
-    shows_blobs = state == TombstoneState::recent && !record.swept && record.manifest.upstream.empty();
-    if (parent.manifest_create == 0 && !record.manifest.upstream.empty()) {  // This view may never have seen it.
-      HANSA_TRY(auto origin, connection_.prepare("UPDATE catalog_parent SET origin=?2 WHERE id=?1"));
-      HANSA_RETURN_IF_ERROR(origin.bind(1, parent.id).bind(2, static_cast<std::int64_t>(Origin::mirrored)).run());
-    }
+    HANSA_TRY(const auto kind, kind_in_view(connection_, repository));
+    shows_blobs = state == TombstoneState::recent && !record.swept && kind != RepositoryKind::cache;
     if (record.swept && parent.manifest_create != 0) {
       HANSA_TRY(const std::int64_t id, find_digest(digest));
       HANSA_TRY(released, unreferenced_since(connection_, repository, id, deleted_revision));
@@ -187,7 +185,7 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
 Result<Applier::ParentRow> Applier::find_parent(std::int64_t repository, std::int64_t digest) {
   ParentRow parent;
   if (digest == 0) return parent;
-  HANSA_TRY(auto find, connection_.prepare("SELECT id, manifest_create, tombstone_mod, loaded, subject, media, origin "
+  HANSA_TRY(auto find, connection_.prepare("SELECT id, manifest_create, tombstone_mod, loaded, subject, media "
                                            "FROM catalog_parent WHERE digest=?1 AND repo=?2"));
   find.bind(1, digest).bind(2, repository);
   HANSA_TRY(const bool found, find.step());
@@ -198,7 +196,6 @@ Result<Applier::ParentRow> Applier::find_parent(std::int64_t repository, std::in
   parent.loaded = find.column_int(3) != 0;
   parent.subject = find.column_int(4);
   parent.media = find.column_int(5);
-  parent.origin = static_cast<Origin>(find.column_int(6));
   return parent;
 }
 
@@ -349,10 +346,10 @@ Result<void> Applier::tag(const meta::Change& change, std::int64_t repository, s
   if (!record) return skip_unreadable(repository);
   HANSA_TRY(const std::int64_t digest, intern_digest(record->digest));
   if (old_digest == 0) deltas_[repository].tags += 1;
-  HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO catalog_tag(repo, name, digest, mod, mirrored) "
-                                          "VALUES(?1, ?2, ?3, ?4, ?5)"));
+  HANSA_TRY(auto put,
+            connection_.prepare("INSERT OR REPLACE INTO catalog_tag(repo, name, digest, mod) VALUES(?1, ?2, ?3, ?4)"));
   put.bind(1, repository).bind(2, name).bind(3, digest).bind(4, signed_of(change.now.mod));
-  HANSA_RETURN_IF_ERROR(put.bind(5, std::int64_t{!record->upstream.empty()}).run());
+  HANSA_RETURN_IF_ERROR(put.run());
   HANSA_RETURN_IF_ERROR(usage_.note_parent(repository, digest));
   if (old_digest == 0 || old_digest == digest) return {};
   return tag_lost(repository, old_digest, old_mod);
@@ -389,11 +386,14 @@ Result<void> Applier::link(const meta::Change& change, std::int64_t repository, 
   const LinkRecord record = decode<LinkRecord>(change.now.value).value_or(LinkRecord{});
   if (!record.gone) deltas_[repository].links += 1;
   if (record.gone) maybe_free_.insert(id);
+  // A blob never decides the kind, so a free name can have both uploaded and fetched ones.
+  HANSA_TRY(const auto kind, kind_in_view(connection_, repository));
+  const bool is_cached = kind ? kind == RepositoryKind::cache : !record.upstream.empty();
   HANSA_TRY(auto put,
             connection_.prepare("INSERT OR REPLACE INTO catalog_link(digest, repo, mod, size, gone, mirrored) "
                                 "VALUES(?1, ?2, ?3, ?4, ?5, ?6)"));
   put.bind(1, id).bind(2, repository).bind(3, signed_of(change.now.mod)).bind(4, signed_of(record.size));
-  HANSA_RETURN_IF_ERROR(put.bind(5, std::int64_t{record.gone}).bind(6, std::int64_t{!record.upstream.empty()}).run());
+  HANSA_RETURN_IF_ERROR(put.bind(5, std::int64_t{record.gone}).bind(6, std::int64_t{is_cached}).run());
   return usage_.count_link(repository, id, 1);
 }
 
@@ -463,11 +463,9 @@ Result<void> Applier::flush(std::int64_t repository, const Delta& delta) {
   const std::int64_t after = before + delta.manifests + delta.links;
   HANSA_TRY(auto update,
             connection_.prepare("UPDATE catalog_repo SET manifests=manifests+?2, tags=tags+?3, links=links+?4, "
-                                "tombstones=tombstones+?5, unloaded=unloaded+?6, touched=?7, "
-                                "mirrored=mirrored+?8, imported=imported+?9 WHERE id=?1"));
+                                "tombstones=tombstones+?5, unloaded=unloaded+?6, touched=?7 WHERE id=?1"));
   update.bind(1, repository).bind(2, delta.manifests).bind(3, delta.tags).bind(4, delta.links);
   update.bind(5, delta.tombstones).bind(6, delta.unloaded).bind(7, signed_of(revision_));
-  update.bind(8, delta.mirrored).bind(9, delta.imported);
   HANSA_RETURN_IF_ERROR(update.run());
   HANSA_TRY(auto total, connection_.prepare("UPDATE catalog_total SET repositories=repositories+?1, "
                                             "manifests=manifests+?2, tags=tags+?3, links=links+?4"));

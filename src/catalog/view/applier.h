@@ -31,20 +31,13 @@ class Applier {
   Result<void> finish();
 
  private:
-  enum class Origin : std::uint8_t { pushed, mirrored, imported };
   struct Delta {  // Counter changes of one repository.
     std::int64_t manifests = 0;
     std::int64_t tags = 0;
     std::int64_t links = 0;
     std::int64_t tombstones = 0;
     std::int64_t unloaded = 0;
-    std::int64_t mirrored = 0;
-    std::int64_t imported = 0;
     bool lost_guard = false;  // Its record was deleted.
-    void count(Origin origin, std::int64_t change) {
-      manifests += change;
-      if (origin != Origin::pushed) (origin == Origin::mirrored ? mirrored : imported) += change;
-    }
   };
   // A manifest, its tombstone, or both.
   struct ParentRow {
@@ -54,7 +47,6 @@ class Applier {
     bool loaded = true;
     std::int64_t subject = 0;
     std::int64_t media = 0;
-    Origin origin = Origin::pushed;
   };
 
   Result<void> manifest(const meta::Change& change, std::int64_t repo, const oci::Digest& digest);

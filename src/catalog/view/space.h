@@ -12,9 +12,9 @@ namespace hansa::catalog {
 // Stored bytes of distinct manifests, configs and layers. Each counts once, in the first part that applies.
 struct Space {
   std::uint64_t tagged = 0;      // A tag leads to it, also through indexes and subjects.
-  std::uint64_t untagged = 0;    // Another pushed manifest has it.
+  std::uint64_t untagged = 0;    // Another hosted manifest has it.
   std::uint64_t kept = 0;        // The history keeps a deleted manifest that has it.
-  std::uint64_t mirrored = 0;    // A mirror has stored it.
+  std::uint64_t mirrored = 0;    // A cache has it.
   std::uint64_t waiting = 0;     // It was deleted, or only a build cache without a tag has it.
   std::uint64_t unattached = 0;  // It was uploaded or mounted, and no manifest has it.
 

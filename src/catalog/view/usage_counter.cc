@@ -5,6 +5,7 @@
 
 #include "catalog/query/usage.h"
 #include "catalog/view/interning.h"
+#include "catalog/view/kind_table.h"
 #include "catalog/view/parent_marks.h"
 
 namespace hansa::catalog {
@@ -141,7 +142,7 @@ Result<std::int64_t> UsageCounter::usage_of(std::int64_t repo) {
 }
 
 Result<void> UsageCounter::recount(std::int64_t id, bool is_removed) {
-  HANSA_TRY(auto find, connection_.prepare("SELECT repo, digest, size, counted, loaded, origin=1, manifest_create>0, "
+  HANSA_TRY(auto find, connection_.prepare("SELECT repo, digest, size, counted, loaded, manifest_create>0, "
                                            "tagged, held, is_cache AND NOT EXISTS(SELECT 1 FROM catalog_tag t "
                                            "WHERE t.digest=h.digest AND t.repo=h.repo AND t.mod>=h.manifest_create) "
                                            "FROM catalog_parent h WHERE id=?1"));
@@ -149,9 +150,10 @@ Result<void> UsageCounter::recount(std::int64_t id, bool is_removed) {
   if (!found) return {};
   const auto flag = [&find](int column) { return find.column_int(column) != 0; };
   // A build cache needs a tag of its own. Through an index, it could return to the quota without a check of its layers.
-  const BlobUse if_present = flag(9) ? BlobUse::waiting : flag(7) ? BlobUse::tagged : BlobUse::untagged;
-  const BlobUse if_deleted = flag(8) ? BlobUse::kept : BlobUse::waiting;
-  const BlobUse use = flag(5) ? BlobUse::mirrored : flag(6) ? if_present : if_deleted;
+  const BlobUse if_present = flag(8) ? BlobUse::waiting : flag(6) ? BlobUse::tagged : BlobUse::untagged;
+  const BlobUse if_deleted = flag(7) ? BlobUse::kept : BlobUse::waiting;
+  HANSA_TRY(const auto kind, kind_in_view(connection_, find.column_int(0)));
+  const BlobUse use = kind == RepositoryKind::cache ? BlobUse::mirrored : flag(5) ? if_present : if_deleted;
   const std::int64_t before = find.column_int(3);
   const std::int64_t after = is_removed ? 0 : 1 + std::to_underlying(use) + (flag(4) ? counted_with_references : 0);
   if (before == after) return {};

@@ -13,6 +13,7 @@ namespace {
 // every query must constrain columns in the order of one of these keys.
 constexpr std::string_view schema = R"sql(
 DROP TABLE IF EXISTS catalog_repo;
+DROP TABLE IF EXISTS catalog_kind;
 DROP TABLE IF EXISTS catalog_digest;
 DROP TABLE IF EXISTS catalog_media;
 DROP TABLE IF EXISTS catalog_parent;
@@ -23,9 +24,9 @@ DROP TABLE IF EXISTS catalog_link;
 DROP TABLE IF EXISTS catalog_total;
 CREATE TABLE catalog_repo(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, manifests INTEGER NOT NULL,
   tags INTEGER NOT NULL, links INTEGER NOT NULL, tombstones INTEGER NOT NULL, unloaded INTEGER NOT NULL,
-  touched INTEGER NOT NULL, mirrored INTEGER NOT NULL DEFAULT 0, imported INTEGER NOT NULL DEFAULT 0,
-  unattached INTEGER NOT NULL DEFAULT 0);
+  touched INTEGER NOT NULL, unattached INTEGER NOT NULL DEFAULT 0);
 CREATE INDEX catalog_repo_listed ON catalog_repo(name) WHERE manifests+links>0;
+CREATE TABLE catalog_kind(name TEXT PRIMARY KEY, is_cache INTEGER NOT NULL) WITHOUT ROWID;
 CREATE TABLE catalog_digest(id INTEGER PRIMARY KEY, name BLOB NOT NULL UNIQUE);
 CREATE TABLE catalog_media(id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
 CREATE TABLE catalog_parent(id INTEGER PRIMARY KEY, repo INTEGER NOT NULL, digest INTEGER NOT NULL,
@@ -33,7 +34,7 @@ CREATE TABLE catalog_parent(id INTEGER PRIMARY KEY, repo INTEGER NOT NULL, diges
   lost INTEGER NOT NULL,
   loaded INTEGER NOT NULL, subject INTEGER NOT NULL, is_index INTEGER NOT NULL, media INTEGER NOT NULL,
   tag_lost INTEGER NOT NULL DEFAULT 0, is_cache INTEGER NOT NULL DEFAULT 0,
-  size INTEGER NOT NULL, origin INTEGER NOT NULL DEFAULT 0, counted INTEGER NOT NULL DEFAULT 0,
+  size INTEGER NOT NULL, outside_quota INTEGER NOT NULL DEFAULT 0, counted INTEGER NOT NULL DEFAULT 0,
   state INTEGER NOT NULL DEFAULT 0, tagged INTEGER NOT NULL DEFAULT 0, held INTEGER NOT NULL DEFAULT 0,
   shows_blobs INTEGER NOT NULL DEFAULT 0, UNIQUE(digest, repo));
 CREATE INDEX catalog_parent_repo ON catalog_parent(repo);
@@ -47,8 +48,7 @@ CREATE TABLE catalog_referrer(repo INTEGER NOT NULL, subject INTEGER NOT NULL, n
   artifact_type TEXT NOT NULL, parent INTEGER NOT NULL, PRIMARY KEY(subject, repo, name)) WITHOUT ROWID;
 CREATE INDEX catalog_referrer_parent ON catalog_referrer(parent);
 CREATE TABLE catalog_tag(repo INTEGER NOT NULL, name TEXT NOT NULL, digest INTEGER NOT NULL, mod INTEGER NOT NULL,
-  mirrored INTEGER NOT NULL, PRIMARY KEY(repo, name)) WITHOUT ROWID;
-CREATE INDEX catalog_tag_mirrored ON catalog_tag(repo) WHERE mirrored=1;
+  PRIMARY KEY(repo, name)) WITHOUT ROWID;
 CREATE INDEX catalog_tag_digest ON catalog_tag(digest, repo, mod);
 CREATE TABLE catalog_link(digest INTEGER NOT NULL, repo INTEGER NOT NULL, mod INTEGER NOT NULL, size INTEGER NOT NULL,
   gone INTEGER NOT NULL, mirrored INTEGER NOT NULL, PRIMARY KEY(digest, repo)) WITHOUT ROWID;

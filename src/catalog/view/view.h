@@ -49,7 +49,7 @@ namespace hansa::catalog {
 class View final : public meta::sqlite::Projection {
  public:
   std::string_view name() const override { return "catalog"; }
-  int schema_version() const override { return 11; }
+  int schema_version() const override { return 12; }
   Result<void> create(meta::sqlite::Connection& connection) override;
   Result<void> apply(meta::sqlite::Connection& connection, const meta::ChangeSet& changes) override;
   Result<void> history_lost(meta::sqlite::Connection& connection, meta::Revision revision) override;

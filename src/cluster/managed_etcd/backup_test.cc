@@ -282,6 +282,29 @@ TEST_P(BackupTest, RecoverKeepsWriteThatOnlyTheEndOfTheLogHas) {
   EXPECT_EQ(record(channel(one)).value_or("none"), "last");
 }
 
+TEST_P(BackupTest, ZerosInsideTheLogAreNeverSilentlyTakenForItsEnd) {
+  const Machine one = running("one");
+  ASSERT_TRUE(record(channel(one), std::string(4096, 't')));
+  ASSERT_TRUE(record(channel(one), "acknowledged"));
+  ASSERT_TRUE(process_of(one).stop(30s));
+  const std::string directory = one.settings.data_dir + "/member/member/wal";
+  const RaftPosition intact = read_last_entry(harness.disk(), directory).value();
+  EXPECT_EQ(intact.ignored_bytes, 0U);
+  overwrite_log(one, std::string(4096, 't'), std::string(2048, '\0'));
+  const RaftPosition damaged = read_last_entry(harness.disk(), directory).value();
+  EXPECT_LT(damaged.index, intact.index);
+  EXPECT_GT(damaged.ignored_bytes, 4096U);
+}
+
+TEST_P(BackupTest, RecoverRefusesLogWithDamagedFrameHeader) {
+  const Machine one = running("one");
+  ASSERT_TRUE(process_of(one).stop(30s));
+  for (const char filler : {'\0', '\x7f'}) {
+    overwrite_log(one, "", std::string(8, filler));
+    EXPECT_THAT(code(recover_from(one)), testing::HasSubstr("is damaged at byte"));
+  }
+}
+
 TEST_P(BackupTest, RecoverRefusesDamagedLog) {
   const Machine one = running("one");
   ASSERT_TRUE(process_of(one).stop(30s));

@@ -65,6 +65,16 @@ bool has_unwritten_sector(std::string_view file, std::size_t from, std::size_t t
   return false;
 }
 
+// A sector is written whole or not at all, and a header lies within one. So no crash leaves an empty header with data
+// after it in its sector, or a header that contradicts itself.
+bool is_damaged_header(std::string_view file, std::size_t offset, std::size_t length) {
+  if (length == 0)
+    return !has_unwritten_sector(file, offset, std::min(file.size(), (offset / sector_bytes + 1) * sector_bytes));
+  const std::size_t padding = frame_padding(length);
+  const std::size_t declared = static_cast<unsigned char>(file[offset + frame_header_bytes - 1]);
+  return length > max_wal_file_bytes || declared != (padding == 0 ? 0 : has_padding_bit | padding);
+}
+
 struct WalEnd {  // What the valid records of a log add up to.
   RaftPosition last;
   RaftPosition snapshot;  // The newest one that the log names.
@@ -72,7 +82,8 @@ struct WalEnd {  // What the valid records of a log add up to.
   std::uint64_t commit = 0;
   std::uint32_t checksum = 0;  // Of the data of all records.
   std::string file;
-  std::size_t offset = 0;  // Of the first byte after the last valid frame in `file`.
+  std::size_t offset = 0;   // Of the first byte after the last valid frame in `file`.
+  std::size_t written = 0;  // The length of `file` without the zeros at its end.
 };
 
 // Returns false, and leaves `end` unchanged, if the record is malformed or has the wrong checksum.
@@ -100,17 +111,22 @@ bool add_wal_record(WalEnd& end, std::string_view text) {
 
 // A file that ends early, and is not the last one, shows in the first checksum of the next file.
 Result<void> add_wal_file(WalEnd& end, std::string_view file) {
+  const auto damaged = [&end] {
+    return make_error(ErrorCode::corrupt, Subject::file,
+                      fmt::format("etcd's log {} is damaged at byte {}", end.file, end.offset));
+  };
+  end.written = file.find_last_not_of('\0') + 1;
   for (end.offset = 0; end.offset + frame_header_bytes <= file.size();) {
     std::size_t length = 0;
     for (std::size_t i = frame_header_bytes - 1; i-- > 0;)
       length = length << 8 | static_cast<unsigned char>(file[end.offset + i]);
     const std::size_t begin = end.offset + frame_header_bytes;
     const std::size_t next = begin + length + frame_padding(length);
+    if (is_damaged_header(file, end.offset, length)) return damaged();
     if (length == 0 || next > file.size()) break;
     if (!add_wal_record(end, file.substr(begin, length))) {
       if (has_unwritten_sector(file, begin, next)) break;
-      return make_error(ErrorCode::corrupt, Subject::file,
-                        fmt::format("etcd's log {} is damaged at byte {}", end.file, end.offset));
+      return damaged();
     }
     end.offset = next;
   }
@@ -129,6 +145,7 @@ Result<WalEnd> read_wal(io::Disk& disk, const std::string& directory) {
   // A snapshot from the leader replaces the log, but only once the commit index has reached the snapshot.
   if (end.last.index < end.snapshot.index && end.snapshot.index <= end.commit) end.last = end.snapshot;
   if (end.last.index == 0) return make_error(ErrorCode::corrupt, Subject::file, directory + " has no Raft entry");
+  end.last.ignored_bytes = end.written - std::min(end.written, end.offset);
   return end;
 }
 

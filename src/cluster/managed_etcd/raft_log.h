@@ -6,7 +6,7 @@
 //
 // The format is the same from etcd 3.4 to 3.7 (the documentation of etcd's package `wal`, record.proto and raft.proto).
 // `directory` is the one with the *.wal files. Both functions ignore a last write that a crash has torn, and fail with
-// ErrorCode::corrupt for any other damage.
+// ErrorCode::corrupt for any other damage. Damage that looks like a torn write shows in RaftPosition::ignored_bytes.
 //
 // Thread safety: the functions keep no state. They block.
 #pragma once
@@ -24,6 +24,9 @@ namespace hansa::managed_etcd {
 struct RaftPosition {
   std::uint64_t term = 0;
   std::uint64_t index = 0;
+  // The written bytes after the last valid record. A sector that the disk has lost reads like one that a crash has kept
+  // from it, so the log cannot tell whether they were acknowledged.
+  std::uint64_t ignored_bytes = 0;
 };
 Result<RaftPosition> read_last_entry(io::Disk& disk, const std::string& directory);
 

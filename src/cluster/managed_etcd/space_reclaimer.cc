@@ -32,7 +32,7 @@ bool removes_content(const meta::Change& change) {
 
 SpaceReclaimer::SpaceReclaimer(Ports ports, std::string own_endpoint, std::uint64_t quota)
     : ports_(std::move(ports)), own_endpoint_(std::move(own_endpoint)), quota_(quota) {
-  if (ports_.catalog != nullptr) task_.emplace(*ports_.store, *ports_.catalog, std::string(space_task));
+  if (ports_.catalog != nullptr) task_.emplace(*ports_.catalog, std::string(space_task));
   all_responded_at_ = unchanged_since_ = ports_.clock.monotonic();
 }
 

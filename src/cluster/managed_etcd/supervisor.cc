@@ -239,7 +239,7 @@ void ManagedEtcd::run(io::TaskScope& scope, meta::MetadataStore& store, catalog:
   diverged_ = std::move(diverged);
   catalog_ = &catalog;
   endpoints_listener_ = std::move(listener);
-  task_ = std::make_unique<jobs::TaskLeader>(store, catalog, "etcd");
+  task_ = std::make_unique<jobs::TaskLeader>(catalog, "etcd");
   scope.spawn("local voter", local_voter_loop());
   scope.spawn("voters", lead_loop());
   scope.spawn("etcd space", reclaim_loop(&store));

@@ -5,7 +5,7 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
-#include "base/io/every.h"
+#include "base/io/wait.h"
 #include "cluster/managed_etcd/backup.h"
 #include "cluster/managed_etcd/space_reclaimer.h"
 #include "cluster/managed_etcd/supervisor.h"
@@ -13,6 +13,7 @@
 #include "store/meta/etcd/endpoints.h"
 
 #include "base/strings.h"
+#include "catalog/jobs/runner.h"
 
 namespace hansa::managed_etcd {
 namespace {
@@ -315,8 +316,12 @@ std::optional<io::WallTime> newest_snapshot(io::Disk& disk, const std::string& d
 }
 
 io::Task<void> ManagedEtcd::snapshot_loop() {
-  return io::every(options_.snapshot_interval, [this] { return snapshot_once(); },
-                   {ports_.log, LogLevel::error, "failed to take a periodic snapshot of the metadata"});
+  return jobs::run(*catalog_, ports_.log,
+                   {.job = jobs::named("snapshot-etcd"),
+                    .period = options_.snapshot_interval,
+                    .failure = "failed to take a periodic snapshot of the metadata",
+                    .level = LogLevel::error},
+                   [this](jobs::Round&) { return snapshot_once(); });
 }
 
 // Takes a snapshot in the format that `hansa metadata restore-snapshot` accepts, and deletes the oldest

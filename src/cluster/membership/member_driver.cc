@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/io/wait.h"
+#include "catalog/jobs/runner.h"
 #include "cluster/membership/scaling.h"
 
 namespace hansa::cluster {
@@ -64,19 +65,19 @@ Result<std::set<std::string>> replaced_members(catalog::Snapshot& view, const st
 }  // namespace
 
 MemberDriver::MemberDriver(meta::MetadataStore& store, catalog::Catalog& catalog, Logger& log, std::string id,
-                           Load load, Lead lead, io::Duration repair_delay)
+                           Load load, io::Duration repair_delay)
     : store_(store),
       catalog_(catalog),
       log_(log),
       id_(std::move(id)),
       load_(std::move(load)),
-      lead_(std::move(lead)),
       repair_delay_(repair_delay) {}
 
 io::Task<Result<void>> MemberDriver::start(catalog::NodeRecord record) {
   record_ = OwnRecord(std::move(record));
   io::Duration waited{};
   io::Duration limit = registration_timeout;
+  bool was_unreachable = false;
   while (true) {
     const auto previous = catalog_.read(&catalog::Snapshot::alive, id_);
     if (previous && *previous) limit = std::max(limit, registration_timeout + (*previous)->record.added_ttl());
@@ -85,6 +86,9 @@ io::Task<Result<void>> MemberDriver::start(catalog::NodeRecord record) {
       return code == ErrorCode::conflict || code == ErrorCode::unavailable || code == ErrorCode::ambiguous;
     };
     const bool may_retry = !started && is_transient(started.error().code);
+    // No lease expires during an outage, and an attempt without an answer may have left one.
+    const bool is_unreachable = may_retry && started.error().code != ErrorCode::conflict;
+    if (std::exchange(was_unreachable, is_unreachable) && !is_unreachable) waited = {};
     if (!may_retry || waited > limit) co_return started;
     if (waited == io::Duration::zero()) {
       log_.info("waiting to register this node with the cluster", {{"error", started.error().message}});
@@ -204,12 +208,16 @@ io::Task<Result<void>> MemberDriver::publish_liveness(bool force) {
 }
 
 io::Task<void> MemberDriver::layout_loop() {
-  while (!displaced_ && co_await io::sleep_for(layout_interval)) {
-    auto changed = co_await change_layout();
-    if (changed) continue;
-    if (changed.error().code == ErrorCode::cancelled) co_return;
-    log_.debug("failed to change the cluster layout; retrying", {{"error", changed.error().message}});
-  }
+  const auto work = [this](jobs::Round& round) -> io::Task<Result<void>> {
+    if (displaced_) co_return {};
+    co_return co_await change_layout(round);
+  };
+  return jobs::run(catalog_, log_,
+                   {.job = jobs::named("layout"),
+                    .period = layout_interval,
+                    .failure = "failed to change the cluster layout; retrying",
+                    .level = LogLevel::debug},
+                   work);
 }
 
 // Adds one round to the members that are down, and returns those that are lost. Counting rounds instead of time keeps a
@@ -249,11 +257,11 @@ Result<MemberDriver::LayoutWork> MemberDriver::find_layout_work() {
   return work;
 }
 
-io::Task<Result<void>> MemberDriver::change_layout() {
+io::Task<Result<void>> MemberDriver::change_layout(jobs::Round& round) {
   // This check is cheap and almost always finds nothing to do.
   HANSA_CO_TRY(const LayoutWork due, find_layout_work());
   if (!due.layout && due.leaving.empty()) co_return {};
-  HANSA_CO_TRY(const auto leader, co_await lead_());
+  HANSA_CO_TRY(const auto leader, co_await round.lead_unless_slow());
   if (!leader) co_return {};
   for (const std::string& id : due.leaving) {
     catalog::Planner leave = [id, leader](const catalog::Planning& planning) {

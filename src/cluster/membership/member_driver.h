@@ -21,6 +21,7 @@
 #include "base/io/scope.h"
 #include "base/log.h"
 #include "catalog/catalog.h"
+#include "catalog/jobs/runner.h"
 #include "catalog/plan/member_plan.h"
 #include "cluster/membership/own_record.h"
 
@@ -37,13 +38,11 @@ inline constexpr io::Duration registration_timeout = std::chrono::seconds(12);
 
 class MemberDriver {
  public:
-  // Tries to become the leader of the task "layout". Returns nullopt while another node is the leader.
-  using Lead = std::function<io::Task<Result<std::optional<catalog::TaskLeadership>>>()>;
   // Returns the current load figures of this node.
   using Load = std::function<catalog::AliveRecord()>;
   // Under a layout with a number of replicas, a member that has been down for `repair_delay` leaves the layout until it
   // returns. It leaves at once if a live member has taken its address. 0 means that it stays in both cases.
-  MemberDriver(meta::MetadataStore& store, catalog::Catalog& catalog, Logger& log, std::string id, Load load, Lead lead,
+  MemberDriver(meta::MetadataStore& store, catalog::Catalog& catalog, Logger& log, std::string id, Load load,
                io::Duration repair_delay = {});
 
   // Registers this run by writing node/<id> and liveness/<id>. Waits for the liveness lease of a previous run to
@@ -77,14 +76,13 @@ class MemberDriver {
   };
   std::set<std::string> count_downtime();
   Result<LayoutWork> find_layout_work();
-  io::Task<Result<void>> change_layout();
+  io::Task<Result<void>> change_layout(jobs::Round& round);
 
   meta::MetadataStore& store_;
   catalog::Catalog& catalog_;
   Logger& log_;
   const std::string id_;
   Load load_;
-  Lead lead_;
   const io::Duration repair_delay_;
   OwnRecord record_;
   catalog::Revision started_at_ = 0;  // node/<id> was written at this revision or later.

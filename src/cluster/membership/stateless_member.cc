@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/io/every.h"
+#include "base/io/wait.h"
+#include "catalog/jobs/runner.h"
 
 namespace hansa::cluster {
 
@@ -27,9 +28,12 @@ io::Task<Result<void>> StatelessMember::register_node(catalog::SameAddress same_
 
 void StatelessMember::run(io::TaskScope& scope) {
   scope.spawn("registration", registration_loop());
+  const jobs::Schedule schedule{.job = jobs::named("remove-former-nodes"),
+                                .period = timing_.cleanup_interval,
+                                .failure = "failed to remove the records of former nodes; retrying",
+                                .level = LogLevel::debug};
   scope.spawn("remove former nodes",
-              io::every(timing_.cleanup_interval, [this] { return remove_former_nodes(); },
-                        {ports_.log, LogLevel::debug, "failed to remove the records of former nodes; retrying"}));
+              jobs::run(ports_.catalog, ports_.log, schedule, [this](jobs::Round&) { return remove_former_nodes(); }));
 }
 
 bool StatelessMember::is_registered() const {

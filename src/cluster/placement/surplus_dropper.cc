@@ -4,8 +4,9 @@
 #include <map>
 #include <set>
 
-#include "base/io/every.h"
+#include "base/io/wait.h"
 #include "base/mutant.h"
+#include "catalog/jobs/runner.h"
 #include "cluster/membership/scaling.h"
 
 namespace hansa::cluster {
@@ -36,8 +37,12 @@ void SurplusDropper::note_receipt(const oci::Digest& digest) {
 }
 
 io::Task<void> SurplusDropper::loop() {
-  return io::every(io::now_and_after(drop_round_interval), [this] { return round(); },
-                   {ports_.replication.log, LogLevel::warn, "failed to drop surplus replicas; retrying"});
+  return jobs::run(ports_.replication.catalog, ports_.replication.log,
+                   {.job = jobs::named("drop-replicas"),
+                    .period = drop_round_interval,
+                    .first = jobs::at_once,
+                    .failure = "failed to drop surplus replicas; retrying"},
+                   [this](jobs::Round&) { return round(); });
 }
 
 io::Task<Result<void>> SurplusDropper::round() {

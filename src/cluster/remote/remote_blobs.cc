@@ -7,6 +7,7 @@
 #include "base/io/wait.h"
 #include "cluster/remote/copy_source.h"
 #include "cluster/replication/blob_transfer.h"
+#include "cluster/replication/blob_wire.h"
 #include "store/blob/store.h"
 
 namespace hansa::cluster {
@@ -148,11 +149,30 @@ io::Task<Result<bool>> RemoteBlobs::has_replica(oci::Digest digest) {
   // A member that is down may be the one that gave the answer.
   const bool all_alive = std::ranges::all_of(ports_.members.members(), &MemberState::alive);
   if (seen && all_alive && now - *seen < replica_answer_lifetime) co_return true;
-  const ReplicaReader::Request first_byte{.digest = digest, .length = 1, .hash = false};
+  const ReplicaReader::Request first_byte{.digest = digest, .length = wire::probe_length, .hash = false};
   const auto found = co_await ReplicaReader::open(replicas_, first_byte);
   if (!found && found.error().code == ErrorCode::cancelled) co_return found.error();
   if (found) replica_seen_at_.put(digest, std::make_shared<io::BootTime>(now), 1);
   co_return found.has_value();
+}
+
+io::Task<Result<bool>> RemoteBlobs::all_peers_lack(oci::Digest digest) {
+  std::vector<io::NodeId> peers;
+  for (const MemberState& member : ports_.members.members()) {
+    if (member.id == ports_.members.self() || member.record.state == catalog::NodeState::gone) continue;
+    if (!member.alive) co_return false;
+    peers.push_back(member.id);
+  }
+  HANSA_CO_TRY(const bool found, co_await has_replica(digest));  // It asks the likely members first.
+  if (found) co_return false;
+  const std::string probe = wire::encode_get_arguments(digest, 0, {.length = wire::probe_length});
+  for (const io::NodeId& peer : peers) {
+    std::vector<io::NodeId> source{peer};
+    const auto answer = co_await ports_.selector.get(source, probe);
+    if (answer) co_return false;
+    if (answer.error().code != ErrorCode::not_found) co_return answer.error();
+  }
+  co_return true;
 }
 
 }  // namespace hansa::cluster

@@ -69,6 +69,8 @@ class RemoteBlobs {
   // Returns true if another member has a replica. An extra copy does not count. A positive answer is reused for
   // replica_answer_lifetime, unless a read of the blob fails here.
   io::Task<Result<bool>> has_replica(oci::Digest digest);
+  // Returns true if every other member has answered that it has no replica.
+  io::Task<Result<bool>> all_peers_lack(oci::Digest digest);
 
   std::uint64_t received_bytes() const { return replicas_.received_bytes; }  // Since the process started.
   std::uint64_t copy_bytes() const { return cache_.index().bytes(); }

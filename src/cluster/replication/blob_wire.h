@@ -12,6 +12,9 @@
 
 namespace hansa::cluster::wire {
 
+// A blob.get of this length at offset 0 asks whether the peer has a replica, so the peer examines its file first.
+inline constexpr std::uint64_t probe_length = 1;
+
 struct GetOptions {
   // The request is a backfill. For a large blob, a busy peer fails with ErrorCode::too_many instead of queueing it.
   bool background = false;

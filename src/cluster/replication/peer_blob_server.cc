@@ -71,6 +71,10 @@ io::Task<Result<io::PeerResponse>> PeerBlobServer::on_receipt(io::PeerRequest re
 // If this node lacks the blob, it fails with not_found and the peer tries the next member (T9).
 io::Task<Result<io::PeerResponse>> PeerBlobServer::on_get(io::PeerRequest request) {
   HANSA_CO_TRY(const auto arguments, wire::decode_arguments(request.arguments));
+  if (arguments.offset == 0 && arguments.get.length == wire::probe_length) {
+    const std::uint64_t expected = ports_.catalog.read(&catalog::Snapshot::size_of, arguments.digest).value_or(0);
+    HANSA_CO_RETURN_IF_ERROR(co_await ports_.blobs.examine(arguments.digest, expected));
+  }
   auto opened = co_await ports_.blobs.open(arguments.digest);
   if (!opened && opened.error().code == ErrorCode::not_found) {
     auto response = co_await serve_partial(arguments.digest, arguments.offset, arguments.get);

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/io/every.h"
 #include "base/mutant.h"
+#include "catalog/jobs/runner.h"
 #include "catalog/query/covered_links.h"
 #include "cluster/replication/small_blobs.h"
 
@@ -121,16 +121,19 @@ void Replicator::update_progress() {
 
 void Replicator::run(io::TaskScope& scope) {
   scope_ = &scope;
-  const auto step = [this]() -> io::Task<Result<void>> {
+  const auto step = [this](jobs::Round&) -> io::Task<Result<void>> {
     auto done = co_await round();
     if (!done && done.error().code == ErrorCode::cancelled) co_return done;
     start_backfills();
     update_progress();
     co_return done;
   };
-  scope.spawn("replicator", io::every(io::now_and_after(round_interval), step,
-                                      {ports_.log, LogLevel::warn,
-                                       "failed to advance the replication watermark; retrying", publish_interval}));
+  const jobs::Schedule schedule{.job = jobs::named("replicate"),
+                                .period = round_interval,
+                                .first = jobs::at_once,
+                                .after_failure = publish_interval,
+                                .failure = "failed to advance the replication watermark; retrying"};
+  scope.spawn("replicator", jobs::run(ports_.catalog, ports_.log, schedule, step));
 }
 
 io::Task<Result<void>> Replicator::round() {

@@ -49,11 +49,13 @@ struct StatusInput {
   BlobCount blobs;                               // Needed only while a member is down, or with a number of replicas.
   std::string metadata = "{}";                   // This and `voters` are JSON objects that status_json() includes.
   std::string voters = "{}";
+  std::string jobs = "[]";                      // See jobs::report_jobs().
   std::vector<TrafficHistory::Member> history;  // Recent traffic. Empty if traffic is not measured.
   std::vector<std::string> balancing = {};      // The clients whose pulls are not spread over all members.
   // Set if the blobs are in a bucket, to a JSON object that status_json() includes. There is then no layout.
   std::optional<std::string> bucket = std::nullopt;
-  bool bucket_writable = true;  // False while the requests to a bucket fail.
+  bool bucket_writable = true;                          // False while the requests to a bucket fail.
+  std::optional<std::string> read_only = std::nullopt;  // The operator's reason, while the registry is read-only.
 };
 
 // Returns true if the member's watermark has reached the revision of the newest layout. It may still have exceptions.

@@ -4,6 +4,7 @@
 
 #include "base/json.h"
 #include "catalog/plan/format_plan.h"
+#include "catalog/plan/read_only.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/own_record.h"
 #include "cluster/speed/speed_rule.h"
@@ -181,6 +182,7 @@ Result<StatusInput> status_input(catalog::Snapshot& view, std::string cluster, s
   input.self = std::move(self);
   input.newest = view.revision();
   HANSA_TRY(input.format, catalog::format_of(view));
+  HANSA_TRY(input.read_only, catalog::read_only_reason(view));
   HANSA_TRY(auto layout, view.layout());
   if (layout) {
     input.layout = std::move(layout->record);
@@ -223,7 +225,9 @@ std::string status_json(const StatusInput& input) {
               {"balancing", input.balancing},
               {"metadata", object_of(input.metadata)},
               {"voters", voters_of(input)},
+              {"jobs", parse_json(input.jobs)},
               {"history", history_of(input)}};
+  if (input.read_only) out["read_only"] = *input.read_only;
   if (input.bucket) describe_bucket(out, *input.bucket);
   return format_json(out);
 }

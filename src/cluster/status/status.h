@@ -6,6 +6,7 @@
 //   self                         the id of the reporting node
 //   revision                     the newest revision known to the reporting node
 //   health                       "healthy", "degraded" or "down"; see Health
+//   read_only                    the operator's reason; absent unless the registry is read-only
 //   under_replicated_blobs       see under_replicated_blobs()
 //   unavailable_blobs            see unavailable_blobs()
 //   counting_blobs               see may_have_uncounted_losses()

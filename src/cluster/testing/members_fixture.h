@@ -68,15 +68,7 @@ struct Member {
 class Cluster : public ::testing::Test {
  protected:
   friend struct Member;
-  Cluster() {
-    fixture.must([](const catalog::Planning& p) -> Result<catalog::Plan> {
-      return catalog::Plan{
-          meta::Commit{p.operation, {}, {{"task/layout", catalog::encode_operation_id(p.operation), 0}}, {}},
-          std::nullopt};
-    });
-    task = {"task/layout", fixture.now().get("task/layout").value()->create};
-    start("n1");
-  }
+  Cluster() { start("n1"); }
   static catalog::NodeRecord record_of(const std::string& id, const std::string& boot) {
     catalog::NodeRecord record;
     record.disk = id == "n1" ? "disk-1" : "disk-" + id;
@@ -157,19 +149,16 @@ class Cluster : public ::testing::Test {
   std::size_t max_pending = max_pending_blobs;
   io::Duration transfer{};  // The duration of each fetch.
   int fetches = 0;          // The number of attempted fetches.
-  catalog::TaskLeadership task;
   std::map<std::string, std::unique_ptr<Member>> members;
 };
 
 inline Member::Member(Cluster& cluster, const std::string& id, const std::string& boot)
     : world(cluster.fixture.world), executor(world, id), clock(world, id), disk(cluster.disks[id]) {
-  driver = std::make_unique<MemberDriver>(
-      *cluster.fixture.store, *cluster.fixture.catalog, cluster.fixture.log, id,
-      [&load = cluster.loads[id]] {
-        load.uploads = 7;
-        return load;
-      },
-      [task = cluster.task]() -> io::Task<Result<std::optional<catalog::TaskLeadership>>> { co_return task; });
+  driver = std::make_unique<MemberDriver>(*cluster.fixture.store, *cluster.fixture.catalog, cluster.fixture.log, id,
+                                          [&load = cluster.loads[id]] {
+                                            load.uploads = 7;
+                                            return load;
+                                          });
   auto fetch = [&cluster, this](oci::Digest d) -> io::Task<Result<void>> {
     ++cluster.fetches;
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(cluster.transfer));

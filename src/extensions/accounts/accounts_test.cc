@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/scope.h"
 #include "catalog/testing/fixture.h"
 #include "extensions/accounts/account_edit.h"
 #include "extensions/accounts/housekeeping.h"
@@ -45,9 +46,11 @@ class AccountsTest : public ::testing::Test {
   }
   static auth::Identity ann_with(const CreatedKey& key) { return ann_with(auth::Method::api_key, key.record.id); }
   void run_housekeeping() {
-    Housekeeping housekeeping(accounts, *fixture.store, fixture.log, auth::Audit());
-    ASSERT_TRUE(run(housekeeping.run_once()));
-    fixture.world.run_for(minutes(1));  // The lease of the task ends.
+    Housekeeping housekeeping(accounts, fixture.log, auth::Audit());
+    io::TaskScope scope(fixture.executor);
+    fixture.executor.post([&] { scope.spawn("housekeeping", housekeeping.run()); });
+    fixture.world.run_for(housekeeping_interval + minutes(1));
+    sim::run(fixture.world, fixture.executor, scope.close());
   }
 
   catalog::testing::Fixture fixture;

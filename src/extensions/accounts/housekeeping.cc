@@ -4,8 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "base/io/every.h"
-#include "catalog/jobs/task_leader.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/accounts/account_edit.h"
 
 namespace hansa::accounts {
@@ -51,11 +50,14 @@ Result<catalog::Plan> plan_remove_obsolete(const catalog::Planning& planning, co
 }  // namespace
 
 io::Task<void> Housekeeping::run() {
-  return io::every(housekeeping_interval, [this] { return run_once(); },
-                   {log_, LogLevel::warn, "failed to maintain sessions and keys"});
+  return jobs::run(accounts_.catalog(), log_,
+                   {.job = jobs::named("expire-credentials"),
+                    .period = housekeeping_interval,
+                    .failure = "failed to maintain sessions and keys"},
+                   std::bind_front(&Housekeeping::run_once, this));
 }
 
-io::Task<Result<void>> Housekeeping::run_once() {
+io::Task<Result<void>> Housekeeping::run_once(jobs::Round& round) {
   catalog::Catalog& catalog = accounts_.catalog();
   HANSA_CO_RETURN_IF_ERROR(co_await accounts_.key_usage().flush());
   std::set<std::string> owners;
@@ -64,8 +66,8 @@ io::Task<Result<void>> Housekeeping::run_once() {
   HANSA_CO_TRY(const bool rotation_due, co_await accounts_.signing_keys().is_due());
   if (owners.empty() && !rotation_due) co_return {};
 
-  jobs::TaskLeader leader(store_, catalog, "accounts");
-  HANSA_CO_TRY(const auto leadership, co_await leader.hold());
+  round.resign_at_end();
+  HANSA_CO_TRY(const auto leadership, co_await round.lead());
   if (!leadership) co_return {};
   HANSA_CO_TRY(const std::string new_key, co_await accounts_.signing_keys().rotate(Rotation::if_due));
   if (!new_key.empty()) audit_.record({.action = "signing_key_rotated", .object = new_key, .detail = "periodic"});

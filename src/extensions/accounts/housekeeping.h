@@ -7,6 +7,7 @@
 #include <chrono>
 
 #include "base/log.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/accounts/accounts.h"
 #include "registry/auth/audit.h"
 #include "store/meta/store.h"
@@ -19,16 +20,15 @@ inline constexpr io::Duration expired_key_retention = std::chrono::days(30);
 
 class Housekeeping {
  public:
-  Housekeeping(Accounts& accounts, meta::MetadataStore& store, Logger& log, auth::Audit audit)
-      : accounts_(accounts), store_(store), log_(log), audit_(audit) {}
+  Housekeeping(Accounts& accounts, Logger& log, auth::Audit audit) : accounts_(accounts), log_(log), audit_(audit) {}
 
-  // Calls run_once() at every interval until the task is cancelled.
+  // Does the work at every interval until the task is cancelled.
   io::Task<void> run();
-  io::Task<Result<void>> run_once();
 
  private:
+  io::Task<Result<void>> run_once(jobs::Round& round);
+
   Accounts& accounts_;
-  meta::MetadataStore& store_;
   Logger& log_;
   auth::Audit audit_;
 };

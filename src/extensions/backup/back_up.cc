@@ -168,7 +168,7 @@ class SnapshotCopier {
   io::Task<Result<void>> run() {
     ports_.progress.begin("reading the metadata", 0);
     generation_ = {};
-    generation_.created = cloud::format_rfc3339(ports_.clock.wall());
+    generation_.created = cloud::format_rfc3339(ports_.as_of.value_or(ports_.clock.wall()));
     HANSA_CO_TRY(const Stream snapshot, co_await ports_.source.open_snapshot());
     ConsumeChunk consume = [this](std::string chunk) { return add_text(std::move(chunk)); };
     HANSA_CO_RETURN_IF_ERROR(co_await for_each_chunk(*snapshot, stream_chunk, std::move(consume)));

@@ -22,6 +22,8 @@ struct BackupPorts {
   io::Clock& clock;
   io::Random& random;
   ProgressMeter& progress;
+  // The time of a source that is not current. It dates the generation.
+  std::optional<io::WallTime> as_of = std::nullopt;
 };
 
 struct BackupReport {

@@ -163,11 +163,22 @@ Result<std::vector<BlobEntry>> unlinked_blobs_of(catalog::Snapshot& view, const 
   return unlinked;
 }
 
+template <class Answer>
+Result<Answer> ask_view(const SnapshotPorts& ports, const std::function<Result<Answer>(catalog::Snapshot&)>& query) {
+  Answer answer;
+  const SnapshotPorts::Query keep = [&](catalog::Snapshot& view) -> Result<void> {
+    HANSA_TRY(answer, query(view));
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(ports.read(keep));
+  return answer;
+}
+
 // Reads the bodies of the large manifests whose references the view lacks. The node of a command never loads them. A
 // body that is lost or damaged is skipped here, because its copy reports it as missing.
-io::Task<Result<UnlinkedBlobs>> find_unlinked_blobs(node::Node& node) {
-  HANSA_CO_TRY(const auto manifests,
-               node.catalog().read(&catalog::Snapshot::unloaded, max_unloaded_manifests, std::nullopt));
+io::Task<Result<UnlinkedBlobs>> find_unlinked_blobs(const SnapshotPorts& ports) {
+  const auto list = [](catalog::Snapshot& view) { return view.unloaded(max_unloaded_manifests, std::nullopt); };
+  HANSA_CO_TRY(const auto manifests, ask_view<std::vector<catalog::Snapshot::Unloaded>>(ports, list));
   if (manifests.size() == max_unloaded_manifests) {
     co_return make_error(ErrorCode::too_many, "this node has not read " + std::to_string(max_unloaded_manifests) +
                                                   " or more large manifests, so blobs could be omitted; run the "
@@ -175,11 +186,11 @@ io::Task<Result<UnlinkedBlobs>> find_unlinked_blobs(node::Node& node) {
   }
   UnlinkedBlobs found;
   for (const catalog::Snapshot::Unloaded& manifest : manifests) {
-    const auto body = co_await registry::read_whole_blob(node.components().plane, manifest.repository, manifest.digest,
-                                                         oci::max_manifest_size);
+    const auto body = co_await ports.read_manifest(manifest);
     if (!body && body.error().code == ErrorCode::cancelled) co_return body.error();
     if (!body) continue;
-    auto examine = [&node, &manifest, &body] { return node.catalog().read(unlinked_blobs_of, manifest, *body); };
+    const auto query = [&](catalog::Snapshot& view) { return unlinked_blobs_of(view, manifest, *body); };
+    auto examine = [&] { return ask_view<std::vector<BlobEntry>>(ports, query); };
     HANSA_CO_TRY(auto blobs, co_await io::blocking(io::Pool::maintenance, std::move(examine)));
     if (!blobs.empty()) found[catalog::keys::manifest(manifest.repository, manifest.digest)] = std::move(blobs);
   }
@@ -207,18 +218,47 @@ class SnapshotStream final : public io::ByteSource {
   FileStream file_;
 };
 
+// The file lets the read transaction end long before the reader has copied all blobs (T7).
+io::Task<Result<Contents>> buffer_snapshot(const SnapshotPorts& ports, std::unique_ptr<io::File>& file) {
+  HANSA_CO_TRY(const UnlinkedBlobs unlinked, co_await find_unlinked_blobs(ports));
+  const std::string path = ports.directory + "/backup-" + ports.random.hex(snapshot_id_bytes);
+  std::atomic<bool> cancelled = false;
+  const auto write = [&]() -> Result<Contents> {
+    HANSA_TRY(file, ports.disk.open(path, io::OpenMode::create_private));
+    HANSA_RETURN_IF_ERROR(ports.disk.remove(path));
+    return ask_view<Contents>(
+        ports, [&](catalog::Snapshot& view) { return write_snapshot(view, unlinked, *file, cancelled); });
+  };
+  io::TaskContext& context = co_await io::current_context();
+  auto written = io::wait_for<Result<Contents>>([&](io::Completion<Result<Contents>> done) -> io::Work {
+    context.executor().run_blocking(io::Pool::maintenance, [&write, done] { done.complete(write()); });
+    return [&cancelled] { cancelled = true; };
+  });
+  co_return co_await written;
+}
+
 class NodeSource final : public Source {
  public:
-  NodeSource(node::Node& node, io::Disk& disk, io::Random& random, std::string directory)
-      : node_(node), disk_(disk), random_(random), directory_(std::move(directory)) {}
+  NodeSource(node::Node& node, io::Disk& disk, io::Random& random, std::string directory, catalog::Freshness freshness)
+      : node_(node), disk_(disk), random_(random), directory_(std::move(directory)), freshness_(freshness) {}
 
   io::Task<Result<Stream>> open_snapshot() override {
-    const std::string id = random_.hex(snapshot_id_bytes);
-    HANSA_CO_TRY(auto task, co_await hold_blobs(node_, random_));
-    HANSA_CO_RETURN_IF_ERROR(co_await node_.catalog().barrier());
-    std::unique_ptr<io::File> file;
-    HANSA_CO_TRY(const Contents contents, co_await buffer_snapshot(directory_ + "/backup-" + id, file));
-    co_return Stream(std::make_shared<SnapshotStream>(std::move(task), contents, std::move(file)));
+    std::unique_ptr<jobs::TaskLeader> hold;
+    if (freshness_ == catalog::Freshness::current) {
+      HANSA_CO_TRY(hold, co_await hold_blobs(node_, random_));
+      if (auto passed = co_await node_.catalog().barrier(); !passed) {
+        Error error = std::move(passed).error();
+        error.message += "; if the metadata will not return, `hansa backup` and `hansa export` have --from-view";
+        co_return error;
+      }
+    }
+    const auto read = [this](const SnapshotPorts::Query& query) { return node_.catalog().read(query); };
+    const auto read_manifest = [this](const catalog::Snapshot::Unloaded& manifest) {
+      return registry::read_whole_blob(node_.components().plane, manifest.repository, manifest.digest,
+                                       oci::max_manifest_size);
+    };
+    SnapshotPorts ports{read, read_manifest, disk_, random_, directory_};
+    co_return co_await stream_snapshot(std::move(ports), std::move(hold));
   }
 
   io::Task<Result<Stream>> open_blob(BlobEntry blob) override {
@@ -235,41 +275,32 @@ class NodeSource final : public Source {
   }
 
  private:
-  // The file lets the read transaction end long before the reader has copied all blobs (T7).
-  io::Task<Result<Contents>> buffer_snapshot(std::string path, std::unique_ptr<io::File>& file) {
-    HANSA_CO_TRY(const UnlinkedBlobs unlinked, co_await find_unlinked_blobs(node_));
-    std::atomic<bool> cancelled = false;
-    const auto write = [&]() -> Result<Contents> {
-      HANSA_TRY(file, disk_.open(path, io::OpenMode::create_private));
-      HANSA_RETURN_IF_ERROR(disk_.remove(path));
-      return node_.catalog().read(write_snapshot, unlinked, *file, cancelled);
-    };
-    io::TaskContext& context = co_await io::current_context();
-    auto written = io::wait_for<Result<Contents>>([&](io::Completion<Result<Contents>> done) -> io::Work {
-      context.executor().run_blocking(io::Pool::maintenance, [&write, done] { done.complete(write()); });
-      return [&cancelled] { cancelled = true; };
-    });
-    co_return co_await written;
-  }
-
   node::Node& node_;
   io::Disk& disk_;
   io::Random& random_;
   const std::string directory_;
+  const catalog::Freshness freshness_;
 };
 
 }  // namespace
 
 io::Task<Result<std::unique_ptr<jobs::TaskLeader>>> hold_blobs(node::Node& node, io::Random& random) {
   const std::string name = std::string(catalog::backup_task_prefix) + random.hex(snapshot_id_bytes);
-  auto task = std::make_unique<jobs::TaskLeader>(node.metadata(), node.catalog(), name);
+  auto task = std::make_unique<jobs::TaskLeader>(node.catalog(), name);
   const auto held = co_await task->hold();
   if (!held && held.error().code == ErrorCode::cancelled) co_return held.error();
   co_return task;
 }
 
-std::unique_ptr<Source> make_node_source(node::Node& node, io::Disk& disk, io::Random& random, std::string directory) {
-  return std::make_unique<NodeSource>(node, disk, random, std::move(directory));
+io::Task<Result<Stream>> stream_snapshot(SnapshotPorts ports, std::unique_ptr<jobs::TaskLeader> hold) {
+  std::unique_ptr<io::File> file;
+  HANSA_CO_TRY(const Contents contents, co_await buffer_snapshot(ports, file));
+  co_return Stream(std::make_shared<SnapshotStream>(std::move(hold), contents, std::move(file)));
+}
+
+std::unique_ptr<Source> make_node_source(node::Node& node, io::Disk& disk, io::Random& random, std::string directory,
+                                         catalog::Freshness freshness) {
+  return std::make_unique<NodeSource>(node, disk, random, std::move(directory), freshness);
 }
 
 }  // namespace hansa::backup

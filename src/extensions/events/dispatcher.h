@@ -9,7 +9,7 @@
 #include <memory>
 
 #include "base/io/scope.h"
-#include "catalog/jobs/task_leader.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/events/delivery.h"
 #include "extensions/events/leader_term.h"
 
@@ -29,15 +29,14 @@ class Dispatcher {
   io::Task<void> stop();
 
  private:
-  io::Task<void> run();
   // Makes `term_` agree with the leadership.
-  io::Task<Result<void>> update_term();
-  io::Task<Result<void>> work_for_one_interval();
+  io::Task<Result<void>> update_term(jobs::Round& round);
+  io::Task<Result<void>> work_for_one_interval(jobs::Round& round);
   void forget_term();
 
   const DeliveryPorts ports_;
-  jobs::TaskLeader leader_;
-  std::unique_ptr<LeaderTerm> term_;  // Null unless this node is the leader.
+  std::optional<jobs::Runner> runner_;  // It outlasts its task, because stop() needs the leadership.
+  std::unique_ptr<LeaderTerm> term_;    // Null unless this node is the leader.
   io::TaskScope scope_;
 };
 

@@ -71,7 +71,7 @@ class TaggedContent {
     HANSA_TRY(const auto tags, view.tag_details(name_, after_, 1));
     for (const catalog::TagDetail& one : tags) {
       after_ = one.tag.text();
-      if (!edits_.contains(one.tag) && one.record.upstream.empty()) add_image(one.record.digest);
+      if (!edits_.contains(one.tag)) add_image(one.record.digest);
     }
     return tags.empty();
   }

@@ -65,6 +65,7 @@ Result<Parsed<RestoreRequest>> parse_restore_request(RequestFields& fields) {
                          .tag = fields.optional<oci::Tag>("tag"),
                          .to_ms = time_field(fields, "to"),
                          .remove_newer = fields.flag("removeNewer"),
+                         .allow_incomplete = fields.flag("allowIncomplete"),
                          .dry_run = fields.flag("dryRun"),
                          .after = fields.word("last")};
   const auto digest = fields.optional<oci::ShortDigest>("digest");

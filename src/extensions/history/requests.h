@@ -43,6 +43,7 @@ struct RestoreRequest {
   std::optional<oci::Digest> digest = {};
   std::optional<std::int64_t> to_ms = {};  // A Unix time. The changes of this millisecond stay.
   bool remove_newer = false;               // Delete the tags and referrers that did not exist at that time.
+  bool allow_incomplete = false;           // Also go back to a time from which the history is not complete.
   bool dry_run = false;
   std::string after = {};  // The RestoreSteps::next of the previous page, or empty for the first page.
   // The bytes that the earlier pages of a dry run would have added. The cursor carries them, because nothing is stored.

@@ -28,6 +28,13 @@ Result<std::int64_t> dropped_until(catalog::Snapshot& view) {
   return dropped.record.until_ms;
 }
 
+Error incomplete_history(std::int64_t until_ms) {
+  return make_error(ErrorCode::wrong_state, Subject::request,
+                    "the history is complete only from " + format_instant(until_ms) +
+                        ", because earlier entries were dropped or this site was not the primary; name a later time or "
+                        "a digest, or see what the remaining entries give with --allow-incomplete --dry-run");
+}
+
 Result<std::string> media_type_of(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto present, view.manifest(name, digest));
   if (present) return present->media_type;
@@ -120,6 +127,8 @@ io::Task<Result<Json>> Restorer::run() {
   };
   HANSA_CO_TRY(const RestoreSteps page,
                co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read)));
+  const bool is_incomplete = request_.to_ms && *request_.to_ms < incomplete_until;
+  if (is_incomplete && !request_.allow_incomplete) co_return incomplete_history(incomplete_until);
   end_state_.emplace(ports_.catalog, ports_.maintenance, who, request_, page);
   HANSA_CO_TRY(Json items, co_await take_steps(page));
   for (const oci::RepositoryName& name : page.denied) {
@@ -127,8 +136,7 @@ io::Task<Result<Json>> Restorer::run() {
     items.back()["reason"] = "you may not push to this repository, so it was not examined";
   }
   Json answer = {{"dryRun", request_.dry_run}, {"items", std::move(items)}};
-  if (request_.to_ms && *request_.to_ms < incomplete_until)
-    answer["incompleteUntil"] = format_instant(incomplete_until);
+  if (is_incomplete) answer["incompleteUntil"] = format_instant(incomplete_until);
   std::uint64_t previewed_bytes = request_.previewed_bytes;
   for (const auto& [name, content] : previewed_) previewed_bytes += bytes_beyond(content, {});
   if (!page.next.empty())

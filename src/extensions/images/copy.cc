@@ -87,9 +87,11 @@ Result<void> with_policy_reason(Result<void> allowed, const auth::Access& who, a
   return error;
 }
 
-io::Task<Result<auth::Access>> access_in_preview(const Agent& agent, std::string method, std::string reference) {
+io::Task<Result<auth::Access>> access_in_copy(const Agent& agent, bool dry_run, std::string method,
+                                              std::string reference) {
   HANSA_CO_TRY(auth::Access who, co_await agent.access_for(method, std::move(reference)));
-  if (method == "GET" || method == "HEAD") who.options.is_preview = true;
+  who.options.is_preview = dry_run && (method == "GET" || method == "HEAD");
+  who.options.mirror = {.registry = {}, .via = {}, .waits = true};  // A cache must fetch every part.
   co_return who;
 }
 
@@ -102,6 +104,7 @@ class Copy {
     HANSA_CO_TRY(const auth::Access who, co_await agent_.access_for("PUT", named));
     HANSA_CO_RETURN_IF_ERROR(
         with_policy_reason(registry::require_push(who, target_), who, auth::Action::create, target_));
+    HANSA_CO_RETURN_IF_ERROR(co_await agent_.registry.admit_push(who, target_));
     reads_target_ = who.may(auth::Action::read, target_);
     HANSA_CO_TRY(const auto began, co_await agent_.catalog.barrier());
     HANSA_CO_TRY(Part root, co_await pull_part(agent_, request_.source, request_.reference));
@@ -340,7 +343,7 @@ class Copy {
 
 io::Task<Result<Json>> copy_image(const Agent& agent, const CopyRequest& request) {
   Agent acting = agent;
-  if (request.dry_run) acting.access_for = std::bind_front(access_in_preview, std::cref(agent));
+  acting.access_for = std::bind_front(access_in_copy, std::cref(agent), request.dry_run);
   Copy copy(acting, request);
   co_return co_await copy.run();
 }

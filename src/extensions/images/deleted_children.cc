@@ -11,7 +11,7 @@ namespace {
 // Returns the reason to refuse an index that lists the absent `child`, or an empty string.
 Result<std::string> loss_of_child(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& child) {
   HANSA_TRY(const auto deleted, view.tombstone(name, child));
-  if (deleted && deleted->record.manifest.upstream.empty()) {
+  if (deleted) {
     if (deleted->record.swept) return std::string("garbage collection has removed");
     HANSA_TRY(const std::uint64_t age, view.age(deleted->record.deleted_at(deleted->mod)));
     if (age < catalog::sweep_age) return std::string("has just been deleted");

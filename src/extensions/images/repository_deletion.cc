@@ -8,10 +8,12 @@
 #include "base/oci/image_walk.h"
 #include "base/request_fields.h"
 #include "base/strings.h"
+#include "catalog/drop_cache.h"
 #include "catalog/plan/plan_namespace.h"
 #include "catalog/query/covered_links.h"
 #include "catalog/query/history.h"
 #include "catalog/query/image_parts.h"
+#include "catalog/query/repository_kind.h"
 #include "catalog/query/usage.h"
 #include "catalog/records/key_names.h"
 #include "extensions/images/deletion.h"
@@ -138,7 +140,8 @@ class DeletionStep {
     if (request_.is_namespace) return {};
     HANSA_TRY(const auto state, view.repository_state(request_.name));
     HANSA_TRY(const auto description, namespaces::description_of(view, request_.name));
-    if ((state && state->populated()) || !description.text.empty()) return {};
+    HANSA_TRY(const bool is_cache, catalog::is_cache(view, request_.name));
+    if (is_cache || (state && state->populated()) || !description.text.empty()) return {};
     HANSA_TRY(const bool has_layers, catalog::CoveredLinks(view).has_deleted_cover(request_.name));
     if (has_layers) return {};
     return make_error(ErrorCode::not_found, Subject::repository, "there is no repository " + request_.name.text());
@@ -239,11 +242,15 @@ class DeletionStep {
   }
 
   io::Task<Result<void>> end_pass() {
-    const bool is_last = at_.pass == tombstone_pass && !request_.is_namespace;
+    const bool is_last = at_.pass == tombstone_pass;
+    const oci::RepositoryName name = at_.repository;
     auto advance = std::bind_front(&DeletionStep::go_to_next_pass, this);
     HANSA_CO_RETURN_IF_ERROR(
         co_await agent_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(advance)));
     if (!is_last) co_return {};
+    // The name of a cache becomes free. A hosted name stays hosted, so that no upstream can take it over.
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog::drop_cache(agent_.catalog, name, catalog::AfterDrop::free));
+    if (request_.is_namespace) co_return {};
     catalog::Planner forget = [this](const catalog::Planning& planning) -> Result<catalog::Plan> {
       HANSA_TRY(const auto open, planning.view.mod_of(catalog::open_marker_key(auth::namespace_of(request_.name))));
       if (open == 0) return catalog::Plan{};  // The descriptions of a deleted namespace go with it.

@@ -7,8 +7,11 @@
 #include "base/oci/short_digest.h"
 #include "base/strings.h"
 #include "catalog/query/history.h"
+#include "catalog/query/repository_kind.h"
 #include "extensions/images/copy.h"
 #include "extensions/images/deletion.h"
+#include "extensions/images/guessed_order.h"
+#include "extensions/namespaces/caller.h"
 #include "extensions/namespaces/plans.h"
 #include "host/api/admin/route.h"
 #include "host/api/admin/step_access.h"
@@ -55,9 +58,10 @@ io::Task<Result<void>> check_namespace(const Ports& ports, const api::Call& call
                                         });
 }
 
-Result<Json> describe_deleted(const Ports& ports, const RepositoryDeletion& request, const Deleted& deleted) {
+Result<Json> describe_deleted(const Ports& ports, const RepositoryDeletion& request, const Deleted& deleted,
+                              bool was_cache) {
   io::Duration kept_for = {};
-  if (ports.history != nullptr) {
+  if (ports.history != nullptr && (request.is_namespace || !was_cache)) {
     HANSA_TRY(kept_for, ports.catalog.read(
                             [&](catalog::Snapshot& view) { return ports.history->keep_time(view, request.name); }));
     if (request.is_namespace) kept_for = ports.history->settings().minimum_of(kept_for);
@@ -96,15 +100,16 @@ api::JsonAnswer post_deletion(Ports ports, api::AdminCall& call) {
   const bool untagged = is_image && body.flag("untagged");
   HANSA_CO_RETURN_IF_ERROR(call.finish());
   const Agent agent = agent_of(ports, call);
+  HANSA_CO_TRY(const bool was_cache, ports.catalog.read(catalog::is_cache, request.name));
   if (is_image) {
     HANSA_CO_TRY(const oci::Reference whole, co_await whole_reference(agent, request.name, reference));
     const ImageDeletion image{request.name, whole, untagged, request.dry_run};
     HANSA_CO_TRY(const Deleted deleted, co_await delete_image(agent, image));
-    co_return describe_deleted(ports, request, deleted);
+    co_return describe_deleted(ports, request, deleted, was_cache);
   }
   if (request.is_namespace) HANSA_CO_RETURN_IF_ERROR(co_await check_namespace(ports, call, request.name.text()));
   HANSA_CO_TRY(const Deleted deleted, co_await delete_repositories(agent, request));
-  HANSA_CO_TRY(Json answer, describe_deleted(ports, request, deleted));
+  HANSA_CO_TRY(Json answer, describe_deleted(ports, request, deleted, was_cache));
   if (request.is_namespace || answer["keepContentSeconds"] == 0) co_return answer;
   HANSA_CO_TRY(const bool fills, ports.catalog.read(fills_history, ports, request.name));
   if (fills) {
@@ -113,6 +118,22 @@ api::JsonAnswer post_deletion(Ports ports, api::AdminCall& call) {
         "administrator runs `hansa history purge " +
         request.name.text() + " --all`";
   }
+  co_return answer;
+}
+
+api::JsonAnswer post_push_order(Ports ports, api::AdminCall& call) {
+  const auto name = call.body.required<oci::RepositoryName>("repository");
+  const std::string code = call.body.word("confirm");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  HANSA_CO_RETURN_IF_ERROR(registry::require(call.access, auth::Action::read, name));
+  const namespaces::Caller caller(call.caller, call.credentials);
+  if (caller.role_in(auth::namespace_of(name)) != auth::Role::owner || !caller.may_change()) {
+    co_return make_error(ErrorCode::denied, Subject::request,
+                         "only an owner of the namespace or an administrator may review the order of pushes, with a "
+                         "login or a key without scopes");
+  }
+  HANSA_CO_TRY(Json answer, co_await review_guessed_order(ports.catalog, ports.maintenance, name, code));
+  if (!code.empty()) call.audit("push_order_confirmed", name.text());
   co_return answer;
 }
 
@@ -171,12 +192,16 @@ api::JsonAnswer in_own_queue(std::shared_ptr<api::AdminLimits> queue, ImageHandl
 std::vector<api::Route> routes(Ports ports) {
   // These can take minutes, and must not delay other changes, such as the removal of a member.
   const auto slow = [&ports](const char* path, ImageHandler handler) {
-    return api::json_route(
-        {.method = http::Method::post, .pattern = path, .need = api::Need::identity, .takes_turn = false},
-        std::bind_front(in_own_queue, std::make_shared<api::AdminLimits>(), handler, ports));
+    return api::json_route({.method = http::Method::post,
+                            .pattern = path,
+                            .need = api::Need::identity,
+                            .modes = catalog::modes::writable,
+                            .takes_turn = false},
+                           std::bind_front(in_own_queue, std::make_shared<api::AdminLimits>(), handler, ports));
   };
-  return {slow(copies_path, post_copy), slow(deletions_path, post_deletion),
-          api::json_route({.pattern = tags_path, .need = api::Need::identity}, std::bind_front(get_tags, ports))};
+  return {slow(copies_path, post_copy), slow(deletions_path, post_deletion), slow(push_order_path, post_push_order),
+          api::json_route({.pattern = tags_path, .need = api::Need::identity, .modes = catalog::modes::serving},
+                          std::bind_front(get_tags, ports))};
 }
 
 }  // namespace hansa::images

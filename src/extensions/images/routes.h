@@ -12,6 +12,7 @@ namespace hansa::images {
 
 inline constexpr const char* copies_path = "/v2/_hansa/copies";
 inline constexpr const char* deletions_path = "/v2/_hansa/deletions";
+inline constexpr const char* push_order_path = "/v2/_hansa/push-order";
 inline constexpr const char* tags_path = "/v2/_hansa/tags";
 
 inline constexpr std::size_t max_described_tags = 100;

@@ -97,11 +97,11 @@ Result<std::shared_ptr<const re2::RE2>> compile_tag_regex(const std::optional<st
   return bad_rule(std::string(key) + ": \"" + *text + "\" is not a valid regular expression: " + expression->error());
 }
 
-// Appends the names that a valid pattern without wildcards matches. Glob::compile() has limited their number.
-void expand_literal_prefix(const std::string& pattern, std::vector<oci::RepositoryName>& names) {
+// Appends the alternatives of a valid pattern, each without braces. Glob::compile() has limited their number.
+void expand_braces(const std::string& pattern, std::vector<std::string>& names) {
   const std::size_t open = pattern.find('{');
   if (open == std::string::npos) {
-    if (auto name = oci::RepositoryName::parse(pattern)) names.push_back(std::move(*name));
+    names.push_back(pattern);
     return;
   }
   std::vector<std::string> choices(1);
@@ -115,11 +115,15 @@ void expand_literal_prefix(const std::string& pattern, std::vector<oci::Reposito
     }
   }
   const std::string rest = pattern.substr(std::min(at + 1, pattern.size()));
-  for (const std::string& choice : choices) expand_literal_prefix(pattern.substr(0, open) + choice + rest, names);
+  for (const std::string& choice : choices) expand_braces(pattern.substr(0, open) + choice + rest, names);
 }
 
 std::string join_name(std::string_view first, std::string_view second) {
   return std::string(strings::trim(std::string(first) + "/" + std::string(second), "/"));
+}
+
+bool is_at_or_below(std::string_view name, std::string_view path) {
+  return !path.empty() && name.starts_with(path) && (name.size() == path.size() || name[path.size()] == '/');
 }
 
 struct ContentEntry {
@@ -137,6 +141,16 @@ struct ContentEntry {
   std::string to_local(std::string_view upstream) const {
     if (upstream.starts_with(stripped)) upstream.remove_prefix(stripped.size());
     return join_name(destination, strings::trim(upstream, "/"));
+  }
+
+  // Returns the whole leading components of the local names for one alternative of the prefix, or empty text.
+  std::string named_path(std::string_view pattern) const {
+    const std::size_t wildcard = pattern.find_first_of("*?[\\");
+    if (wildcard == std::string_view::npos) return to_local(pattern);
+    std::string_view fixed = pattern.substr(0, wildcard);
+    if (fixed.starts_with(stripped)) fixed.remove_prefix(stripped.size());
+    const std::size_t slash = fixed.rfind('/');
+    return join_name(destination, strings::trim(fixed.substr(0, slash == std::string_view::npos ? 0 : slash), "/"));
   }
 
   // Tries each name that to_local() could have mapped to `local`, so that the two directions always agree.
@@ -208,6 +222,8 @@ bool PlatformFilter::selects(const Platform& platform) const {
 struct ContentRules::Compiled {
   std::vector<ContentEntry> entries;
   PlatformFilter platforms;
+  std::vector<std::string> named_paths;
+  bool has_unnamed_content = false;
 
   const ContentEntry* find(const oci::RepositoryName& upstream) const {
     const auto found =
@@ -225,6 +241,13 @@ Result<ContentRules> ContentRules::compile(const std::vector<ContentSettings>& c
   for (std::size_t i = 0; i < content.size(); ++i) {
     auto entry = compile_content_entry(content[i]);
     if (!entry) return bad_rule(fmt::format("content[{}].{}", i, entry.error().message));
+    std::vector<std::string> alternatives;
+    expand_braces(entry->prefix.text(), alternatives);
+    for (const std::string& pattern : alternatives) {
+      std::string path = entry->named_path(pattern);
+      compiled->has_unnamed_content = compiled->has_unnamed_content || path.empty();
+      if (!path.empty()) compiled->named_paths.push_back(std::move(path));
+    }
     compiled->entries.push_back(std::move(*entry));
   }
   ContentRules rules;
@@ -295,12 +318,34 @@ PlatformFilter ContentRules::platforms(const oci::RepositoryName& upstream) cons
   return entry != nullptr && entry->platforms ? *entry->platforms : compiled_->platforms;
 }
 
-bool ContentRules::selects_local_tag(const oci::RepositoryName& local, const oci::Tag& tag) const {
-  if (!compiled_ || compiled_->entries.empty()) return true;
-  return std::ranges::any_of(compiled_->entries, [&](const ContentEntry& entry) {
-    const auto name = oci::RepositoryName::parse(entry.to_upstream(local.text()).value_or(""));
-    return name && local_name(*name) == local && selects_tag(*name, tag);
-  });
+std::vector<std::string> ContentRules::named_paths() const {
+  return compiled_ ? compiled_->named_paths : std::vector<std::string>();
+}
+
+bool ContentRules::has_unnamed_content() const {
+  return !compiled_ || compiled_->entries.empty() || compiled_->has_unnamed_content;
+}
+
+bool ContentRules::overlaps(std::string_view path) const {
+  const auto meets = [path](const std::string& own) { return is_at_or_below(own, path) || is_at_or_below(path, own); };
+  return has_unnamed_content() || std::ranges::any_of(compiled_->named_paths, meets);
+}
+
+bool ContentRules::lies_within(const std::vector<std::string>& paths) const {
+  const auto is_covered = [&paths](const std::string& own) {
+    return std::ranges::any_of(paths, [&own](const std::string& path) { return is_at_or_below(own, path); });
+  };
+  return !has_unnamed_content() && std::ranges::all_of(compiled_->named_paths, is_covered);
+}
+
+bool ContentRules::names(const oci::RepositoryName& local) const {
+  const auto contains = [&local](const std::string& path) { return is_at_or_below(local.text(), path); };
+  return compiled_ && std::ranges::any_of(compiled_->named_paths, contains);
+}
+
+bool ContentRules::has_destination_of(const oci::RepositoryName& local) const {
+  const auto contains = [&local](const ContentEntry& entry) { return is_at_or_below(local.text(), entry.destination); };
+  return compiled_ && std::ranges::any_of(compiled_->entries, contains);
 }
 
 bool ContentRules::selects_repository(const oci::RepositoryName& upstream) const {
@@ -311,7 +356,11 @@ std::vector<oci::RepositoryName> ContentRules::literal_names() const {
   std::vector<oci::RepositoryName> names;
   if (!compiled_) return names;
   for (const ContentEntry& entry : compiled_->entries) {
-    if (entry.literal) expand_literal_prefix(entry.prefix.text(), names);
+    std::vector<std::string> texts;
+    if (entry.literal) expand_braces(entry.prefix.text(), texts);
+    for (const std::string& text : texts) {
+      if (auto name = oci::RepositoryName::parse(text)) names.push_back(*std::move(name));
+    }
   }
   std::ranges::sort(names);
   names.erase(std::ranges::unique(names).begin(), names.end());

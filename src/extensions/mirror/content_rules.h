@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/oci/name.h"
@@ -62,6 +63,15 @@ class ContentRules {
   std::optional<oci::RepositoryName> local_name(const oci::RepositoryName& upstream) const;
   std::optional<oci::RepositoryName> upstream_name(const oci::RepositoryName& local) const;
 
+  // An entry *names* the whole leading components that all its local names have. For example, the prefix `acme/app-*`
+  // names `acme`, or `old/acme` with the destination `/old`. The prefix `**` names only its destination.
+  std::vector<std::string> named_paths() const;
+  bool has_unnamed_content() const;            // Some prefix names nothing, so its names may lie anywhere.
+  bool overlaps(std::string_view path) const;  // Some of its names may be, or lie below, `path`.
+  bool lies_within(const std::vector<std::string>& paths) const;    // Each of its names is, or lies below, one of them.
+  bool names(const oci::RepositoryName& local) const;               // The name is, or lies below, one of named_paths().
+  bool has_destination_of(const oci::RepositoryName& local) const;  // Likewise for a destination other than "/".
+
   // These two take the name at the upstream. As in zot, they apply only to periodic sync.
   bool selects_tag(const oci::RepositoryName& upstream, const oci::Tag& tag) const;
   PlatformFilter platforms(const oci::RepositoryName& upstream) const;
@@ -69,8 +79,6 @@ class ContentRules {
   // presumably oldest to the newest: other tags, ascending versions, and "latest".
   std::vector<oci::Tag> select_tags(const oci::RepositoryName& upstream, const std::vector<oci::Tag>& listed) const;
 
-  // Returns true if periodic sync would copy some tag of the upstream to this local tag.
-  bool selects_local_tag(const oci::RepositoryName& local, const oci::Tag& tag) const;
   // Returns true if an entry matches the name, even if that entry maps it to no valid local name.
   bool selects_repository(const oci::RepositoryName& upstream) const;
   // Returns the upstream's names that the prefixes spell out, such as "alpine" or "library/{redis,nginx}", sorted.

@@ -30,6 +30,30 @@ std::shared_ptr<const Upstreams> Context::upstreams() const {
   return upstreams_;
 }
 
+Result<Resolution> Context::resolve(const oci::RepositoryName& name) const {
+  HANSA_TRY(const catalog::NameState state, ports.catalog.read(catalog::name_state, name));
+  return resolve(name, state);
+}
+
+Result<Resolution> Context::resolve(const oci::RepositoryName& name, const catalog::NameState& state) const {
+  Resolution resolution = resolve_name(*upstreams(), name, state);
+  HANSA_TRY(const catalog::Mode mode, ports.catalog.mode().current());
+  // A free name still goes to a polling rule first, although its commit is refused. Otherwise a later, public upstream
+  // could supply a name that the polled registry has.
+  if (catalog::modes::writable.contains(mode) || !resolution.kind) return resolution;
+  std::erase_if(resolution.rules, [](const RuleMatch& match) { return is_periodic(*match.upstream); });
+  return resolution;
+}
+
+std::shared_ptr<const Upstream> Context::current_rule(const MirroredRepository& target) const {
+  const std::vector<RuleMatch> rules = resolve(target.local).value_or(Resolution()).reaching();
+  const auto same = std::ranges::find_if(rules, [&target](const RuleMatch& match) {
+    return match.upstream->client->identity() == target.client().identity() &&
+           match.remote == target.source.repository && is_periodic(*match.upstream) == is_periodic(*target.upstream);
+  });
+  return same != rules.end() ? same->upstream : nullptr;
+}
+
 void Context::spawn(std::string_view name, std::function<io::Task<void>()> make_task) {
   HANSA_ASSERT(scope_ != nullptr, "Mirror::start() must be called before the first request");
   scope_->executor().post([scope = scope_, name, make_task = std::move(make_task)]() mutable {

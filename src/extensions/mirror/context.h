@@ -13,6 +13,7 @@
 
 #include "base/mutex.h"
 #include "extensions/mirror/mirror.h"
+#include "extensions/mirror/name_resolution.h"
 
 namespace hansa::mirror {
 
@@ -24,6 +25,7 @@ struct MirroredRepository {
 
   upstream::Client& client() const { return *upstream->client; }
   const std::string& name() const { return upstream->client->name(); }
+  catalog::KindClaim claim() const { return claim_of(*upstream, local); }
 };
 
 class Context {
@@ -36,6 +38,14 @@ class Context {
   void set_upstreams(Upstreams upstreams);
   std::shared_ptr<const Upstreams> upstreams() const;
   bool has_upstreams() const { return has_upstreams_.load(std::memory_order_relaxed); }  // Takes no lock.
+
+  // Applies resolve_name() to the current rules and this node's view. No rule reaches a hosted repository
+  // unless the registry is a writable primary.
+  Result<Resolution> resolve(const oci::RepositoryName& name) const;
+  Result<Resolution> resolve(const oci::RepositoryName& name, const catalog::NameState& state) const;
+  // Returns the current rule for `target`, or null if a push, a namespace or a reload has ended its reach. Work that
+  // has waited calls it before it sends the name to the upstream.
+  std::shared_ptr<const Upstream> current_rule(const MirroredRepository& target) const;
 
   // Call it once, before anything is spawned.
   void set_scope(io::TaskScope& scope) { scope_ = &scope; }

@@ -37,13 +37,14 @@ enum class CopyResult : std::uint8_t {
   copied,        // Something was stored, or the tag was moved.
   unchanged,     // Everything was here already, and nothing was committed.
   pushed_tag,    // A client pushed the tag here, or changed it during the copy. It was left alone.
+  foreign_tag,   // The tag came from another upstream, and was left alone.
   not_signed,    // Skipped because of UpstreamSettings::only_signed.
   not_retained,  // Skipped because of CopyRequest::unless.
 };
 
 struct CopyOutcome {
   CopyResult result = CopyResult::unchanged;
-  oci::Digest digest = {};          // Unset for `pushed_tag`.
+  oci::Digest digest = {};          // Unset for `pushed_tag` and `foreign_tag`.
   std::uint64_t manifests = 0;      // The number of manifests that were stored.
   std::uint64_t fetched_bytes = 0;  // The size of the blobs that the repository lacked.
 };

@@ -35,6 +35,10 @@ class AssembledMirror final : public Mirror {
     ImageCopy image(context_, manifests_, target, request.on_progress);
     image.listed_tags = request.listed_tags;
     image.unless = request.unless;
+    if (request.listed_tags) {
+      co_await times_.note_listing(target, request.listed_tags);
+      image.times = &times_;
+    }
     auto task = image.copy_image(request.reference, request.platforms, request.referrers);
     co_return co_await io::with_deadline(request.upstream->settings.sync_timeout, std::move(task));
   }
@@ -62,6 +66,7 @@ class AssembledMirror final : public Mirror {
   Owners owners_{context_};
   MirroredBlobs blobs_{context_, owners_};
   MirroredManifests manifests_{context_, blobs_};
+  SyncedTimes times_{context_, manifests_};
   Completer completer_;
   Signatures signatures_{context_, manifests_};
   ManifestRefresher refresher_{context_, manifests_, completer_, signatures_};

@@ -30,7 +30,7 @@ struct UpstreamSettings {
   // The values of containerd's `?ns=` that select this upstream, besides upstream::Client::name(). For example, a proxy
   // of Docker Hub has "docker.io".
   std::vector<std::string> namespaces = {};
-  // The bytes of mirrored content above which the least recently pulled images are evicted. 0 means no limit.
+  // The bytes in its caches above which the least recently pulled images are evicted. 0 means no limit.
   std::uint64_t max_bytes = 0;
   bool cache_signatures = false;  // Fetch the signatures of each image that is cached on demand, in the background.
   bool follow_deletions = false;  // Remove the tags and attachments that the upstream no longer has.
@@ -44,6 +44,14 @@ struct Upstream {
   ContentRules rules;  // Compiled from settings.content and settings.platforms.
   std::shared_ptr<upstream::Client> client;
 };
+
+// Returns true for a *polling rule*, which fills hosted repositories. A rule that has only `onDemand` fills caches.
+inline bool is_periodic(const UpstreamSettings& settings) {
+  return settings.poll_interval > io::Duration::zero() && !settings.content.empty();
+}
+inline bool is_periodic(const Upstream& upstream) {
+  return is_periodic(upstream.settings);
+}
 
 // In the order of the configuration, which is the order in which they are asked.
 using Upstreams = std::vector<std::shared_ptr<const Upstream>>;

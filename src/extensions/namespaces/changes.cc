@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "catalog/drop_cache.h"
 #include "extensions/accounts/lifetime.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/accounts/times.h"
@@ -81,6 +82,11 @@ io::Task<Result<void>> prepare(const Request& request, Edit& edit, const Declare
   co_return {};
 }
 
+io::Task<Result<void>> remove_caches_dropped_by(catalog::Catalog& catalog, const std::string& name) {
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
+  co_return co_await catalog::remove_dropped_caches(catalog, name);
+}
+
 io::Task<Result<Outcome>> commit_edit(const Request& request, const Edit& edit) {
   Outcome outcome;
   const Editor editor = editor_of(request, edit);
@@ -90,6 +96,8 @@ io::Task<Result<Outcome>> commit_edit(const Request& request, const Edit& edit) 
   HANSA_CO_RETURN_IF_ERROR(
       co_await auth::audited_change(request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy)));
   for (const Change& change : outcome.changes) audit(request, edit.name, change);
+  // A failure must not hide the secrets of new robots. The caches are no longer served, and a job removes them later.
+  if (outcome.created) static_cast<void>(co_await remove_caches_dropped_by(request.ports.catalog, edit.name));
   co_return outcome;
 }
 

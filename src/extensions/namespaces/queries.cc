@@ -6,12 +6,14 @@
 
 #include "base/io/wait.h"
 #include "base/strings.h"
+#include "catalog/query/repository_kind.h"
 #include "catalog/query/usage.h"
 #include "extensions/accounts/times.h"
 #include "extensions/namespaces/retention_preview.h"
 #include "extensions/namespaces/space/report.h"
 #include "extensions/namespaces/stored_restrictions.h"
 #include "host/config/units.h"
+#include "registry/maintenance/retention/retention_waits.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -124,6 +126,8 @@ Result<Json> page_of_repositories(const Request& request, catalog::Snapshot& vie
     HANSA_TRY(const catalog::Space space, catalog::Usage(view).space_in(one));
     page["repositories"].back()["manifests"] = state ? state->manifests : 0;
     page["repositories"].back()["bytes"] = space.images() + space.mirrored;
+    HANSA_TRY(const auto kind, catalog::kind_record(view, one));
+    if (!kind.record.upstream.empty()) page["repositories"].back()["cacheOf"] = kind.record.upstream;
   }
   return page;
 }
@@ -237,6 +241,7 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
                  {"manage", has(Role::owner)},
                  {"setQuota", changes && caller.is_admin()},
                  {"deleteNamespace", changes && caller.is_admin()}};
+  if (role != Role::none) json["id"] = record.id();
   if (role == Role::none || is_robot) return json;
   HANSA_TRY(json["members"], request.ports.catalog.read(members_json, request, record));
   json["history"] = {{"keepContentFor", config::format_duration(std::chrono::milliseconds(record.keep_content_ms))}};
@@ -264,6 +269,8 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
   }
   for (const std::string& warning : request.ports.restrictions.warnings_of(record.name))
     json["warnings"].push_back(warning);
+  HANSA_TRY(const auto waits, request.ports.catalog.read(maintenance::describe_retention_waits, record.name + "/"));
+  for (const std::string& wait : waits) json["warnings"].push_back(wait);
   if (request.ports.history == nullptr) return json;
   const auto ask_history = [&](catalog::Snapshot& view) {
     return request.ports.history->warnings_of(view, record.name);

@@ -63,6 +63,8 @@ struct Namespace : catalog::RecordBase {
   std::int64_t created_ms = 0;
   std::int64_t deleted_ms = 0;  // If not 0, it grants nothing and waits for its removal (removal.h).
 
+  // Tells this namespace from another one of the same name. A standby and a backup have the same id.
+  std::string id() const { return std::to_string(created_ms); }
   bool is_deleted() const { return deleted_ms != 0; }
   std::uint64_t max_bytes() const { return json_number(quota, "maxBytes"); }  // 0 without a quota.
 };

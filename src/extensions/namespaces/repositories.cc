@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "catalog/plan/plan_namespace.h"
 #include "catalog/query/history.h"
+#include "catalog/query/repository_kind.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/history/surplus.h"
 
@@ -34,6 +35,21 @@ Result<std::vector<std::string>> with_history(catalog::Snapshot& view, const std
   for (next = name + "/"; found.size() <= max_covered_names; found.push_back(next)) {
     HANSA_TRY(next, history.next_changed_repository(next));
     if (!next.starts_with(name + "/")) break;
+  }
+  return found;
+}
+
+Result<std::vector<std::string>> caches_dropped_by(catalog::Snapshot& view, const std::string& name) {
+  std::vector<std::string> found;
+  for (std::string after; found.size() <= max_covered_names;) {
+    HANSA_TRY(const auto page, catalog::list_kinds(view, name, after, catalog::records_per_scan_page));
+    if (page.empty()) break;
+    for (const catalog::NamedKind& one : page) {
+      if (one.kind != catalog::RepositoryKind::cache || auth::namespace_of(one.name) != name) continue;
+      HANSA_TRY(const auto stored, catalog::kind_record(view, one.name));
+      if (stored.record.by_wildcard) found.push_back(one.name.text());
+    }
+    after = page.back().name.text();
   }
   return found;
 }
@@ -126,6 +142,8 @@ Result<std::string> covered_by(catalog::Snapshot& view, const std::string& name,
   HANSA_TRY(const auto repositories, repositories_in(view, name, "", max_covered_names + 1));
   for (const oci::RepositoryName& repository : repositories) names.push_back(repository.text());
   add_covered(text, "the repositories", std::exchange(names, {}));
+  HANSA_TRY(names, caches_dropped_by(view, name));
+  add_covered(text, "these caches, which it would remove:", std::exchange(names, {}));
   if (repositories.empty()) {
     HANSA_TRY(names, with_history(view, name));
     add_covered(text, "the history, with any kept images, of", std::exchange(names, {}));

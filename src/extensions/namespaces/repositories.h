@@ -29,7 +29,7 @@ Result<catalog::Plan> plan_describe(const catalog::Planning& planning, const Des
 // What a new namespace would take over from the configuration.
 struct Claims {
   std::vector<std::string> patterns;      // Of accessControl.
-  std::vector<std::string> destinations;  // Patterns of the names that mirrors fill.
+  std::vector<std::string> destinations;  // What sync rules name, as patterns. No other rule enters a namespace.
 };
 // Returns true if a mirror may fill a repository of the namespace.
 bool is_mirrored(const std::string& name, const Claims& claims);

@@ -150,8 +150,8 @@ Result<Edit> read_declared(const Json& object) {
   RequestFields fields(object);
   const bool was_printed = fields.has("role");
   if (was_printed)
-    ignore_printed(fields,
-                   {"role", "memberRole", "may", "usage", "space", "warnings", "createdAt", "deletedAt", "version"});
+    ignore_printed(
+        fields, {"id", "role", "memberRole", "may", "usage", "space", "warnings", "createdAt", "deletedAt", "version"});
   const bool public_suspended = fields.flag("publicSuspended");
   const Json& robots = fields.list("robots", max_robots);
   HANSA_TRY(Edit edit, read_settings(fields, {.kind = Edit::Kind::declare, .name = read_name(fields)}));

@@ -38,11 +38,11 @@ Result<void> take_guard(const catalog::Planning& planning, const std::string& gu
 }
 
 // The push compares the delete guard, so a repository that has a pushed manifest in the snapshot has one at the commit.
-// Mirrored content does not count, because any reader could use up the quota with it.
+// Caches do not count, because any reader could use up the quota with them.
 Result<void> limit_repositories(const catalog::Planning& planning, const oci::RepositoryName& name, std::uint64_t limit,
                                 meta::Commit& commit) {
   HANSA_TRY(const auto state, planning.view.repository_state(name));
-  if (state && state->manifests > state->mirrored) return {};
+  if (state && state->manifests > 0) return {};
   const std::uint64_t pending = planning.view.pending().pushes;
   // The view's total also has the repositories with only blobs or mirrored images, and often saves the count.
   HANSA_TRY(const catalog::Totals totals, planning.view.totals());
@@ -74,25 +74,12 @@ Result<void> limit_bytes(catalog::Snapshot& view, const registry::ManifestWrite&
   if (!listed && std::ranges::none_of(write.tags, counts)) return {};
   catalog::Reachability reachability(view);
   const catalog::Reachability::Push push{.digest = write.digest, .manifest = *write.manifest, .tags = write.tags};
-  HANSA_TRY(const auto state, view.repository_state(name));
-  const auto is_pushed = [&](std::string_view text) {
-    if (!state || state->mirrored == 0) return true;
-    const auto tag = oci::Tag::parse(text);
-    const auto stored = tag ? view.tag_record(name, *tag).value_or(std::nullopt) : std::nullopt;
-    return !stored || stored->record.upstream.empty();
-  };
-  const auto counts_now = [&](std::string_view tag) {
-    return counts_towards_quota(view, write, tag) && is_pushed(tag);
-  };
-  const auto counts_afterwards = [&](std::string_view tag) {
-    return counts_towards_quota(view, write, tag) &&
-           (std::ranges::count(write.tags, tag, &oci::Tag::text) > 0 || is_pushed(tag));
-  };
-  HANSA_TRY(std::uint64_t projected, reachability.tagged_bytes(name, counts_afterwards, &push));
+  const auto is_counted = [&](std::string_view tag) { return counts_towards_quota(view, write, tag); };
+  HANSA_TRY(std::uint64_t projected, reachability.tagged_bytes(name, is_counted, &push));
   if (write.preview) projected += write.preview->earlier_tagged_bytes;
   if (projected <= limit) return {};
   // A repository that is above its limit accepts the pushes that do not make it larger.
-  HANSA_TRY(const std::uint64_t current, reachability.tagged_bytes(name, counts_now));
+  HANSA_TRY(const std::uint64_t current, reachability.tagged_bytes(name, is_counted));
   if (projected <= current) return {};
   return registry::quota_refusal("the tagged images of repository " + name.text() +
                                      " would have too many bytes; delete tags or images, as with `hansa images delete "
@@ -176,7 +163,7 @@ Result<std::uint64_t> replaced_cache_bytes(catalog::Snapshot& view, const regist
   if (!tag) return bytes;
   const oci::Digest& digest = tag->manifest.digest;
   HANSA_TRY(const auto old, view.manifest_record(write.repository, digest));
-  if (!old || !old->record.is_build_cache || !old->record.upstream.empty()) return bytes;
+  if (!old || !old->record.is_build_cache) return bytes;
   HANSA_TRY(const auto tags, view.tags_of(write.repository, digest, 2));
   HANSA_TRY(const auto references, view.references(write.repository, digest));
   if (tags.size() > 1 || !references) return bytes;
@@ -199,7 +186,7 @@ Result<void> limit_namespace(const catalog::Planning& planning, const registry::
   catalog::Usage usage(planning.view);
   HANSA_TRY(const auto stored, planning.view.manifest_record(write.repository, write.digest));
   // The commit compares this record. A stored build cache may have left the quota, and returns to it with a tag.
-  if (stored && stored->record.upstream.empty() && !stored->record.is_build_cache) return {};
+  if (stored && !stored->record.is_build_cache) return {};
   HANSA_TRY(catalog::NamespaceUsage current, usage.of(name));
   if (!current.complete) {
     return make_error(ErrorCode::unavailable, Subject::repository,

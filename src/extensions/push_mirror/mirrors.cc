@@ -21,6 +21,7 @@ io::Task<void> Mirrors::replace(List wanted) {
     if (mirror->tasks) continue;
     io::TaskScope& tasks = mirror->tasks.emplace(executor);
     tasks.spawn("follow the backlog", mirror->backlog.follow());
+    tasks.spawn("prepare a push mirror", prepare_for_promotion(mirror->rule));
     tasks.spawn("work on a push mirror", work_on_rule(mirror->rule, mirror->backlog, mirror->counters));
   }
 }

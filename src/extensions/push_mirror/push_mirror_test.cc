@@ -220,7 +220,7 @@ TEST(PushMirrorDecisions, OnlyAClientsRepeatedPushIsSentAgain) {
   model.item.local->order.revision = model.item.pushed();
   EXPECT_TRUE(is_repeated_push(model.item));
   Item copied = model.item;
-  copied.local->is_copied = true;
+  copied.local->push_time.basis = oci::PushTime::Basis::recorded;
   EXPECT_FALSE(is_repeated_push(copied));
   model.work(3);
   EXPECT_FALSE(is_repeated_push(model.item));

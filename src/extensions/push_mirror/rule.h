@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "catalog/catalog.h"
 #include "extensions/mirror/content_rules.h"
-#include "extensions/mirror/copier.h"
+#include "extensions/mirror/settings.h"
 #include "net/upstream/remote/target.h"
 #include "registry/auth/namespaces.h"
 #include "registry/plane/blob_plane.h"
@@ -55,8 +55,7 @@ struct Rule {
   // registry, and their "local" name is the name at the target.
   mirror::ContentRules content;
   std::unique_ptr<upstream::remote::TargetRegistry> target;
-  mirror::Upstreams upstreams = {};           // Those of extensions.sync. A change of them replaces the rule.
-  mirror::Copier* upstream_copier = nullptr;  // Not null if there are upstreams. It outlives the rule.
+  mirror::Upstreams upstreams = {};  // Those of extensions.sync. A change of them replaces the rule.
 
   // Returns the name of the repository at the target, or nullopt if the rule does not select it.
   std::optional<oci::RepositoryName> destination(const oci::RepositoryName& repository) const {

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "base/io/every.h"
 #include "catalog/internal_repository.h"
+#include "catalog/jobs/runner.h"
 #include "catalog/jobs/task_leader.h"
 #include "extensions/scan/database_format.h"
 #include "extensions/scan/results/report_reader.h"
@@ -33,7 +33,7 @@ class LimitedSource final : public io::ByteSource {
   std::uint64_t rest_;
 };
 
-constexpr std::string_view update_task = "scan-databases";
+constexpr jobs::Job update_job = jobs::named("update-scan-databases");
 constexpr io::Duration update_poll_interval = std::chrono::seconds(1);  // A poll reads only the local view.
 constexpr io::Duration update_error_delay = std::chrono::seconds(15);
 constexpr std::size_t max_update_error_bytes = 1000;
@@ -46,16 +46,18 @@ Result<bool> should_lead_updates(catalog::Catalog& catalog, std::span<DatabaseUp
     any = any || due;
   }
   if (!any) return false;
-  HANSA_TRY(const meta::Revision leader, catalog.read(&catalog::Snapshot::mod_of, catalog::keys::task(update_task)));
+  HANSA_TRY(const meta::Revision leader,
+            catalog.read(&catalog::Snapshot::mod_of, catalog::keys::task(update_job.task)));
   return leader == 0;
 }
 
-io::Task<Result<void>> update_due_databases(const Ports& ports, std::span<DatabaseUpdater> updaters) {
+io::Task<Result<void>> update_due_databases(const Ports& ports, std::span<DatabaseUpdater> updaters,
+                                            jobs::Round& round) {
   HANSA_CO_TRY(const bool lead, should_lead_updates(ports.catalog, updaters));
   if (!lead) co_return {};
   HANSA_CO_RETURN_IF_ERROR(co_await jobs::wait_if_slow(ports.catalog));
-  jobs::TaskLeader leader(ports.store, ports.catalog, std::string(update_task));
-  HANSA_CO_TRY(const auto leadership, co_await leader.hold());
+  round.resign_at_end();
+  HANSA_CO_TRY(const auto leadership, co_await round.lead());
   if (!leadership) co_return {};
   HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
   for (DatabaseUpdater& updater : updaters) {
@@ -172,9 +174,13 @@ io::Task<Result<void>> DatabaseUpdater::update(catalog::TaskLeadership leadershi
 }
 
 io::Task<void> run_updates(const Ports& ports, std::span<DatabaseUpdater> updaters) {
-  return io::every(io::now_and_after(update_poll_interval),
-                   [&ports, updaters] { return update_due_databases(ports, updaters); },
-                   {ports.log, LogLevel::warn, "failed to check the trivy databases", update_error_delay});
+  return jobs::run(ports.catalog, ports.log,
+                   {.job = update_job,
+                    .period = update_poll_interval,
+                    .first = jobs::at_once,
+                    .after_failure = update_error_delay,
+                    .failure = "failed to check the trivy databases"},
+                   std::bind_front(update_due_databases, std::cref(ports), updaters));
 }
 
 }  // namespace hansa::scan

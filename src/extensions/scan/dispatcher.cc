@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "catalog/jobs/runner.h"
 
 namespace hansa::scan {
 namespace {
@@ -61,20 +62,28 @@ Rules Dispatcher::rules() const {
 }
 
 io::Task<void> Dispatcher::run(io::TaskScope& scope) {
-  const io::TaskContext& context = co_await io::current_context();
-  while (!context.cancelled()) {
+  const auto work = [this, &scope](jobs::Round& round) -> io::Task<Result<void>> {
     const auto stepped = co_await step(scope);
     ports_.statistics.queued = deferred_.size() + walked_.size();
-    if (stepped || stepped.error().code == ErrorCode::cancelled) continue;
-    ports_.log.warn("failed to look for images to scan", {{"error", stepped.error().message}});
-    following_ = false;  // The new subscription begins with a walk, which finds what the step has dropped.
-    static_cast<void>(co_await io::sleep_for(dispatch_error_delay));
-  }
+    following_ = stepped.has_value();  // A new subscription begins with a walk, which finds what the step has dropped.
+    if (stepped) round.next_in(idle_time());
+    co_return stepped;
+  };
+  const auto wait = [this](io::Duration limit) -> io::Task<bool> {
+    co_return (co_await feed_.wait(limit)).has_value();
+  };
+  return jobs::run(ports_.catalog, ports_.log,
+                   {.job = jobs::named("scan"),
+                    .period = claim_poll_interval,
+                    .first = jobs::at_once,
+                    .after_failure = dispatch_error_delay,
+                    .failure = "failed to look for images to scan",
+                    .wait_for_work = wait},
+                   work);
 }
 
 io::Task<Result<void>> Dispatcher::step(io::TaskScope& scope) {
   if (!following_) HANSA_CO_RETURN_IF_ERROR(feed_.start(std::nullopt));
-  following_ = true;
   if (const std::string options = trivy_->fingerprint(); options != published_options_) {
     catalog::Planner plan = [options](const catalog::Planning& planning) {
       return plan_publish_options(planning, options);
@@ -89,7 +98,7 @@ io::Task<Result<void>> Dispatcher::step(io::TaskScope& scope) {
     if (!target) break;
     HANSA_CO_RETURN_IF_ERROR(consider(*std::move(target), scope));
   }
-  co_return co_await feed_.wait(idle_time());
+  co_return {};
 }
 
 Result<void> Dispatcher::read_feed() {

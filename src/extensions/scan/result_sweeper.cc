@@ -6,14 +6,13 @@
 #include <vector>
 
 #include "base/io/wait.h"
-#include "catalog/jobs/task_leader.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/scan/content.h"
 #include "extensions/scan/needs.h"
 
 namespace hansa::scan {
 namespace {
 
-constexpr std::string_view sweep_task = "scan-sweep";
 constexpr std::size_t sweep_batch = 256;
 constexpr std::size_t max_orphans = 100'000;  // A later walk finds those that do not fit.
 constexpr std::size_t max_counted_failures = 100'000;
@@ -43,19 +42,26 @@ ResultSweeper::ResultSweeper(const Ports& ports)
     : ports_(ports), feed_(ports.store, [](std::string_view key) { return manifest_of_key(key).has_value(); }) {}
 
 io::Task<void> ResultSweeper::run() {
-  const io::TaskContext& context = co_await io::current_context();
-  while (!context.cancelled()) {
-    const auto stepped = co_await step();
-    if (stepped || stepped.error().code == ErrorCode::cancelled) continue;
-    ports_.log.warn("failed to remove the scan results of deleted images", {{"error", stepped.error().message}});
-    following_ = false;
-    static_cast<void>(co_await io::sleep_for(sweep_error_delay));
-  }
+  const auto work = [this](jobs::Round& round) -> io::Task<Result<void>> {
+    const auto stepped = co_await step(round);
+    following_ = stepped.has_value();
+    co_return stepped;
+  };
+  const auto wait = [this](io::Duration limit) -> io::Task<bool> {
+    co_return (co_await feed_.wait(limit)).has_value();
+  };
+  return jobs::run(ports_.catalog, ports_.log,
+                   {.job = jobs::named("sweep-scans"),
+                    .period = sweep_poll_interval,
+                    .first = jobs::at_once,
+                    .after_failure = sweep_error_delay,
+                    .failure = "failed to remove the scan results of deleted images",
+                    .wait_for_work = wait},
+                   work);
 }
 
-io::Task<Result<void>> ResultSweeper::step() {
+io::Task<Result<void>> ResultSweeper::step(jobs::Round& round) {
   if (!following_) HANSA_CO_RETURN_IF_ERROR(feed_.start(std::nullopt));
-  following_ = true;
   const jobs::FeedBatch batch = feed_.peek(sweep_batch);
   if (batch.rescan || ports_.clock.monotonic() >= next_walk_) {
     walk_position_.emplace();
@@ -67,10 +73,12 @@ io::Task<Result<void>> ResultSweeper::step() {
     HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::maintenance, std::move(read)));
   }
   feed_.acknowledge(batch);
-  if (walk_position_) co_return {};
+  if (walk_position_) {
+    round.next_in(jobs::at_once);
+    co_return {};
+  }
   ports_.statistics.failed_manifests = failed_.size();
-  HANSA_CO_RETURN_IF_ERROR(co_await remove_orphans());
-  co_return co_await feed_.wait(sweep_poll_interval);
+  co_return co_await remove_orphans(round);
 }
 
 Result<void> ResultSweeper::read_changes(const jobs::FeedBatch& batch) {
@@ -100,13 +108,10 @@ Result<void> ResultSweeper::examine(catalog::Snapshot& view, const oci::Digest& 
 }
 
 // The leadership only keeps the nodes from making the same commits. The others see the removals in the feed.
-io::Task<Result<void>> ResultSweeper::remove_orphans() {
+io::Task<Result<void>> ResultSweeper::remove_orphans(jobs::Round& round) {
   if (orphans_.empty()) co_return {};
-  HANSA_CO_TRY(const meta::Revision led,
-               ports_.catalog.read(&catalog::Snapshot::mod_of, catalog::keys::task(sweep_task)));
-  if (led != 0) co_return {};
-  jobs::TaskLeader leader(ports_.store, ports_.catalog, std::string(sweep_task));
-  HANSA_CO_TRY(const auto leadership, co_await leader.hold());
+  round.resign_at_end();
+  HANSA_CO_TRY(const auto leadership, co_await round.lead());
   const io::TaskContext& context = co_await io::current_context();
   while (leadership && !orphans_.empty() && !context.cancelled()) {
     catalog::Planner plan = [manifest = *orphans_.begin()](const catalog::Planning& planning) {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "catalog/jobs/feed_consumer.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/scan/ports.h"
 
 namespace hansa::scan {
@@ -18,11 +19,11 @@ class ResultSweeper {
   io::Task<void> run();
 
  private:
-  io::Task<Result<void>> step();
+  io::Task<Result<void>> step(jobs::Round& round);
   // These two block. They update `failed_` and `orphans_`.
   Result<void> read_changes(const jobs::FeedBatch& batch);
   Result<void> examine(catalog::Snapshot& view, const oci::Digest& manifest);
-  io::Task<Result<void>> remove_orphans();
+  io::Task<Result<void>> remove_orphans(jobs::Round& round);
 
   const Ports& ports_;
   jobs::FeedConsumer feed_;

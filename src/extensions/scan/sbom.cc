@@ -6,6 +6,7 @@
 
 #include "base/io/wait.h"
 #include "catalog/plan/plan_mirror.h"
+#include "catalog/query/repository_kind.h"
 #include "extensions/scan/content.h"
 
 namespace hansa::scan {
@@ -27,12 +28,13 @@ Result<catalog::ManifestRecord> read_subject(catalog::Snapshot& view, const Imag
   return std::move(stored->record);
 }
 
-// The SBOM of a mirrored image counts as mirrored, because a pushed referrer would outlast the image's eviction.
+// A cache takes no pushes, so the SBOM of a cached image is stored like its other parts, and is evicted with them.
 Result<catalog::Plan> plan_sbom(const catalog::Planning& planning, const ImageToScan& image, catalog::ManifestPut put) {
   HANSA_TRY(const auto subject, read_subject(planning.view, image));
-  if (subject.upstream.empty()) return catalog::plan_put_manifest(planning, put);
-  const catalog::MirrorChange change{
-      .repository = image.repository, .digest = put.digest, .upstream = subject.upstream};
+  HANSA_TRY(const catalog::NameState state, catalog::name_state(planning.view, image.repository));
+  if (state.kind != catalog::RepositoryKind::cache) return catalog::plan_put_manifest(planning, put);
+  const catalog::KindClaim source{*state.kind, subject.upstream.empty() ? state.upstream : subject.upstream};
+  const catalog::MirrorChange change{.repository = image.repository, .digest = put.digest, .source = source};
   put.user = "(scanner)";  // A mirror that follows deletions must not expect its upstream to list it.
   return catalog::plan_mirror_manifest(planning, change, std::move(put));
 }

@@ -63,7 +63,7 @@ io::Task<Result<RunOutcome>> ScanRunner::claim_and_scan(Job& job) {
   HANSA_CO_RETURN_IF_ERROR(co_await jobs::wait_if_slow(ports_.catalog));
   HANSA_CO_TRY(bool due, confirm(job));
   if (!due) co_return RunOutcome::unfinished;
-  jobs::TaskLeader leader(ports_.store, ports_.catalog, claim_name(target.digest));
+  jobs::TaskLeader leader(ports_.catalog, claim_name(target.digest));
   HANSA_CO_TRY(const auto claim, co_await leader.hold());
   if (!claim) co_return RunOutcome::unfinished;
   job.claim = *claim;

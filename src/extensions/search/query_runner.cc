@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "catalog/query/repository_kind.h"
 #include "catalog/query/usage.h"
 #include "extensions/accounts/descriptions.h"
 
@@ -61,8 +62,10 @@ Result<Repository> QueryRunner::read_repository(const RepositoryEntry& entry, co
   repository.starred = std::ranges::binary_search(caller_.marks.stars, entry.name);
   repository.bookmarked = std::ranges::binary_search(caller_.marks.bookmarks, entry.name);
   HANSA_TRY(repository.description, catalog_.read(accounts::description_text, entry.name));
+  HANSA_TRY(const auto name, oci::RepositoryName::parse(entry.name));
+  HANSA_TRY(auto kind, catalog_.read(catalog::kind_record, name));
+  repository.cache_of = std::move(kind.record.upstream);
   if (detail.untagged_size) {
-    HANSA_TRY(const auto name, oci::RepositoryName::parse(entry.name));
     HANSA_TRY(const catalog::Space space,
               catalog_.read([&](catalog::Snapshot& view) { return catalog::Usage(view).space_in(name); }));
     repository.untagged_size = space.untagged;

@@ -176,6 +176,7 @@ struct Image {
 struct Repository {
   std::string name;
   std::string description;          // What its owners have written, or empty.
+  std::string cache_of;             // The upstream, or empty if the repository is hosted.
   Timestamp updated;                // The latest time at which one of its images was built or tagged.
   Timestamp last_push;              // Of a tag.
   Timestamp last_pull;              // Of any manifest.

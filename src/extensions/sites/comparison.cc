@@ -9,7 +9,7 @@
 #include "base/mutant.h"
 #include "base/strings.h"
 #include "extensions/history/requests.h"
-#include "extensions/namespaces/records.h"
+#include "extensions/namespaces/readers.h"
 #include "extensions/sites/state/grants.h"
 
 namespace hansa::sites {
@@ -80,7 +80,19 @@ Result<std::vector<std::string>> parts_of(catalog::Snapshot& view, const Item& i
   return std::vector(parts.begin(), parts.end());
 }
 
-Result<Difference> read_difference(catalog::Snapshot& view, const Self& self, const Source& source, const Item& other) {
+// Returns the revision up to which the new primary had copied this site before its promotion, or 0 if that is unknown.
+Result<meta::Revision> read_sent_until(catalog::Snapshot& view, const Pairing& own) {
+  const Term& term = own.self.term;
+  const auto sent = own.progress.last_sent.find(term.primary);
+  if (term.base.term != own.self.led_term || sent == own.progress.last_sent.end()) return meta::Revision{0};
+  HANSA_TRY(const auto group, view.get(group_key));
+  HANSA_TRY(const meta::Revision noted_at, view.mod_of(std::string(progress_key)));
+  const bool is_same_store = group && group->create == sent->second.paired_at && noted_at > sent->second.revision;
+  return is_same_store ? std::min(term.base.revision, sent->second.revision) : 0;
+}
+
+Result<Difference> read_difference(catalog::Snapshot& view, meta::Revision sent_until, const Source& source,
+                                   const Item& other) {
   HANSA_TRY(const Item own, read_item(view, other.key, hash_of(other.value)));
   const std::string& site = source.link.site.name;
   Difference difference{site, label_of(own.key),
@@ -89,12 +101,12 @@ Result<Difference> read_difference(catalog::Snapshot& view, const Self& self, co
   if (own.kind() == Shared::revocation) difference.item = "sessions and tokens";
   if (!user.empty()) difference.item += " of " + user;
   if (source.term.empty()) return difference;
-  difference.unsent = unsent_kind(own, other, self.term.base.term == self.led_term ? self.term.base.revision : 0);
+  difference.unsent = unsent_kind(own, other, sent_until);
   if (difference.unsent == unsent_image) {
     HANSA_TRY(difference.parts, parts_of(view, own));
-    const std::string key = namespaces::keys::name_space(namespace_in(own.key));
-    HANSA_TRY(const auto space, catalog::find_record<namespaces::Namespace>(view, key));
-    if (space) difference.visibility = auth::to_string(std::max(space->visibility, space->suspended_visibility));
+    HANSA_TRY(const auto home, namespaces::read_namespace_access(view, namespace_in(own.key)));
+    difference.annotations = oci::home_annotations(home);
+    difference.is_in_doubt = sent_until == 0;
   } else if (!difference.unsent.empty() && own.value.is_null()) {
     difference.detail = "deleted here, or never received";
   } else if (!difference.unsent.empty() && other.changed_in_term) {
@@ -109,6 +121,7 @@ std::string_view unsent_kind(const Item& own, const Item& other, meta::Revision 
   const Shared kind = own.kind();
   if (kind == Shared::tag || kind == Shared::manifest) {
     if (own.value.is_null()) return own.had_other && own.cause == catalog::cause::deletion ? unsent_revocation : "";
+    if (own.written_at <= sent_until) return {};
     const bool has_arrived =
         !other.value.is_null() && json_string(own.value, "digest") == json_string(other.value, "digest");
     return has_arrived || other.had_other || mutant(Mutant::rejoin_without_export) ? "" : unsent_image;
@@ -127,8 +140,9 @@ io::Task<Result<void>> compare_with(const Pairing& own, Source other, api::Progr
     HANSA_CO_TRY(const auto items, co_await scan.next(other));
     std::vector<Difference> differences;
     const auto read = [&](catalog::Snapshot& view) -> Result<void> {
+      HANSA_TRY(const meta::Revision sent_until, read_sent_until(view, own));
       for (const Item& item : items) {
-        HANSA_TRY(differences.emplace_back(), read_difference(view, own.self, other, item));
+        HANSA_TRY(differences.emplace_back(), read_difference(view, sent_until, other, item));
       }
       return {};
     };

@@ -26,11 +26,12 @@ struct Difference {
   std::string unsent = {};  // Empty unless this site may have made the change, and the other one never got it.
   // For an unsent image, all that its export needs, as REPOSITORY:TAG and REPOSITORY@DIGEST.
   std::vector<std::string> parts = {};
-  std::string visibility = {};  // For an unsent image in a namespace: "private", "internal" or "public".
+  oci::Annotations annotations = {};  // For an unsent image, the result of oci::home_annotations().
+  bool is_in_doubt = false;           // The other site may have received the unsent image, and deleted it since.
 };
 
-// Returns Difference::unsent. A tag or a manifest counts as sent only if the other site shows that it has had it.
-// `sent_until` is a revision up to which the other site is known to have copied this one, or 0.
+// Returns Difference::unsent. `sent_until` is a revision up to which the other site is known to have copied this
+// one, or 0. A later tag or manifest counts as sent only if the other site shows that it has had it.
 std::string_view unsent_kind(const Item& own, const Item& other, meta::Revision sent_until);
 
 // Passes each difference to `found`. `progress` may be null.
@@ -48,7 +49,8 @@ void for_fields(Is<Difference> auto& difference, auto field) {
   field("detail", difference.detail);
   field.sparse("unsent", difference.unsent);
   field.sparse("parts", difference.parts);
-  field.sparse("visibility", difference.visibility);
+  field.sparse("annotations", difference.annotations);
+  field.sparse("inDoubt", difference.is_in_doubt);
 }
 
 }  // namespace hansa::sites

@@ -16,7 +16,7 @@ constexpr std::size_t max_refusal_bytes = 64 * KiB;
 
 // Sends a POST if there is a body, and otherwise a GET.
 io::Task<Result<std::shared_ptr<io::ByteSource>>> send_to_site(const Link& link, std::string target, std::string body) {
-  if (link.sends.empty()) co_return refusal("this site has no credential for it");
+  if (link.sends.empty()) co_return refusal("this site has no credential for the other site");
   HANSA_CO_TRY(const std::string url, checked_site_url(link.site.url));
   io::HttpExchange exchange;
   exchange.url = url + target;
@@ -70,20 +70,27 @@ Link link_between(const Ports& ports, const Pairing& own, const Member& peer) {
   return {&ports, peer, credential(own.name(), peer.name), credential(peer.name, own.name())};
 }
 
-Result<std::vector<Link>> Links::all() {
-  return ports_.catalog.read([&](catalog::Snapshot& view) -> Result<std::vector<Link>> {
+Result<std::shared_ptr<const Links::Derived>> Links::current() {
+  return ports_.catalog.read([&](catalog::Snapshot& view) -> Result<std::shared_ptr<const Derived>> {
     HANSA_TRY(const auto stored, view.get(group_key));
-    if (stored == nullptr) return std::vector<Link>();
+    if (stored == nullptr) return std::make_shared<const Derived>();
     const MutexLock lock(mutex_);
-    if (stored->value == group_) return links_;
+    if (derived_ && stored->value == group_) return derived_;
     HANSA_TRY(const Pairing pairing, require_pairing(view));
-    links_.clear();
+    Derived links;
     for (const Member& member : pairing.group.members) {
-      if (member.name != pairing.name()) links_.push_back(link_between(ports_, pairing, member));
+      if (member.name != pairing.name()) links.paired.push_back(link_between(ports_, pairing, member));
     }
+    for (const Member& member : pairing.group.removed) links.removed.push_back(link_between(ports_, pairing, member));
     group_ = stored->value;
-    return links_;
+    derived_ = std::make_shared<const Derived>(std::move(links));
+    return derived_;
   });
+}
+
+Result<std::vector<Link>> Links::all() {
+  HANSA_TRY(const auto links, current());
+  return links->paired;
 }
 
 Result<Link> Links::to(const std::string& site) {
@@ -100,6 +107,15 @@ std::string Links::sender_of(std::string_view authorization) {
     if (crypto::equal_in_constant_time(authorization, link.expects)) return link.site.name;
   }
   return {};
+}
+
+std::optional<Member> Links::removed_sender_of(std::string_view authorization) {
+  const auto links = current();
+  if (authorization.empty() || !links) return std::nullopt;
+  for (const Link& link : (*links)->removed) {
+    if (crypto::equal_in_constant_time(authorization, link.expects)) return link.site;
+  }
+  return std::nullopt;
 }
 
 Result<std::string> checked_site_url(const std::string& url) {

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -43,7 +44,7 @@ struct Ports {
   io::Random& random;
   Logger& log;
   std::function<io::HttpClient&()> http;
-  std::function<Files()> files;
+  std::function<ComparedSettings()> settings;
   std::function<Damage()> damage;  // It blocks for a short read.
 
   std::int64_t now_ms() const { return io::unix_ms(clock.wall()); }
@@ -65,7 +66,7 @@ struct Link {
   const Ports* ports = nullptr;
   Member site = {};
   std::string sends = {};    // The Authorization field of this site's requests.
-  std::string expects = {};  // That of the other site's. They differ, so no site can use one that it has received.
+  std::string expects = {};  // The field of the other site's requests. It differs, so no site can replay one.
   io::Duration timeout = max_silence;
 
   io::Task<Result<Json>> call(const char* verb, Json request = Json::object()) const;
@@ -82,7 +83,7 @@ struct Link {
 // Both credentials are empty if a key is missing.
 Link link_between(const Ports& ports, const Pairing& own, const Member& peer);
 
-// Keeps the links of the pairing in the view, because their credentials take long to derive. Each call is a short read.
+// Caches the links of the stored pairing, because their credentials take long to derive. Each call is a short read.
 class Links {
  public:
   explicit Links(const Ports& ports) : ports_(ports) {}
@@ -91,12 +92,20 @@ class Links {
   Result<Link> to(const std::string& site);  // Fails with ErrorCode::wrong_state if that is no other paired site.
   // Returns the name of the site that has this credential, or empty text.
   std::string sender_of(std::string_view authorization);
+  // Returns the entry of Group::removed that had this credential.
+  std::optional<Member> removed_sender_of(std::string_view authorization);
 
  private:
+  struct Derived {
+    std::vector<Link> paired;
+    std::vector<Link> removed;
+  };
+  Result<std::shared_ptr<const Derived>> current();
+
   const Ports& ports_;
   Mutex mutex_;
-  std::string group_ HANSA_GUARDED_BY(mutex_);  // The stored record from which `links_` follows.
-  std::vector<Link> links_ HANSA_GUARDED_BY(mutex_);
+  std::string group_ HANSA_GUARDED_BY(mutex_);  // The stored record from which the links were derived.
+  std::shared_ptr<const Derived> derived_ HANSA_GUARDED_BY(mutex_);
 };
 
 // Returns the URL in its normal form. Fails with ErrorCode::invalid unless it is https or names a loopback address.

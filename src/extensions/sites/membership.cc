@@ -65,7 +65,7 @@ Result<Offer> parse_invitation(std::string_view text) {
                         : std::nullopt;
   if (auto offer = decode_fields<Offer>(json.value_or(""), Strictness::complete)) return offer;
   return make_error(ErrorCode::invalid, Subject::request,
-                    "this is no complete invitation; `hansa sites invite` prints one at the primary");
+                    "the invitation is truncated or invalid; `hansa sites invite` prints one at the primary");
 }
 
 // Until a site has joined, another invitation may correct the name and the URL.
@@ -90,7 +90,7 @@ Result<void> set_own_address(Pairing& pairing, Member own) {
   return {};
 }
 
-// Returns the label of some item of this site, or empty text. The identities of its logins stay its own.
+// Returns the label of some item of this site, or empty text. Identities do not count, because any login creates one.
 Result<std::string> first_item(catalog::Snapshot& view) {
   for (const Shared kind : {Shared::manifest, Shared::name_space, Shared::user, Shared::api_key, Shared::trusted_key}) {
     for (catalog::RecordScan scan(catalog::prefix_of(kind)); !scan.done();) {
@@ -130,8 +130,8 @@ io::Task<Result<void>> announce_namespaces(catalog::Catalog& catalog) {
 }
 
 // The key and its value are those by which members compare their logins (host/server/shared_rules.h).
-bool admits_everyone(const Ports& ports) {
-  return ports.files()["http.auth"] == "none";
+bool admits_everyone(const ComparedSettings& settings) {
+  return settings.contains("http.auth") && settings.at("http.auth") == "none";
 }
 
 io::Task<Result<void>> check_address(const Ports& ports, const Pairing& own, const Member& member) {
@@ -143,7 +143,7 @@ io::Task<Result<void>> check_address(const Ports& ports, const Pairing& own, con
   co_return {};
 }
 
-// The joining site has already replaced its key, so a registry that still accepts the former one is another.
+// The joining site has already replaced its key. A registry that still accepts the old key is a different one.
 io::Task<Result<void>> check_name_is_free(const Ports& ports, const Pairing& own, const Member& member) {
   if (own.find(member.name) == nullptr) co_return {};
   const Link former = link_between(ports, own, *own.find(member.name));
@@ -156,9 +156,42 @@ io::Task<Result<void>> check_name_is_free(const Ports& ports, const Pairing& own
 // Returns false if the name had neither a member nor an invitation.
 bool remove_site(Pairing& pairing, const std::string& site) {
   ++pairing.group.version;
+  if (const Member* const member = pairing.find(site)) {
+    std::vector<Member>& removed = pairing.group.removed;
+    if (removed.size() >= max_removed_sites) removed.erase(removed.begin());
+    removed.push_back({.name = member->name, .url = member->url, .public_key = member->public_key});
+  }
   return std::erase_if(pairing.self.invitations, [&](const Invitation& one) { return one.site == site; }) +
              std::erase_if(pairing.group.members, [&](const Member& one) { return one.name == site; }) >
          0;
+}
+
+Result<void> check_settings_of_joining_site(const Ports& ports, const Json& request) {
+  ComparedSettings other;
+  read_json(json_member(request, "settings"), other, Strictness::lenient);
+  const ComparedSettings own = ports.settings();
+  if (admits_everyone(other) && !admits_everyone(own))
+    return refusal("the joining site has no logins, so anyone could pull from it; give it the primary's http.auth");
+  return check_settings(differing_settings(own, other),
+                        DifferentSettings{json_flag(request, "allowDifferentSettings")});
+}
+
+Result<void> check_may_leave(const Pairing& pairing, bool force) {
+  const Self& self = pairing.self;
+  if (self.role == Role::primary && pairing.group.members.size() > 1)
+    return refusal("this site is the primary of others; promote one of them, or unpair them first");
+  const bool was_restored = self.secret.empty();  // The restore has asked which access stays valid.
+  if (force || was_restored) return {};
+  if (!serves_clients(self.role)) {
+    return refusal(
+        "this site would admit the users, robots and keys that the primary has revoked; first make it a standby as "
+        "`hansa sites status` describes, or add --force and repeat those revocations here");
+  }
+  if (self.role != Role::primary || pairing.group.removed.empty()) return {};
+  return refusal(fmt::format(
+      "if this site leaves, it cannot fence {} when that site starts again with outdated users; it works alone without "
+      "leaving, so add --force only when all unpaired sites are fenced or erased",
+      pairing.group.removed.back().name));
 }
 
 }  // namespace
@@ -189,7 +222,7 @@ io::Task<Result<std::string>> invite_site(const Ports& ports, std::string site, 
   co_return std::string(invitation_prefix) + crypto::base64url_encode(encode_fields(offer));
 }
 
-io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Member own, bool replace) {
+io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Member own, JoinOptions options) {
   HANSA_CO_TRY(const Offer offer, parse_invitation(invitation));
   Pairing fenced;
   fenced.self.secret = ports.random.hex(site_secret_bytes);
@@ -202,12 +235,17 @@ io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Me
   Pairing former;
   const auto begin = [&](Pairing& pairing) {
     former = std::exchange(pairing, fenced);
-    return check_may_join(former, offer, item, replace);
+    pairing.self.led_term = former.self.led_term;  // The rejoin needs these two to tell which images were sent.
+    pairing.progress.last_sent = former.progress.last_sent;
+    return check_may_join(former, offer, item, options.replace);
   };
   HANSA_CO_RETURN_IF_ERROR(co_await change_pairing(ports.catalog, begin));
   const Link primary{&ports, offer.primary, offer.authorization};
   const bool was_ready = former.group.id.empty() || serves_clients(former.self.role);
-  Json request = {{"member", json_of(own)}, {"open", admits_everyone(ports)}, {"ready", was_ready}};
+  Json request = {{"member", json_of(own)},
+                  {"settings", ports.settings()},
+                  {"allowDifferentSettings", options.settings == DifferentSettings::allow},
+                  {"ready", was_ready}};
   const auto admitted = co_await primary.ask<SiteState>("join", std::move(request));
   if (admitted) {
     HANSA_CO_RETURN_IF_ERROR(co_await announce_namespaces(ports.catalog));
@@ -235,8 +273,6 @@ std::string invited_site(const Pairing& pairing, std::string_view authorization,
 io::Task<Result<void>> admit_site(const Ports& ports, std::string authorization, Json request) {
   HANSA_CO_TRY(Member member, parse_message<Member>(json_member(request, "member")));
   HANSA_CO_TRY(member, checked_member(std::move(member)));
-  if (json_flag(request, "open") && !admits_everyone(ports))
-    co_return refusal("the joining site has no logins, so anyone could pull from it; give it the primary's http.auth");
   const auto admit = [&](Pairing& pairing) -> Result<void> {
     if (invited_site(pairing, authorization, ports.now_ms()) != member.name)
       return refusal("the invitation is used or has expired; run `hansa sites invite` again");
@@ -247,6 +283,7 @@ io::Task<Result<void>> admit_site(const Ports& ports, std::string authorization,
   HANSA_CO_TRY(const Pairing own, ports.catalog.read(require_pairing));
   Pairing trial = own;
   HANSA_CO_RETURN_IF_ERROR(admit(trial));
+  HANSA_CO_RETURN_IF_ERROR(check_settings_of_joining_site(ports, request));
   // No load balancer passes a request to a site that is not ready. The status reports a wrong URL of such a site later.
   if (json_flag(request, "ready")) HANSA_CO_RETURN_IF_ERROR(co_await check_address(ports, own, member));
   HANSA_CO_RETURN_IF_ERROR(co_await check_name_is_free(ports, own, member));
@@ -259,14 +296,7 @@ io::Task<Result<void>> unpair_site(const Ports& ports, std::string site, bool fo
   co_return co_await change_pairing(ports.catalog, [&](Pairing& pairing) -> Result<void> {
     if (pairing.group.id.empty()) return refusal("this site is not paired");
     if (site == pairing.name()) {
-      if (pairing.self.role == Role::primary && pairing.group.members.size() > 1)
-        return refusal("this site is the primary of others; promote one of them, or unpair them first");
-      const bool was_restored = pairing.self.secret.empty();  // The restore has asked which access stays valid.
-      if (!serves_clients(pairing.self.role) && !was_restored && !force) {
-        return refusal(
-            "this site would admit the users, robots and keys that the primary has revoked; first make it a standby "
-            "with `hansa sites rejoin` and `hansa sites wait`, or add --force and repeat those revocations here");
-      }
+      HANSA_RETURN_IF_ERROR(check_may_leave(pairing, force));
       pairing = {};
       return {};
     }

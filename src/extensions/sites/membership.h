@@ -21,16 +21,21 @@ inline constexpr std::size_t max_authorities_bytes = 12 * KiB;
 // which needs no public key. Otherwise the name and the URL of `own` must be empty or unchanged.
 io::Task<Result<std::string>> invite_site(const Ports& ports, std::string site, Member own);
 
+struct JoinOptions {
+  bool replace = false;
+  DifferentSettings settings = DifferentSettings::refuse;
+};
+
 // Pairs this site, which the others reach at the URL of `own`. An empty site becomes a standby. A site with images or
 // access is fenced until it rejoins, and needs `replace` unless it was in the same group before.
-io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Member own, bool replace);
+io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Member own, JoinOptions options);
 // Returns the name of the site whose open invitation is this Authorization field, or empty text.
 std::string invited_site(const Pairing& pairing, std::string_view authorization, std::int64_t now_ms);
 // Answers the request "join" at the primary, and uses the invitation up.
 io::Task<Result<void>> admit_site(const Ports& ports, std::string authorization, Json request);
 
-// At the primary, ends the credential of another site. With its own name, a site leaves and keeps what it has. A
-// fenced or joining site lacks revocations, and leaves only with `force`, unless a restore has fenced it.
+// At the primary, removes another site, which is fenced as soon as it asks. With its own name, a site leaves and keeps
+// its content. Leaving needs `force` if the site lacks revocations, or if a removed site would no longer be fenced.
 io::Task<Result<void>> unpair_site(const Ports& ports, std::string site, bool force);
 
 }  // namespace hansa::sites

@@ -49,7 +49,8 @@ io::Task<Result<void>> catch_up(Site& site, io::Duration timeout, api::Progress&
   SiteState goal;
   co_return co_await poll_until(site.ports(), timeout, progress, [&]() -> io::Task<Result<std::string>> {
     HANSA_CO_TRY(const SiteState own, site.state());
-    if (own.role == Role::fenced || own.group.members.size() < 2) co_return refusal(own.problem);
+    if (own.role == Role::fenced) co_return refusal(own.problem);
+    if (own.group.members.size() < 2) co_return refusal(own.group.site + " has no standby; see `hansa sites invite`");
     const bool is_primary = own.role == Role::primary;
     if (goal.term.id != own.term.id) {
       Result<SiteState> primary = own;
@@ -89,7 +90,7 @@ io::Task<Result<Json>> await_copies(Site& site, io::Duration timeout, api::Progr
 }
 
 io::Task<Result<Json>> compare_sites(Site& site, api::Progress& progress) {
-  HANSA_CO_RETURN_IF_ERROR(co_await site.status());  // It may bring news of a promotion.
+  HANSA_CO_RETURN_IF_ERROR(co_await site.status());  // Another site may have been promoted.
   HANSA_CO_TRY(const Pairing own, co_await current_pairing(site));
   HANSA_CO_TRY(auto links, site.links().all());
   if (own.primary() != nullptr) std::erase_if(links, [&](const Link& one) { return one.site != *own.primary(); });
@@ -101,8 +102,8 @@ io::Task<Result<Json>> compare_sites(Site& site, api::Progress& progress) {
   };
   const auto compare = [&](const Link& link) -> io::Task<Result<void>> {
     HANSA_CO_TRY(const SiteState other, co_await site.ask(link.site.name));
-    for (const std::string& key : differing_files(site.ports().files(), other.files))
-      report({link.site.name, "setting " + key, "the files differ"});
+    for (const std::string& key : differing_settings(site.ports().settings(), other.settings))
+      report({link.site.name, setting_label + key, "the files differ"});
     if (!other.loss.empty()) report({link.site.name, "lost blobs", other.loss});
     co_return co_await compare_with(own, {link, lists_unsent ? own.self.term.id : ""}, &progress, report);
   };
@@ -117,22 +118,25 @@ io::Task<Result<Json>> compare_sites(Site& site, api::Progress& progress) {
   co_return Json{{"equal", count == 0 && errors.empty()}, {"count", count}, {"errors", errors}};
 }
 
-io::Task<Result<Json>> switch_roles(Site& site, api::Progress& progress) {
+io::Task<Result<Json>> switch_roles(Site& site, DifferentSettings settings, api::Progress& progress) {
   const Ports& ports = site.ports();
   HANSA_CO_RETURN_IF_ERROR(co_await site.status());  // It completes a switch whose last answer was lost.
   HANSA_CO_TRY(const Pairing own, co_await current_pairing(site));
   if (own.self.role == Role::fenced) co_return refusal(refusal_of_changes(own).message);
   if (own.self.role == Role::primary) {
     HANSA_CO_RETURN_IF_ERROR(co_await answer_switch(ports, own.self.switch_to, "resume", own.self.switch_id));
+    ports.catalog.mode().set_confirmed(true);  // The operator says that no other site was promoted.
     co_return co_await site.status();
   }
   const std::string& name = own.self.term.primary;
-  if (const auto state = co_await site.ask(name); !state || state->role != Role::primary) {
+  const auto state = co_await site.ask(name);
+  if (!state || state->role != Role::primary) {
     co_return refusal(
         fmt::format("{} cannot hand over its role ({}); if it is lost, `hansa sites promote --force` "
                     "goes on without its last pushes and revocations",
                     name, state ? state->problem : state.error().message));
   }
+  HANSA_CO_RETURN_IF_ERROR(check_settings(differing_settings(ports.settings(), state->settings), settings));
   for (int attempt = 0; attempt < max_catch_up_attempts; ++attempt) {
     const io::BootTime began = ports.clock.boot();
     HANSA_CO_RETURN_IF_ERROR(co_await catch_up(site, max_catch_up_time, progress));
@@ -158,7 +162,7 @@ io::Task<Result<void>> answer_switch(const Ports& ports, std::string standby, st
       self.switch_to = standby;
       self.switch_id = id;
     } else if (verb == "hand_over") {
-      if (!is_current) return refusal("it was cancelled, or another switch has begun");
+      if (!is_current) return refusal("the switch was cancelled, or another one has begun");
       hand_over(own, ports.now_ms());
     } else if (is_current) {
       self.switch_to = self.switch_id = "";
@@ -175,7 +179,9 @@ io::Task<Result<Json>> promote_by_force(Site& site, api::Progress& progress) {
   const std::string id = ports.random.hex(random_id_bytes);
   const std::string secret = ports.random.hex(site_secret_bytes);
   const auto promote = [&](Pairing& own) {
-    if (own.self.secret.empty()) {  // It was restored from a backup, so the others have to join again.
+    own = site.fence().applied_to(own);  // The new epoch must also exceed one that is not stored yet.
+    // The other sites accept no credential of a restored or unpaired site, so they have to join again.
+    if (own.self.secret.empty() || !own.self.unpaired_by.empty()) {
       own.self.secret = secret;
       std::erase_if(own.group.members, [&](const Member& member) { return member.name != own.name(); });
       for (Member& member : own.group.members) member.public_key = public_key_of(secret);
@@ -184,6 +190,7 @@ io::Task<Result<Json>> promote_by_force(Site& site, api::Progress& progress) {
     return Result<void>();
   };
   HANSA_CO_RETURN_IF_ERROR(co_await change_pairing(ports.catalog, promote));
+  site.fence().end_if_stored();
   HANSA_CO_TRY(Json status, co_await site.status());
   const Json& age = json_member(before, "copyAgeSeconds");
   status["warning"] =
@@ -197,7 +204,8 @@ io::Task<Result<Json>> promote_by_force(Site& site, api::Progress& progress) {
 io::Task<Result<Json>> rejoin_sites(Site& site, std::string exported, api::Progress& progress) {
   HANSA_CO_TRY(const Pairing before, co_await current_pairing(site));
   if (before.self.role != Role::fenced) co_return refusal("this site is not fenced; see `hansa sites status`");
-  if (before.primary() == nullptr) co_return refusal(refusal_of_changes(before).message);
+  if (before.primary() == nullptr || !before.self.unpaired_by.empty())
+    co_return refusal(refusal_of_changes(before).message);
   HANSA_CO_TRY(Link primary, site.links().to(before.self.term.primary));
   HANSA_CO_TRY(const UnsentImages unsent, co_await find_unsent_images(before, std::move(primary), &progress));
   const auto adopt = [&](Pairing& own) -> Result<void> {

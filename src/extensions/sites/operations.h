@@ -14,7 +14,6 @@
 namespace hansa::sites {
 
 inline constexpr io::Duration max_catch_up_time = std::chrono::minutes(10);  // Before a switch stops the writes.
-inline constexpr io::Duration max_switch_pause = std::chrono::seconds(30);   // After it, the switch is cancelled.
 
 // Waits until this standby, or every standby of this primary, has all changes from before the call, and has
 // no lost blob.
@@ -23,10 +22,10 @@ io::Task<Result<Json>> await_copies(Site& site, io::Duration timeout, api::Progr
 io::Task<Result<Json>> compare_sites(Site& site, api::Progress& progress);
 
 // Makes this standby the primary without losing a write. At the primary, it cancels an interrupted switch.
-io::Task<Result<Json>> switch_roles(Site& site, api::Progress& progress);
+io::Task<Result<Json>> switch_roles(Site& site, DifferentSettings settings, api::Progress& progress);
 // Carries out the primary's part of that. `verb` is "pause", "resume" or "hand_over", and `id` that of the switch.
 io::Task<Result<void>> answer_switch(const Ports& ports, std::string standby, std::string verb, std::string id);
-// Makes this site the primary with what it has.
+// Makes this site the primary with the content that it has, whatever the settings of the other sites are.
 io::Task<Result<Json>> promote_by_force(Site& site, api::Progress& progress);
 // Makes a fenced site a standby, if `exported` is the fingerprint_of() the images that only this site has.
 io::Task<Result<Json>> rejoin_sites(Site& site, std::string exported, api::Progress& progress);

@@ -3,10 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/io/every.h"
 #include "base/io/http_retry.h"
 #include "base/mutant.h"
-#include "catalog/jobs/task_leader.h"
+#include "catalog/jobs/runner.h"
 #include "catalog/query/pulls.h"
 #include "catalog/records/key_names.h"
 
@@ -164,15 +163,14 @@ io::Task<Result<void>> PullExchange::copy_changes(const Link& site, Position& po
 }
 
 io::Task<void> PullExchange::follow() {
-  jobs::TaskLeader leader(ports_.store, ports_.catalog, "site-pulls");
   std::map<std::string, Position> positions;  // By the site's key, which changes when it joins again.
-  const auto round = [&]() -> io::Task<Result<void>> {
+  const jobs::Work work = [&](jobs::Round& round) -> io::Task<Result<void>> {
     HANSA_CO_TRY(const auto links, links_.all());
     if (links.empty()) {
-      leader.release();
+      round.resign();
       co_return {};
     }
-    HANSA_CO_TRY(const auto leadership, co_await leader.hold());
+    HANSA_CO_TRY(const auto leadership, co_await round.lead());
     if (!leadership) co_return {};
     Result<void> outcome;
     for (const Link& link : links) {
@@ -181,8 +179,11 @@ io::Task<void> PullExchange::follow() {
     }
     co_return outcome;
   };
-  co_await io::every(maintenance::fold_interval, round,
-                     {ports_.log, LogLevel::info, "failed to fetch the pulls of a paired site"});
+  const jobs::Schedule schedule{.job = jobs::named("fetch-site-pulls"),
+                                .period = maintenance::fold_interval,
+                                .failure = "failed to fetch the pulls of a paired site",
+                                .level = LogLevel::info};
+  co_await jobs::run(ports_.catalog, ports_.log, schedule, work);
 }
 
 }  // namespace hansa::sites

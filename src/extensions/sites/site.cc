@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "catalog/jobs/feed_consumer.h"
 #include "catalog/jobs/parallel.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/sites/copy/follower.h"
 #include "extensions/sites/membership.h"
 
@@ -25,11 +26,24 @@ Json describe_state(const SiteState& state) {
           {"pending", state.progress.pending}};
 }
 
+std::string describe_removal(const SiteState& own, const std::string& site) {
+  if (own.role == Role::primary) {
+    return fmt::format(
+        "{0} has unpaired this site and ignores its promotion, so both may take changes; stop {0}, or run "
+        "`hansa sites invite {0}` here and `hansa sites join` there",
+        site);
+  }
+  return fmt::format(
+      "{} has unpaired this site; run `hansa sites invite {}` at the primary and `hansa sites join` here", site,
+      own.group.site);
+}
+
 std::string problem_with(const SiteState& own, const std::string& site, const Result<SiteState>& other) {
   if (!other) {
     return fmt::format("failed to reach {}: {}; if it is running, it may be fenced, so run `hansa sites status` there",
                        site, other.error().message);
   }
+  if (reports_removal(*other, own.group)) return own.role == Role::fenced ? "" : describe_removal(own, site);
   if (other->term.epoch == own.term.epoch && other->term.id != own.term.id) {
     return fmt::format(
         "both {} and {} were promoted, and neither copies the other; run `hansa sites promote --force` "
@@ -37,10 +51,20 @@ std::string problem_with(const SiteState& own, const std::string& site, const Re
         own.term.primary, other->term.primary);
   }
   if (other->term.id != own.term.id) return fmt::format("{} has the epoch {}", site, other->term.epoch);
-  const std::vector<std::string> files = differing_files(own.files, other->files);
-  if (!other->problem.empty() || files.empty()) return other->problem;
-  return fmt::format("the files of {} differ in {}; deploy the same ones at all sites", site,
-                     strings::join(files, ", "));
+  const std::vector<std::string> settings = differing_settings(own.settings, other->settings);
+  if (!other->problem.empty() || settings.empty()) return other->problem;
+  return fmt::format("the files of {} differ in {}; deploy the same settings at all sites", site,
+                     strings::join(settings, ", "));
+}
+
+// Another site may have been promoted while this node was down. A standby that still follows the stored term speaks
+// against that. A term that has begun since the start needs no such evidence.
+bool is_term_confirmed(const SiteState& own, const std::string& term_at_start,
+                       const std::vector<Result<SiteState>>& answers) {
+  return own.term.id != term_at_start || std::ranges::any_of(answers, [&](const Result<SiteState>& other) {
+           return other && other->term.id == own.term.id &&
+                  (other->role == Role::standby || other->role == Role::joining);
+         });
 }
 
 Json describe_sites(const SiteState& own, const std::vector<Link>& links,
@@ -66,17 +90,10 @@ Json describe_sites(const SiteState& own, const std::vector<Link>& links,
 
 }  // namespace
 
-std::vector<std::string> differing_files(Files own, const Files& other) {
-  for (const auto& [name, value] : other) own.try_emplace(name);
-  std::vector<std::string> names;
-  for (const auto& [name, value] : own) {
-    if (value != (other.contains(name) ? other.at(name) : "")) names.push_back(name);
-  }
-  return names;
-}
-
 io::Task<Result<void>> Site::start(io::TaskScope& tasks) {
-  if (state().value_or(SiteState()).role == Role::primary) {
+  HANSA_CO_TRY(const SiteState initial, state());
+  term_at_start_ = initial.term.id;
+  if (serves_clients(initial.role)) {
     HANSA_CO_TRY(const Json now, co_await status());
     for (const Json& other : json_member(now, "sites")) {
       if (json_string(other, "role") != "unknown" || json_string(now, "role") != "primary") continue;
@@ -97,87 +114,111 @@ io::Task<Result<void>> Site::watch_role(io::TaskScope& tasks) {
   while (true) {
     feed.acknowledge(feed.peek(1));
     HANSA_CO_TRY(const auto pairing, ports_.catalog.read(read_pairing));
-    role_ = pairing ? pairing->self.role : Role::primary;
     if (pairing) {
       ports_.log.info("read the role of this site",
                       {{"role", to_string(pairing->self.role)}, {"epoch", pairing->self.term.epoch}});
     }
     if (pairing && !std::exchange(has_periodic_work_, true)) {
-      tasks.spawn("ask the other sites", io::every(io::now_and_after(state_interval), [this] { return status(); },
-                                                   {ports_.log, LogLevel::warn, "failed to ask the other sites"}));
-      tasks.spawn("repair blobs",
-                  io::every(state_interval, [this] { return repair(); },
-                            {ports_.log, LogLevel::warn, "failed to fetch a lost blob from another site"}));
-      tasks.spawn("follow the primary",
-                  io::every(io::now_and_after(busy_round_interval), [this] { return follow(); },
-                            {ports_.log, LogLevel::warn, "failed to follow the primary site", pause_after_failure}));
+      tasks.spawn("ask the other sites",
+                  io::every(io::now_and_after(state_interval), [this] { return exchange_states(); },
+                            {ports_.log, LogLevel::warn, "failed to ask the other sites"}));
+      tasks.spawn("repair blobs", repair());
+      tasks.spawn("follow the primary", follow());
     }
     HANSA_CO_RETURN_IF_ERROR(co_await feed.wait(std::chrono::days(1)));
   }
 }
 
-io::Task<Result<void>> Site::follow() {
-  if (role_ != Role::standby && role_ != Role::joining) co_return {};
-  co_return co_await follow_primary(ports_, links_);
+io::Task<void> Site::follow() {
+  return jobs::run(ports_.catalog, ports_.log,
+                   {.job = jobs::named("follow-primary"),
+                    .period = busy_round_interval,
+                    .first = jobs::at_once,
+                    .after_failure = pause_after_failure,
+                    .failure = "failed to follow the primary site"},
+                   [this](jobs::Round& round) { return follow_primary(ports_, links_, round); });
 }
 
-io::Task<Result<void>> Site::repair() {
-  if (role_ == Role::fenced) co_return {};
-  co_return co_await repair_.run();
+io::Task<void> Site::repair() {
+  return jobs::run(ports_.catalog, ports_.log,
+                   {.job = jobs::named("repair-from-sites"),
+                    .period = state_interval,
+                    .failure = "failed to fetch a lost blob from another site"},
+                   [this](jobs::Round&) { return repair_.run(); });
 }
 
 Result<SiteState> Site::state() const {
   return ports_.catalog.read([&](catalog::Snapshot& view) -> Result<SiteState> {
     HANSA_TRY(const auto pairing, read_pairing(view));
     if (!pairing) return SiteState();
-    SiteState own = state_of(*pairing, ports_.now_ms());
-    own.files = ports_.files();
+    SiteState own = state_of(fence_.applied_to(*pairing), ports_.now_ms());
+    own.settings = ports_.settings();
     HANSA_TRY(own.revision, view.mod_of(meta::head_key));
     return own;
   });
 }
 
 std::string Site::closed_reason() const {
-  if (serves_clients(role_) || stays_ready_) return {};
-  const auto pairing = ports_.catalog.read(read_pairing);
-  if (!pairing) return "cannot read the role of its site";
-  if (!*pairing || serves_clients((*pairing)->self.role)) return {};
+  if (stays_ready_) return {};
+  const auto mode = ports_.catalog.mode().current();
+  if (!mode) return "cannot read the role of its site";
+  if (catalog::modes::serving.contains(*mode)) return {};
   return fmt::format("is at a {} site, which serves only its administrators; see `hansa sites status`",
-                     to_string((*pairing)->self.role));
+                     catalog::to_string(mode->role));
 }
 
 // A join fences the site before the primary checks the site's URL, and a load balancer must still pass that request.
-io::Task<Result<void>> Site::join(std::string invitation, Member own, bool replace) {
+io::Task<Result<void>> Site::join(std::string invitation, Member own, JoinOptions options) {
   stays_ready_ = closed_reason().empty();
-  const Result<void> joined = co_await join_sites(ports_, std::move(invitation), std::move(own), replace);
+  const Result<void> joined = co_await join_sites(ports_, std::move(invitation), std::move(own), options);
   stays_ready_ = false;
   co_return joined;
 }
 
 io::Task<Result<void>> Site::receive(SiteState other) {
-  return change_pairing(ports_.catalog, [other = std::move(other)](Pairing& own) {
+  fence_.hear(other);
+  const Result<void> stored = co_await change_pairing(ports_.catalog, [&other](Pairing& own) {
     learn(own, other);
     return Result<void>();
   });
+  fence_.end_if_stored();
+  co_return stored;
+}
+
+io::Task<Result<SiteState>> Site::exchange_with(Link link) {
+  HANSA_CO_TRY(const SiteState own, state());
+  co_return co_await link.ask<SiteState>("state", json_of(own));
 }
 
 io::Task<Result<SiteState>> Site::ask(std::string site) {
-  HANSA_CO_TRY(const Link link, links_.to(site));
-  HANSA_CO_TRY(const SiteState own, state());
-  HANSA_CO_TRY(SiteState other, co_await link.ask<SiteState>("state", json_of(own)));
+  HANSA_CO_TRY(Link link, links_.to(site));
+  HANSA_CO_TRY(SiteState other, co_await exchange_with(std::move(link)));
   HANSA_CO_RETURN_IF_ERROR(co_await receive(other));
+  HANSA_CO_TRY(const SiteState own, state());
+  if (reports_removal(other, own.group)) co_return refusal(describe_removal(own, site));
   co_return other;
+}
+
+io::Task<Result<void>> Site::exchange_states() {
+  HANSA_CO_RETURN_IF_ERROR(co_await status());
+  // The site that has caused a fence may have become unreachable before this node could store it.
+  if (auto cause = fence_.cause()) co_return co_await io::with_deadline(max_state_wait, receive(*std::move(cause)));
+  co_return co_await io::with_deadline(max_state_wait, switch_timeout_.check());
 }
 
 io::Task<Result<Json>> Site::status() {
   HANSA_CO_TRY(const auto links, links_.all());
   std::vector<Result<SiteState>> states(links.size(), SiteState());
   const auto ask_one = [&](std::size_t i) -> io::Task<Result<void>> {
-    states[i] = co_await io::with_deadline(max_state_wait, ask(links[i].site.name));
+    states[i] = co_await io::with_deadline(max_state_wait, exchange_with(links[i]));
+    if (!states[i]) co_return {};
+    const io::OnFailure on_failure{ports_.log, LogLevel::warn, "failed to store the state of another site"};
+    on_failure.report(co_await io::with_deadline(max_state_wait, receive(*states[i])));
     co_return {};
   };
   HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(links.size(), max_sites, ask_one));
   HANSA_CO_TRY(const SiteState own, state());
+  if (is_term_confirmed(own, term_at_start_, states)) ports_.catalog.mode().set_confirmed(true);
   const MutexLock lock(mutex_);
   status_ = describe_sites(own, links, states);
   co_return status_;

@@ -6,13 +6,15 @@
 
 #include <atomic>
 #include <chrono>
-#include <map>
 #include <optional>
 #include <string>
 
 #include "base/io/scope.h"
 #include "extensions/sites/copy/repair.h"
 #include "extensions/sites/links.h"
+#include "extensions/sites/membership.h"
+#include "extensions/sites/state/pending_fence.h"
+#include "extensions/sites/switch_timeout.h"
 
 namespace hansa::sites {
 
@@ -24,43 +26,44 @@ class Site {
  public:
   explicit Site(Ports ports) : ports_(std::move(ports)) {}
 
-  // Asks the other sites for the epoch if this one is the primary, and starts the background tasks. Close `tasks`
+  // Asks the other sites whether this one may still serve, and starts the background tasks. Close `tasks`
   // before this object is destroyed.
   io::Task<Result<void>> start(io::TaskScope& tasks);
 
-  // These five may be called on any thread. The role lags the view briefly, and is Role::primary without a pairing.
+  // These five may be called on any thread.
   const Ports& ports() const { return ports_; }
   Links& links() { return links_; }
-  Role role() const { return role_; }
+  PendingFence& fence() { return fence_; }
   Json last_status() const;           // It is about state_interval old. Before the first one, it has only "healthy".
   std::string closed_reason() const;  // See server::Endpoints::closed_reason.
 
   Result<SiteState> state() const;  // It is empty without a pairing.
   // Calls join_sites(). A node that was ready stays so until the call returns.
-  io::Task<Result<void>> join(std::string invitation, Member own, bool replace);
-  // Takes what another site has said about itself. See learn().
+  io::Task<Result<void>> join(std::string invitation, Member own, JoinOptions options);
+  // Stores what follows from another site's state (see learn()). A fence takes effect even if the commit fails.
   io::Task<Result<void>> receive(SiteState other);
-  // Exchanges states with one site, and returns that site's.
+  // Exchanges states with one site, and returns the state of that site. Fails if it has unpaired this one.
   io::Task<Result<SiteState>> ask(std::string site);
   // Asks all sites now. One that does not answer is a problem in the result.
   io::Task<Result<Json>> status();
 
  private:
+  io::Task<Result<SiteState>> exchange_with(Link link);
+  io::Task<Result<void>> exchange_states();  // The periodic step. It also works without the metadata store.
   io::Task<Result<void>> watch_role(io::TaskScope& tasks);
-  io::Task<Result<void>> follow();
-  io::Task<Result<void>> repair();
+  io::Task<void> follow();
+  io::Task<void> repair();
 
   const Ports ports_;
   Links links_{ports_};
+  PendingFence fence_{ports_.catalog, ports_.log};
+  SwitchTimeout switch_timeout_{ports_};
   BlobRepair repair_{ports_, links_};
-  std::atomic<Role> role_ = Role::fenced;
   std::atomic<bool> stays_ready_ = false;
+  std::string term_at_start_;
   bool has_periodic_work_ = false;
   mutable Mutex mutex_;
   Json status_ HANSA_GUARDED_BY(mutex_);
 };
-
-// Returns the keys of the settings that differ.
-std::vector<std::string> differing_files(Files own, const Files& other);
 
 }  // namespace hansa::sites

@@ -2,6 +2,7 @@
 
 #include "extensions/sites/copy/backlog.h"
 #include "extensions/sites/state/grants.h"
+#include "extensions/sites/state/roles.h"
 
 namespace hansa::sites::sites_test {
 namespace {
@@ -53,6 +54,42 @@ TEST(Grants, AChangeThatGrantsAndRevokesIsSplit) {
   EXPECT_EQ(without_new_grants(Shared::name_space, before, after),
             parse_json(R"({"created": 1, "visibility": "private", "members": []})"));
   EXPECT_TRUE(without_new_grants(Shared::robot, before, after).is_null());
+}
+
+// Returns what `name` stores while east is the primary of west in epoch 1.
+Pairing paired(const std::string& name) {
+  Pairing pairing;
+  pairing.group = {{}, "group", name, 1, {{.name = "east", .public_key = "e"}, {.name = "west", .public_key = "w"}}};
+  pairing.self.role = name == "east" ? Role::primary : Role::standby;
+  pairing.self.term = {1, "east", "first"};
+  return pairing;
+}
+
+Pairing promoted_west() {
+  Pairing west = paired("west");
+  force_promotion(west, "second");
+  return west;
+}
+
+TEST(Fence, OnlyAPairedSiteFencesByItsEpoch) {
+  Pairing east = paired("east");
+  EXPECT_TRUE(fenced_by(state_of(promoted_west(), 0), east));
+  east.group.members.pop_back();
+  EXPECT_FALSE(fenced_by(state_of(promoted_west(), 0), east));
+}
+
+TEST(Fence, ARemovalInALowerEpochOrOfAnEarlierKeyIsIgnored) {
+  const Pairing east = paired("east");
+  const SiteState notice = notice_of_removal(east, *east.find("west"));
+  EXPECT_TRUE(fenced_by(notice, paired("west")));
+  EXPECT_FALSE(fenced_by(notice, promoted_west()));
+  EXPECT_FALSE(fenced_by(notice_of_removal(east, {.name = "west", .public_key = "earlier"}), paired("west")));
+}
+
+TEST(Fence, ANodeThatHasMissedTheEndOfAPlannedSwitchKeepsServing) {
+  Pairing east = paired("east");
+  east.self.switch_id = "second";
+  EXPECT_FALSE(fenced_by(state_of(promoted_west(), 0), east));
 }
 
 }  // namespace

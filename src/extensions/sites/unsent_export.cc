@@ -20,15 +20,13 @@ std::string directory_for(std::string_view part) {
   return clashes == 0 ? "images" : fmt::format("images-{}", clashes + 1);
 }
 
-// With these annotations, `hansa import` refuses an image whose namespace is absent or more visible at the target.
+// With these annotations, `hansa import` refuses an image that other users could read at the target.
 auto namespace_annotations(const std::vector<Difference>& differences) {
   decltype(exporter::ExportOptions::annotations) annotations;
   for (const Difference& one : differences) {
-    if (one.visibility.empty() || one.parts.empty()) continue;
+    if (one.parts.empty()) continue;
     const std::string& part = one.parts.front();
-    annotations[part.substr(0, part.find_first_of(":@"))] = {
-        {"dev.hansa.namespace", part.substr(0, part.find_first_of("/:@"))},
-        {"dev.hansa.namespace.visibility", one.visibility}};
+    annotations[part.substr(0, part.find_first_of(":@"))] = one.annotations;
   }
   return annotations;
 }

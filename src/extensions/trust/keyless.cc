@@ -74,7 +74,7 @@ io::Task<Result<bool>> KeylessVerifier::verify(const oci::Digest& manifest, cons
                                                const std::string& root) {
   const std::string id = crypto::sha256_hex(crypto::sha256(signer.bundle) + crypto::sha256(root) + signer.artifact);
   const std::string key = fmt::format("{}{}/{}", result_prefix, manifest.text(), id);
-  jobs::TaskLeader leader(ports_.store, ports_.catalog, "keyless/" + id);
+  jobs::TaskLeader leader(ports_.catalog, "keyless/" + id);
   while (true) {
     HANSA_CO_TRY(const auto known, stored_result(key));
     if (known) co_return *known;

@@ -26,7 +26,6 @@ inline constexpr io::Duration rejection_lifetime = std::chrono::hours(1);
 
 // They must outlive the verifier.
 struct KeylessPorts {
-  meta::MetadataStore& store;
   catalog::Catalog& catalog;
   io::Process& process;
   io::Disk& disk;

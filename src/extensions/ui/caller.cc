@@ -16,6 +16,7 @@ JsonAnswer describe_caller(catalog::Catalog& catalog, bool local_users, Call& ca
                {"method", auth::to_string(identity.method)},
                {"privileges", {{"account", may.account}, {"status", may.status}, {"admin", may.admin}}}};
   if (local_users) body["localUser"] = call.caller.login.origin == "local";
+  if (const auto mode = catalog.mode().current(); mode && mode->read_only) body["readOnly"] = mode->read_only_reason;
   if (identity.user.empty()) co_return body;
   HANSA_CO_TRY(const auto pairing, catalog.read(sites::read_pairing));
   if (const sites::Member* primary = pairing ? pairing->primary() : nullptr) {
@@ -27,7 +28,7 @@ JsonAnswer describe_caller(catalog::Catalog& catalog, bool local_users, Call& ca
 }  // namespace
 
 Route caller_route(catalog::Catalog& catalog, bool local_users) {
-  return json_route({.pattern = "/v2/_hansa/me", .need = Need::identity},
+  return json_route({.pattern = "/v2/_hansa/me", .need = Need::identity, .modes = catalog::modes::all},
                     std::bind_front(describe_caller, std::ref(catalog), local_users));
 }
 

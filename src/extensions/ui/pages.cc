@@ -96,6 +96,7 @@ std::vector<Route> page_routes(Pages pages) {
   const auto add = [&routes](std::string pattern, Need need, RouteHandler handler) {
     routes.push_back({.pattern = std::move(pattern),
                       .need = need,
+                      .modes = need == Need::nothing ? catalog::modes::all : catalog::modes::serving,
                       .handler = std::move(handler),
                       .logged = false,
                       .rate_limited = need != Need::nothing});

@@ -3,8 +3,8 @@
 #include <chrono>
 #include <utility>
 
-#include "base/io/every.h"
 #include "base/io/wait.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/users/password_file.h"
 #include "net/pki/files.h"
 
@@ -81,15 +81,16 @@ io::Task<void> FileFollower::flush() {
   log_.warn("failed to apply the htpasswd file to the local users", {{"error", applied.error().message}});
 }
 
-io::Task<void> FileFollower::run() {
+io::Task<void> FileFollower::run(catalog::Catalog& catalog) {
   constexpr io::Duration retry_pause = std::chrono::seconds(2);
-  const io::OnFailure on_failure{log_, LogLevel::warn, "failed to apply the htpasswd file to the local users"};
-  noted_.notify();
-  while (co_await noted_.wait()) {
-    if (!on_failure.report(co_await apply_pending())) continue;
-    if (!co_await io::sleep_for(retry_pause)) co_return;
-    noted_.notify();
-  }
+  return jobs::run(catalog, log_,
+                   {.job = jobs::named("follow-htpasswd"),
+                    .period = std::chrono::hours(1),
+                    .first = jobs::at_once,
+                    .after_failure = retry_pause,
+                    .failure = "failed to apply the htpasswd file to the local users",
+                    .wait_for_work = [this](io::Duration limit) { return noted_.wait(limit); }},
+                   [this](jobs::Round&) { return apply_pending(); });
 }
 
 }  // namespace hansa::users

@@ -33,7 +33,7 @@ class FileFollower {
   bool has_pending_line(const std::string& name) const;
 
   // Applies the pending lines at its start and after each wake(), with retries, until the task is cancelled.
-  io::Task<void> run();
+  io::Task<void> run(catalog::Catalog& catalog);
   void wake() { noted_.notify(); }
   // Makes one short attempt to apply the pending lines, and logs a failure. run() must not be running.
   io::Task<void> flush();

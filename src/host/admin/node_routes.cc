@@ -151,16 +151,31 @@ std::vector<api::Route> node_routes(node::Node& node, MakeJoinUrl join_url) {
   constexpr http::Method post = http::Method::post;
   const auto on_node = [&node](auto handler) { return std::bind_front(handler, std::ref(node)); };
   return {
-      api::stream_route({.method = post, .pattern = gc_path, .need = Need::full_admin}, on_node(prepare_collection)),
-      api::stream_route({.method = post, .pattern = gc_undo_path, .need = Need::full_admin}, on_node(prepare_undo)),
-      api::stream_route({.method = post, .pattern = scrub_path, .need = Need::full_admin}, on_node(prepare_scrub)),
-      api::json_route(
-          {.method = post, .pattern = "/v2/_hansa/cluster/may-stop", .need = Need::admin, .read_only = true},
-          on_node(check_may_stop)),
-      api::json_route({.method = post, .pattern = "/v2/_hansa/cluster/{operation}", .need = Need::admin},
+      api::stream_route({.method = post, .pattern = gc_path, .need = Need::full_admin, .modes = catalog::modes::all},
+                        on_node(prepare_collection)),
+      api::stream_route(
+          {.method = post, .pattern = gc_undo_path, .need = Need::full_admin, .modes = catalog::modes::writable},
+          on_node(prepare_undo)),
+      api::stream_route({.method = post, .pattern = scrub_path, .need = Need::full_admin, .modes = catalog::modes::all},
+                        on_node(prepare_scrub)),
+      api::json_route({.method = post,
+                       .pattern = "/v2/_hansa/cluster/may-stop",
+                       .need = Need::admin,
+                       .modes = catalog::modes::all,
+                       .read_only = true},
+                      on_node(check_may_stop)),
+      api::json_route({.method = post,
+                       .pattern = "/v2/_hansa/cluster/{operation}",
+                       .need = Need::admin,
+                       .modes = catalog::modes::all},
                       on_node(change_cluster)),
-      api::json_route({.pattern = record_path, .need = Need::local}, on_node(show_stored_record)),
-      api::json_route({.method = post, .pattern = join_url_path, .need = Need::local, .first_loop = true},
+      api::json_route({.pattern = record_path, .need = Need::local, .modes = catalog::modes::all},
+                      on_node(show_stored_record)),
+      api::json_route({.method = post,
+                       .pattern = join_url_path,
+                       .need = Need::local,
+                       .modes = catalog::modes::all,
+                       .first_loop = true},
                       std::bind_front(issue_join_url, std::move(join_url))),
   };
 }

@@ -11,6 +11,7 @@ inline constexpr std::string_view socket_name = "hansa.sock";  // In the node's 
 inline constexpr const char* gc_path = "/v2/_hansa/admin/gc";
 inline constexpr const char* gc_undo_path = "/v2/_hansa/admin/gc/undo";
 inline constexpr const char* scrub_path = "/v2/_hansa/admin/scrub";
+inline constexpr const char* read_only_path = "/v2/_hansa/admin/read-only";
 inline constexpr const char* routes_path = "/v2/_hansa/admin/routes";
 inline constexpr const char* join_url_path = "/v2/_hansa/local/join-url";
 inline constexpr const char* record_path = "/v2/_hansa/local/record";

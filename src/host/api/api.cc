@@ -13,6 +13,7 @@
 #include "host/api/cors.h"
 #include "host/api/credentials.h"
 #include "host/api/external_url.h"
+#include "host/api/mode_check.h"
 #include "host/api/operations.h"
 #include "host/api/spec_error.h"
 #include "net/http/protocol/text.h"
@@ -309,6 +310,7 @@ class Api {
     if (!name) co_return name.error();
     if (route.implies_existence) info.repository = call.repository.text();
     HANSA_CO_RETURN_IF_ERROR(check_need(call, route));
+    if (!mode_admits(call, route)) HANSA_CO_RETURN_IF_ERROR(co_await check_current_mode(call, route));
     if (route.body_limit && request.content_length.value_or(0) > *route.body_limit) {
       co_return make_error(ErrorCode::too_large, route.body_subject,
                            fmt::format("the body of this request may have at most {} bytes, not {}", *route.body_limit,
@@ -398,8 +400,10 @@ Json describe_routes(const Options& options, const std::vector<Route>& routes) {
   Json listed = Json::array();
   for (const auto& some : {operation_routes(options.metrics_path), routes}) {
     for (const Route& route : some) {
-      listed.push_back(
-          {{"method", http::to_string(route.method)}, {"path", route.pattern}, {"needs", to_string(route.need)}});
+      listed.push_back({{"method", http::to_string(route.method)},
+                        {"path", route.pattern},
+                        {"needs", to_string(route.need)},
+                        {"modes", route.modes.names()}});
     }
   }
   return {{"routes", std::move(listed)}};
@@ -423,7 +427,8 @@ http::Handler make_local_handler(const Services& network, std::vector<Route> rou
                  .options = network.options,
                  .cluster = network.cluster,
                  .audit = network.audit,
-                 .first_loop = network.first_loop};
+                 .first_loop = network.first_loop,
+                 .catalog = network.catalog};
   local.options.rate_limits = {};
   return std::bind_front(&Api::handle_local, make_api(std::move(local), std::move(routes)));
 }

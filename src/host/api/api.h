@@ -2,8 +2,8 @@
 // Handler for http::listen().
 //
 // Each request is routed, counted against the rate limits, authenticated, checked against the permission that its route
-// requires, and passed to the route's handler. OPTIONS requests are not authenticated. The registry then checks
-// permissions precisely, against the revision that it reads or commits.
+// requires and the modes in which it runs, and passed to the route's handler. OPTIONS requests are not authenticated.
+// The registry then checks permissions precisely, against the revision that it reads or commits.
 #pragma once
 
 #include <functional>
@@ -22,6 +22,10 @@
 #include "net/http/server/server.h"
 #include "registry/auth/authenticator.h"
 #include "registry/registry.h"
+
+namespace hansa::catalog {
+class Catalog;
+}
 
 namespace hansa::api {
 
@@ -64,6 +68,7 @@ struct Services {
   std::shared_ptr<AdminLimits> admin_limits = std::make_shared<AdminLimits>();
   FirstLoop* first_loop = nullptr;  // Required for long operations and AdminRoute::first_loop (host/api/admin/route.h).
   http::Pacer* pacer = nullptr;     // Null without http.limits.bandwidth.
+  catalog::Catalog* catalog = nullptr;  // The source of the mode. Without it, every route runs.
 };
 
 // Returns the handler for the network. It serves /livez, /readyz, /startupz, the metrics, and `routes` except those
@@ -75,7 +80,7 @@ http::Handler make_handler(Services services, std::vector<Route> routes);
 // never give it to another listener. It shares no limit and no budget with the network.
 http::Handler make_local_handler(const Services& network, std::vector<Route> routes);
 
-// Returns {"routes": [{"method": ..., "path": ..., "needs": ...}]} for all routes that such a handler serves.
+// Returns {"routes": [{"method": ..., "path": ..., "needs": ..., "modes": ...}]} for all routes of such a handler.
 Json describe_routes(const Options& options, const std::vector<Route>& routes);
 
 }  // namespace hansa::api

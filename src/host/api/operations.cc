@@ -65,11 +65,27 @@ io::Task<Result<http::Response>> scrape(Call& call) {
   co_return response;
 }
 
+// Removes the texts of a cluster status that may name a repository.
+Result<std::string> without_private_texts(std::string_view text) {
+  Json status = parse_json(text);
+  if (!status.is_object()) return make_error(ErrorCode::internal, "failed to parse the status of the cluster");
+  status.erase("retention_waits");
+  if (!status.contains("jobs")) return format_json(status);
+  for (Json& job : status["jobs"]) {
+    Json& result = job["last_result"];
+    if (!json_string(result, "error").empty()) result["error"] = "an administrator can see the reason";
+  }
+  return format_json(status);
+}
+
 io::Task<Result<http::Response>> members(AdminCall& call) {
   if (!call.services.cluster) {
     co_return make_error(ErrorCode::not_found, Subject::request, "this server does not provide a cluster status");
   }
   HANSA_CO_TRY(std::string status, co_await call.services.cluster());
+  if (!may_see_errors(call)) {
+    HANSA_CO_TRY(status, without_private_texts(status));
+  }
   co_return json_response(std::move(status));
 }
 
@@ -81,15 +97,36 @@ io::Task<Result<http::Response>> check_liveness(Call& call) {
 
 std::vector<Route> operation_routes(const std::string& metrics_path) {
   std::vector<Route> routes = {
-      {.pattern = "/livez", .need = Need::nothing, .handler = check_liveness, .logged = false, .rate_limited = false},
-      {.pattern = "/readyz", .need = Need::nothing, .handler = ready, .logged = false, .rate_limited = false},
-      {.pattern = "/startupz", .need = Need::nothing, .handler = started, .logged = false, .rate_limited = false},
-      response_route({.pattern = "/v2/_hansa/cluster", .need = Need::status, .logged = false}, members),
+      {.pattern = "/livez",
+       .need = Need::nothing,
+       .modes = catalog::modes::all,
+       .handler = check_liveness,
+       .logged = false,
+       .rate_limited = false},
+      {.pattern = "/readyz",
+       .need = Need::nothing,
+       .modes = catalog::modes::all,
+       .handler = ready,
+       .logged = false,
+       .rate_limited = false},
+      {.pattern = "/startupz",
+       .need = Need::nothing,
+       .modes = catalog::modes::all,
+       .handler = started,
+       .logged = false,
+       .rate_limited = false},
+      response_route(
+          {.pattern = "/v2/_hansa/cluster", .need = Need::status, .modes = catalog::modes::all, .logged = false},
+          members),
       token_route(token_path),
       token_route(guessed_token_path),
   };
   if (!metrics_path.empty()) {
-    routes.push_back({.pattern = metrics_path, .need = Need::metrics, .handler = scrape, .logged = false});
+    routes.push_back({.pattern = metrics_path,
+                      .need = Need::metrics,
+                      .modes = catalog::modes::all,
+                      .handler = scrape,
+                      .logged = false});
   }
   return routes;
 }

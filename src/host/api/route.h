@@ -1,4 +1,4 @@
-// The route table maps a method and a path to the required permission and a handler.
+// The route table maps a method and a path to the required permission, the permitted modes and a handler.
 //
 // A pattern consists of literal segments and parameters in braces, such as "/v2/{name}/manifests/{reference}". {name}
 // matches one or more segments. The segments after it are matched from the end of the path, so a repository name may
@@ -17,6 +17,7 @@
 #include "base/io/task.h"
 #include "base/oci/name.h"
 #include "base/result.h"
+#include "catalog/mode.h"
 #include "net/http/protocol/message.h"
 #include "registry/auth/authenticator.h"
 
@@ -69,6 +70,7 @@ struct Route {
   http::Method method = http::Method::get;
   std::string pattern;
   Need need = Need::undeclared;
+  catalog::Modes modes;  // In any other mode, the request is refused before the handler runs (host/api/mode_check.h).
   RouteHandler handler = nullptr;
   // A larger Content-Length is rejected before the handler runs. nullopt is for streamed bodies of any length.
   std::optional<std::uint64_t> body_limit = small_body;

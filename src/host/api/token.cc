@@ -38,7 +38,7 @@ http::Response token_response(const auth::IssuedToken& issued) {
 }
 
 Route token_route(std::string_view path) {
-  return {.pattern = std::string(path), .need = Need::identity, .handler = issue_token};
+  return {.pattern = std::string(path), .need = Need::identity, .modes = catalog::modes::all, .handler = issue_token};
 }
 
 }  // namespace hansa::api

@@ -77,6 +77,7 @@ Result<void> drop_recovered_view(const ClusterEnvironment& environment, const st
 Result<ViewSummary> summarize_view(meta::sqlite::Replica& replica, std::uint64_t since_revision) {
   ViewSummary summary{.revision = replica.position().revision};
   HANSA_TRY(const auto view, replica.read());
+  HANSA_TRY(summary.is_paired, catalog::has_record(*view, catalog::key_name::site_members));
   for (const std::string_view prefix : catalog::credential_prefixes()) {
     HANSA_TRY(const bool any, catalog::has_records(*view, prefix));
     summary.grants_access = summary.grants_access || any;

@@ -40,6 +40,7 @@ struct ViewSummary {
   std::uint64_t newer_tags = 0;   // The tags that were pushed or moved after a given revision.
   std::int64_t last_push_ms = 0;  // Wall-clock time of the newest tag, or 0 without tags.
   bool grants_access = false;     // It has a record of catalog::InBackup::credential, such as a user.
+  bool is_paired = false;         // The registry is one of several paired sites.
 };
 Result<ViewSummary> summarize_view(meta::sqlite::Replica& replica, std::uint64_t since_revision);
 

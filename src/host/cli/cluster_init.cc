@@ -117,6 +117,10 @@ std::optional<bootstrap::ViewSummary> summary_of(meta::sqlite::Replica* view, st
   return summary ? std::optional(*summary) : std::nullopt;
 }
 
+std::string advice_if_paired(const std::optional<bootstrap::ViewSummary>& view) {
+  return paired_site_advice(view ? std::optional(view->is_paired) : std::nullopt);
+}
+
 Error snapshot_needs_consent(const managed_etcd::BackupInfo& snapshot,
                              const std::optional<bootstrap::ViewSummary>& view) {
   std::string text = fmt::format(
@@ -129,8 +133,8 @@ Error snapshot_needs_consent(const managed_etcd::BackupInfo& snapshot,
   return make_error(ErrorCode::precondition,
                     text +
                         ".\nIf the etcd data of a voter has survived, `hansa cluster recover` on that machine loses "
-                        "less, and so does `hansa restore` of a newer backup.\nTo go on, add --discard-newer. " +
-                        credentials_question);
+                        "less, and so does `hansa restore` of a newer backup.\n" +
+                        advice_if_paired(view) + "To go on, add --discard-newer. " + credentials_question);
 }
 
 // Says how far the member's data reaches. `contact` is the last revision that it has recorded outside its view, or 0.
@@ -144,6 +148,12 @@ std::string describe_survivor(const std::optional<managed_etcd::RaftPosition>& l
             cloud::format_rfc3339(io::WallTime(std::chrono::milliseconds(view->last_push_ms)));
   if (view) text += ". A recovery keeps everything in the log and in the view.";
   if (log && !view) text += " Its view is missing or damaged.";
+  if (log && log->ignored_bytes != 0) {
+    text += fmt::format(
+        " Warning: the log has {} further bytes that cannot be read. After a crash they are usually one write that was "
+        "never acknowledged. If the disk is damaged, they may be acknowledged changes, which would be lost.",
+        log->ignored_bytes);
+  }
   if (log && contact > (view ? view->revision : 0)) {
     text += fmt::format(
         " This member had seen revision {}, which its view no longer has. The changes up to that revision would be "
@@ -153,13 +163,26 @@ std::string describe_survivor(const std::optional<managed_etcd::RaftPosition>& l
   return text;
 }
 
+// A member without usable data of etcd may still have the newest state of all survivors.
+Error with_advice_on_view(Error refusal, Tools& tools, const std::string& root) {
+  if (refusal.code != ErrorCode::precondition) return refusal;
+  if (const auto view = bootstrap::open_stopped_view(*tools.disk, *tools.clock, *tools.log, root)) {
+    refusal.message += fmt::format(
+        ".\nThis member's view has the metadata up to revision {}. If no surviving voter has reached that revision, "
+        "save the view with `hansa backup --from-view DESTINATION CONFIG`, and restore that backup",
+        view->position().revision);
+  }
+  return refusal;
+}
+
 Error recovery_needs_consent(const std::string& survivor) {
   return make_error(
       ErrorCode::precondition,
       fmt::format("nothing was changed.\n{}\nWhatever the other voters acknowledged without this one would be lost. If "
                   "enough voters can be started to form a quorum, do that instead. Otherwise run this command on each "
                   "surviving voter, and choose the one with the highest term, and among those the highest entry. If a "
-                  "majority has survived, that voter has every acknowledged change.\nTo go on, add --discard-newer. {}",
+                  "majority has survived, that voter has every acknowledged change. If not, run it on the other "
+                  "members too, whose views may be newer.\nTo go on, add --discard-newer. {}",
                   survivor, credentials_question));
 }
 
@@ -189,8 +212,8 @@ Result<std::vector<std::string>> run_recovery(Tools& tools, const Place& place, 
       "On each other member, stop hansa and its etcd (the process id is the first number in etcd.pid in the etcd "
       "directory), move <root>/cluster and the etcd directory away, and start it with a new join URL, or with "
       "cluster.discovery. Run `hansa cluster forget` for those that will not return.",
-      "A member that has seen changes which the new cluster lacks raises the alarm `rewound`. Push those images again, "
-      "and run `hansa cluster clear-alarm`."};
+      "A member that has seen changes which the new cluster lacks raises the alarm `rewound`, and lists them in "
+      "<root>/lost-changes-N.txt. Repeat them, and run `hansa cluster clear-alarm`."};
 }
 
 }  // namespace
@@ -221,6 +244,7 @@ Result<std::vector<std::string>> restore_cluster(const config::Config& config, c
        "A snapshot does not contain blobs. Copy the blobs directory of a former member to this node, or let "
        "former members join with theirs. With a number of replicas, each has only a share of the blobs, so "
        "keep the directories of all of them."});
+  if (*consent.suspend_credentials) notes.front().insert(0, paired_site_advice(std::nullopt));
   if (!before.boot.empty()) {
     notes.push_back("This machine has the new member id " + place.identity.node + "; it was " + before.node +
                     ". Pushes wait for the old id as long as `hansa cluster status` lists it. Remove it with "
@@ -234,12 +258,15 @@ Result<std::vector<std::string>> recover_cluster(const config::Config& config, C
   const std::string& root = config.storage.root;
   Tools tools;
   HANSA_TRY(auto place, place_of(tools, config));
-  HANSA_TRY(const auto log, managed_etcd::check_voter_source(*tools.disk, *tools.clock, place.place, place.etcd));
+  const auto checked = managed_etcd::check_voter_source(*tools.disk, *tools.clock, place.place, place.etcd);
+  if (!checked) return with_advice_on_view(checked.error(), tools, root);
+  const std::optional<managed_etcd::RaftPosition>& log = *checked;
   auto view = bootstrap::open_stopped_view(*tools.disk, *tools.clock, *tools.log, root);
   const auto summary = summary_of(view.get(), 0);
   const bool needs_choice = !consent.suspend_credentials && (!summary || summary->grants_access);
   const auto contact = bootstrap::read_last_contact(*tools.disk, root);
-  const std::string survivor = describe_survivor(log, summary, contact ? contact->revision : 0);
+  const std::string survivor =
+      advice_if_paired(summary) + describe_survivor(log, summary, contact ? contact->revision : 0);
   if (!consent.discard_newer || needs_choice) return recovery_needs_consent(survivor);
   print_recovery_step(survivor);
   managed_etcd::RecoverySource source;
@@ -262,6 +289,17 @@ Result<std::vector<std::string>> recover_cluster(const config::Config& config, C
                   "/member.old-N; remove it once the cluster works.");
   if (consent.suspend_credentials) notes.push_back(restored_access_note(suspend));
   return notes;
+}
+
+std::string paired_site_advice(std::optional<bool> is_paired) {
+  if (is_paired == false) return {};
+  return fmt::format(
+      "{}, its standbys copy the effect of --credentials suspend when it starts, and then refuse logins and pulls "
+      "until "
+      "you resume the access. To keep them serving, run `hansa sites promote --force` at a standby before you start "
+      "this site. That fences this site, and `hansa sites rejoin` replaces its access, so --credentials keep is then "
+      "enough.\n",
+      is_paired ? "This site is paired. If it is the primary" : "If this registry is the primary of paired sites");
 }
 
 std::string restored_access_note(bool suspended) {

@@ -33,6 +33,9 @@ inline constexpr const char* credentials_question =
     "have been revoked since. Add --credentials suspend to refuse them until you have reviewed them, or --credentials "
     "keep to make all of them valid";
 std::string restored_access_note(bool suspended);
+// Says what older metadata at a primary does to its standbys, and names the better way. Returns empty text for a
+// registry that is not paired. `is_paired` is unset if the command cannot tell.
+std::string paired_site_advice(std::optional<bool> is_paired);
 
 // Restore a snapshot or recover from the local voter (see cluster/managed_etcd/recover.h). Both return instructions for
 // the operator, one per line, and fail like init_cluster(). Without the operator's consent they change nothing, and

@@ -28,10 +28,9 @@ Result<std::unique_ptr<ClusterRuntime>> ClusterRuntime::open(Parts parts) {
   runtime->boot_ = parts.identity.next;
   HANSA_TRY(runtime->members_, cluster::Members::open(parts.store, parts.catalog, io::NodeId(parts.identity.node)));
   cluster::MemberDriver::Load load = [raw = runtime.get()] { return raw->load(); };
-  cluster::MemberDriver::Lead lead = [raw = runtime.get()] { return raw->layout_task_.hold_unless_slow(); };
   runtime->driver_ =
       std::make_unique<cluster::MemberDriver>(parts.store, parts.catalog, parts.ports.log, parts.identity.node,
-                                              std::move(load), std::move(lead), parts.options.cluster->repair_delay);
+                                              std::move(load), parts.options.cluster->repair_delay);
   return runtime;
 }
 
@@ -287,7 +286,8 @@ static std::string slow_commit_problem(io::Duration commit, const cluster::Statu
   });
   return "etcd has a quorum but is slow: a commit takes up to " + std::to_string(io::milliseconds_in(commit)) +
          " ms; " +
-         (links_overflow ? "downloads fill the links of the members, so set http.limits.bandwidth to the rate of a link"
+         (links_overflow ? "downloads fill the links of the members, so set http.limits.bandwidth to the rate of a "
+                           "link, or lower it if it is set"
                          : "check the disks and links of its voters");
 }
 

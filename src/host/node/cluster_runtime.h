@@ -16,7 +16,6 @@
 #include <set>
 #include <string>
 
-#include "catalog/jobs/task_leader.h"
 #include "cluster/membership/member_driver.h"
 #include "cluster/membership/member_watch.h"
 #include "cluster/membership/members.h"
@@ -111,10 +110,7 @@ class ClusterRuntime {
   io::Task<Result<std::string>> operate(Operation operation);
 
  private:
-  explicit ClusterRuntime(Parts parts)
-      : parts_(parts),
-        layout_task_(parts.store, parts.catalog, "layout"),
-        replica_setting_(parts.catalog, parts.ports.log) {}
+  explicit ClusterRuntime(Parts parts) : parts_(parts), replica_setting_(parts.catalog, parts.ports.log) {}
   void attach_remote_blobs();
   std::set<std::string> down_members() const;
   catalog::AliveRecord load();
@@ -128,7 +124,6 @@ class ClusterRuntime {
   io::Task<Result<std::string>> forget(std::string id);
 
   Parts parts_;
-  jobs::TaskLeader layout_task_;
   cluster::ReplicaSetting replica_setting_;
   std::unique_ptr<cluster::Members> members_;
   std::unique_ptr<cluster::MemberDriver> driver_;

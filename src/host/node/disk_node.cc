@@ -251,8 +251,7 @@ bool DiskNode::may_delete_blobs() {
 }
 
 void DiskNode::create_maintenance() {
-  maintenance::Ports ports{.store = store(),
-                           .catalog = *catalog_,
+  maintenance::Ports ports{.catalog = *catalog_,
                            .storage = maintenance::DiskPorts{*blobs_, *blobs_},
                            .recent_pulls = recent_pulls_,
                            .clock = ports_.clock,
@@ -332,12 +331,17 @@ io::Task<Result<void>> DiskNode::open() {
     return open_metadata();
   };
   HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
-  HANSA_CO_TRY(bool resumed, co_await resume_without_writes());
-  if (!resumed) {
+  bool resumed = false;
+  const StartStep read_metadata = [&]() -> io::Task<Result<void>> {
+    HANSA_CO_TRY(resumed, co_await resume_without_writes());
+    if (resumed) co_return {};
     HANSA_CO_RETURN_IF_ERROR(co_await await_metadata());
     HANSA_CO_RETURN_IF_ERROR(check_no_restore());
-    HANSA_CO_RETURN_IF_ERROR(check_identity());
-    if (auto registered = co_await commit_registration(); !registered) {
+    co_return check_identity();
+  };
+  HANSA_CO_RETURN_IF_ERROR(co_await run_start_step(read_metadata));
+  if (!resumed) {
+    if (auto registered = co_await run_start_step([this] { return commit_registration(); }); !registered) {
       HANSA_CO_RETURN_IF_ERROR(defer_registration(std::move(registered).error()));
       resumed = true;
     }

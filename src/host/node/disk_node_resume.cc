@@ -12,8 +12,7 @@ constexpr io::Duration late_registration_delay = std::chrono::milliseconds(300);
 constexpr io::Duration full_disk_retry_delay = std::chrono::seconds(2);
 
 bool is_outage(const Error& error) {
-  return error.code == ErrorCode::unavailable || error.code == ErrorCode::timeout ||
-         error.code == ErrorCode::ambiguous || error.cause == ErrorCause::metadata_full;
+  return is_metadata_outage(error) || error.cause == ErrorCause::metadata_full;
 }
 
 bool is_full_disk(const Error& error) {

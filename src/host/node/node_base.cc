@@ -6,12 +6,15 @@
 #include "base/io/every.h"
 #include "base/io/wait.h"
 #include "base/version.h"
+#include "catalog/jobs/job_report.h"
+#include "catalog/jobs/runner.h"
 #include "catalog/plan/format_plan.h"
 #include "catalog/query/usage.h"
 #include "catalog/records/backup_records.h"
 #include "cluster/placement/placement_service.h"
 #include "cluster/status/status.h"
 #include "host/node/health_checks.h"
+#include "host/node/record_difference.h"
 
 namespace hansa::node {
 namespace {
@@ -51,21 +54,28 @@ Result<bool> is_disk_short_for(catalog::Snapshot& view, io::Disk& disk, const Op
   return own && is_short(*own);
 }
 
-io::Task<void> reclaim_uploads_loop(const Ports& ports, const Options& options, registry::RegistryService& registry) {
+io::Task<void> reclaim_uploads_loop(const Ports& ports, catalog::Catalog& catalog, const Options& options,
+                                    registry::RegistryService& registry) {
   constexpr io::Duration interval = std::chrono::seconds(5);
-  const auto step = [&]() -> io::Task<Result<void>> {
+  const auto step = [&](jobs::Round&) -> io::Task<Result<void>> {
     auto measure = [&] { return is_short_of_space(ports.disk, options); };
     const bool is_short = co_await io::blocking(io::Pool::disk, std::move(measure));
     co_return co_await registry.reclaim_uploads(is_short);
   };
-  return io::every(interval, step, {ports.log, LogLevel::warn, "failed to discard idle uploads"});
+  return jobs::run(
+      catalog, ports.log,
+      {.job = jobs::named("reclaim-uploads"), .period = interval, .failure = "failed to discard idle uploads"}, step);
 }
 
-io::Task<void> commit_pushes_loop(const Ports& ports, const maintenance::Options& options,
+io::Task<void> commit_pushes_loop(const Ports& ports, catalog::Catalog& catalog, const maintenance::Options& options,
                                   registry::RegistryService& registry) {
-  const auto step = [&registry] { return registry.commit_running_pushes(); };
-  return io::every(maintenance::tick_length(options), step,
-                   {ports.log, LogLevel::info, "failed to protect running pushes from garbage collection; retrying"});
+  const auto step = [&registry](jobs::Round&) { return registry.commit_running_pushes(); };
+  return jobs::run(catalog, ports.log,
+                   {.job = jobs::named("protect-pushes"),
+                    .period = maintenance::tick_length(options),
+                    .failure = "failed to protect running pushes from garbage collection; retrying",
+                    .level = LogLevel::info},
+                   step);
 }
 
 }  // namespace
@@ -112,10 +122,16 @@ meta::etcd::StoreOptions NodeBase::etcd_options() const {
   options.quota_bytes = options_.cluster->quota;
   options.managed = options_.cluster->voters != nullptr;
   options.disks_frozen = options_.cluster->disks_frozen;
+  if (!options_.bucket || options_.bucket->member) options.describe_difference = describe_difference;
   options.view.path = options_.root + "/view.db";
   options.own_thread = options_.own_metadata_thread;
   options.history_bytes = options_.history_bytes;
   return options;
+}
+
+io::Task<Result<void>> NodeBase::run_start_step(StartStep step) {
+  if (!options_.cluster || (options_.bucket && !options_.bucket->member)) co_return co_await step();
+  co_return co_await repeat_during_outage(ports_.log, std::move(step));
 }
 
 io::Task<Result<void>> NodeBase::open_catalog(meta::ReplicatedStore& store) {
@@ -126,6 +142,7 @@ io::Task<Result<void>> NodeBase::open_catalog(meta::ReplicatedStore& store) {
 
 Result<void> NodeBase::open_catalog_now(meta::ReplicatedStore& store, std::optional<io::BootTime> inherited_barrier) {
   catalog::Catalog::Read read = [&store] { return store.read(); };
+  catalog_.reset();  // That of an earlier attempt refers to observed_store_.
   observed_store_ = std::make_unique<ObservedStore>(store, ports_.clock, inherited_barrier);
   HANSA_TRY(catalog_,
             catalog::Catalog::open(*observed_store_, std::move(read), view_, ports_.clock, ports_.random, ports_.log));
@@ -178,8 +195,7 @@ Result<void> NodeBase::open_read_leases(const std::string& id, const std::string
 void NodeBase::open_registry(const std::string& id, const std::string& boot,
                              std::optional<registry::ClusterDependencies> cluster) {
   counters_ = std::make_unique<maintenance::Counters>(
-      maintenance::Counters::Ports{.store = metadata(),
-                                   .catalog = *catalog_,
+      maintenance::Counters::Ports{.catalog = *catalog_,
                                    .clock = ports_.clock,
                                    .log = ports_.log,
                                    .node = id,
@@ -227,9 +243,9 @@ io::Task<Result<void>> NodeBase::start_parts() {
   if (options_.check_health) {
     // The first call finds the files of the previous process, so it precedes the parts, which may stage their own.
     HANSA_CO_RETURN_IF_ERROR(co_await registry_->reclaim_uploads(false));
-    scope_.spawn("reclaim uploads", reclaim_uploads_loop(ports_, options_, *registry_));
+    scope_.spawn("reclaim uploads", reclaim_uploads_loop(ports_, *catalog_, options_, *registry_));
   }
-  scope_.spawn("commit running pushes", commit_pushes_loop(ports_, components_->maintenance, *registry_));
+  scope_.spawn("commit running pushes", commit_pushes_loop(ports_, *catalog_, components_->maintenance, *registry_));
   for (const auto& part : parts_) HANSA_CO_RETURN_IF_ERROR(co_await part->start());
   co_return {};
 }
@@ -302,7 +318,8 @@ io::Task<void> NodeBase::close_parts() {
 }
 
 io::Task<Result<std::string>> NodeBase::cluster_status() {
-  HANSA_CO_TRY(const auto input, collect_status());
+  HANSA_CO_TRY(auto input, collect_status());
+  input.jobs = jobs::report_jobs(*catalog_);
   co_return cluster::status_json(input);
 }
 

@@ -22,6 +22,7 @@
 #include "host/node/components.h"
 #include "host/node/node.h"
 #include "host/node/observed_store.h"
+#include "host/node/outage.h"
 #include "registry/maintenance/maintenance.h"
 #include "registry/maintenance/stats/counters.h"
 #include "registry/service.h"
@@ -73,6 +74,8 @@ class NodeBase : public Node {
   catalog::NodeRecord node_record() const;
   maintenance::Options maintenance_options() const;
   meta::etcd::StoreOptions etcd_options() const;
+  // Runs a step of open() that needs the metadata. A member waits out an outage. A single node or a command fails.
+  io::Task<Result<void>> run_start_step(StartStep step);
   // Waits for the store and opens the catalog on it.
   io::Task<Result<void>> open_catalog(meta::ReplicatedStore& store);
   // Does not wait. The limit on stale reads counts from `inherited_barrier`; see meta::InheritedView.

@@ -2,6 +2,7 @@
 
 #include "base/size_text.h"
 #include "host/node/components.h"
+#include "registry/maintenance/retention/retention_waits.h"
 #include "registry/space_account.h"
 
 namespace hansa::node {
@@ -21,7 +22,7 @@ std::string advice_for_full_disk(Node& node, const auth::Access& who) {
 std::vector<std::string> left_by_collection(Node& node) {
   using registry::SpacePart;
   const auto account = registry::read_account(node.catalog(), 0).value_or(registry::SpaceAccount{});
-  std::vector<std::string> lines;
+  auto lines = node.catalog().read(maintenance::describe_retention_waits, "").value_or(std::vector<std::string>());
   for (const SpacePart part : {SpacePart::kept, SpacePart::untagged, SpacePart::unattached, SpacePart::waiting}) {
     if (account.bytes(part) == 0) continue;
     lines.push_back(

@@ -4,10 +4,11 @@
 //
 // The methods fail with these codes. Each message names the upstream, and contains no secret.
 // - not_found: the upstream says that it has no such content.
-// - denied: the upstream refuses access after authentication. Public registries also answer so for unknown names.
+// - denied: the upstream refuses access to this repository. Public registries also answer so for unknown names.
 // - invalid, too_large, unsupported: the answer is unusable, for example a manifest that does not match its digest.
 // - cancelled: the caller was cancelled.
-// - unavailable: anything else, after the configured retries. No other code is used, in particular not `io`.
+// - unavailable: anything else, after the configured retries, including a rate limit and a refused login.
+//   No other code is used, in particular not `io`.
 //
 // Thread safety: call from any executor's thread. Read the body of a blob on the executor that opened it. The caller
 // keeps the client alive until its calls have ended and their bodies are destroyed.
@@ -34,6 +35,9 @@ namespace hansa::upstream {
 // the ids, joined by ", ", in the header `via_header` of each request to the registry itself.
 using Via = std::vector<std::string>;
 inline constexpr std::string_view via_header = "Hansa-Via";
+// This id stands for every registry. A tool that is about to push sends it, so that its look-ups neither reach an
+// upstream of the target nor turn a free name there into a cache.
+inline constexpr std::string_view stored_only_via = "stored";
 // A client with several URLs sends its own id in this header too. The registry with that id answers 412, so that two
 // registries with the same list of URLs each ask the other.
 inline constexpr std::string_view unless_header = "Hansa-Unless";
@@ -77,6 +81,9 @@ class Client {
   // Returns a string that is equal for two clients only if they have the same URLs and the same account or source of
   // credentials. It is the same on all nodes and after a restart, is stored in records, and reveals no secret.
   virtual const std::string& identity() const = 0;
+  // Returns one sentence for each reason why the client holds requests back: a rate limit or a refused login. The
+  // sentences contain no secret and no name of a user or a repository.
+  virtual std::vector<std::string> pauses() const = 0;
 
   // Returns the digest of a manifest with one HEAD request. Falls back to GET if HEAD yields no digest.
   virtual io::Task<Result<oci::Digest>> resolve(Source source, oci::Reference reference) = 0;

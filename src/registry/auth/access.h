@@ -91,6 +91,8 @@ std::shared_ptr<const AccessPolicy> allow_everything();
 struct MirrorHints {
   std::string registry;  // containerd's `?ns=`: the registry for which the client thinks this one is a mirror.
   std::string via;       // The Hansa-Via header (net/upstream/client.h).
+  // A miss waits for the upstream in spite of `onDemandInBackground`, because the caller takes 404 for a final answer.
+  bool waits = false;
 };
 
 // Describes the request of a write for events. The client chooses the values, so they grant no rights.
@@ -127,6 +129,8 @@ struct RequestOptions {
   // The reads of a preview obey all rules of a pull, but are not recorded as a use. Otherwise a dry run would change
   // the download counts, and thereby the images that retention keeps.
   bool is_preview = false;
+  bool reads_cache = false;        // The repository is a cache, which takes no pushes.
+  bool head_decides_push = false;  // See oci::head_decides_push().
 };
 
 // A caller's identity, together with the policy that was in force when its request arrived. Permission checks take this
@@ -158,6 +162,11 @@ class Permissions {
 class Access : public Permissions {
  public:
   using Permissions::Permissions;
+
+  // Returns true if a HEAD of this request may be the look-up that precedes an upload.
+  bool may_be_pushing(const oci::RepositoryName& repository) const {
+    return !options.reads_cache && may_push(repository);
+  }
 
   // Returns the caller's network (http::client_network), or an empty string if it is unknown. It grants no rights.
   // Per-client limits use it for anonymous callers.

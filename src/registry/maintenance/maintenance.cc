@@ -45,15 +45,14 @@ Maintenance::Maintenance(Ports ports, Options options)
     : options_(with_effective_grace(std::move(options))),
       storage_(std::move(ports.storage)),
       clustered_(ports.open_body || std::holds_alternative<BucketPorts>(storage_)),
-      gc_clock_({.store = ports.store,
-                 .catalog = ports.catalog,
+      gc_clock_({.catalog = ports.catalog,
                  .clock = ports.clock,
                  .log = ports.log,
                  .expire_uploads = std::move(ports.expire_uploads)},
                 tick_length(options_), options_.measured),
       references_({.catalog = ports.catalog, .log = ports.log, .read_body = make_body_reader(ports)}),
       renewer_({.catalog = ports.catalog, .pulls = ports.recent_pulls, .log = ports.log}, options_),
-      remover_(ports.store, ports.catalog, ports.clock),
+      remover_(ports.catalog, ports.clock),
       retention_({.catalog = ports.catalog,
                   .remover = remover_,
                   .counters = ports.counters,
@@ -62,8 +61,7 @@ Maintenance::Maintenance(Ports ports, Options options)
                  options_),
       sweeper_(make_sweeper(ports)),
       checker_(make_checker(ports)),
-      collector_({.store = ports.store,
-                  .catalog = ports.catalog,
+      collector_({.catalog = ports.catalog,
                   .sweeper = *sweeper_,
                   .lock = collection_lock_,
                   .references = references_,
@@ -108,8 +106,7 @@ std::unique_ptr<BlobSweeper> Maintenance::make_sweeper(const Ports& ports) {
 
 std::unique_ptr<BlobChecker> Maintenance::make_checker(const Ports& ports) const {
   if (const auto* buckets = std::get_if<BucketPorts>(&storage_)) {
-    return std::make_unique<BucketChecker>(BucketChecker::Dependencies{ports.store, ports.catalog, *buckets, ports.log},
-                                           options_);
+    return std::make_unique<BucketChecker>(BucketChecker::Dependencies{ports.catalog, *buckets, ports.log}, options_);
   }
   return std::make_unique<DiskChecker>(std::get<DiskPorts>(storage_).maintenance);
 }

@@ -49,7 +49,6 @@ using OpenBody = std::function<io::Task<Result<std::shared_ptr<blob::BlobReader>
 
 // The dependencies of all jobs. Each job receives only those that it uses.
 struct Ports {
-  meta::MetadataStore& store;
   catalog::Catalog& catalog;
   std::variant<DiskPorts, BucketPorts> storage;
   catalog::RecentPulls& recent_pulls;

@@ -13,8 +13,7 @@ const Options options{{.grace = std::chrono::seconds(80), .interval = std::chron
 struct MaintainedNode {
   MaintainedNode(TestCluster& fixture, const std::string& id, Options with = options)
       : member(fixture[id]), scope(member.executor) {
-    Ports ports{.store = member.store,
-                .catalog = *member.catalog,
+    Ports ports{.catalog = *member.catalog,
                 .storage = DiskPorts{*member.blobs, *member.blobs},
                 .recent_pulls = recent_pulls,
                 .clock = member.clock,
@@ -201,21 +200,21 @@ TEST_F(MembersTest, LeadershipIsAcquiredDespiteLaggingView) {
   };
   auto lagging = catalog::Catalog::open(*shared.store, read, shared.view, shared.clock, shared.random, shared.log);
   ASSERT_TRUE(lagging);
-  jobs::TaskLeader leader(*shared.store, **lagging, "collect");
+  jobs::TaskLeader leader(**lagging, "collect");
   for (int i = 0; i < 2; ++i) old.push_back(*shared.store->read());
   const auto held = sim::run(shared.world, shared.executor, leader.hold());
   ASSERT_TRUE(held && *held);
   EXPECT_EQ((*held)->create, shared.now().get(catalog::keys::task("collect")).value()->create);
   EXPECT_TRUE(old.empty());
-  jobs::TaskLeader other(*shared.store, *shared.catalog, "collect");
+  jobs::TaskLeader other(*shared.catalog, "collect");
   EXPECT_FALSE(*sim::run(shared.world, shared.executor, other.hold()));
 }
 
 // A leader that cannot act must not block the other nodes.
 TEST_F(MembersTest, ReleasedLeadershipPassesToAnotherNode) {
   auto& shared = fixture.shared;
-  jobs::TaskLeader first(*shared.store, *shared.catalog, "etcd");
-  jobs::TaskLeader second(*shared.store, *shared.catalog, "etcd");
+  jobs::TaskLeader first(*shared.catalog, "etcd");
+  jobs::TaskLeader second(*shared.catalog, "etcd");
   const auto leads = [&shared](jobs::TaskLeader& leader) {
     const auto held = sim::run(shared.world, shared.executor, leader.hold());
     return held && held->has_value();

@@ -50,10 +50,8 @@ using FindRetention = std::function<Result<RepositoryRetention>(const oci::Repos
 
 // How a mirror fills a repository.
 struct MirrorUse {
-  // The mirror fetches images on demand. Unless a retention policy applies, untagged mirrored images are then kept
-  // beyond the grace period.
-  bool cached = false;
-  // The cache has a size limit, which evicts those images. Otherwise they are removed after cache_lifetime.
+  // Unless a retention policy applies, a cache keeps its untagged images beyond the grace period. If this is true, they
+  // stay until a size limit evicts them. Otherwise they are removed after cache_lifetime.
   bool limited = false;
   // The mirror copies tags periodically. The records of tags that retention has removed are then kept, so that the next
   // sync does not copy those tags again.

@@ -65,6 +65,11 @@ io::Task<Result<std::optional<PlaneRedirect>>> BlobPlane::redirect(catalog::Snap
   co_return std::optional<PlaneRedirect>();
 }
 
+io::Task<Result<bool>> BlobPlane::is_lost(const oci::RepositoryName& repository, const oci::Digest& digest) {
+  HANSA_CO_TRY(const bool available, co_await is_available(repository, digest));
+  co_return !available;
+}
+
 io::Task<Result<void>> BlobPlane::check_space(std::uint64_t) {
   co_return {};
 }

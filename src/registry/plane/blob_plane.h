@@ -130,8 +130,10 @@ class BlobPlane {
   // Opens a blob for a range. Damage at the start of the range fails this call if it can be known in advance, and
   // otherwise a later read.
   virtual io::Task<Opened> open_range(BlobRead read) = 0;
-  // Returns false if the data is known to be lost, so that a client should push it again (ADR 6).
+  // Returns false if the data is lost or cannot be reached, so that a client should push it again (ADR 6).
   virtual io::Task<Result<bool>> is_available(const oci::RepositoryName& repository, const oci::Digest& digest) = 0;
+  // Returns true only if the data is certainly lost. Data that a silent member may have is neither available nor lost.
+  virtual io::Task<Result<bool>> is_lost(const oci::RepositoryName& repository, const oci::Digest& digest);
   // Returns false if the two repositories keep their data in different stores, so that a mount is not possible.
   virtual bool shares_store(const oci::RepositoryName&, const oci::RepositoryName&) const { return true; }
   // Returns where the client should download the blob, or nullopt if this node should send it. Releases the snapshot

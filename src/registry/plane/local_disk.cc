@@ -58,7 +58,8 @@ io::Task<BlobPlane::Opened> LocalDisk::open_range(BlobRead read) {
 }
 
 io::Task<Result<bool>> LocalDisk::is_available(const oci::RepositoryName&, const oci::Digest& digest) {
-  const auto local = co_await blobs_.stat(digest);
+  const std::uint64_t size = catalog_.read(&catalog::Snapshot::size_of, digest).value_or(0);
+  const auto local = co_await blobs_.examine(digest, size);
   if (!local && local.error().code != ErrorCode::not_found) co_return local.error();
   co_return local.has_value();
 }

@@ -57,12 +57,19 @@ io::Task<Result<bool>> ReplicatedDisks::is_available(const oci::RepositoryName& 
   const auto stream = co_await io::with_deadline(availability_timeout,
                                                  deps_.replication.fetcher().stream(digest, LocalReplica::unreadable));
   if (!stream && stream.error().code == ErrorCode::cancelled) co_return stream.error();
-  // The fetch may be waiting for its turn, and a client that pulls must not get 404 for that.
-  if (!stream && stream.error().code == ErrorCode::timeout && deps_.remote != nullptr) {
-    co_return co_await deps_.remote->has_replica(digest);
-  }
   // ErrorCode::too_many means that a peer has the blob, but this node lacks the memory to pass it through.
-  co_return stream.has_value() || stream.error().code == ErrorCode::too_many;
+  const bool offered = stream.has_value() || stream.error().code == ErrorCode::too_many;
+  if (deps_.remote == nullptr || (!offered && stream.error().code != ErrorCode::timeout)) co_return offered;
+  // A fetch that has not begun may be waiting for its turn, and one that has may come from a file that is cut short.
+  HANSA_CO_TRY(const bool on_peer, co_await deps_.remote->has_replica(digest));
+  if (on_peer) co_return true;
+  co_return co_await LocalDisk::is_available(repository, digest);
+}
+
+io::Task<Result<bool>> ReplicatedDisks::is_lost(const oci::RepositoryName& repository, const oci::Digest& digest) {
+  HANSA_CO_TRY(const bool local, co_await LocalDisk::is_available(repository, digest));
+  if (local || deps_.remote == nullptr) co_return false;
+  co_return co_await deps_.remote->all_peers_lack(digest);
 }
 
 io::Task<BlobPlane::Opened> ReplicatedDisks::open(const oci::RepositoryName& repository, const oci::Digest& digest) {

@@ -42,6 +42,7 @@ class ReplicatedDisks final : public LocalDisk {
   // Retries once with a peer's replica if the local one is damaged.
   io::Task<Opened> open_range(BlobRead read) override;
   io::Task<Result<bool>> is_available(const oci::RepositoryName& repository, const oci::Digest& digest) override;
+  io::Task<Result<bool>> is_lost(const oci::RepositoryName& repository, const oci::Digest& digest) override;
   io::Task<Result<std::optional<PlaneRedirect>>> redirect(catalog::Snapshot snapshot, BlobRead read,
                                                           const BlobPull& pull) override;
 

@@ -112,6 +112,11 @@ class BlobStore {
   // Fails with ErrorCode::not_found if the file is absent or known to be unreadable. On success, the file's directory
   // entry is durable and no sweep of it is in progress, so a referenced blob will stay.
   virtual io::Task<Result<BlobInfo>> stat(oci::Digest digest) = 0;
+  // Like stat(), but also notices a file that another program has removed or cut short. `expected_size` is a hint: a
+  // file of another size is checked against its checksums or its digest, and counts as absent only if it is corrupt.
+  virtual io::Task<Result<BlobInfo>> examine(oci::Digest digest, std::uint64_t /*expected_size*/) {
+    return stat(std::move(digest));
+  }
   virtual io::Task<Result<std::shared_ptr<BlobReader>>> open(oci::Digest digest) = 0;
 
   // Create or reopen a staged blob. `id` is a session id that is safe as a file name. create_staged() fails with

@@ -120,7 +120,6 @@ struct Features final : node::Part, trust::Verifier {
       mirror::periodic::make_periodic({.copier = *cache,
                                        .upstreams = [this] { return cache->upstreams(); },
                                        .via = cache->via(),
-                                       .store = host.metadata(),
                                        .catalog = host.catalog(),
                                        .clock = ports.clock,
                                        .log = ports.log,

@@ -29,10 +29,28 @@ bool Administrator::pair(SiteId primary, SiteId site) {
 void Administrator::rejoin(SiteId site) {
   std::vector<sites::Difference> differences;
   read_json(sites_.admin(site, "POST", "sites/compare").lines("item"), differences, Strictness::complete);
-  Facts exported;
-  const std::string fingerprint = sites_[site].export_unsent(std::move(differences), exported);
-  checker_.note_export(exported);
-  sites_.admin(site, "POST", "sites/rejoin", {{"exported", fingerprint}});
+  const ExportedImages& images = unsent_.emplace_back(sites_[site].export_unsent(std::move(differences)));
+  checker_.note_export(images.facts());
+  sites_.admin(site, "POST", "sites/rejoin", {{"exported", images.fingerprint}});
+}
+
+// The import reports tags that differ and namespaces that do not match. Those images stay in the export.
+void Administrator::import_unsent(SiteId primary) {
+  for (ExportedImages& images : std::exchange(unsent_, {})) {
+    sites_.note(name_of(primary) + ": import of " + format_json(Json(images.facts())));
+    checker_.record(primary, [&] {
+      for (const std::string& problem : sites_[primary].import_images(images)) sites_.note(problem);
+    });
+  }
+}
+
+void Administrator::collect(int ticks) {
+  sites_.note("collection");
+  const auto run = [&] {  // The periodic collection of any site may begin during the ticks.
+    for (int tick = 0; tick < ticks; ++tick) sites_.skip_tick();
+    for (const SiteId site : all_sites) sites_[site].collect();
+  };
+  checker_.record(0, [&] { checker_.record(1, [&] { checker_.record(2, run); }); });
 }
 
 SiteId Administrator::settle_primary() {
@@ -70,10 +88,12 @@ SiteId Administrator::repair() {
       if (sites_[site].pairing().self.role == sites::Role::fenced) rejoin(site);
     }
     checker_.check_privacy();
+    if (sites_.is_primary(primary)) import_unsent(primary);
     if (!wait(primary, seconds_per_repair) || !sites_.is_primary(primary)) continue;
     status = sites_.admin(primary, "GET", "sites").json();
     if (!json_flag(status, "healthy") || status["sites"].size() != site_count - 1) continue;
     checker_.check_pushes({&primary, 1});
+    checker_.check_mirror();
     return primary;
   }
   throw Violation("repair: " + format_json(status));

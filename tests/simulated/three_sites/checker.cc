@@ -7,12 +7,27 @@
 namespace hansa::three_sites {
 namespace {
 
+// A transfer that a primary has begun may go on for this long after the site has lost its role.
+constexpr io::Duration time_to_stop_mirror = std::chrono::milliseconds(500);
+
+Facts tag_names_in(const Facts& facts) {
+  Facts names;
+  for (const std::string& fact : facts) {
+    if (fact.starts_with("tag/")) names.insert(fact.substr(0, fact.find(' ')));
+  }
+  return names;
+}
+
 Facts without(Facts facts, const Facts& others) {
   std::erase_if(facts, [&](const std::string& fact) { return others.contains(fact); });
   return facts;
 }
 
 }  // namespace
+
+Checker::Checker(Deployment& sites) : sites_(sites) {
+  sites_.on_mirror_request = std::bind_front(&Checker::note_mirror_request, this);
+}
 
 void Checker::record(SiteId site, const std::function<void()>& action) {
   const bool was_primary = sites_.is_primary(site);
@@ -21,6 +36,7 @@ void Checker::record(SiteId site, const std::function<void()>& action) {
   if (!was_primary && !sites_.is_primary(site)) return;
   const Facts after = sites_[site].images();
   acknowledged_ = without(std::move(acknowledged_), without(before, after));
+  removed_tags_.merge(without(tag_names_in(before), tag_names_in(after)));
   if (was_primary != sites_.is_primary(site)) return;
   acknowledged_.merge(without(after, before));
   allowed_reads_.merge(new_reads(site));
@@ -58,6 +74,23 @@ void Checker::check_privacy() {
     const Facts reads = new_reads(site);
     if (!reads.empty()) throw Violation("privacy: at " + name_of(site) + ", " + *reads.begin());
   }
+}
+
+void Checker::note_mirror_request(SiteId from, const Request& request) {
+  if (!sites_[from].is_running()) return;
+  if (sites_.is_primary(from)) may_mirror_until_[from] = sites_.world.now() + time_to_stop_mirror;
+  if (request.method == "GET" || request.method == "HEAD" || sites_.world.now() < may_mirror_until_[from]) return;
+  forbidden_mirror_request_ =
+      fmt::format("{} is no primary, but sent {} {}", name_of(from), request.method, request.target);
+}
+
+void Checker::check_mirror() {
+  if (!forbidden_mirror_request_.empty()) throw Violation("mirror: " + forbidden_mirror_request_);
+  if (!sites_[mirror_target].take_change()) return;
+  Facts present = tag_names_in(sites_[mirror_target].images());
+  const Facts lost = without(without(mirrored_tags_, present), removed_tags_);
+  if (!lost.empty()) throw Violation("mirror: no site has deleted " + *lost.begin() + ", but the target has lost it");
+  mirrored_tags_.merge(present);
 }
 
 void Checker::check_pushes(std::span<const SiteId> at) {

@@ -9,7 +9,8 @@ namespace hansa::three_sites {
 
 class Checker {
  public:
-  explicit Checker(Deployment& sites) : sites_(sites) {}
+  explicit Checker(Deployment& sites);
+  ~Checker() { sites_.on_mirror_request = nullptr; }
 
   // Runs a client's requests or a collection. What they add to the site must last, and what they remove need not.
   void record(SiteId site, const std::function<void()>& action);
@@ -19,10 +20,12 @@ class Checker {
 
   // These throw a Violation.
   void check_privacy();
+  void check_mirror();
   void check_pushes(std::span<const SiteId> at);
   void check_equal(SiteId primary, SiteId standby);
 
  private:
+  void note_mirror_request(SiteId from, const Request& request);
   Facts missing(std::span<const SiteId> at);
   Facts new_reads(SiteId site);
 
@@ -30,6 +33,10 @@ class Checker {
   Facts acknowledged_;
   Facts exported_;
   Facts allowed_reads_;
+  Facts removed_tags_;   // By a client or by retention. These two have no digests.
+  Facts mirrored_tags_;  // All that the target has ever had.
+  std::array<io::Duration, site_count> may_mirror_until_{};
+  std::string forbidden_mirror_request_;
 };
 
 }  // namespace hansa::three_sites

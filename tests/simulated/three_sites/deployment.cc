@@ -4,6 +4,7 @@
 
 #include "base/crypto/base64.h"
 #include "base/io/wait.h"
+#include "host/node/testing/fixture.h"
 
 namespace hansa::three_sites {
 namespace {
@@ -16,7 +17,12 @@ constexpr std::uint64_t max_clock_error_s = 120;
 // The import of OCI layouts looks for the root directory on the real disk.
 constexpr const char* site_config = R"({
     "storage": {"rootDirectory": "/nonexistent", "gcDelay": "8h", "gcInterval": "1000h", "retention": {"delay": "8h"}},
-    "http": {"address": "127.0.0.1", "port": "5000", "auth": {"localUsers": true, "apikey": true}}})";
+    "http": {"address": "127.0.0.1", "port": "5000", "auth": {"localUsers": true, "apikey": true}},
+    "extensions": {"pushMirrors": {"registries": [{"name": "target", "url": "https://target.test",
+        "content": [{"prefix": "prod/**", "tags": {"regex": "^v|^latest"}}, {"prefix": "web/**"}],
+        "deletes": true, "overwrite": true, "privateNamespaces": ["*"]}]}}})";
+constexpr const char* target_config = R"({
+    "storage": {"rootDirectory": "/nonexistent", "gc": false}, "http": {"address": "127.0.0.1", "port": "5000"}})";
 
 std::string describe_call(SiteId site, const Request& request, const Reply& reply) {
   return fmt::format("{}: {} {} {} -> {} {}", name_of(site), request.method, request.target, request.body, reply.status,
@@ -26,7 +32,7 @@ std::string describe_call(SiteId site, const Request& request, const Reply& repl
 }  // namespace
 
 std::string name_of(SiteId site) {
-  return std::array{"east", "west", "north"}.at(site);
+  return std::array{"east", "west", "north", "target"}.at(site);
 }
 
 std::string url_of(SiteId site) {
@@ -47,10 +53,10 @@ class Deployment::Client final : public io::HttpClient {
 
 Deployment::Deployment(std::uint64_t seed, Trace trace)
     : world({.seed = seed, .order = sim::Order::between_executors, .max_blocking_delay = {}}), trace_(trace) {
-  for (const SiteId site : all_sites) {
+  for (SiteId site = 0; site < sites_.size(); ++site) {
     sites_[site] = std::make_unique<Site>(
-        world, name_of(site), site_config, [this, site] { return std::make_unique<Client>(*this, site); },
-        trace == Trace::messages);
+        world, name_of(site), site == mirror_target ? target_config : site_config,
+        [this, site] { return std::make_unique<Client>(*this, site); }, trace == Trace::messages);
     sites_[site]->shift_clock(std::chrono::seconds(random.below(max_clock_error_s)));
   }
 }
@@ -64,11 +70,12 @@ io::Task<Result<io::HttpAnswer>> Deployment::carry(SiteId from, io::HttpExchange
   SiteId to = 0;
   while (!exchange.url.starts_with(url_of(to))) ++to;
   Request request{exchange.method, exchange.url.substr(url_of(to).size()), "", std::move(exchange.headers)};
+  if (to == mirror_target && on_mirror_request) on_mirror_request(from, request);
   if (exchange.body) {
     HANSA_CO_TRY(request.body, co_await io::read_to_end(exchange.body, MiB));
   }
   HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(io::Duration(latencies_.between(1, max_latency_ns))));
-  if (request.method == "GET") HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(time_for_blob));
+  if (request.method == "GET" && to != mirror_target) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(time_for_blob));
   if (links[from][to] == Link::down || !sites_[to]) co_return make_error(ErrorCode::unavailable, "the link is cut");
   HANSA_CO_TRY(Reply reply, co_await sites_[to]->receive(request));
   if (trace_ == Trace::messages) note("  " + name_of(from) + " to " + describe_call(to, request, reply));
@@ -115,6 +122,24 @@ void Deployment::skip_tick() {
 void Deployment::note(const std::string& step) {
   if (trace_ != Trace::none)
     fmt::print(stderr, "{:.3f} {}\n", std::chrono::duration<double>(world.now()).count(), step);
+}
+
+Reply push(Deployment& sites, SiteId site, const std::string& repository, const std::string& tag, int number) {
+  const std::string config = fmt::format(R"({{"author": "{}"}})", number);
+  const std::string manifest = node::testing::image(config, {});
+  const std::string path = "/v2/" + repository;
+  sites.client(site, "",
+               {"POST",
+                path + "/blobs/uploads/?digest=" + node::testing::digest(config).text(),
+                config,
+                {{"Content-Type", "application/octet-stream"}},
+                true});
+  return sites.client(site, "",
+                      {"PUT",
+                       path + "/manifests/" + (tag.empty() ? node::testing::digest(manifest).text() : tag),
+                       manifest,
+                       {{"Content-Type", std::string(oci::media_type::image_manifest)}},
+                       true});
 }
 
 }  // namespace hansa::three_sites

@@ -1,9 +1,10 @@
-// Deployment is three sites and the links between them.
+// Deployment is three sites, the links between them, and a fourth registry that is the target of their push mirror.
 //
 // Only links and timers take virtual time. A client's requests therefore see one state of all sites.
 #pragma once
 
 #include <array>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -14,7 +15,9 @@ namespace hansa::three_sites {
 inline constexpr std::size_t site_count = 3;
 using SiteId = std::size_t;
 inline constexpr std::array<SiteId, site_count> all_sites = {0, 1, 2};
+inline constexpr SiteId mirror_target = site_count;
 inline constexpr io::Duration gc_tick = std::chrono::hours(1);
+inline constexpr int ticks_until_collection = 11;
 
 enum class Link { up, down, loses_answers };
 enum class Trace { none, steps, messages };
@@ -44,7 +47,8 @@ class Deployment {
 
   sim::World world;
   sim::SimRandom random{world.random("scenario")};
-  std::array<std::array<Link, site_count>, site_count> links{};  // By the sender and the receiver of a request.
+  std::array<std::array<Link, site_count + 1>, site_count> links{};    // By the sender and the receiver of a request.
+  std::function<void(SiteId from, const Request&)> on_mirror_request;  // It may be null, and must not throw.
 
  private:
   class Client;
@@ -53,7 +57,10 @@ class Deployment {
 
   const Trace trace_;
   sim::SimRandom latencies_{world.random("latencies")};
-  std::array<std::unique_ptr<Site>, site_count> sites_;
+  std::array<std::unique_ptr<Site>, site_count + 1> sites_;
 };
+
+// Pushes an image, whose content `number` selects. `tag` may be empty.
+Reply push(Deployment& sites, SiteId site, const std::string& repository, const std::string& tag, int number);
 
 }  // namespace hansa::three_sites

@@ -6,6 +6,8 @@
 #include "base/io/wakeup.h"
 #include "extensions/backup/back_up.h"
 #include "extensions/backup/restore.h"
+#include "extensions/migrate/importer/distribution.h"
+#include "extensions/migrate/importer/import.h"
 #include "host/api/admin/first_loop.h"
 #include "host/api/api.h"
 #include "host/api/distribution/distribution.h"
@@ -187,6 +189,14 @@ void Site::power_off() {
   seen_revision_.reset();
 }
 
+void Site::set_config(const std::string& config) {
+  config_ = required(config::parse("config.json", config));
+}
+
+catalog::Catalog& Site::catalog() {
+  return server_->node().catalog();
+}
+
 void Site::replace_disk() {
   disk_.roll_back(nullptr);
 }
@@ -227,23 +237,33 @@ Facts Site::access() {
   return facts;
 }
 
-std::string Site::export_unsent(std::vector<sites::Difference> differences, Facts& exported) {
+ExportedImages Site::export_unsent(std::vector<sites::Difference> differences) {
   const std::string directory = "/unsent-" + random_.hex(sites::random_id_bytes);
   const auto source = backup::make_node_source(server_->node(), disk_, random_, config_.storage.root);
-  std::string fingerprint =
+  ExportedImages images;
+  images.fingerprint =
       run(sites::export_unsent({*source, backups_->disk, random_, *backups_}, directory, std::move(differences)))
           .fingerprint;
-  const auto layouts = backup::make_directory_storage(backups_->disk, random_, directory + "/images");
-  for (const std::string name : {"lab/app", "prod/app"}) {
-    const Json index =
-        parse_json(sim::run(world_, executor_, backup::read_text(*layouts, name + "/index.json", MiB)).value_or(""));
-    for (const Json& entry : json_member(index, "manifests")) {
-      const std::string tag = json_string(json_member(entry, "annotations"), "org.opencontainers.image.ref.name");
-      exported.insert("manifest/" + name + "@" + json_string(entry, "digest"));
-      exported.insert("tag/" + name + ":" + tag + " " + json_string(entry, "digest"));
+  const auto storage = backup::make_directory_storage(backups_->disk, random_, directory);
+  const std::string prefix = "images/";
+  run(storage->list(prefix, [&](std::vector<std::string> keys) -> io::Task<Result<void>> {
+    for (const std::string& key : keys) {
+      HANSA_CO_TRY(images.files[key.substr(prefix.size())], co_await backup::read_text(*storage, key, MiB));
     }
+    co_return {};
+  }));
+  return images;
+}
+
+std::vector<std::string> Site::import_images(ExportedImages& images) {
+  node::Node& node = server_->node();
+  const auto destination = importer::make_local_destination(node.registry(), node.catalog(), importer::Transfer::copy);
+  importer::ImportProgress progress;
+  if (!images.files.empty() && images.files.begin()->first.starts_with("docker/registry/")) {
+    return run(importer::import_distribution({images, *destination, progress, log_}, {})).problems;
   }
-  return fingerprint;
+  const importer::ImportOptions options{.source = images.location(""), .may_be_empty = true};
+  return required(importer::import_layouts({images, *destination, progress, log_}, executor_, options)).problems;
 }
 
 void Site::begin(Request request) {

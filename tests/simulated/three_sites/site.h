@@ -1,5 +1,5 @@
 // Site is a server with all extensions on a simulated machine. It is assembled as in app/application.cc, and is used
-// only through its routes, apart from backups, collections and the checks.
+// only through its routes, apart from backups, exports, imports, collections and the checks.
 #pragma once
 
 #include <memory>
@@ -17,6 +17,7 @@
 #include "sim/ports/clock.h"
 #include "sim/ports/disk.h"
 #include "sim/sim_log.h"
+#include "tests/simulated/three_sites/exported_images.h"
 
 namespace hansa::three_sites {
 
@@ -24,9 +25,6 @@ namespace hansa::three_sites {
 struct Violation : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
-
-// Texts such as "manifest/app@DIGEST" and "tag/app:v1 DIGEST".
-using Facts = std::set<std::string>;
 
 struct Request {
   std::string method;
@@ -54,6 +52,7 @@ class Site {
   ~Site();
 
   const std::string& name() const { return name_; }
+  bool is_running() const { return server_ != nullptr; }
   // Answers on this site's executor. Fails with ErrorCode::unavailable while the site is stopped.
   io::Task<Result<Reply>> receive(Request request);
 
@@ -64,16 +63,18 @@ class Site {
   bool is_collecting();
   void collect();
   void back_up();  // Also copies the disk.
-  // Returns the fingerprint, and adds what the layouts list to `exported`.
-  std::string export_unsent(std::vector<sites::Difference> differences, Facts& exported);
+  ExportedImages export_unsent(std::vector<sites::Difference> differences);
+  std::vector<std::string> import_images(ExportedImages& images);  // Returns the problems.
   void power_off();
   // REQUIRES for these: the site is stopped.
+  void set_config(const std::string& config);
   void replace_disk();
   void roll_back_disk();
   void restore_backup();
   void start();
 
   // These read the view. `prefix` is that of the repositories.
+  catalog::Catalog& catalog();
   sites::Pairing pairing();
   Facts images(const std::string& prefix = "");
   Facts access();
@@ -91,7 +92,7 @@ class Site {
 
   sim::World& world_;
   const std::string name_;
-  const config::Config config_;
+  config::Config config_;
   sim::SimExecutor executor_{world_, name_};
   sim::SimClock clock_{world_, name_};
   sim::SimDisk disk_{world_, name_};

@@ -1,7 +1,11 @@
 // A primary and two standbys run in virtual time, while links are cut, sites crash, switch roles, are promoted by
-// force, emptied or restored, retention runs, and a namespace is deleted and created again. A failure names its check:
+// force, emptied or restored, retention runs, images are purged, and a namespace is deleted and created again. All
+// sites have a push mirror, and each seed has one whole fail-back (fail_back.h). A failure names its check:
 //
 //   equality   A standby that `hansa sites wait` reports as caught up has the images and the access of its primary.
+//   fail-back  The import of unsent images displaces no newer build, undoes no purge, and gives another team nothing.
+//   mirror     Only a primary changes the target. The target loses only tags that a site has deleted, and a former
+//              primary that starts again moves no tag back.
 //   privacy    No site lets anyone pull an image whom no primary has let pull it.
 //   pushes     An acknowledged push that was neither deleted nor lost in a restore is always at some site or in the
 //              export of a fenced one. After a repair it is at the primary or in an export.
@@ -12,10 +16,9 @@
 #include <fmt/core.h>
 #include <gmock/gmock.h>
 
-#include <cstdlib>
-
-#include "host/node/testing/fixture.h"
-#include "tests/simulated/three_sites/administrator.h"
+#include "extensions/sites/site.h"
+#include "tests/simulated/three_sites/fail_back.h"
+#include "tests/simulated/three_sites/seeds.h"
 
 namespace hansa::three_sites::sites_test {
 namespace {
@@ -24,26 +27,6 @@ using namespace std::chrono_literals;
 
 constexpr int episodes = 6;
 constexpr io::Duration check_interval = 200ms;
-constexpr int ticks_until_collection = 11;
-
-// `number` selects the content.
-Reply push(Deployment& sites, SiteId site, const std::string& repository, const std::string& tag, int number) {
-  const std::string config = fmt::format(R"({{"author": "{}"}})", number);
-  const std::string manifest = node::testing::image(config, {});
-  const std::string path = "/v2/" + repository;
-  sites.client(site, "",
-               {"POST",
-                path + "/blobs/uploads/?digest=" + node::testing::digest(config).text(),
-                config,
-                {{"Content-Type", "application/octet-stream"}},
-                true});
-  return sites.client(site, "",
-                      {"PUT",
-                       path + "/manifests/" + (tag.empty() ? node::testing::digest(manifest).text() : tag),
-                       manifest,
-                       {{"Content-Type", std::string(oci::media_type::image_manifest)}},
-                       true});
-}
 
 void create_prod(Deployment& sites, const char* rule) {
   const Json retention = parse_json(fmt::format(R"([{{"keepTags": [{}]}}])", rule));
@@ -62,7 +45,9 @@ class Scenario {
     std::vector kinds = {&Scenario::cut_links,        &Scenario::crash,       &Scenario::switch_roles,
                          &Scenario::promote_by_force, &Scenario::lose_data,   &Scenario::lose_data,
                          &Scenario::collect,          &Scenario::publish_lab, &Scenario::publish_lab};
+    const auto fail_back_at = static_cast<int>(random_.below(episodes));
     for (int episode = 0; episode < episodes; ++episode) {
+      if (episode == fail_back_at) FailBack(sites_, checker_, administrator_).run();
       change_something();
       pass(random_.below(5) * check_interval);
       std::swap(kinds[random_.below(kinds.size())], kinds.back());
@@ -82,6 +67,7 @@ class Scenario {
     for (; time > 0s; time -= check_interval) {
       sites_.world.run_for(check_interval);
       checker_.check_privacy();
+      checker_.check_mirror();
     }
   }
 
@@ -117,6 +103,7 @@ class Scenario {
     const std::string key = fact.substr(0, fact.find(' '));
     const catalog::KeyParts parts = catalog::split_key(key);
     request(site, "DELETE", fmt::format("/v2/{}/manifests/{}", parts.repository, parts.rest));
+    if (random_.one_in(3)) request(site, "POST", "purges", {{"repository", parts.repository}, {"all", true}});
   }
 
   void change_something() {
@@ -184,15 +171,7 @@ class Scenario {
     });
   }
 
-  void collect() {
-    const int ticks = random_.one_in(3) ? ticks_until_collection : 0;
-    sites_.note("collection");
-    const auto run = [&] {  // The periodic collection of any site may begin during the ticks.
-      for (int tick = 0; tick < ticks; ++tick) sites_.skip_tick();
-      for (const SiteId site : all_sites) sites_[site].collect();
-    };
-    checker_.record(0, [&] { checker_.record(1, [&] { checker_.record(2, run); }); });
-  }
+  void collect() { administrator_.collect(random_.one_in(3) ? ticks_until_collection : 0); }
 
   // A private image is pushed and deleted. Then the namespace, or a new one of its name, becomes public.
   void publish_lab() {
@@ -217,24 +196,10 @@ class Scenario {
   int pushes_ = 0;
 };
 
-std::string setting(const char* name, const char* otherwise) {
-  const char* const value = std::getenv(name);
-  return value != nullptr ? value : otherwise;
-}
-
-const auto trace = static_cast<Trace>(std::stoi(setting("HANSA_TRACE", "0")));
+const Trace trace = wanted_trace();
 
 TEST(ThreeSites, KeepAccessAndImagesThroughCutsPromotionsAndRestores) {
-  const std::string seeds = setting("HANSA_SEEDS", "1-12");
-  const std::uint64_t last = std::stoull(seeds.substr(seeds.contains('-') ? seeds.find('-') + 1 : 0));
-  for (std::uint64_t seed = std::stoull(seeds); seed <= last; ++seed) {
-    try {
-      Scenario(seed, trace).run();
-    } catch (const Violation& violation) {
-      ADD_FAILURE() << fmt::format("seed {0}: {1}\nRepeat it with HANSA_SEEDS={0} HANSA_TRACE=1.", seed,
-                                   violation.what());
-    }
-  }
+  for_each_seed("1-6", [](std::uint64_t seed) { Scenario(seed, trace).run(); });
 }
 
 TEST(ThreeSites, ASeedRepeatsExactly) {
@@ -269,6 +234,20 @@ TEST_F(PairedSites, OnlyThePrimaryRemovesImagesAndOnlyWithThePullsOfAllSites) {
   ASSERT_TRUE(administrator.wait(0, 10));
   EXPECT_THAT(tags(1), ::testing::ElementsAre("used"));
   EXPECT_EQ(sites[1].images().size(), 3U) << "the untagged image is gone too";
+}
+
+TEST_F(PairedSites, ThePrimaryEndsASwitchWhoseStandbyHasCrashed) {
+  ASSERT_TRUE(administrator.wait(0, 10));
+  sites[1].begin({"POST", "/v2/_hansa/sites/promote", "{}", {}, true});
+  for (int step = 0; step < 1000 && sites[0].pairing().self.takes_writes(); ++step) sites.world.run_for(10ms);
+  sites.links[1][0] = Link::down;  // Otherwise the cancelled request would still tell the primary.
+  sites[1].power_off();
+  sites.links = {};
+  EXPECT_EQ(push(sites, 0, "prod/app", "1", 1).status, 503);
+  sites.world.run_for(sites::abandoned_switch_age + 3 * sites::state_interval);
+  EXPECT_EQ(push(sites, 0, "prod/app", "1", 1).status, 201);
+  sites[1].start();
+  EXPECT_TRUE(administrator.wait(0, 20));
 }
 
 TEST_F(PairedSites, ChangesAndScansContinueBeyondOnePage) {

@@ -138,27 +138,33 @@ JsonAnswer allow_anonymous(AccountRoutes ports, AdminCall& call) {
 std::vector<Route> account_routes(AccountRoutes ports) {
   using http::Method;
   std::vector<Route> routes;
-  routes.push_back({Method::post, "/zot/auth/logout", Need::nothing, std::bind_front(log_out, ports)});
+  routes.push_back(
+      {Method::post, "/zot/auth/logout", Need::nothing, catalog::modes::all, std::bind_front(log_out, ports)});
   const auto add = [&](AdminRoute route, JsonAnswer (*handler)(AccountRoutes, AdminCall&)) {
     route.body_limit = max_key_request_bytes;
     route.own_account = route.need == Need::user;
     routes.push_back(json_route(std::move(route), std::bind_front(handler, ports)));
   };
-  add({Method::get, "/zot/auth/sessions", Need::user}, list_own<CredentialKind::session>);
-  add({Method::del, "/zot/auth/sessions", Need::user}, revoke_own<CredentialKind::session>);
+  add({Method::get, "/zot/auth/sessions", Need::user, catalog::modes::serving}, list_own<CredentialKind::session>);
+  add({Method::del, "/zot/auth/sessions", Need::user, catalog::modes::serving}, revoke_own<CredentialKind::session>);
   if (ports.api_keys) {
-    add({Method::get, "/zot/auth/apikey", Need::user}, list_own<CredentialKind::api_key>);
-    add({.method = Method::post, .pattern = "/zot/auth/apikey", .need = Need::user, .status = 201}, create_key);
-    add({Method::del, "/zot/auth/apikey", Need::user}, revoke_own<CredentialKind::api_key>);
+    add({Method::get, "/zot/auth/apikey", Need::user, catalog::modes::serving}, list_own<CredentialKind::api_key>);
+    add({.method = Method::post,
+         .pattern = "/zot/auth/apikey",
+         .need = Need::user,
+         .modes = catalog::modes::primary,
+         .status = 201},
+        create_key);
+    add({Method::del, "/zot/auth/apikey", Need::user, catalog::modes::primary}, revoke_own<CredentialKind::api_key>);
   }
-  add({Method::get, all_sessions_path, Need::admin}, list_any<CredentialKind::session>);
-  add({Method::del, all_sessions_path, Need::admin}, revoke_any<CredentialKind::session>);
-  add({Method::get, all_api_keys_path, Need::admin}, list_any<CredentialKind::api_key>);
-  add({Method::del, all_api_keys_path, Need::admin}, revoke_any<CredentialKind::api_key>);
-  add({Method::get, signing_keys_path, Need::admin}, list_signing_keys);
-  add({Method::post, signing_keys_path, Need::admin}, rotate_signing_key);
-  add({Method::del, bound_names_path, Need::full_admin}, release_bound_name);
-  add({Method::post, allow_anonymous_path, Need::local}, allow_anonymous);
+  add({Method::get, all_sessions_path, Need::admin, catalog::modes::all}, list_any<CredentialKind::session>);
+  add({Method::del, all_sessions_path, Need::admin, catalog::modes::all}, revoke_any<CredentialKind::session>);
+  add({Method::get, all_api_keys_path, Need::admin, catalog::modes::all}, list_any<CredentialKind::api_key>);
+  add({Method::del, all_api_keys_path, Need::admin, catalog::modes::primary}, revoke_any<CredentialKind::api_key>);
+  add({Method::get, signing_keys_path, Need::admin, catalog::modes::all}, list_signing_keys);
+  add({Method::post, signing_keys_path, Need::admin, catalog::modes::all}, rotate_signing_key);
+  add({Method::del, bound_names_path, Need::full_admin, catalog::modes::all}, release_bound_name);
+  add({Method::post, allow_anonymous_path, Need::local, catalog::modes::all}, allow_anonymous);
   return routes;
 }
 

@@ -1,5 +1,6 @@
 #include <utility>
 
+#include "catalog/jobs/runner.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/accounts/setup/account_service.h"
 #include "extensions/accounts/setup/commands.h"
@@ -40,7 +41,7 @@ AccountService::AccountService(Host& host)
     : host_(host),
       accounts_(accounts::of(host.node)),
       management_(accounts_, host.audit),
-      housekeeping_(accounts_, host.node.metadata(), host.log, host.audit),
+      housekeeping_(accounts_, host.log, host.audit),
       browsers_(accounts_, host.audit),
       requirement_(host.node, host.log) {
   host.services.set(this);
@@ -165,23 +166,29 @@ io::Task<void> AccountService::sweep_loop() {
   api::SweepOptions options;
   io::MonotonicTime next_sweep;
   io::MonotonicTime next_warning;
-  while (co_await io::sleep_for(sweep_poll_interval)) {
+  const jobs::Work work = [&](jobs::Round& round) -> io::Task<Result<void>> {
     const auto configured = current();
     const io::MonotonicTime now = host_.clock.monotonic();
     const api::SweepOptions before = std::exchange(options, sweep_options(*configured));
     options.warn = now >= next_warning;
     const bool newly_agreed = (options.agree_on_htpasswd && !before.agree_on_htpasswd) ||
                               (options.agree_on_passwords && !before.agree_on_passwords);
-    if (configured == swept && !newly_agreed && now < next_sweep) continue;
+    if (configured == swept && !newly_agreed && now < next_sweep) {
+      round.postpone(sweep_poll_interval);
+      co_return {};
+    }
     swept = configured;
     next_sweep = now + configured->checks->sources().recheck_interval;
     if (options.warn) next_warning = now + suspension_warning_interval;
-    if (!co_await apply_to_keys(configured)) next_sweep = std::min(next_sweep, now + failed_sweep_interval);
-    const auto done = co_await api::sweep_owners(accounts_.catalog(), *configured->checks, options);
-    if (!done && done.error().code != ErrorCode::cancelled) {
-      host_.log.warn("failed to list the owners of sessions and API keys", {{"error", done.error().message}});
-    }
-  }
+    const auto applied = co_await apply_to_keys(configured);
+    if (!applied) next_sweep = std::min(next_sweep, now + failed_sweep_interval);
+    HANSA_CO_RETURN_IF_ERROR(co_await api::sweep_owners(accounts_.catalog(), *configured->checks, options));
+    co_return applied;
+  };
+  const jobs::Schedule schedule{.job = jobs::named("check-owners"),
+                                .period = sweep_poll_interval,
+                                .failure = "failed to check the owners of sessions and API keys"};
+  co_await jobs::run(accounts_.catalog(), host_.log, schedule, work);
 }
 
 Result<void> AccountService::start(const config::Config&, Endpoints& endpoints) {

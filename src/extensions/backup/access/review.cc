@@ -127,10 +127,12 @@ io::Task<void> watch_suspension(catalog::Catalog& catalog, Logger& log, std::ato
 }
 
 void add_review_routes(std::vector<api::Route>& routes, catalog::Catalog& catalog) {
-  routes.push_back(api::json_route({.pattern = suspended_path, .need = api::Need::full_admin},
-                                   std::bind_front(review_grants, std::ref(catalog), false)));
-  routes.push_back(api::json_route({.method = http::Method::post, .pattern = resume_path, .need = api::Need::local},
-                                   std::bind_front(review_grants, std::ref(catalog), true)));
+  routes.push_back(
+      api::json_route({.pattern = suspended_path, .need = api::Need::full_admin, .modes = catalog::modes::all},
+                      std::bind_front(review_grants, std::ref(catalog), false)));
+  routes.push_back(api::json_route(
+      {.method = http::Method::post, .pattern = resume_path, .need = api::Need::local, .modes = catalog::modes::all},
+      std::bind_front(review_grants, std::ref(catalog), true)));
   routes.back().audited = false;  // Each grant has its own audit event, and most pages may resume none.
 }
 

@@ -182,7 +182,7 @@ class LayoutWriter {
       const std::vector<oci::Digest>& needed = needs_.at(digest);
       const auto lost = std::ranges::find_if(needed, [this](const oci::Digest& blob) { return lost_.contains(blob); });
       if (lost != needed.end()) {
-        const std::string tag = manifest.tags.empty() ? "" : ":" + manifest.tags.front();
+        const std::string tag = manifest.tags.empty() ? "" : ":" + manifest.tags.begin()->first;
         report.problems.push_back(name_.text() + tag + "@" + digest.text() + ": the blob " + lost->text() + ": " +
                                   lost_.at(*lost));
         continue;
@@ -208,7 +208,7 @@ void keep_selected(const ExportOptions& options, Inventory& inventory) {
   for (auto& [name, repository] : inventory) {
     std::erase_if(repository.manifests, [&](const auto& one) { return !options.selects(name, one.first.text()); });
     for (auto& [digest, manifest] : repository.manifests)
-      std::erase_if(manifest.tags, [&](const std::string& tag) { return !options.selects(name, tag); });
+      std::erase_if(manifest.tags, [&](const auto& tag) { return !options.selects(name, tag.first); });
   }
   std::erase_if(inventory, [](const auto& listed) { return listed.second.manifests.empty(); });
 }

@@ -9,6 +9,7 @@
 
 #include "base/oci/import_tag.h"
 #include "catalog/internal_repository.h"
+#include "catalog/records/push_order.h"
 #include "catalog/records/records.h"
 #include "extensions/backup/entry.h"
 #include "extensions/backup/streams.h"
@@ -71,7 +72,7 @@ class InventoryBuilder {
     if (!is_selected(name)) return {};
     if (key.kind == catalog::KeyKind::tag) {
       HANSA_TRY(const auto tag, catalog::decode<catalog::TagRecord>(record.value));
-      inventory_[name].manifests[tag.digest].tags.emplace_back(key.rest);
+      inventory_[name].manifests[tag.digest].tags.emplace(key.rest, catalog::push_time_of(tag));
       return {};
     }
     HANSA_TRY(const auto digest, oci::Digest::parse(key.rest));
@@ -85,7 +86,7 @@ class InventoryBuilder {
     manifest.media_type = std::move(stored.media_type);
     manifest.artifact_type = std::move(stored.artifact_type);
     manifest.size = stored.size;
-    manifest.pushed_ms = stored.pushed_ms;
+    manifest.pushed = catalog::push_time_of(stored);
     return {};
   }
 
@@ -119,16 +120,18 @@ io::Task<Result<Inventory>> read_inventory(io::ByteSource& snapshot, std::vector
 
 std::string format_layout_index(const ListedRepository& repository, const std::set<oci::Digest>& complete) {
   std::vector<oci::Digest> order(complete.begin(), complete.end());
-  std::ranges::sort(order, {},
-                    [&](const oci::Digest& one) { return std::pair(repository.manifests.at(one).pushed_ms, one); });
+  std::ranges::sort(
+      order, {}, [&](const oci::Digest& one) { return std::pair(repository.manifests.at(one).pushed.wall_ms, one); });
   nlohmann::json rows = nlohmann::json::array();
   for (const oci::Digest& digest : order) {
     const ListedManifest& manifest = repository.manifests.at(digest);
     nlohmann::json row = {{"mediaType", manifest.media_type}, {"digest", digest.text()}, {"size", manifest.size}};
     if (!manifest.artifact_type.empty()) row["artifactType"] = manifest.artifact_type;
     if (!repository.annotations.empty()) row["annotations"] = repository.annotations;
+    row["annotations"][oci::push_time_annotation] = to_string(manifest.pushed);
     if (manifest.tags.empty()) rows.push_back(row);
-    for (const std::string& tag : manifest.tags) {
+    for (const auto& [tag, pushed] : manifest.tags) {
+      row["annotations"][oci::push_time_annotation] = to_string(pushed);
       row["annotations"]["org.opencontainers.image.ref.name"] = tag;
       rows.push_back(row);
     }

@@ -11,6 +11,7 @@
 #include "base/oci/digest.h"
 #include "base/oci/glob.h"
 #include "base/oci/name.h"
+#include "base/oci/push_time.h"
 
 namespace hansa::exporter {
 
@@ -18,8 +19,8 @@ struct ListedManifest {
   std::string media_type;
   std::string artifact_type;
   std::uint64_t size = 0;
-  std::int64_t pushed_ms = 0;
-  std::vector<std::string> tags;
+  oci::PushTime pushed;
+  std::map<std::string, oci::PushTime> tags;
 };
 
 struct ListedRepository {
@@ -35,7 +36,7 @@ using Inventory = std::map<oci::RepositoryName, ListedRepository>;
 io::Task<Result<Inventory>> read_inventory(io::ByteSource& snapshot, std::vector<oci::Glob> patterns);
 
 // Returns an index.json as zot writes it: one entry for each tag and for each manifest without a tag, in the order of
-// the pushes. It lists only the manifests in `complete`.
+// the pushes and with their times. It lists only the manifests in `complete`.
 std::string format_layout_index(const ListedRepository& repository, const std::set<oci::Digest>& complete);
 
 }  // namespace hansa::exporter

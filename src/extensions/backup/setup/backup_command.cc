@@ -9,8 +9,10 @@
 
 #include "extensions/backup/back_up.h"
 #include "extensions/backup/prune.h"
+#include "extensions/backup/revocations.h"
 #include "extensions/backup/setup/backup_parts.h"
 #include "extensions/backup/setup/commands.h"
+#include "extensions/backup/setup/view_source.h"
 #include "host/cli/offline_report.h"
 #include "host/server/data_directory.h"
 
@@ -29,15 +31,17 @@ or a configuration file with storage.storageDriver.
 Examples:
   hansa backup /mnt/backup config.json
   hansa backup --keep 14 's3://backups/registry?region=eu-central-1' config.json
+  hansa backup --revoked-since 2 /mnt/backup config.json
   hansa backup --list /mnt/backup
   hansa backup --verify /mnt/backup
   hansa backup --prune --keep 7 /mnt/backup)";
 
 Result<void> add_generation(OfflineReport& out, const config::Config& config, OfflineNode& offline,
                             backup::Destination& destination) {
-  HANSA_TRY(const auto source, open_backup_source(config, offline));
+  HANSA_TRY(const auto chosen, open_chosen_source(out.call, config, offline));
   ProgressPrinter progress(offline.ports().clock);
-  const backup::BackupPorts ports{*source, destination, offline.ports().clock, offline.ports().random, progress};
+  const backup::BackupPorts ports{*chosen.source,         destination, offline.ports().clock,
+                                  offline.ports().random, progress,    chosen.as_of};
   HANSA_TRY(const auto report, run_interruptible(offline.executor(), backup::back_up(ports)));
   out.answer = generation_json(report.generation);
   out.add(fmt::format("wrote {}; copied {} ({})", describe_generation(report.generation),
@@ -104,6 +108,21 @@ Result<void> verify_generation(OfflineReport& out, OfflineNode& host, backup::De
                         "registry still has them");
 }
 
+Result<void> list_revocations(OfflineReport& out, io::Executor& executor, backup::Destination& destination,
+                              const backup::Generation& earlier) {
+  HANSA_TRY(const auto revocations, run_interruptible(executor, backup::revocations_since(destination, earlier)));
+  Json rows = Json::array();
+  for (const auto& [grant, is_changed] : revocations) {
+    rows.push_back(
+        {{"kind", grant.kind}, {"id", grant.id}, {"user", grant.user}, {"change", is_changed ? "changed" : "removed"}});
+  }
+  out.add(fmt::format("{} since generation {}", format_count(rows.size(), "revocation", "revocations"), earlier.number),
+          {{"revocations", rows}});
+  if (out.call.json() || rows.empty()) return {};
+  print_table(rows, {{"KIND", "kind"}, {"ID", "id"}, {"USER", "user"}, {"CHANGE", "change"}});
+  return {};
+}
+
 Result<void> run_backup(OfflineReport& out) {
   ::umask(owner_only_umask);
   const Call& call = out.call;
@@ -115,7 +134,12 @@ Result<void> run_backup(OfflineReport& out) {
   backup::Destination& destination = place->destination();
   if (call.has("--list")) return list_generations(out, offline.executor(), destination);
   if (call.has("--verify")) return verify_generation(out, offline, destination);
+  std::optional<backup::Generation> earlier;
+  if (const auto number = call.number("--revoked-since")) {
+    HANSA_TRY(earlier, find_generation(offline.executor(), destination, number));
+  }
   if (reads_registry) HANSA_RETURN_IF_ERROR(add_generation(out, config, offline, destination));
+  if (earlier) HANSA_RETURN_IF_ERROR(list_revocations(out, offline.executor(), destination, *earlier));
   if (const auto keep = call.number("--keep")) return prune_generations(out, offline, destination, *keep);
   return {};
 }
@@ -129,7 +153,13 @@ void add_backup_command(Commands& commands) {
              flag("--list", "Only list the generations").excludes("--keep"),
              flag("--verify", "Only read a generation and check it").excludes("--keep").excludes("--list"),
              flag("--prune", "Only remove generations").needs("--keep"),
-             number_option("--generation", "Generation to verify (default: the newest)").range(1).needs("--verify")})
+             number_option("--revoked-since", "Then list the access that was revoked after this generation")
+                 .range(1)
+                 .excludes("--list")
+                 .excludes("--verify")
+                 .excludes("--prune"),
+             number_option("--generation", "Generation to verify (default: the newest)").range(1).needs("--verify"),
+             from_view_option().excludes("--revoked-since").excludes("--keep").excludes("--list").excludes("--verify")})
       .details(backup_help)
       .local("a backup contains all images and the hashes of all secrets", with_report(run_backup));
 }

@@ -72,9 +72,9 @@ Result<std::unique_ptr<backup::Source>> open_backup_source(const config::Config&
     auto server = backup::connect_to_source(config.storage.root, offline.loops());
     if (server || !is_not_running(server.error())) return server;
     if (!ports.disk.info(config.storage.root + "/hansa.db")) {
-      return make_error(ErrorCode::not_found,
-                        "no server is running on " + config.storage.root +
-                            ", and it is not the data directory of a single node. In a cluster, use a running member");
+      return make_error(ErrorCode::not_found, "no server is running on " + config.storage.root +
+                                                  ", and it is not the data directory of a single node. In a cluster, "
+                                                  "use a running member, or --from-view if the quorum will not return");
     }
   }
   HANSA_RETURN_IF_ERROR(offline.start_existing());

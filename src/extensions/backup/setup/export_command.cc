@@ -6,6 +6,7 @@
 #include "extensions/backup/exporter/export.h"
 #include "extensions/backup/setup/backup_parts.h"
 #include "extensions/backup/setup/commands.h"
+#include "extensions/backup/setup/view_source.h"
 #include "host/cli/offline_report.h"
 
 namespace hansa::cli {
@@ -54,9 +55,9 @@ Result<void> run_layout_export(OfflineReport& out) {
   HANSA_TRY(const auto config, out.call.config());
   HANSA_RETURN_IF_ERROR(check_outside_data_directory(options.directory, config));
   OfflineNode offline(config, out.log);
-  HANSA_TRY(const auto source, open_backup_source(config, offline));
+  HANSA_TRY(const auto chosen, open_chosen_source(out.call, config, offline));
   ProgressPrinter progress(offline.ports().clock);
-  const exporter::ExportPorts ports{*source, offline.ports().disk, offline.ports().random, progress};
+  const exporter::ExportPorts ports{*chosen.source, offline.ports().disk, offline.ports().random, progress};
   HANSA_TRY(const auto report,
             run_interruptible(offline.executor(), exporter::export_layouts(ports, std::move(options))));
   report_export(out, report);
@@ -68,7 +69,8 @@ Result<void> run_layout_export(OfflineReport& out) {
 void add_export_command(Commands& commands) {
   commands.add(Topic::backup, "export", "Write repositories as OCI image layouts")
       .with({argument("DIRECTORY", "New or empty directory, or an earlier export"),
-             text_option("--repository", "PATTERN", "Export only the matching repositories").repeated()})
+             text_option("--repository", "PATTERN", "Export only the matching repositories").repeated(),
+             from_view_option()})
       .details(export_help)
       .local("it reads all records and images, as a backup does", with_report(run_layout_export));
 }

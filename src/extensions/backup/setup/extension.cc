@@ -6,6 +6,7 @@
 #include "extensions/backup/setup/served_source.h"
 #include "host/bootstrap/metadata_restore.h"
 #include "host/cli/commands.h"
+#include "host/node/outage.h"
 #include "host/server/data_directory.h"
 #include "host/server/main_thread.h"
 
@@ -21,13 +22,17 @@ class BackupExtension final : public Extension {
     const bool reloading = source_ != nullptr;
     if (reloading || config.storage.bucket) return {};
     return bootstrap::end_logins_of_restore(host_.disk, config.storage.root, [this](bool suspend) {
-      return wait_for_result(host_.loops.executor(0), backup::end_restored_access(accounts::of(host_.node), suspend));
+      const auto end_access = [&] { return backup::end_restored_access(accounts::of(host_.node), suspend); };
+      return wait_for_result(host_.loops.executor(0), node::repeat_during_outage(host_.log, end_access),
+                             host_.should_abort_start);
     });
   }
 
   Result<void> start(const config::Config& config, Endpoints& endpoints) override {
     source_ = backup::make_node_source(host_.node, host_.disk, host_.random, node_directory(config));
-    backup::add_source_routes(endpoints.routes, {*source_, host_.node, host_.random});
+    view_source_ = backup::make_node_source(host_.node, host_.disk, host_.random, node_directory(config),
+                                            catalog::Freshness::local);
+    backup::add_source_routes(endpoints.routes, {*source_, *view_source_, host_.node, host_.random});
     backup::add_review_routes(endpoints.routes, host_.node.catalog());
     inner_status_ = std::exchange(endpoints.status, [this] { return status(); });
     call_and_wait(tasks_.executor(), [this] {
@@ -47,6 +52,7 @@ class BackupExtension final : public Extension {
 
   Host& host_;
   std::unique_ptr<backup::Source> source_;
+  std::unique_ptr<backup::Source> view_source_;
   std::function<io::Task<Result<std::string>>()> inner_status_;
   std::atomic<bool> is_suspended_ = false;
   io::TaskScope tasks_{host_.loops.executor(0)};

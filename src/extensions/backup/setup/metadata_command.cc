@@ -140,8 +140,8 @@ Result<std::vector<std::string>> restore_commit_log(const Call& call, const conf
   if ((discard_newer || unfinished) && !choice.is_made()) {
     const std::string reason =
         unfinished ? "an earlier restore has not finished" : "the discarded changes may include revocations";
-    return make_error(ErrorCode::precondition,
-                      "nothing was restored, because " + reason + ".\n" + credentials_question);
+    return make_error(ErrorCode::precondition, "nothing was restored, because " + reason + ".\n" +
+                                                   paired_site_advice(std::nullopt) + credentials_question);
   }
   if (!choice.is_made()) return OfflineNode(config, log).restore_log(call.text("CHECKPOINT"), false);
   HANSA_RETURN_IF_ERROR(marker.set());
@@ -153,7 +153,7 @@ Result<std::vector<std::string>> restore_commit_log(const Call& call, const conf
   auto ended = notes ? end_restored_access(choice, config, log) : Result<void>(notes.error());
   if (ended) ended = marker.clear();
   if (!ended) return std::move(ended).error().with_context("no node starts until you have run this command again");
-  notes->push_back(choice.note());
+  notes->push_back((choice.suspends() ? paired_site_advice(std::nullopt) : "") + choice.note());
   return notes;
 }
 

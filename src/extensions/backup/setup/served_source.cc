@@ -69,7 +69,9 @@ io::Task<Result<http::Response>> serve_hold(ServedSource served, api::AdminCall&
 io::Task<Result<http::Response>> serve_snapshot(ServedSource served, api::AdminCall& call) {
   // The socket logs no other query. This one is logged, because it hands out all secrets.
   call.services.log.info("received an admin command", {{"method", "GET"}, {"path", snapshot_path}});
-  co_return stream_response(co_await served.source.open_snapshot());
+  Source& source = call.query.flag("fromView") ? served.view_source : served.source;
+  HANSA_CO_RETURN_IF_ERROR(call.query.finish());
+  co_return stream_response(co_await source.open_snapshot());
 }
 
 io::Task<Result<http::Response>> serve_blob(ServedSource served, api::AdminCall& call) {
@@ -93,6 +95,14 @@ io::Task<Error> source_error(cli::Client& client, Error error) {
   co_return make_error(ErrorCode::unavailable, "the server could not read it to the end; see the server's log");
 }
 
+// A server that waits for a quorum serves no view, but has locked it.
+Result<Stream> with_advice_if_starting(Result<Stream> answer) {
+  if (answer || !cli::is_starting(answer.error())) return answer;
+  Error error = std::move(answer).error();
+  error.message += "; if a quorum will not return, stop this server, and use `hansa backup --from-view`";
+  return error;
+}
+
 class ServerStream final : public io::ByteSource {
  public:
   // `hold` is null, or a response that stays open as long as this stream.
@@ -113,12 +123,18 @@ class ServerStream final : public io::ByteSource {
 
 class ServerSource final : public Source {
  public:
-  explicit ServerSource(std::unique_ptr<cli::Client> client) : client_(std::move(client)) {}
+  ServerSource(std::unique_ptr<cli::Client> client, catalog::Freshness freshness)
+      : client_(std::move(client)), freshness_(freshness) {}
 
   // The hold is a request of its own, because the server closes the snapshot once it has sent the last entry, and the
   // command has then still to copy blobs.
   io::Task<Result<Stream>> open_snapshot() override {
-    HANSA_CO_TRY(Stream hold, co_await client_->open({.path = hold_path}));
+    if (freshness_ == catalog::Freshness::local) {
+      cli::Request request{.path = snapshot_path, .query = {{"fromView", "true"}}};
+      HANSA_CO_TRY(Stream body, with_advice_if_starting(co_await client_->open(std::move(request))));
+      co_return Stream(std::make_shared<ServerStream>(*client_, std::move(body), nullptr));
+    }
+    HANSA_CO_TRY(Stream hold, with_advice_if_starting(co_await client_->open({.path = hold_path})));
     co_return co_await open({.path = snapshot_path}, std::move(hold));
   }
 
@@ -140,21 +156,25 @@ class ServerSource final : public Source {
   }
 
   const std::unique_ptr<cli::Client> client_;
+  const catalog::Freshness freshness_;
 };
 
 }  // namespace
 
 void add_source_routes(std::vector<api::Route>& routes, ServedSource served) {
-  const auto local = [](const char* path) { return api::AdminRoute{.pattern = path, .need = api::Need::local}; };
+  const auto local = [](const char* path) {
+    return api::AdminRoute{.pattern = path, .need = api::Need::local, .modes = catalog::modes::all};
+  };
   routes.push_back(api::response_route(local(hold_path), std::bind_front(serve_hold, served)));
   routes.push_back(api::response_route(local(snapshot_path), std::bind_front(serve_snapshot, served)));
   routes.push_back(api::response_route(local(blob_path), std::bind_front(serve_blob, served)));
   routes.push_back(api::json_route(local(blob_size_path), std::bind_front(serve_blob_size, served)));
 }
 
-Result<std::unique_ptr<Source>> connect_to_source(const std::string& directory, io::asio::EventLoops& loops) {
+Result<std::unique_ptr<Source>> connect_to_source(const std::string& directory, io::asio::EventLoops& loops,
+                                                  catalog::Freshness freshness) {
   HANSA_TRY(auto client, cli::Client::on_socket(directory, &loops));
-  return std::make_unique<ServerSource>(std::move(client));
+  return std::make_unique<ServerSource>(std::move(client), freshness);
 }
 
 }  // namespace hansa::backup

@@ -16,6 +16,7 @@ namespace hansa::backup {
 // The referenced objects must outlive the routes, which use them on any event loop.
 struct ServedSource {
   Source& source;
+  Source& view_source;  // The same node with Freshness::local.
   node::Node& node;
   io::Random& random;
 };
@@ -23,6 +24,7 @@ void add_source_routes(std::vector<api::Route>& routes, ServedSource served);
 
 // Returns the source of the server whose socket is in `directory`. Use it on the first of `loops`, which must outlive
 // it. Fails like cli::Client::on_socket().
-Result<std::unique_ptr<Source>> connect_to_source(const std::string& directory, io::asio::EventLoops& loops);
+Result<std::unique_ptr<Source>> connect_to_source(const std::string& directory, io::asio::EventLoops& loops,
+                                                  catalog::Freshness freshness = catalog::Freshness::current);
 
 }  // namespace hansa::backup

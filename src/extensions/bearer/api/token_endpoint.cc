@@ -141,7 +141,11 @@ std::vector<Route> token_endpoint_routes(std::function<std::shared_ptr<const Tok
   };
   std::vector<Route> routes;
   for (const http::Method method : {http::Method::get, http::Method::post}) {
-    routes.push_back({.method = method, .pattern = "/zot/auth/token", .need = Need::nothing, .handler = handler});
+    routes.push_back({.method = method,
+                      .pattern = "/zot/auth/token",
+                      .need = Need::nothing,
+                      .modes = catalog::modes::all,
+                      .handler = handler});
   }
   return routes;
 }

@@ -88,9 +88,12 @@ void add_cache_routes(std::vector<api::Route>& routes, const CacheRoutePorts& po
   const auto add = [&](api::AdminRoute route, auto handler) {
     routes.push_back(api::json_route(std::move(route), std::bind_front(handler, ports)));
   };
-  add({http::Method::post, api::new_cache_credential_path, api::Need::local}, create_cache_credential);
-  add({http::Method::get, api::cache_credentials_path, api::Need::full_admin}, list_cache_credentials);
-  add({http::Method::del, api::cache_credentials_path, api::Need::full_admin}, revoke_cache_credential);
+  add({http::Method::post, api::new_cache_credential_path, api::Need::local, catalog::modes::all},
+      create_cache_credential);
+  add({http::Method::get, api::cache_credentials_path, api::Need::full_admin, catalog::modes::all},
+      list_cache_credentials);
+  add({http::Method::del, api::cache_credentials_path, api::Need::full_admin, catalog::modes::all},
+      revoke_cache_credential);
 }
 
 class CacheExtension final : public Extension {

@@ -82,16 +82,23 @@ api::JsonAnswer post_purge(const Manager& manager, api::AdminCall& call) {
 
 std::vector<api::Route> routes(const Manager& manager, Restorer::Ports ports) {
   // The handlers check the rights, because those depend on the repositories that a request names.
-  const auto route = [](http::Method method, const char* path,
+  const auto route = [](http::Method method, const char* path, catalog::Modes modes,
                         std::function<api::JsonAnswer(api::AdminCall&)> handler) {
-    return api::json_route(
-        {.method = method, .pattern = path, .need = api::Need::identity, .body_limit = max_history_request_bytes},
-        std::move(handler));
+    return api::json_route({.method = method,
+                            .pattern = path,
+                            .need = api::Need::identity,
+                            .modes = modes,
+                            .body_limit = max_history_request_bytes},
+                           std::move(handler));
   };
-  return {route(http::Method::get, activity_path, std::bind_front(get_activity, std::cref(manager))),
-          route(http::Method::get, untagged_path, std::bind_front(get_untagged, std::cref(manager))),
-          route(http::Method::post, restores_path, std::bind_front(post_restore, std::cref(manager), ports)),
-          route(http::Method::post, purges_path, std::bind_front(post_purge, std::cref(manager)))};
+  return {route(http::Method::get, activity_path, catalog::modes::serving,
+                std::bind_front(get_activity, std::cref(manager))),
+          route(http::Method::get, untagged_path, catalog::modes::serving,
+                std::bind_front(get_untagged, std::cref(manager))),
+          route(http::Method::post, restores_path, catalog::modes::writable,
+                std::bind_front(post_restore, std::cref(manager), ports)),
+          route(http::Method::post, purges_path, catalog::modes::writable,
+                std::bind_front(post_purge, std::cref(manager)))};
 }
 
 }  // namespace hansa::history

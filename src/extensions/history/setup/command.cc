@@ -144,7 +144,7 @@ Result<void> run_history_restore(Call& call) {
     summary += fmt::format("\nThe rules in force would remove {} of them again; see the warnings.", counts["warned"]);
   }
   if (all.contains("incompleteUntil")) {
-    summary += fmt::format("\nEntries up to {} have been dropped, so changes before then may not be undone.",
+    summary += fmt::format("\nThe history is complete only from {}, so tags may have had other values.",
                            json_string(all, "incompleteUntil"));
   }
   call.print(all, summary);
@@ -224,11 +224,13 @@ void add_history_command(Commands& commands) {
   command.verb("untagged", "List the images without a tag", {argument("NAME", "Repository").field("repository"), limit})
       .anywhere([](Call& call) { return show_history_list(call, history::untagged_path, "images", print_untagged); });
   command.verb("restore", "Restore a tag or an image, or all tags as they were at a time")
-      .with({argument("NAME", "REPOSITORY[:TAG][@DIGEST], or a namespace"),
-             past_time_option("--to", "The time to go back to").field("to"),
-             flag("--namespace", "Include all repositories below NAME"),
-             flag("--remove-newer", "Delete the tags and attachments that did not exist then").field("removeNewer"),
-             dry_run})
+      .with(
+          {argument("NAME", "REPOSITORY[:TAG][@DIGEST], or a namespace"),
+           past_time_option("--to", "The time to go back to").field("to"),
+           flag("--namespace", "Include all repositories below NAME"),
+           flag("--remove-newer", "Delete the tags and attachments that did not exist then").field("removeNewer"),
+           flag("--allow-incomplete", "Also if the history is not complete from that time on").field("allowIncomplete"),
+           dry_run})
       .details(history_restore_help)
       .anywhere(run_history_restore);
   command.verb("purge", "Stop keeping an image, or all images with a layer")

@@ -6,7 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "base/io/every.h"
+#include "base/io/wait.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/history/api/routes.h"
 #include "extensions/history/settings.h"
 #include "extensions/history/setup/commands.h"
@@ -66,11 +67,11 @@ class HistoryExtension final : public Extension {
     const history::Restorer::Ports ports{host_.node.catalog(), parts.plane, host_.node.registry(), parts.hooks,
                                          &parts.maintenance};
     std::ranges::move(history::routes(manager_, ports), std::back_inserter(endpoints.routes));
-    const io::Duration interval = history::trim_interval(parts.options.gc.interval);
-    call_and_wait(tasks_.executor(), [&] {
-      tasks_.spawn("trim history", io::every(interval, [this] { return trim(); },
-                                             {host_.log, LogLevel::warn, "failed to trim the history"}));
-    });
+    const jobs::Schedule schedule{.job = jobs::named("trim-history"),
+                                  .period = history::trim_interval(parts.options.gc.interval),
+                                  .failure = "failed to trim the history"};
+    auto job = jobs::run(host_.node.catalog(), host_.log, schedule, [this](jobs::Round&) { return trim(); });
+    call_and_wait(tasks_.executor(), [&] { tasks_.spawn("trim history", std::move(job)); });
     return {};
   }
 

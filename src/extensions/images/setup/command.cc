@@ -168,6 +168,32 @@ Result<void> delete_with_repositories(const Handler& delete_empty, Call& call) {
   return call.has("--confirm") ? delete_empty(call) : Result<void>();
 }
 
+void print_guessed_order(const Json& preview) {
+  const std::uint64_t guessed = json_number(preview, "removed") + json_number(preview, "kept");
+  if (guessed == 0) return print_line("no tag has a guessed time of its push");
+  const auto removed = json_strings(preview, "removedTags");
+  const auto kept = json_strings(preview, "keptTags");
+  for (const std::string& tag : removed) print_line("remove " + tag);
+  for (const std::string& tag : kept) print_line("keep " + tag);
+  if (removed.size() + kept.size() < guessed) print_line("further tags are not listed");
+  print_line(fmt::format("By their build dates, retention removes {} of the {} tags whose push times are unknown.",
+                         json_number(preview, "removed"), guessed));
+  print_line(json_flag(preview, "confirmed")
+                 ? "The order is confirmed, and the next garbage collection applies it."
+                 : "Nothing was changed. To accept this order, add --confirm " + json_string(preview, "code"));
+}
+
+void add_order_verb(Command& repositories) {
+  repositories.verb("order", "Preview and confirm retention for tags whose order of pushes is a guess")
+      .with({argument("REPOSITORY", "Full name of the repository").field("repository"),
+             text_option("--confirm", "CODE", "Accept the order of the preview with this code").field("confirm")})
+      .anywhere([](Call& call) -> Result<void> {
+        HANSA_RETURN_IF_ERROR(call.check_no_host("REPOSITORY"));
+        return call.show({.method = "POST", .path = images::push_order_path, .body = call.fields()},
+                         print_guessed_order);
+      });
+}
+
 void extend_namespaces_delete(Commands& commands) {
   Command& verb = *std::ranges::find(commands.find("namespaces").verbs, "delete", &Command::name);
   verb.with({flag("--with-repositories", "Delete its repositories first; without --confirm, only show them"),
@@ -198,13 +224,14 @@ void add_images_commands(Commands& commands) {
         return show_deletion(call,
                              {{"repository", named.repository}, {named.is_digest ? "digest" : "tag", named.reference}});
       });
-  commands.add(Topic::images, "repositories", "Delete repositories")
+  commands.add(Topic::images, "repositories", "Manage repositories")
       .verb("delete", "Delete a repository with all its images and its description")
       .with({argument("REPOSITORY", "Full name of the repository").field("repository"), confirm})
       .anywhere([](Call& call) -> Result<void> {
         HANSA_RETURN_IF_ERROR(call.check_no_host("REPOSITORY"));
         return show_deletion(call, call.fields());
       });
+  add_order_verb(commands.find("repositories"));
 }
 
 }  // namespace hansa::cli

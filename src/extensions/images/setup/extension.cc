@@ -6,6 +6,7 @@
 #include "extensions/images/deleted_children.h"
 #include "extensions/images/routes.h"
 #include "extensions/images/setup/commands.h"
+#include "registry/maintenance/retention/retention_waits.h"
 
 namespace hansa::server {
 namespace {
@@ -20,11 +21,22 @@ class ImagesExtension final : public Extension {
     const images::Ports ports{host_.node.catalog(), parts.hooks, host_.services.get<history::Service*>(),
                               parts.maintenance};
     std::ranges::move(images::routes(ports), std::back_inserter(endpoints.routes));
+    inner_status_ = std::exchange(endpoints.status, [this] { return cluster_status(); });
     return {};
   }
 
  private:
+  io::Task<Result<std::string>> cluster_status() const {
+    HANSA_CO_TRY(const std::string text, co_await inner_status_());
+    const auto waits = host_.node.catalog().read(maintenance::describe_retention_waits, "");
+    if (!waits || waits->empty()) co_return text;
+    Json status = parse_json(text);
+    status["retention_waits"] = *waits;
+    co_return format_json(status);
+  }
+
   Host& host_;
+  decltype(Endpoints::status) inner_status_;
   images::DeletedChildren deleted_children_;
 };
 

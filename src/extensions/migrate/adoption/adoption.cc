@@ -53,8 +53,8 @@ io::Task<Result<void>> set_state(const Ports& ports, std::string store, Adoption
 }
 
 // Adopts the content of a store. Returns false if there is none, in which case the adoption is complete.
-io::Task<Result<bool>> adopt_content(const Ports& ports, std::string store, TaskLeadership task, Totals& totals) {
-  HANSA_CO_TRY(const Inventory inventory, co_await Inventory::list(ports, store));
+io::Task<Result<bool>> adopt_content(const Ports& ports, std::string store, Inventory inventory, TaskLeadership task,
+                                     Totals& totals) {
   const StoreWork work{ports, store, inventory, task};
   const bool found = !inventory.repositories().empty();
   HANSA_CO_RETURN_IF_ERROR(
@@ -86,9 +86,19 @@ io::Task<Result<void>> complete_store(const Ports& ports, std::string store, Tas
 
 io::Task<Result<void>> adopt_stores(const Ports& ports, std::vector<std::string> stores, TaskLeadership task,
                                     Totals& totals) {
-  std::vector<std::string> running;
+  std::map<std::string, Inventory> inventories;
+  std::vector<oci::RepositoryName> pending;
   for (const std::string& store : stores) {
-    HANSA_CO_TRY(const bool found, co_await adopt_content(ports, store, task, totals));
+    HANSA_CO_TRY(Inventory listed, co_await Inventory::list(ports, store));
+    const StoreWork work{ports, store, inventories.emplace(store, std::move(listed)).first->second, task};
+    auto add = [&] { return add_pending_repositories(work, pending); };
+    HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::metadata, std::move(add)));
+  }
+  if (ports.settle_kinds) HANSA_CO_RETURN_IF_ERROR(co_await ports.settle_kinds(std::move(pending)));
+
+  std::vector<std::string> running;
+  for (auto& [store, inventory] : inventories) {
+    HANSA_CO_TRY(const bool found, co_await adopt_content(ports, store, std::move(inventory), task, totals));
     if (found) running.push_back(store);
   }
   if (running.empty()) co_return {};
@@ -135,7 +145,7 @@ io::Task<Result<TaskLeadership>> lead_command(jobs::TaskLeader& leader) {
 }  // namespace
 
 io::Task<Result<void>> adopt_at_start(Ports ports) {
-  jobs::TaskLeader leader(ports.store, ports.catalog, std::string(task_name));
+  jobs::TaskLeader leader(ports.catalog, std::string(task_name));
   Totals totals;
   for (int outages = 0;;) {
     const std::size_t before = totals.repositories;
@@ -153,7 +163,7 @@ io::Task<Result<void>> adopt_at_start(Ports ports) {
 }
 
 io::Task<Result<Outcome>> adopt_changes(Ports ports) {
-  jobs::TaskLeader leader(ports.store, ports.catalog, std::string(task_name));
+  jobs::TaskLeader leader(ports.catalog, std::string(task_name));
   HANSA_CO_TRY(const TaskLeadership task, co_await lead_command(leader));
   std::vector<std::string> stores;
   for (const auto& [name, store] : ports.stores) stores.push_back(name);
@@ -166,7 +176,7 @@ io::Task<Result<Outcome>> adopt_changes(Ports ports) {
 }
 
 io::Task<Result<Outcome>> remove_originals(Ports ports) {
-  jobs::TaskLeader leader(ports.store, ports.catalog, std::string(task_name));
+  jobs::TaskLeader leader(ports.catalog, std::string(task_name));
   HANSA_CO_TRY(const TaskLeadership task, co_await lead_command(leader));
   HANSA_CO_TRY(const auto pending, pending_stores(ports));
   if (!pending.empty()) {

@@ -27,7 +27,6 @@ struct Store {
 };
 
 struct Ports {
-  meta::MetadataStore& store;
   catalog::Catalog& catalog;  // Must have a GC clock.
   Logger& log;
   std::map<std::string, Store> stores;  // By name: "default" and the subPaths routes.
@@ -35,6 +34,9 @@ struct Ports {
   std::function<void(std::string activity)> on_activity = nullptr;
   // The store applies concurrent commits in the order of their submission, as a commit log does.
   bool keeps_order = false;
+  // Optional. Receives the repositories that are about to be adopted, before anything is written, and may store their
+  // kinds. Its error ends the adoption.
+  std::function<io::Task<Result<void>>(std::vector<oci::RepositoryName>)> settle_kinds = nullptr;
 };
 
 // Returns when every store has been adopted, by this node or by another. Once that is recorded, it makes no request to

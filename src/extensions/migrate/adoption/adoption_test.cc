@@ -72,8 +72,7 @@ struct Zot {
 class Adoption : public ::testing::Test {
  protected:
   Ports ports() {
-    return {.store = *f.store,
-            .catalog = *f.catalog,
+    return {.catalog = *f.catalog,
             .log = f.log,
             .stores = {{"default", {&zot.bucket, zot.prefix}}, {"/team", {&team.bucket, team.prefix}}},
             .on_activity =

@@ -10,6 +10,7 @@
 #include "bucket/verify.h"
 #include "catalog/jobs/parallel.h"
 #include "catalog/plan/plan_adoption.h"
+#include "catalog/query/repository_kind.h"
 #include "extensions/migrate/adoption/zot_key.h"
 #include "extensions/migrate/layout/importer.h"
 
@@ -142,6 +143,8 @@ Result<catalog::Plan> plan_image(const catalog::Planning& planning, catalog::Man
   }
   HANSA_TRY(const auto present, planning.view.manifest(put.repository, put.digest));
   if (present && put.tags.empty() && again == nullptr) return catalog::Plan{};
+  HANSA_TRY(const auto settled, catalog::kind_record(planning.view, put.repository));  // See Ports::settle_kinds.
+  put.source.kind = settled.record.kind;
   return plan_adopt_manifest(planning, put, task);
 }
 
@@ -161,15 +164,15 @@ io::Task<Result<std::optional<oci::Digest>>> BucketLayouts::fixed_target(oci::Re
   co_return target;
 }
 
-io::Task<Result<void>> BucketLayouts::put_manifest(oci::RepositoryName repository, oci::Digest digest,
-                                                   std::string media_type, std::string body,
-                                                   std::vector<oci::Tag> tags) {
-  auto parse = [&media_type, &body] { return oci::parse_manifest(media_type, as_bytes(body)); };
+io::Task<Result<void>> BucketLayouts::put_manifest(oci::RepositoryName repository, importer::SourceManifest source) {
+  auto parse = [&source] { return oci::parse_manifest(source.media_type, as_bytes(source.body)); };
   HANSA_CO_TRY(auto manifest, co_await io::blocking(io::Pool::maintenance, std::move(parse)));
-  const ImageBatch::Image image{digest, std::make_shared<const oci::Manifest>(std::move(manifest)), std::move(tags)};
+  const ImageBatch::Image image{source.digest, std::make_shared<const oci::Manifest>(std::move(manifest)),
+                                std::move(source.tags)};
   catalog::ManifestPut put = put_of(repository, image);
+  put.pushed = source.pushed;
   // An early commit that had to be planned again, or that overtook an image of another kind, is repeated in its turn.
-  const auto early = early_.extract(digest);
+  const auto early = early_.extract(source.digest);
   const bool is_misplaced = early && is_ranked(image) && early.mapped().revision <= last_ranked_;
   catalog::Planner plan = [&](const catalog::Planning& planning) {
     return plan_image(planning, put, image.tags, is_misplaced ? &early.mapped().tags : nullptr, work_.task);
@@ -196,6 +199,8 @@ catalog::ManifestPut BucketLayouts::put_of(const oci::RepositoryName& repository
 io::Task<std::size_t> BucketLayouts::prepare(importer::OciLayout layout, SomeEntries entries) {
   entries = entries.first(std::min(entries.size(), entries_per_batch));
   bodies_.clear();
+  // Early commits state no times. Only an export that was copied into the bucket has any.
+  if (entries.front().second.pushed) co_return entries.size();
   ImageBatch batch(work_.inventory, layout.repository,
                    [this, &layout](oci::Digest digest) { return read_manifest(layout, std::move(digest)); });
   co_await batch.load(entries, reads_);

@@ -48,13 +48,12 @@ class BucketLayouts final : public importer::LayoutAccess {
                                       std::size_t& added) override;
   io::Task<Result<void>> confirm_manifest(oci::RepositoryName repository, oci::Digest digest) override;
   io::Task<Result<std::optional<oci::Digest>>> fixed_target(oci::RepositoryName repository, oci::Tag tag) override;
-  io::Task<Result<std::string>> visibility_of(std::string name_space) override {
+  io::Task<Result<oci::NamespaceAccess>> namespace_of(std::string name_space) override {
     co_return make_error(ErrorCode::unsupported, "it belongs to the namespace " + name_space +
                                                      "; import it from a directory with `hansa import DIRECTORY`");
   }
   std::size_t max_tags_per_put() const override { return catalog::max_tags_per_commit; }
-  io::Task<Result<void>> put_manifest(oci::RepositoryName repository, oci::Digest digest, std::string media_type,
-                                      std::string body, std::vector<oci::Tag> tags) override;
+  io::Task<Result<void>> put_manifest(oci::RepositoryName repository, importer::SourceManifest source) override;
 
  private:
   // A manifest that prepare() has tried to commit.

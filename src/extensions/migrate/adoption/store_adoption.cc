@@ -74,6 +74,14 @@ Result<bool> find_moved(const StoreWork& work, std::string& after, std::vector<c
 
 }  // namespace
 
+Result<void> add_pending_repositories(const StoreWork& work, std::vector<oci::RepositoryName>& names) {
+  for (const oci::RepositoryName& name : work.inventory.repositories()) {
+    HANSA_TRY(const bool done, is_adopted(work, name, *work.inventory.directories().at(name).index_version));
+    if (!done) names.push_back(name);
+  }
+  return {};
+}
+
 io::Task<Result<void>> adopt_repositories(const StoreWork& work, Totals& totals) {
   const std::vector<oci::RepositoryName>& names = work.inventory.repositories();
   std::size_t finished = 0;

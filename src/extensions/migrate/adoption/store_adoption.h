@@ -19,6 +19,9 @@ struct Totals {
   std::vector<std::string> first_problems;
 };
 
+// Appends the repositories that adopt_repositories() would adopt. Blocks.
+Result<void> add_pending_repositories(const StoreWork& work, std::vector<oci::RepositoryName>& names);
+
 // Adopts the repositories of the inventory, except those that were adopted without problems and have not changed. Fails
 // with ErrorCode::unavailable after an outage.
 io::Task<Result<void>> adopt_repositories(const StoreWork& work, Totals& totals);

@@ -13,6 +13,7 @@
 #include "base/io/random.h"
 #include "catalog/catalog.h"
 #include "extensions/migrate/importer/source_files.h"
+#include "extensions/migrate/layout/layout_index.h"
 #include "host/cli/client.h"
 #include "registry/registry.h"
 
@@ -24,17 +25,11 @@ struct SourceBlob {
   std::function<io::Task<Result<SourceFile>>()> open;
 };
 
-struct SourceManifest {
-  oci::Digest digest;
-  std::string media_type;
-  std::string body;
-  std::vector<oci::Tag> tags;  // At most Destination::max_tags_per_put().
-  bool overwrite = false;      // If false, a server does not move a tag that a client has pushed meanwhile.
-};
-
 class Destination {
  public:
   virtual ~Destination() = default;
+  // Fails with ErrorCode::denied if the repository is a cache. Any other obstacle may be left to the writes.
+  virtual io::Task<Result<void>> admit(oci::RepositoryName repository) = 0;
   // Makes the blob present in the repository, and verifies it. Returns false if the registry had its bytes already.
   virtual io::Task<Result<bool>> put_blob(const oci::RepositoryName& repository, const SourceBlob& blob) = 0;
   virtual std::size_t max_concurrent_blobs() const = 0;
@@ -42,8 +37,7 @@ class Destination {
   virtual std::size_t max_tags_per_put() const = 0;
   // Returns the digest of a manifest, and renews it (H6). Fails with ErrorCode::not_found unless it is known to exist.
   virtual io::Task<Result<oci::Digest>> resolve(const oci::RepositoryName& repository, oci::Reference reference) = 0;
-  // See LayoutAccess::visibility_of().
-  virtual io::Task<Result<std::string>> visibility_of(std::string name_space) = 0;
+  virtual io::Task<Result<oci::NamespaceAccess>> namespace_of(std::string name_space) = 0;
 };
 
 enum class Transfer : std::uint8_t {
@@ -52,9 +46,15 @@ enum class Transfer : std::uint8_t {
   link_or_copy,  // As a copy if the file is on another file system.
 };
 
+// How a node in this process treats caches. With the default value, only the commit of a manifest refuses one.
+struct CacheRules {
+  std::function<io::Task<Result<void>>(oci::RepositoryName)> admit = nullptr;  // See Destination::admit().
+  bool fills_caches = false;  // For the takeover of zot's storage, which has settled the kinds beforehand.
+};
+
 // Writes with the same code as a push, and with all rights. The references must outlive the result.
 std::unique_ptr<Destination> make_local_destination(registry::Registry& registry, catalog::Catalog& catalog,
-                                                    Transfer transfer);
+                                                    Transfer transfer, CacheRules caches = {});
 // Pushes like any client, so that rights, quotas and policies apply, and retries after faults. Use the result on the
 // executor of `client`. The references must outlive the result.
 Result<std::unique_ptr<Destination>> make_remote_destination(cli::Client& client, io::Random& random);

@@ -53,6 +53,7 @@ class DistributionLayouts final : public RegistryWriter {
     Entries entries(index.entries.begin(), index.entries.end());
     std::ranges::sort(entries, {},
                       [this](const auto& one) { return std::pair(pushed_.at(one.first), one.second.row); });
+    for (auto& [digest, entry] : entries) entry.pushed = as_push_time(pushed_.at(digest));
     return entries;
   }
   io::Task<Result<std::string>> read_manifest(OciLayout layout, oci::Digest digest) override;
@@ -118,6 +119,8 @@ io::Task<Result<std::string>> DistributionLayouts::read_index(OciLayout layout) 
     }
     pushed_[*digest] = std::max(pushed_[*digest], link.modified);
     rows.push_back({{"digest", digest->text()}, {"annotations", {{name_annotation, name}}}});
+    if (const auto time = as_push_time(link.modified))
+      rows.back()["annotations"][oci::push_time_annotation] = to_string(*time);
   }
   for (const auto& [digest, time] : pushed_) rows.push_back({{"digest", digest.text()}});
   co_return Json{{"manifests", std::move(rows)}}.dump();
@@ -177,8 +180,12 @@ io::Task<Result<ImportReport>> import_distribution(ImportPorts ports, Distributi
   for (const std::string& name : names) {
     const std::string path = source.location(std::string(repositories_directory) + name);
     const auto repository = oci::RepositoryName::parse(name);
-    if (repository) layouts.push_back({path, *repository, options.collect_untagged});
-    if (!repository) problems.push_back(path + ": " + repository.error().message);
+    if (!repository) {
+      problems.push_back(path + ": " + repository.error().message);
+      continue;
+    }
+    layouts.push_back(
+        {.path = path, .repository = *repository, .from_registry = options.collect_untagged, .guesses_times = true});
   }
   co_await importer.run(std::move(layouts));
   co_return std::move(importer.report());

@@ -266,7 +266,7 @@ void add_stored_layout(TreeLayouts& layouts, const std::string& directory, const
 
 io::Task<Result<ImportReport>> import_tree(ImportPorts ports, ImportOptions options, std::set<std::string> before) {
   TreeLayouts layouts(ports, options.overwrite);
-  Importer importer(layouts, ports.log);
+  Importer importer(layouts, ports.log, options.accepted_namespaces);
   ImportReport& report = importer.report();
   HANSA_CO_TRY(const auto directories, co_await directories_to_import(ports.source, options, report));
   for (const std::string& directory : directories) {
@@ -286,6 +286,24 @@ io::Task<Result<ImportReport>> import_tree(ImportPorts ports, ImportOptions opti
 }
 
 }  // namespace
+
+Result<std::vector<oci::RepositoryName>> pending_repositories(const ImportOptions& options) {
+  HANSA_RETURN_IF_ERROR(require_idle(options.source));
+  const std::set<std::string> before = options.in_place ? imported_layouts(options.source) : std::set<std::string>();
+  std::vector<oci::RepositoryName> names;
+  ImportReport reported_later;
+  for (const fs::path& layout : layouts_of(options, reported_later)) {
+    if (before.contains(layout.string()) && !changed_since_import(options.source, layout.string())) continue;
+    const auto name = oci::RepositoryName::parse(layout.lexically_relative(options.source).string());
+    if (name && (!options.serves || options.serves(*name))) names.push_back(*name);
+  }
+  return names;
+}
+
+bool was_imported(const std::string& root) {
+  std::error_code ignored;
+  return fs::is_regular_file(fs::path(root) / import_marker, ignored);
+}
 
 bool is_zot_root(const std::string& root) {
   std::error_code ignored;
@@ -308,10 +326,9 @@ Result<ImportReport> import_layouts(const ImportPorts& ports, io::Executor& exec
 
 Result<void> import_at_start(Destination& destination, io::Executor& executor, const ImportOptions& options,
                              Logger& log) {
-  const fs::path marker = fs::path(options.source) / import_marker;
   std::error_code ignored;
   HANSA_RETURN_IF_ERROR(require_idle(options.source));
-  if (fs::is_regular_file(marker, ignored)) {
+  if (was_imported(options.source)) {
     log_changed_layouts(options, log);
     return {};
   }

@@ -46,6 +46,7 @@ struct ImportOptions {
   std::vector<std::string> excluded = {};  // Directories below `source` that have an import of their own.
   // Optional. Returns false for a repository that storage.subPaths assigns to another directory. It is reported.
   std::function<bool(const oci::RepositoryName&)> serves = nullptr;
+  std::set<std::string> accepted_namespaces = {};  // See oci::check_home_namespace().
 };
 
 // Runs the import on `executor` and blocks the caller, which must not be one of its threads. Fails only if the import
@@ -63,6 +64,13 @@ Result<ImportReport> import_layouts(const ImportPorts& ports, io::Executor& exec
 // - ErrorCode::cancelled if it was stopped. The next start continues.
 Result<void> import_at_start(Destination& destination, io::Executor& executor, const ImportOptions& options,
                              Logger& log);
+
+// Returns the repositories that an import of zot's directory would write. Fails with ErrorCode::conflict if zot still
+// uses it. Blocks.
+Result<std::vector<oci::RepositoryName>> pending_repositories(const ImportOptions& options);
+
+// Returns whether an import of the data directory `root` has finished, so that import_at_start() imports nothing.
+bool was_imported(const std::string& root);
 
 // Returns whether zot has used `root`. Its database files show this even if its directories are unreadable.
 bool is_zot_root(const std::string& root);

@@ -5,8 +5,9 @@
 #include "base/io/wait.h"
 #include "catalog/plan/plan_adoption.h"
 #include "catalog/query/record_reads.h"
+#include "catalog/query/repository_kind.h"
 #include "extensions/migrate/importer/destination.h"
-#include "extensions/namespaces/records.h"
+#include "extensions/namespaces/readers.h"
 #include "registry/auth/access.h"
 
 namespace hansa::importer {
@@ -14,11 +15,20 @@ namespace {
 
 class LocalDestination final : public Destination {
  public:
-  LocalDestination(registry::Registry& registry, catalog::Catalog& catalog, Transfer transfer)
-      : registry_(registry), catalog_(catalog), transfer_(transfer), access_({}, auth::allow_everything()) {}
+  LocalDestination(registry::Registry& registry, catalog::Catalog& catalog, Transfer transfer, CacheRules caches)
+      : registry_(registry),
+        catalog_(catalog),
+        transfer_(transfer),
+        caches_(std::move(caches)),
+        access_({}, auth::allow_everything()) {}
 
   std::size_t max_concurrent_blobs() const override { return 1; }
   std::size_t max_tags_per_put() const override { return registry::max_tags_per_push; }
+
+  io::Task<Result<void>> admit(oci::RepositoryName repository) override {
+    if (!caches_.admit) co_return {};
+    co_return co_await caches_.admit(std::move(repository));
+  }
 
   io::Task<Result<bool>> put_blob(const oci::RepositoryName& repository, const SourceBlob& blob) override {
     const auto present = co_await registry_.head_blob(access_, repository, blob.digest);
@@ -42,7 +52,10 @@ class LocalDestination final : public Destination {
                                 .if_match = {},
                                 .if_none_match = false,
                                 .check_sizes = false};
-    // The user marks the tags as imported, so that a mirror may refresh them.
+    push.pushed = manifest.pushed;
+    if (caches_.fills_caches) {
+      HANSA_CO_TRY(push.into_cache, catalog_.read(catalog::is_cache, repository));
+    }
     auth::Access importer({.user = std::string(catalog::adoption_user), .groups = {}}, auth::allow_everything());
     HANSA_CO_RETURN_IF_ERROR(co_await registry_.put_manifest(std::move(importer), repository, std::move(push)));
     co_return {};
@@ -53,13 +66,10 @@ class LocalDestination final : public Destination {
     co_return head.digest;
   }
 
-  io::Task<Result<std::string>> visibility_of(std::string name_space) override {
-    return catalog_.read(
-        catalog::Freshness::current, io::Pool::disk, [name_space](catalog::Snapshot& view) -> Result<std::string> {
-          HANSA_TRY(const auto record,
-                    catalog::find_record<namespaces::Namespace>(view, namespaces::keys::name_space(name_space)));
-          return std::string(record && !record->is_deleted() ? to_string(record->visibility) : "");
-        });
+  io::Task<Result<oci::NamespaceAccess>> namespace_of(std::string name_space) override {
+    return catalog_.read(catalog::Freshness::current, io::Pool::disk, [name_space](catalog::Snapshot& view) {
+      return namespaces::read_namespace_access(view, name_space);
+    });
   }
 
  private:
@@ -85,14 +95,15 @@ class LocalDestination final : public Destination {
   registry::Registry& registry_;
   catalog::Catalog& catalog_;
   const Transfer transfer_;
+  const CacheRules caches_;
   const auth::Access access_;
 };
 
 }  // namespace
 
 std::unique_ptr<Destination> make_local_destination(registry::Registry& registry, catalog::Catalog& catalog,
-                                                    Transfer transfer) {
-  return std::make_unique<LocalDestination>(registry, catalog, transfer);
+                                                    Transfer transfer, CacheRules caches) {
+  return std::make_unique<LocalDestination>(registry, catalog, transfer, std::move(caches));
 }
 
 }  // namespace hansa::importer

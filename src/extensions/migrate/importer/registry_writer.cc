@@ -88,10 +88,8 @@ io::Task<Result<std::optional<oci::Digest>>> RegistryWriter::fixed_target(oci::R
   co_return std::optional<oci::Digest>();
 }
 
-io::Task<Result<void>> RegistryWriter::put_manifest(oci::RepositoryName repository, oci::Digest digest,
-                                                    std::string media_type, std::string body,
-                                                    std::vector<oci::Tag> tags) {
-  SourceManifest manifest{digest, std::move(media_type), std::move(body), std::move(tags), overwrite_};
+io::Task<Result<void>> RegistryWriter::put_manifest(oci::RepositoryName repository, SourceManifest manifest) {
+  manifest.overwrite = overwrite_;
   co_return co_await ports_.destination.put_manifest(repository, std::move(manifest));
 }
 

@@ -31,10 +31,12 @@ class RegistryWriter : public LayoutAccess {
   io::Task<Result<void>> confirm_manifest(oci::RepositoryName repository, oci::Digest digest) final;
   io::Task<Result<std::optional<oci::Digest>>> fixed_target(oci::RepositoryName repository, oci::Tag tag) final;
   std::size_t max_tags_per_put() const final { return ports_.destination.max_tags_per_put(); }
-  io::Task<Result<void>> put_manifest(oci::RepositoryName repository, oci::Digest digest, std::string media_type,
-                                      std::string body, std::vector<oci::Tag> tags) final;
-  io::Task<Result<std::string>> visibility_of(std::string name_space) final {
-    return ports_.destination.visibility_of(std::move(name_space));
+  io::Task<Result<void>> put_manifest(oci::RepositoryName repository, SourceManifest manifest) final;
+  io::Task<Result<void>> admit(oci::RepositoryName repository) final {
+    return ports_.destination.admit(std::move(repository));
+  }
+  io::Task<Result<oci::NamespaceAccess>> namespace_of(std::string name_space) final {
+    return ports_.destination.namespace_of(std::move(name_space));
   }
 
  private:

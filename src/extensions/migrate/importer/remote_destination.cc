@@ -28,6 +28,8 @@ io::HttpExchange exchange_for(const remote::Request& request, const cloud::Url& 
   exchange.url = url.text();
   exchange.headers = request.headers;
   exchange.headers.emplace_back("User-Agent", "hansa-import");  // "hansa" would count as a push mirror.
+  // The registry then asks no upstream, and counts no HEAD as a pull.
+  exchange.headers.emplace_back(upstream::via_header, upstream::stored_only_via);
   exchange.idle_timeout = request.open_upload ? max_upload_silence : max_lookup_silence;
   if (request.open_upload) {
     exchange.body = request.open_upload();
@@ -51,6 +53,10 @@ Error refusal_of_push(int status, const Json& body) {
                     "the tag already exists and was not changed; --overwrite would replace it");
 }
 
+bool is_refusal_by_cache(const Error& error) {
+  return error.details && error.details->contains("refusedBy") && error.details->at("refusedBy") == "cache";
+}
+
 class RemoteDestination final : public Destination {
  public:
   RemoteDestination(cli::Client& client, io::Random& random, const remote::Address& address)
@@ -62,6 +68,19 @@ class RemoteDestination final : public Destination {
   std::size_t max_concurrent_blobs() const override { return concurrent_import_uploads; }
   // Each tag has its own condition, and may be refused on its own.
   std::size_t max_tags_per_put() const override { return 1; }
+
+  // Begins an upload and cancels it, because that needs no other right than the import itself.
+  io::Task<Result<void>> admit(oci::RepositoryName repository) override {
+    const std::string uploads = "blobs/uploads/";
+    const auto begun = co_await send(remote::push_request("POST", repository, uploads));
+    if (!begun) co_return is_refusal_by_cache(begun.error()) ? begun.error() : Result<void>();
+    const std::string_view location = io::find_header(begun->headers, "Location").value_or("");
+    const std::string_view path = location.substr(0, location.find('?'));
+    const std::string session(path.substr(path.rfind('/') + 1));
+    static_cast<void>(
+        co_await send_once(remote::push_request("DELETE", repository, uploads + session)));  // It expires.
+    co_return {};
+  }
 
   io::Task<Result<bool>> put_blob(const oci::RepositoryName& repository, const SourceBlob& blob) override {
     const auto present = co_await send_once(remote::push_request("HEAD", repository, "blobs/" + blob.digest.text()));
@@ -86,6 +105,7 @@ class RemoteDestination final : public Destination {
     remote::Request request = remote::push_request(
         "PUT", repository, "manifests/" + (by_digest ? manifest.digest.text() : oci::to_string(reference)));
     request.headers = {{"Content-Type", manifest.media_type}};
+    if (manifest.pushed) request.headers.emplace_back(oci::push_time_header, oci::to_string(*manifest.pushed));
     request.body = std::move(manifest.body);
     if (!manifest.tags.empty() && by_digest) request.query = "?tag=" + oci::to_string(reference);
     const bool is_conditional = !manifest.tags.empty() && !by_digest && !manifest.overwrite;
@@ -103,26 +123,39 @@ class RemoteDestination final : public Destination {
     co_return reply ? remote::check_created(*reply, manifest.digest) : reply.error();
   }
 
-  // A lookup may fail where a push works: for a user who may only push, or in a mirror that cannot reach its upstream.
+  // A lookup may fail where a push works, for a user who may only push.
   io::Task<Result<oci::Digest>> resolve(const oci::RepositoryName& repository, oci::Reference reference) override {
     remote::Request request = remote::push_request("HEAD", repository, "manifests/" + oci::to_string(reference));
-    if (std::holds_alternative<oci::Tag>(reference)) {
-      request.headers.emplace_back(upstream::via_header, "import");  // The registry then counts no pull.
-    }
     const auto reply = co_await io::with_retries({}, random_, [&] { return send_once(request); });
     if (const auto digest = reply ? remote::stated_digest(reply->headers) : std::nullopt) co_return *digest;
     co_return make_error(ErrorCode::not_found, Subject::manifest, "the registry does not show the manifest");
   }
 
-  io::Task<Result<std::string>> visibility_of(std::string name_space) override {
-    const cli::Request request{.path = namespaces::namespace_path, .names = {name_space}};
-    const auto body = co_await io::with_retries({}, random_, [&] { return client_.open(request); });
-    if (!body) co_return body.error().code == ErrorCode::not_found ? Result<std::string>("") : body.error();
-    HANSA_CO_TRY(const std::string text, co_await io::read_to_end(*body, cli::max_answer_bytes));
-    co_return json_string(parse_json(text), "visibility");
+  io::Task<Result<oci::NamespaceAccess>> namespace_of(std::string name_space) override {
+    const auto shown = co_await get_json({.path = namespaces::namespace_path, .names = {name_space}});
+    if (!shown && shown.error().code != ErrorCode::not_found) co_return shown.error();
+    if (!shown) co_return oci::NamespaceAccess{name_space};
+    oci::NamespaceAccess access{name_space, true, json_string(*shown, "visibility"), json_string(*shown, "id")};
+    const auto robots = co_await get_json({.path = namespaces::robots_path, .names = {name_space}});
+    if (!robots || !shown->contains("members")) co_return access;
+    std::vector<std::string>& readers = access.readers.emplace();
+    for (const Json& member : json_member(*shown, "members")) {
+      const bool is_group = member.contains("group");
+      const std::string name = json_string(member, is_group ? "group" : "user");
+      readers.push_back(oci::member_reader(is_group, name, json_string(member, "source")));
+    }
+    for (const Json& robot : json_member(*robots, "robots"))
+      readers.push_back(oci::robot_reader(json_string(robot, "name")));
+    co_return access;
   }
 
  private:
+  io::Task<Result<Json>> get_json(cli::Request request) {
+    HANSA_CO_TRY(const auto body, co_await io::with_retries({}, random_, [&] { return client_.open(request); }));
+    HANSA_CO_TRY(const std::string text, co_await io::read_to_end(body, cli::max_answer_bytes));
+    co_return parse_json(text);
+  }
+
   io::Task<Result<remote::Reply>> send_once(remote::Request request) {
     remote::Reply reply;
     reply.url = {root_.origin, root_.path + request.repository + "/" + request.resource, request.query};

@@ -38,7 +38,7 @@ class DirectoryTree final : public SourceTree {
       const file_type type = entry->symlink_status(ignored).type();
       if (type == file_type::directory) continue;
       visit({.path = last.substr(root_.size()),
-             .modified = entry->last_write_time(ignored).time_since_epoch().count(),
+             .modified = modification_time(last),
              .regular = type == file_type::regular});
     }
     if (error) return errno_error(error.value(), last);
@@ -111,6 +111,17 @@ io::Task<Result<std::string>> SourceTree::read(std::string path, std::size_t lim
 io::Task<bool> SourceTree::has(std::string path) {
   const auto file = co_await open(std::move(path));
   co_return file || file.error().code != ErrorCode::not_found;
+}
+
+std::int64_t modification_time(const std::string& path) {
+  std::error_code error;
+  const auto time = std::filesystem::last_write_time(path, error);
+  return error ? 0 : std::chrono::nanoseconds(std::chrono::file_clock::to_sys(time).time_since_epoch()).count();
+}
+
+std::optional<oci::PushTime> as_push_time(std::int64_t modified) {
+  if (modified <= 0) return std::nullopt;
+  return oci::PushTime{io::milliseconds_in(std::chrono::nanoseconds(modified)), oci::PushTime::Basis::recorded};
 }
 
 std::unique_ptr<SourceTree> make_directory_tree(std::string root) {

@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "base/oci/push_time.h"
 #include "extensions/migrate/importer/source_files.h"
 #include "store/object_store/object_store.h"
 
@@ -19,7 +20,7 @@ class SourceTree {
  public:
   struct File {
     std::string path;
-    std::int64_t modified = 0;  // Orders the files by the time of their last change. It is 0 in a bucket.
+    std::int64_t modified = 0;  // The result of modification_time(). It is 0 in a bucket.
     bool regular = true;        // False for a symbolic link, which is not followed, and for a pipe or a device.
   };
   using Visit = std::function<void(const File&)>;
@@ -37,6 +38,11 @@ class SourceTree {
   // Returns the path for a hard link, or an empty string if the tree is no directory.
   virtual std::string file_on_disk(const std::string& /*path*/) const { return {}; }
 };
+
+// Returns when a file was last changed, in nanoseconds since the Unix epoch, or 0 if that is unknown. Blocks.
+std::int64_t modification_time(const std::string& path);
+// Returns that time as the one at which a registry has recorded a push, or nullopt if it is unknown.
+std::optional<oci::PushTime> as_push_time(std::int64_t modified);
 
 std::unique_ptr<SourceTree> make_directory_tree(std::string root);
 // `store` must outlive the result.

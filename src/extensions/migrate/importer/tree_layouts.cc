@@ -6,6 +6,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/oci/attachment.h"
 #include "base/strings.h"
 #include "extensions/migrate/layout/importer.h"
 
@@ -36,26 +37,44 @@ io::Task<std::vector<std::string>> TreeLayouts::add_bundle(std::string directory
   co_return std::move(plan.problems);
 }
 
+// The delivery of a single image is a push. skopeo writes a bundle for each image, so all bundles count together.
+std::vector<OciLayout> TreeLayouts::layouts() const {
+  std::map<oci::RepositoryName, std::set<oci::Digest>> images;
+  for (const OciLayout& layout : layouts_) {
+    if (!layout.planned) continue;
+    for (const auto& [digest, entry] : layout.planned->entries) {
+      const auto is_attachment = [&](const oci::Tag& tag) { return oci::subject_of(tag.text(), digest).has_value(); };
+      if (!std::ranges::all_of(entry.tags, is_attachment)) images[layout.repository].insert(digest);
+    }
+  }
+  std::vector<OciLayout> all = layouts_;
+  for (OciLayout& layout : all) layout.guesses_times = images[layout.repository].size() > 1;
+  return all;
+}
+
 io::Task<Result<std::string>> TreeLayouts::read_index(OciLayout layout) {
   return tree_.read(files_.at(layout.path).directory + "index.json", max_index_file);
 }
 
 // The modification time of a manifest's file is its push time. Ties keep the order of index.json, to which zot appends.
 // If manifest files are hard-linked between repositories, their times are meaningless and only that order is used.
+// All pushes then have the time of index.json. The files of a bundle only tell when a tool has written them.
 LayoutAccess::Entries TreeLayouts::in_order_of_push(const LayoutIndex& index, const OciLayout& layout) {
   Entries out(index.entries.begin(), index.entries.end());
-  std::map<oci::Digest, std::filesystem::file_time_type> times;
+  std::map<oci::Digest, std::int64_t> times;
   bool linked = false;
   for (const auto& [digest, entry] : out) {
     std::error_code error;
     const std::string file = tree_.file_on_disk(blob_path(layout, digest));
-    const auto time = std::filesystem::last_write_time(file, error);
-    times[digest] = error ? std::filesystem::file_time_type::min() : time;
+    times[digest] = modification_time(file);
     const auto names = std::filesystem::hard_link_count(file, error);
     linked = linked || (!error && names > 1);
   }
-  for (auto& [digest, time] : times) {
-    if (linked || index.in_push_order) time = std::filesystem::file_time_type::min();
+  const std::int64_t last_change =
+      modification_time(tree_.file_on_disk(files_.at(layout.path).directory + "index.json"));
+  for (auto& [digest, entry] : out) {
+    if (linked || index.in_push_order) times[digest] = last_change;
+    if (!layout.planned && !entry.pushed) entry.pushed = as_push_time(times[digest]);
   }
   std::ranges::sort(out, {}, [&times](const auto& one) { return std::pair(times.at(one.first), one.second.row); });
   return out;

@@ -22,7 +22,7 @@ class TreeLayouts final : public RegistryWriter {
   void add_repository(const std::string& directory, oci::RepositoryName repository, bool from_registry);
   // Adds one layout for each repository that the bundle names. Returns what is omitted.
   io::Task<std::vector<std::string>> add_bundle(std::string directory, Naming naming);
-  const std::vector<OciLayout>& layouts() const { return layouts_; }
+  std::vector<OciLayout> layouts() const;
 
   io::Task<Result<std::string>> read_index(OciLayout layout) override;
   Entries in_order_of_push(const LayoutIndex& index, const OciLayout& layout) override;

@@ -60,6 +60,7 @@ struct BundleRow {
   std::string media_type;
   std::string written;  // The name as the bundle has it.
   std::string kind;     // What `cosign save` calls the entry.
+  std::string pushed;   // See oci::push_time_annotation.
   ImageName name = {};
 
   std::string title() const { return written.empty() ? digest.text() : written + " (" + digest.text() + ")"; }
@@ -126,9 +127,13 @@ class BundlePlanner {
     const auto digest = oci::Digest::parse(json_string(entry, "digest"));
     if (!digest) return plan_.problems.push_back("skipped an entry of \"manifests\": " + digest.error().message);
     const Json& annotations = json_member(entry, "annotations");
-    if (const auto home = home_namespace_in(annotations)) homes_.emplace(*digest, *home);
-    BundleRow row{rows_.size(), *digest, json_string(entry, "mediaType"), full_name_in(annotations),
-                  json_string(annotations, "kind")};
+    if (const auto home = oci::home_namespace_in(annotations)) homes_.emplace(*digest, *home);
+    BundleRow row{rows_.size(),
+                  *digest,
+                  json_string(entry, "mediaType"),
+                  full_name_in(annotations),
+                  json_string(annotations, "kind"),
+                  json_string(annotations, oci::push_time_annotation)};
     const auto name = parse_image_name(row.written);
     if (!name && !naming_.name.contains(':')) return omit(row, "its tag is invalid; use --name REPOSITORY:TAG");
     row.name = name.value_or(ImageName());
@@ -182,6 +187,7 @@ class BundlePlanner {
     const LayoutEntry fresh{.media_type = row.media_type, .row = row.position};
     LayoutEntry& entry = index.entries.try_emplace(row.digest, fresh).first->second;
     if (tag && std::ranges::count(entry.tags, *tag) == 0) entry.tags.push_back(*tag);
+    entry.add_time(tag, row.pushed);
   }
 
   // Visits all manifests of the repository, including those that it adds.
@@ -206,7 +212,7 @@ class BundlePlanner {
   const Naming& naming_;
   const bool from_hansa_;
   std::vector<BundleRow> rows_;
-  std::map<oci::Digest, HomeNamespace> homes_;
+  std::map<oci::Digest, oci::NamespaceAccess> homes_;
   std::set<oci::Digest> covered_;  // These have a name or an index, so an entry without a name adds nothing.
   std::map<std::pair<oci::RepositoryName, oci::Tag>, Rows> claims_;
   std::vector<std::pair<oci::RepositoryName, const BundleRow*>> without_tag_;

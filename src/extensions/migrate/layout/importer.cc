@@ -5,6 +5,7 @@
 
 #include "base/oci/import_tag.h"
 #include "base/strings.h"
+#include "net/upstream/guessed_time.h"
 
 namespace hansa::importer {
 namespace {
@@ -32,10 +33,36 @@ std::string entry_title(const OciLayout& layout, const oci::Digest& digest, cons
   return names.empty() ? layout.repository.text() + "@" + digest.text() : names;
 }
 
+// The tags of one push.
+struct TimedTags {
+  std::optional<oci::PushTime> pushed;
+  std::vector<oci::Tag> tags = {};
+};
+
+// Returns at least one group, the oldest first.
+std::vector<TimedTags> group_by_time(const LayoutEntry& entry, std::vector<oci::Tag> tags, std::size_t max_tags) {
+  if (tags.empty()) return {TimedTags{entry.pushed}};
+  const auto time_of = [&entry](const oci::Tag& tag) {
+    return entry.tag_times.contains(tag) ? std::optional(entry.tag_times.at(tag)) : entry.pushed;
+  };
+  std::ranges::sort(
+      tags, {}, [&](const oci::Tag& tag) { return std::pair(time_of(tag).value_or(oci::PushTime()).wall_ms, tag); });
+  std::vector<TimedTags> groups;
+  for (oci::Tag& tag : tags) {
+    if (groups.empty() || groups.back().pushed != time_of(tag) || groups.back().tags.size() == max_tags)
+      groups.push_back({time_of(tag)});
+    groups.back().tags.push_back(std::move(tag));
+  }
+  return groups;
+}
+
 }  // namespace
 
 io::Task<void> Importer::run(std::vector<OciLayout> layouts) {
   const io::TaskContext& context = co_await io::current_context();
+  const bool is_admitted = co_await admit_all(layouts);
+  report_.stopped = context.cancelled();
+  if (!is_admitted) co_return;
   for (std::size_t number = 0; const OciLayout& layout : layouts) {
     access_.begin(layout, ++number, layouts.size());
     progress_ = {};
@@ -53,6 +80,18 @@ io::Task<void> Importer::run(std::vector<OciLayout> layouts) {
   }
 }
 
+io::Task<bool> Importer::admit_all(const std::vector<OciLayout>& layouts) {
+  const std::size_t problems = report_.problems.size();
+  std::set<oci::RepositoryName> asked;
+  for (const OciLayout& layout : layouts) {
+    if (!asked.insert(layout.repository).second) continue;
+    const auto admitted = co_await access_.admit(layout.repository);
+    if (!admitted) report_problem("the whole source", admitted.error());
+    if (!admitted && admitted.error().code != ErrorCode::denied) break;
+  }
+  co_return report_.problems.size() == problems;
+}
+
 void Importer::report_problem(const std::string& what, const Error& error) {
   report_.problems.push_back(what + ": " + error.message);
   if (is_transient(error.code)) ++report_.transient_problems;
@@ -68,10 +107,10 @@ io::Task<Result<LayoutIndex>> Importer::index_of(OciLayout layout) {
 io::Task<void> Importer::check_namespaces(OciLayout layout, const LayoutIndex& index) {
   if (index.homes.empty()) co_return;
   const std::string& name = layout.repository.text();
-  const auto visibility = co_await access_.visibility_of(name.substr(0, name.find('/')));
+  const auto here = co_await access_.namespace_of(name.substr(0, name.find('/')));
   for (const auto& [digest, home] : index.homes) {
     const Result<void> safe =
-        visibility ? check_home_namespace(home, layout.repository, *visibility) : visibility.error();
+        here ? check_home_namespace(home, *here, accepted_namespaces_.contains(here->name)) : here.error();
     if (!safe) progress_.withheld.emplace(digest, safe.error());
   }
 }
@@ -82,6 +121,7 @@ io::Task<Result<void>> Importer::import_layout(OciLayout layout) {
   co_await check_namespaces(layout, index);
   const io::TaskContext& context = co_await io::current_context();
   const LayoutAccess::Entries entries = access_.in_order_of_push(index, layout);
+  progress_.entries.insert(entries.begin(), entries.end());
   const bool may_prepare = progress_.withheld.empty();  // A preparation may store the entries.
   for (std::size_t next = 0, prepared = 0; next < entries.size(); ++next) {
     if (may_prepare && next == prepared) prepared += co_await access_.prepare(layout, std::span(entries).subspan(next));
@@ -145,6 +185,7 @@ io::Task<Result<void>> Importer::import_manifest(OciLayout layout, oci::Digest d
   HANSA_CO_TRY(auto manifest, oci::parse_manifest(media_type, as_bytes(body)));
   HANSA_CO_RETURN_IF_ERROR(co_await import_references(layout, manifest, depth));
   HANSA_CO_TRY(tags, co_await free_tags(layout.repository, digest, std::move(tags)));
+  co_await guess_time(layout, digest, manifest);
   HANSA_CO_RETURN_IF_ERROR(co_await put(layout, digest, media_type, std::move(body), tags));
   for (const auto& child : manifest.children) progress_.children.insert(child.digest);
   const auto [imported, is_new] = progress_.manifests.try_emplace(digest);
@@ -231,23 +272,26 @@ io::Task<Result<std::vector<oci::Tag>>> Importer::free_tags(oci::RepositoryName 
   co_return free;
 }
 
+io::Task<void> Importer::guess_time(OciLayout layout, oci::Digest digest, oci::Manifest manifest) {
+  if (!layout.guesses_times || !progress_.entries.contains(digest) || progress_.entries.at(digest).pushed) co_return;
+  const auto read = [&](oci::Descriptor part) { return access_.read_manifest(layout, part.digest); };
+  const oci::PushTime guess = co_await upstream::guess_push_time(std::move(manifest), read);
+  progress_.entries.at(digest).pushed = guess;
+}
+
 io::Task<Result<void>> Importer::put(OciLayout layout, oci::Digest digest, std::string media_type, std::string body,
                                      std::vector<oci::Tag> tags) {
   std::vector<std::pair<std::string, Error>> refusals;
   bool is_stored = false;
-  std::size_t done = 0;
-  do {
-    const std::size_t count = std::min(tags.size() - done, access_.max_tags_per_put());
-    const auto first = tags.begin() + static_cast<std::ptrdiff_t>(done);
-    const std::vector<oci::Tag> some(first, first + static_cast<std::ptrdiff_t>(count));
-    done += count;
-    const auto stored = co_await access_.put_manifest(layout.repository, digest, media_type, body, some);
+  const LayoutEntry entry = progress_.entries.contains(digest) ? progress_.entries.at(digest) : LayoutEntry();
+  for (const auto& [pushed, some] : group_by_time(entry, std::move(tags), access_.max_tags_per_put())) {
+    const auto stored = co_await access_.put_manifest(layout.repository, {digest, media_type, body, some, pushed});
     if (!stored) {
       refusals.emplace_back(entry_title(layout, digest, some), stored.error());
       continue;
     }
     is_stored = true;
-    report_.tags += count;
+    report_.tags += some.size();
     if (!layout.planned) continue;
     for (const oci::Tag& tag : some) {
       const std::string name = entry_title(layout, digest, {tag});
@@ -257,7 +301,7 @@ io::Task<Result<void>> Importer::put(OciLayout layout, oci::Digest digest, std::
         report_.names.push_back(name + "@" + digest.text());
       }
     }
-  } while (done < tags.size());
+  }
   if (!is_stored) co_return refusals.front().second;
   for (const auto& [title, error] : refusals) report_problem(title, error);
   co_return {};

@@ -42,7 +42,9 @@ struct ImportReport {
 class Importer {
  public:
   // `access` and `log` must outlive this object.
-  Importer(LayoutAccess& access, Logger& log) : access_(access), log_(log) {}
+  // For the namespaces in `accepted`, see oci::check_home_namespace().
+  Importer(LayoutAccess& access, Logger& log, std::set<std::string> accepted = {})
+      : access_(access), log_(log), accepted_namespaces_(std::move(accepted)) {}
 
   io::Task<void> run(std::vector<OciLayout> layouts);
   ImportReport& report() { return report_; }
@@ -53,7 +55,8 @@ class Importer {
     std::optional<oci::Digest> subject;
     bool tagged = false;
   };
-  struct LayoutProgress {  // What has been imported from the current layout.
+  struct LayoutProgress {                        // What has been imported from the current layout.
+    std::map<oci::Digest, LayoutEntry> entries;  // With the times of their pushes.
     std::set<oci::Digest> blobs;
     std::map<oci::Digest, ImportedManifest> manifests;
     std::set<oci::Digest> children;         // Those that an imported index lists.
@@ -62,6 +65,8 @@ class Importer {
     bool failed = false;                    // A manifest could not be imported.
   };
 
+  // Reports the repositories that take no import, and returns true if there is none.
+  io::Task<bool> admit_all(const std::vector<OciLayout>& layouts);
   io::Task<Result<void>> import_layout(OciLayout layout);
   io::Task<Result<LayoutIndex>> index_of(OciLayout layout);
   // Fills LayoutProgress::withheld.
@@ -80,6 +85,8 @@ class Importer {
   // Imports those children again that garbage collection has removed during a long import.
   io::Task<Result<void>> confirm_children(OciLayout layout, std::vector<oci::Descriptor> children, std::size_t depth);
   io::Task<Result<void>> import_blobs(OciLayout layout, std::vector<oci::Descriptor> blobs);
+  // Gives the entry a guessed time if it has none and the layout asks for that.
+  io::Task<void> guess_time(OciLayout layout, oci::Digest digest, oci::Manifest manifest);
   // Fails if nothing was stored. Otherwise it reports the tags that were refused.
   io::Task<Result<void>> put(OciLayout layout, oci::Digest digest, std::string media_type, std::string body,
                              std::vector<oci::Tag> tags);
@@ -90,6 +97,7 @@ class Importer {
 
   LayoutAccess& access_;
   Logger& log_;
+  const std::set<std::string> accepted_namespaces_;
   ImportReport report_;
   LayoutProgress progress_;
 };

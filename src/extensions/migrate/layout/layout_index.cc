@@ -14,34 +14,13 @@ std::string name_of(const Json& row) {
   return name.empty() ? json_string(annotations, containerd_name_annotation) : name;
 }
 
-// Returns a number that grows with the users who can read a namespace.
-int audience_of(std::string_view visibility) {
-  return visibility == "public" ? 2 : visibility == "internal" ? 1 : 0;
-}
-
 }  // namespace
 
-std::optional<HomeNamespace> home_namespace_in(const Json& annotations) {
-  const auto name = find_json_string(annotations, "dev.hansa.namespace");
-  if (!name) return std::nullopt;
-  return HomeNamespace{*name, json_string(annotations, "dev.hansa.namespace.visibility")};
-}
-
-Result<void> check_home_namespace(const HomeNamespace& home, const oci::RepositoryName& repository,
-                                  std::string_view visibility) {
-  const std::string former = audience_of(home.visibility) == 0 ? "private" : home.visibility;
-  const auto refused = [&](const std::string& reason) {
-    return make_error(ErrorCode::precondition,
-                      fmt::format("it belongs to the {} namespace {}, which {}", former, home.name, reason));
-  };
-  if (!(repository.text() + "/").starts_with(home.name + "/")) {
-    return refused("does not contain this repository; import the whole export, or use --name " + home.name + "/NAME");
-  }
-  if (visibility.empty()) {
-    return refused("does not exist here or is hidden from you; first run: hansa namespaces create " + home.name);
-  }
-  if (audience_of(visibility) <= audience_of(former)) return {};
-  return refused(fmt::format("is {} here; first run: hansa namespaces update {} --{}", visibility, home.name, former));
+void LayoutEntry::add_time(const std::optional<oci::Tag>& tag, std::string_view annotation) {
+  const auto time = oci::parse_push_time(annotation);
+  if (!time) return;
+  if (tag) tag_times.emplace(*tag, *time);
+  if (!pushed || pushed->wall_ms < time->wall_ms) pushed = time;
 }
 
 Result<Json> parse_index_file(std::string_view text) {
@@ -89,7 +68,10 @@ Result<LayoutIndex> parse_layout_index(std::string_view text) {
     }
     LayoutEntry& entry = index.entries.try_emplace(*digest, LayoutEntry{.row = index.entries.size()}).first->second;
     entry.media_type = json_string(row, "mediaType");
-    if (const auto home = home_namespace_in(json_member(row, "annotations"))) index.homes.emplace(*digest, *home);
+    const Json& annotations = json_member(row, "annotations");
+    if (const auto home = oci::home_namespace_in(annotations)) index.homes.emplace(*digest, *home);
+    const std::string pushed = json_string(annotations, oci::push_time_annotation);
+    entry.add_time(std::nullopt, pushed);
     const std::string name = name_of(row);
     if (name.empty()) continue;
     entry.named = true;
@@ -99,6 +81,7 @@ Result<LayoutIndex> parse_layout_index(std::string_view text) {
     if (!tag || !*tag) continue;
     const auto [first, is_new] = taken.emplace(**tag, *digest);
     if (is_new) entry.tags.push_back(**tag);
+    entry.add_time(*tag, pushed);
     if (first->second != *digest) index.problems.push_back(what + " has the same tag as " + first->second.text());
   }
   return index;

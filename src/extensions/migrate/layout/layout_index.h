@@ -14,8 +14,10 @@
 #include "base/io/task.h"
 #include "base/json.h"
 #include "base/oci/digest.h"
+#include "base/oci/home_namespace.h"
 #include "base/oci/manifest.h"
 #include "base/oci/name.h"
+#include "base/oci/push_time.h"
 #include "base/result.h"
 
 namespace hansa::importer {
@@ -23,31 +25,34 @@ namespace hansa::importer {
 inline constexpr const char* name_annotation = "org.opencontainers.image.ref.name";
 inline constexpr const char* containerd_name_annotation = "io.containerd.image.name";
 
-// The namespace that has protected a manifest at the registry which exported it.
-struct HomeNamespace {
-  std::string name;
-  std::string visibility;  // "private", "internal" or "public". Anything else counts as "private".
-};
-
-// Reads the annotations of an entry of index.json.
-std::optional<HomeNamespace> home_namespace_in(const Json& annotations);
-// Fails with ErrorCode::precondition and the remedy if more users could read the manifest in `repository` than before.
-// `visibility` is that of the namespace at the destination, or empty if it does not exist.
-Result<void> check_home_namespace(const HomeNamespace& home, const oci::RepositoryName& repository,
-                                  std::string_view visibility);
-
 // All entries of an index.json that have the same digest.
 struct LayoutEntry {
   std::string media_type = {};
   std::vector<oci::Tag> tags = {};
   std::size_t row = 0;  // Position of the first of them.
   bool named = false;   // One of them has a name, although that may not have become a tag.
+  // When the manifest and its tags were pushed, as far as the source says. A tag without a time has the manifest's.
+  std::optional<oci::PushTime> pushed = {};
+  std::map<oci::Tag, oci::PushTime> tag_times = {};
+
+  // Takes the time that one entry of index.json states in oci::push_time_annotation. The manifest gets the latest.
+  void add_time(const std::optional<oci::Tag>& tag, std::string_view annotation);
+};
+
+// A manifest to store.
+struct SourceManifest {
+  oci::Digest digest;
+  std::string media_type;
+  std::string body;
+  std::vector<oci::Tag> tags;                // At most max_tags_per_put().
+  std::optional<oci::PushTime> pushed = {};  // If unset, it counts as pushed now.
+  bool overwrite = false;  // If false, a server does not move a tag that a client has pushed meanwhile.
 };
 
 struct LayoutIndex {
   std::map<oci::Digest, LayoutEntry> entries;
   std::vector<std::string> problems;
-  std::map<oci::Digest, HomeNamespace> homes;
+  std::map<oci::Digest, oci::NamespaceAccess> homes;
   bool in_push_order = false;  // See is_hansa_export().
 };
 
@@ -77,6 +82,8 @@ struct OciLayout {
   // For a bundle (bundle_plan.h), this replaces index.json. A bundle can be imported again, so the import adds no tag
   // of its own after a problem, and leaves an index out if one of its children fails.
   std::shared_ptr<const LayoutIndex> planned = nullptr;
+  // True if several images arrive in no known order. An entry without a time then gets its build date as a guess.
+  bool guesses_times = false;
 };
 
 // LayoutAccess reads OCI image layouts and writes their content into the registry. It is implemented for directories
@@ -93,13 +100,13 @@ class LayoutAccess {
   virtual void begin(const OciLayout&, std::size_t /*number*/, std::size_t /*count*/) {}
   virtual io::Task<Result<std::string>> read_index(OciLayout layout) = 0;
   // Sorts the entries by push order, because retention ranks manifests from the same GC tick by the order of their
-  // records.
+  // records. It may set LayoutEntry::pushed from what else the source knows.
   virtual Entries in_order_of_push(const LayoutIndex& index, const OciLayout& layout) = 0;
   // Announces the entries that are imported next, so that the work for some of them can be done in parallel. Returns
   // how many of the first entries it has covered, at least one. The caller imports those, and then calls it with the
   // rest.
   virtual io::Task<std::size_t> prepare(OciLayout, SomeEntries entries) { co_return entries.size(); }
-  // Fails with ErrorCode::corrupt if the content does not match the digest.
+  // Fails with ErrorCode::corrupt if the content does not match the digest. It also reads configurations.
   virtual io::Task<Result<std::string>> read_manifest(OciLayout layout, oci::Digest digest) = 0;
   virtual io::Task<bool> is_absent(OciLayout layout, oci::Digest digest) = 0;
 
@@ -110,11 +117,11 @@ class LayoutAccess {
   virtual io::Task<Result<void>> confirm_manifest(oci::RepositoryName repository, oci::Digest digest) = 0;
   // Returns the manifest of the tag if the tag exists and the import may not move it.
   virtual io::Task<Result<std::optional<oci::Digest>>> fixed_target(oci::RepositoryName repository, oci::Tag tag) = 0;
-  // Returns "private", "internal" or "public", or an empty string if the registry has no such namespace.
-  virtual io::Task<Result<std::string>> visibility_of(std::string name_space) = 0;
+  // Fails if the repository takes no import. It is called for every repository before anything is written.
+  virtual io::Task<Result<void>> admit(oci::RepositoryName /*repository*/) { co_return {}; }
+  virtual io::Task<Result<oci::NamespaceAccess>> namespace_of(std::string name_space) = 0;
   virtual std::size_t max_tags_per_put() const = 0;
-  virtual io::Task<Result<void>> put_manifest(oci::RepositoryName repository, oci::Digest digest,
-                                              std::string media_type, std::string body, std::vector<oci::Tag> tags) = 0;
+  virtual io::Task<Result<void>> put_manifest(oci::RepositoryName repository, SourceManifest manifest) = 0;
 };
 
 }  // namespace hansa::importer

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "base/size_text.h"
+#include "base/strings.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/migrate/importer/archive.h"
 #include "extensions/migrate/importer/distribution.h"
@@ -201,7 +202,9 @@ Result<void> work_on_originals(OfflineReport& out, server::AdoptionWork work) {
   }
   OfflineNode offline(config, out.log);
   HANSA_RETURN_IF_ERROR(offline.start());
-  HANSA_TRY(const auto done, server::wait_for_result(offline.executor(), server::run_adoption(offline.node(), work)));
+  HANSA_TRY(const auto kinds, server::ImportKinds::of(config));
+  HANSA_TRY(const auto done,
+            server::wait_for_result(offline.executor(), server::run_adoption(offline.node(), kinds, work)));
   out.add(done);
   return {};
 }
@@ -217,6 +220,8 @@ importer::ImportOptions import_options(const Call& call, const std::vector<impor
   options.keep_host = call.has("--keep-host");
   options.may_be_empty = options.may_be_empty || call.has("--users");
   options.overwrite = call.has("--overwrite");
+  const std::string accepted = call.text("--accept-namespaces");
+  for (const std::string_view name : strings::split(accepted, ',')) options.accepted_namespaces.emplace(name);
   if (call.has("--copy")) options.transfer = importer::Transfer::copy;
   return options;
 }
@@ -262,16 +267,33 @@ Result<void> import_into_server(OfflineReport& out, const std::string& spare_dir
   return {};
 }
 
+// zot's storage may contain caches, whose kinds are settled here. Any other source goes only into hosted repositories.
+Result<importer::CacheRules> settle_caches(OfflineNode& offline, const config::Config& config,
+                                           const importer::ImportOptions& options) {
+  catalog::Catalog& catalog = offline.node().catalog();
+  HANSA_TRY(const auto kinds, server::ImportKinds::of(config));
+  const bool is_takeover = options.name.empty() && (options.in_place || importer::is_zot_root(options.source));
+  if (!is_takeover)
+    return importer::CacheRules{.admit =
+                                    std::bind_front(&server::ImportKinds::require_no_cache, kinds, std::ref(catalog))};
+  HANSA_TRY(auto names, importer::pending_repositories(options));
+  HANSA_RETURN_IF_ERROR(server::wait_for_result(offline.executor(), kinds.settle_takeover(catalog, std::move(names))));
+  return importer::CacheRules{.fills_caches = true};
+}
+
 Result<void> import_into_storage(OfflineReport& out, const config::Config& config, importer::ImportOptions options) {
   OfflineNode offline(config, out.log);
   HANSA_RETURN_IF_ERROR(start_offline(offline, config));
   node::Node& node = offline.node();
+  const bool in_use = node.status().repositories > 0;
+  HANSA_TRY(auto caches, settle_caches(offline, config, options));
   if (options.in_place) {
-    HANSA_TRY(const bool first, importer::begin_import(options.source, node.status().repositories > 0));
+    HANSA_TRY(const bool first, importer::begin_import(options.source, in_use));
     options.overwrite = options.overwrite || first;
   }
   const auto storage = importer::make_local_destination(
-      node.registry(), node.catalog(), config.storage.bucket ? importer::Transfer::copy : options.transfer);
+      node.registry(), node.catalog(), config.storage.bucket ? importer::Transfer::copy : options.transfer,
+      std::move(caches));
   SourceImport source(out, *storage, offline.executor(), offline.directory());
   HANSA_TRY(const auto report,
             names_a_bucket(out.call.text("SOURCE")) ? source.from_bucket(offline, options) : source.from_disk(options));
@@ -323,6 +345,8 @@ void add_import_command(Commands& commands) {
              flag("--keep-host", "Keep the host of each name, as in docker.io/library/alpine").excludes("--name"),
              flag("--copy", "Copy blobs instead of linking them, as needed across file systems"),
              flag("--overwrite", "Replace existing tags that point to a different image"),
+             text_option("--accept-namespaces", "NAME,...",
+                         "Import unsent images although these have other readers here"),
              flag("--collect-untagged", "Leave the untagged images of docker-registry to garbage collection"),
              flag("--users", "Also import API keys, stars and bookmarks from zot's meta.db"),
              flag("--remove-originals", "Delete what only zot needs; the only argument is the configuration file")

@@ -15,6 +15,7 @@
 #include "host/api/admin/route.h"
 #include "host/config/config.h"
 #include "host/server/extension.h"
+#include "host/server/main_thread.h"
 #include "host/server/system_ports.h"
 #include "net/http/curl/client.h"
 
@@ -109,41 +110,56 @@ class Migration final : public Extension {
   Result<void> start(const config::Config& config, Endpoints& endpoints) override;
 
  private:
-  Result<void> import_layouts(const config::Storage& storage);
+  Result<void> import_layouts(const config::Storage& storage, const ImportKinds& kinds);
 
   Host& host_;
 };
 
-Result<void> Migration::import_layouts(const config::Storage& storage) {
+Result<void> Migration::import_layouts(const config::Storage& storage, const ImportKinds& kinds) {
   host_.set_activity("importing the OCI layouts in its data directory");
   const bool in_use = host_.node.status().repositories > 0;
   const bool shared = host_.node.components().cluster.has_value();
+  std::vector<oci::RepositoryName> pending;
+  for (const importer::ImportOptions& options : in_place_imports(storage)) {
+    if (importer::was_imported(options.source)) continue;
+    HANSA_TRY(const auto names, importer::pending_repositories(options));
+    pending.insert(pending.end(), names.begin(), names.end());
+  }
+  HANSA_RETURN_IF_ERROR(
+      wait_for_result(host_.loops.executor(0), kinds.settle_takeover(host_.node.catalog(), std::move(pending))));
+
   for (importer::ImportOptions options : in_place_imports(storage)) {
     options.in_use = in_use;
     options.shared = shared;
     // A cluster member does not interrupt the import. Clients could change the imported images through other members,
     // and the next start would import them again.
     options.stop = [this, shared] { return host_.should_abort_start() && !shared; };
-    const auto node = importer::make_local_destination(host_.node.registry(), host_.node.catalog(), options.transfer);
+    const auto node = importer::make_local_destination(host_.node.registry(), host_.node.catalog(), options.transfer,
+                                                       {.fills_caches = true});
     HANSA_RETURN_IF_ERROR(importer::import_at_start(*node, host_.loops.executor(0), options, host_.log));
   }
   return {};
 }
 
-api::JsonAnswer answer_adoption(node::Node& node, AdoptionWork work, api::AdminCall& call) {
+api::JsonAnswer answer_adoption(node::Node& node, ImportKinds kinds, AdoptionWork work, api::AdminCall& call) {
   HANSA_CO_RETURN_IF_ERROR(call.finish());
-  HANSA_CO_TRY(const std::string message, co_await run_adoption(node, work));
+  HANSA_CO_TRY(const std::string message, co_await run_adoption(node, std::move(kinds), work));
   co_return Json{{"message", message}};
 }
 
-api::Route adoption_route(const char* path, node::Node& node, AdoptionWork work) {
-  return api::json_route({.method = http::Method::post, .pattern = path, .need = api::Need::admin, .first_loop = true},
-                         std::bind_front(answer_adoption, std::ref(node), work));
+api::Route adoption_route(const char* path, node::Node& node, const ImportKinds& kinds, AdoptionWork work) {
+  return api::json_route({.method = http::Method::post,
+                          .pattern = path,
+                          .need = api::Need::admin,
+                          .modes = catalog::modes::writable,
+                          .first_loop = true},
+                         std::bind_front(answer_adoption, std::ref(node), kinds, work));
 }
 
 Result<void> Migration::start(const config::Config& config, Endpoints& endpoints) {
   node::Node& node = host_.node;
-  if (!config.storage.bucket) HANSA_RETURN_IF_ERROR(import_layouts(config.storage));
+  HANSA_TRY(const auto kinds, ImportKinds::of(config));
+  if (!config.storage.bucket) HANSA_RETURN_IF_ERROR(import_layouts(config.storage, kinds));
   if (node.status().repositories > 0) {
     host_.set_activity("importing zot's download counts");
     import_zot_downloads(host_, config.storage, node.catalog(), host_.should_abort_start);
@@ -156,14 +172,15 @@ Result<void> Migration::start(const config::Config& config, Endpoints& endpoints
     trust::KeyStore keys(node.catalog(), host_.audit);
     import_zot_trust(host_, config, keys);
   }
-  endpoints.routes.push_back(adoption_route("/v2/_hansa/cluster/adopt", node, AdoptionWork::adopt_changes));
+  endpoints.routes.push_back(adoption_route("/v2/_hansa/cluster/adopt", node, kinds, AdoptionWork::adopt_changes));
   endpoints.routes.push_back(
-      adoption_route("/v2/_hansa/cluster/remove-originals", node, AdoptionWork::remove_originals));
+      adoption_route("/v2/_hansa/cluster/remove-originals", node, kinds, AdoptionWork::remove_originals));
   return {};
 }
 
 Result<void> configure_migrate_node(const config::Config& config, const SystemPorts*, node::Options& options) {
-  if (config.storage.bucket) add_adoption(options);
+  HANSA_TRY(const auto kinds, ImportKinds::of(config));
+  if (config.storage.bucket) add_adoption(options, kinds);
   return {};
 }
 

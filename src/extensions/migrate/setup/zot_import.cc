@@ -101,24 +101,25 @@ io::Task<Result<void>> import_users_from(ZotSource& source, accounts::Accounts& 
   co_return {};
 }
 
-adoption::Ports adoption_ports(node::Node& node) {
+adoption::Ports adoption_ports(node::Node& node, const ImportKinds& kinds) {
   const node::Components& parts = node.components();
-  adoption::Ports ports{.store = node.metadata(),
-                        .catalog = node.catalog(),
+  adoption::Ports ports{.catalog = node.catalog(),
                         .log = parts.ports.log,
                         .stores = {},
                         .on_activity = parts.options.bucket->on_activity,
                         .keeps_order = parts.ports.commit_log != nullptr};
+  ports.settle_kinds = std::bind_front(&ImportKinds::settle_takeover, kinds, std::ref(node.catalog()));
   for (const auto& [name, store] : parts.options.bucket->stores)
     ports.stores[name] = {parts.ports.stores.at(name), store.zot_prefix};
   return ports;
 }
 
 struct AdoptionPart final : node::Part {
-  explicit AdoptionPart(node::Node& started) : node(started) {}
-  io::Task<Result<void>> start() override { return adoption::adopt_at_start(adoption_ports(node)); }
+  AdoptionPart(node::Node& started, ImportKinds rules) : node(started), kinds(std::move(rules)) {}
+  io::Task<Result<void>> start() override { return adoption::adopt_at_start(adoption_ports(node, kinds)); }
 
   node::Node& node;
+  const ImportKinds kinds;
 };
 
 }  // namespace
@@ -180,11 +181,11 @@ std::vector<importer::ImportOptions> in_place_imports(const config::Storage& sto
   return imports;
 }
 
-void add_adoption(node::Options& options) {
-  options.parts.emplace_back([](node::Node& node) { return std::make_unique<AdoptionPart>(node); });
+void add_adoption(node::Options& options, const ImportKinds& kinds) {
+  options.parts.emplace_back([kinds](node::Node& node) { return std::make_unique<AdoptionPart>(node, kinds); });
 }
 
-io::Task<Result<std::string>> run_adoption(node::Node& node, AdoptionWork work) {
+io::Task<Result<std::string>> run_adoption(node::Node& node, ImportKinds kinds, AdoptionWork work) {
   if (!node.components().options.bucket)
     co_return make_error(ErrorCode::unsupported, Subject::request, "this command applies only to nodes on a bucket");
   const bool removes = work == AdoptionWork::remove_originals;
@@ -193,8 +194,8 @@ io::Task<Result<std::string>> run_adoption(node::Node& node, AdoptionWork work) 
     co_return make_error(ErrorCode::precondition, "nothing is deleted while the metadata has the alarm \"" + alarm +
                                                       "\"; check the images, then run hansa cluster clear-alarm");
   }
-  auto task =
-      removes ? adoption::remove_originals(adoption_ports(node)) : adoption::adopt_changes(adoption_ports(node));
+  auto task = removes ? adoption::remove_originals(adoption_ports(node, kinds))
+                      : adoption::adopt_changes(adoption_ports(node, kinds));
   HANSA_CO_TRY(const auto outcome, co_await std::move(task));
   std::string text;
   for (const std::string& line : outcome.lines) text += (text.empty() ? "" : "\n") + line;

@@ -15,6 +15,7 @@
 #include "catalog/catalog.h"
 #include "extensions/accounts/accounts.h"
 #include "extensions/migrate/importer/import.h"
+#include "extensions/migrate/setup/import_kinds.h"
 #include "host/config/config.h"
 #include "host/config/storage.h"
 #include "host/node/node.h"
@@ -41,10 +42,10 @@ std::vector<importer::ImportOptions> in_place_imports(const config::Storage& sto
 // Connects the adoption of zot's bucket (extensions/migrate/adoption/adoption.h) to a node.
 
 // Makes a node on a bucket adopt zot's repositories during its start.
-void add_adoption(node::Options& options);
+void add_adoption(node::Options& options, const ImportKinds& kinds);
 
 enum class AdoptionWork : std::uint8_t { adopt_changes, remove_originals };
 // Returns a message of several lines. Fails with ErrorCode::precondition if something was skipped or kept.
-io::Task<Result<std::string>> run_adoption(node::Node& node, AdoptionWork work);
+io::Task<Result<std::string>> run_adoption(node::Node& node, ImportKinds kinds, AdoptionWork work);
 
 }  // namespace hansa::server

@@ -16,7 +16,6 @@ constexpr std::size_t max_arrivals = 32'768;  // Per upstream. This is the lengt
 constexpr io::Duration loop_suspicion = std::chrono::seconds(15);
 // A peer gets an answer after this time at the latest, so that its connection does not time out.
 constexpr io::Duration peer_poll_interval = std::chrono::seconds(25);
-constexpr io::Duration failure_memory = std::chrono::hours(1);
 
 // Only the withheld end of a blob protects a client from wrong bytes, so other ranges wait for the digest.
 bool reads_to_end(const registry::BlobPull& pull, std::uint64_t size) {
@@ -58,7 +57,6 @@ bool MirroredBlobs::is_running(const BlobRequest& request) const {
 io::Task<void> MirroredBlobs::load(BlobRequest request, std::shared_ptr<Arrival> arrival) {
   const Result<void> result = co_await loader_.load(request, arrival);
   if (context_.ports.space != nullptr) context_.ports.space->note_change();
-  if (!result && request.target.upstream->settings.forward_ranges) failures_.add(arrival_key(request), failure_memory);
   const MutexLock guard(mutex_);
   arrivals_.erase(arrival_key(request));
   --counts_[request.target.name()];
@@ -129,10 +127,6 @@ Result<bool> MirroredBlobs::prefetch(BlobRequest request) {
   // A client can have read all of the blob before the arrival advances.
   const Arrival::State state = arrival->state();
   return state.verified || (state.partial && state.partial->is_verified());
-}
-
-bool MirroredBlobs::has_failed_recently(const BlobRequest& request) const {
-  return failures_.contains(arrival_key(request));
 }
 
 // ---- Requests of other members --------------------------------------------------------------------------------------

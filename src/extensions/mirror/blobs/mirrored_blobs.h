@@ -27,7 +27,7 @@ class MirroredBlobs {
   };
 
   MirroredBlobs(Context& context, const Owners& owners)
-      : context_(context), owners_(owners), loader_(context, owners), failures_(context.ports.clock) {}
+      : context_(context), owners_(owners), loader_(context, owners) {}
   void run(io::TaskScope& scope) { loader_.run(scope); }
   void serve(cluster::PeerDispatch& dispatch);
   // Makes later requests of peers fail, so that they turn to the next member. Call it when the scope is cancelled.
@@ -45,8 +45,6 @@ class MirroredBlobs {
   // Starts to fetch the blob in the background, unless that is under way. Returns true if its digest has matched
   // already, so that open() would not wait for the upstream.
   Result<bool> prefetch(BlobRequest request);
-  // Returns true if this node's fetch of the blob from an upstream with forwardRanges has failed within the last hour.
-  bool has_failed_recently(const BlobRequest& request) const;
 
  private:
   // Starts or joins the arrival, and waits until it has left Stage::starting.
@@ -61,7 +59,6 @@ class MirroredBlobs {
   const Owners& owners_;
   BlobLoader loader_;
   PassedBlobs passed_{context_, owners_};
-  RecentChecks failures_;
   std::atomic<bool> stopped_ = false;
   mutable Mutex mutex_;
   std::map<std::string, std::shared_ptr<Arrival>> arrivals_ HANSA_GUARDED_BY(mutex_);

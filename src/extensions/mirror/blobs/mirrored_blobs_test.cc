@@ -144,10 +144,9 @@ TEST_P(MirroredBlobs, AnUpstreamsManifestDoesNotExposeAnotherRepositorysBlob) {
   world().run_for(seconds(3));
   for (std::size_t i = 0; i < nodes.size(); ++i) EXPECT_EQ(pull_blob("evil", "private layer", i), "unavailable");
   const auto mallory = as("mallory");
-  EXPECT_EQ(code_of(run(registry().head_blob(mallory, name("evil"), digest("private layer")))), "not_found");
   EXPECT_FALSE(run(registry().mount_blob(mallory, name("mine"), digest("private layer"), name("evil"))).value());
   EXPECT_FALSE(run(registry().mount_blob(mallory, name("mine"), digest("private layer"), std::nullopt)).value());
-  EXPECT_EQ(code_of(push_manifest("evil", "mine", body)), "missing_reference");
+  EXPECT_EQ(code_of(push_manifest("evil", "mine", body)), "denied");
   EXPECT_FALSE(contains("evil", "private layer") || is_complete("evil", body));
 }
 
@@ -184,6 +183,7 @@ TEST_P(MirroredBlobs, ARunningDownloadIsSharedOnlyWithARepositoryThatHasTheBlobU
 
 TEST_P(MirroredBlobs, APushCannotRelyOnABlobThatHasNotArrived) {
   const std::string body = publish(*hub, "app", {"v1"}, {layer});
+  configure(polling_app());
   hub->add_blob("app", "unrelated");
   hub->piece_delay = milliseconds(100);
   ASSERT_EQ(pull("app", "v1"), body);

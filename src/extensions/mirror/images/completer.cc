@@ -5,7 +5,8 @@
 #include <vector>
 
 #include "base/io/backoff.h"
-#include "base/io/every.h"
+#include "base/io/wait.h"
+#include "catalog/jobs/runner.h"
 
 namespace hansa::mirror {
 namespace {
@@ -20,8 +21,13 @@ std::string key_of(const catalog::IncompleteId& id) {
 }  // namespace
 
 io::Task<void> Completer::run() {
-  return io::every(io::now_and_after(interval_), [this] { return scan(); },
-                   {context_.ports.log, LogLevel::debug, "failed to list incomplete manifests"});
+  return jobs::run(context_.ports.catalog, context_.ports.log,
+                   {.job = jobs::named("complete-cached"),
+                    .period = interval_,
+                    .first = jobs::at_once,
+                    .failure = "failed to list incomplete manifests",
+                    .level = LogLevel::debug},
+                   [this](jobs::Round&) { return scan(); });
 }
 
 io::Task<Result<void>> Completer::scan() {
@@ -83,13 +89,12 @@ io::Task<Result<void>> Completer::complete(catalog::IncompleteId id, Demand dema
   if (expired) co_return co_await remove(id, "its blobs did not arrive in time");
   HANSA_CO_TRY(const Document document, co_await parse_document(id.digest, record.media_type, record.body));
   Result<void> done =
-      make_error(ErrorCode::unavailable, "the upstream " + record.upstream + " is no longer configured");
-  const auto upstreams = context_.upstreams();
-  for (const auto& upstream : *upstreams) {
-    const auto remote = upstream->rules.upstream_name(id.repository);
-    if (!remote || upstream->client->name() != record.upstream) continue;
+      make_error(ErrorCode::unavailable, "the upstream " + record.upstream + " no longer reaches this repository");
+  HANSA_CO_TRY(const Resolution resolution, context_.resolve(id.repository));
+  for (const auto& [upstream, remote, skip] : resolution.rules) {
+    if (skip != Skip::none || upstream->client->name() != record.upstream) continue;
     const MirroredRepository target{
-        upstream, id.repository, {.repository = *remote, .via = {context_.id}, .background = true}};
+        upstream, id.repository, {.repository = remote, .via = {context_.id}, .background = true}};
     done = co_await io::with_deadline(upstream->settings.sync_timeout, manifests_.complete(target, document, demand));
     if (done || done.error().code == ErrorCode::precondition || done.error().code == ErrorCode::cancelled) break;
     // The checks of a push have rejected the manifest, and always will.

@@ -47,16 +47,6 @@ Result<bool> belongs_to_local_manifest(catalog::Snapshot& view, const MirroredRe
   return complete.has_value() || incomplete != 0;
 }
 
-// Returns true if the upstream named `other` mirrors the same repository as `target`, and is configured before it.
-bool is_earlier_upstream(const Upstreams& upstreams, const std::string& other, const MirroredRepository& target) {
-  for (const auto& upstream : upstreams) {
-    if (!upstream->rules.upstream_name(target.local)) continue;
-    if (upstream->client->name() == target.name()) return false;
-    if (upstream->client->name() == other) return true;
-  }
-  return false;
-}
-
 }  // namespace
 
 io::Task<Result<bool>> is_allowed_by_digest(Context& context, MirroredRepository target, Document document) {
@@ -97,9 +87,7 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
   }
   catalog::TagClaim claim{local_tag.value_or(*tag), {}};
   HANSA_CO_TRY(const auto before, context_.ports.catalog.read(catalog::mirror_tag, target_.local, claim.tag));
-  if (before.pushed || is_earlier_upstream(*context_.upstreams(), before.upstream, target_)) {
-    co_return CopyResult::pushed_tag;
-  }
+  if (!before.follows(target_.name())) co_return before.pushed ? CopyResult::pushed_tag : CopyResult::foreign_tag;
   claim.seen = before.version;
   HANSA_CO_TRY(digest, co_await target_.client().resolve(target_.source, reference));
   if (digest == unless) co_return CopyResult::not_retained;
@@ -109,6 +97,9 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
     if (!allowed) co_return CopyResult::not_signed;
   }
   HANSA_CO_RETURN_IF_ERROR(co_await copy_tree(digest, platforms, 0));
+  if (times != nullptr && !before.digest) {
+    HANSA_CO_TRY(claim.pushed, co_await times->time_of(target_, *tag, digest));
+  }
   const auto moved = co_await manifests_.set_tag(target_, digest, claim);
   if (!moved && moved.error().code == ErrorCode::precondition) co_return CopyResult::pushed_tag;
   if (!moved) co_return moved.error();

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "extensions/mirror/images/mirrored_manifests.h"
+#include "extensions/mirror/images/synced_times.h"
 
 namespace hansa::mirror {
 
@@ -27,6 +28,7 @@ class ImageCopy {
 
   std::shared_ptr<const std::vector<oci::Tag>> listed_tags;  // As in CopyRequest, like the next one.
   std::optional<oci::Digest> unless;
+  SyncedTimes* times = nullptr;  // If null, a new tag counts as pushed at its arrival.
 
   // `local_tag` replaces the tag in `reference` as the tag to set.
   io::Task<Result<CopyOutcome>> copy_image(oci::Reference reference, PlatformFilter platforms, bool referrers,

@@ -133,7 +133,7 @@ io::Task<Result<bool>> MirroredManifests::add_incomplete(const MirroredRepositor
                                                          const Claim& claim) {
   HANSA_CO_TRY(const auto missing, missing_blobs(target, document));
   if (missing.empty()) co_return false;
-  const catalog::MirrorChange change{target.local, document.digest, target.name(), claim};
+  const catalog::MirrorChange change{target.local, document.digest, target.claim(), claim};
   catalog::Planner plan = [change, document](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_RETURN_IF_ERROR(require_record_space(planning, change));
     return plan_add_incomplete(planning, change, document.manifest->media_type, *document.body);
@@ -164,7 +164,7 @@ io::Task<Result<void>> MirroredManifests::store(const MirroredRepository& target
                                                 const Claim& claim, bool if_incomplete) {
   registry::BlobPlane& plane = context_.ports.plane;
   HANSA_CO_TRY(auto stored, co_await plane.put(target.local, document.digest, *document.body));
-  const catalog::MirrorChange change{target.local, document.digest, target.name(), claim};
+  const catalog::MirrorChange change{target.local, document.digest, target.claim(), claim};
   catalog::ManifestPut put;
   put.repository = target.local;
   put.digest = document.digest;
@@ -220,7 +220,7 @@ io::Task<Result<void>> MirroredManifests::complete(MirroredRepository target, Do
 }
 
 io::Task<Result<bool>> MirroredManifests::set_tag(MirroredRepository target, oci::Digest digest, Claim claim) {
-  const catalog::MirrorChange change{target.local, digest, target.name(), std::move(claim)};
+  const catalog::MirrorChange change{target.local, digest, target.claim(), std::move(claim)};
   catalog::Planner plan = [change](const catalog::Planning& planning) { return plan_mirror_tag(planning, change); };
   auto hooked = with_mirror_hook(context_.ports, {target.local, digest}, std::move(plan));
   HANSA_CO_TRY(const auto submitted, co_await context_.ports.catalog.submit(std::move(hooked)));
@@ -229,7 +229,7 @@ io::Task<Result<bool>> MirroredManifests::set_tag(MirroredRepository target, oci
 
 io::Task<Result<bool>> MirroredManifests::remove_tag(MirroredRepository target, oci::Tag tag) {
   const catalog::Planner plan = [&](const catalog::Planning& planning) {
-    return plan_remove_mirrored_tag(planning, target.local, tag, target.name());
+    return plan_remove_mirrored_tag(planning, target.local, tag, target.claim());
   };
   HANSA_CO_TRY(const auto removed, co_await context_.ports.catalog.submit(plan));
   if (!removed.changed) co_return false;
@@ -249,12 +249,8 @@ io::Task<Result<void>> MirroredManifests::remove_attachment(MirroredRepository t
   HANSA_CO_TRY(auto doomed, context_.ports.catalog.read(find_indexes));
   doomed.push_back(digest);
   for (const oci::Digest& one : doomed) {
-    const catalog::Planner plan = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
-      HANSA_TRY(const auto tags, planning.view.tags_of(target.local, one, catalog::max_examined_tags));
-      const auto is_ordinary = [&one](const oci::Tag& tag) { return !oci::subject_of(tag.text(), one); };
-      if (std::ranges::any_of(tags, is_ordinary)) return catalog::Plan{};
-      if (tags.size() == catalog::max_examined_tags) return catalog::Plan{};  // A further tag may be an ordinary one.
-      return plan_evict(planning, target.local, one);
+    const catalog::Planner plan = [&](const catalog::Planning& planning) {
+      return plan_remove_mirrored_attachment(planning, target.local, one, target.name());
     };
     const auto removed = co_await context_.ports.catalog.submit(plan);
     if (!removed && removed.error().code != ErrorCode::referenced) co_return removed.error();

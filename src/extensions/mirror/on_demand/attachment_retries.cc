@@ -16,15 +16,6 @@ bool is_worth_retrying(const Error& error) {
          error.code != ErrorCode::too_large && error.code != ErrorCode::unsupported;
 }
 
-// Returns null if a reload has removed the target's upstream, changed its credentials or renamed the repository.
-std::shared_ptr<const Upstream> current_upstream(const Upstreams& upstreams, const MirroredRepository& target) {
-  for (const auto& upstream : upstreams) {
-    const bool same = upstream->client->identity() == target.client().identity();
-    if (same && upstream->rules.upstream_name(target.local) == target.source.repository) return upstream;
-  }
-  return nullptr;
-}
-
 }  // namespace
 
 AttachmentRetries::Group::Group() : running("fetching attachments again", max_running_jobs) {}
@@ -45,7 +36,7 @@ io::Task<void> AttachmentRetries::repeat(MirroredRepository target, std::string 
     if (!co_await io::sleep_for(backoff.next())) break;
     const auto permit = co_await running.take(max_attachment_retry_delay);
     if (!permit) continue;
-    auto upstream = current_upstream(*context_.upstreams(), target);
+    auto upstream = context_.current_rule(target);
     if (upstream == nullptr) break;
     target.upstream = std::move(upstream);
     const auto done = co_await fetch(target);

@@ -9,14 +9,12 @@
 
 #include "catalog/plan/plan_mirror.h"
 #include "extensions/mirror/blobs/forwarded_ranges.h"
-#include "extensions/mirror/on_demand/confirmation.h"
 #include "store/blob/fetch/deferred_reader.h"
 #include "store/blob/fetch/transfer.h"
 
 namespace hansa::mirror {
 namespace {
 
-constexpr std::size_t max_blobs_awaited_by_push = 256;
 // A node records the use of a blob this often, and whenever its grace period needs a renewal.
 constexpr io::Duration blob_use_interval = std::chrono::minutes(10);
 
@@ -131,42 +129,27 @@ void BlobPulls::note_use(const oci::RepositoryName& repository, const oci::Diges
 }
 
 io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route route, oci::Digest digest) {
-  HANSA_CO_TRY(auto found, co_await find(who, route, digest));
-  if (found.stale) co_return found;
-  HANSA_CO_TRY(const bool confirmed, co_await confirm_for_push(context_, who, route, digest));
-  HANSA_CO_TRY(const bool evicted, was_evicted(context_, route.local, digest));
-  if (!confirmed || !evicted) co_return found;
-  who.options.barrier.reset();
-  co_return co_await find(who, route, digest);
-}
-
-io::Task<Result<registry::BlobHead>> BlobPulls::find(auth::Access who, const Route& route, oci::Digest digest) {
   registry::Registry& registry = context_.ports.registry;
   const auto stored = co_await registry.head_blob(who, route.local, digest);
+  if (stored && !route.kind && needs_stored_content(who, route)) {
+    // A blob that was fetched for a free name may be evicted before the first push ends.
+    HANSA_CO_TRY(const auto link, context_.ports.catalog.read(&catalog::Snapshot::link, route.local, digest));
+    if (link && !link->record.upstream.empty())
+      co_return Failures().for_client(Subject::blob, blob_text(route, digest));
+  }
   if (stored || stored.error().code != ErrorCode::not_found) co_return stored;
   who.options.barrier.reset();  // Another node may fetch the blob from now on.
   HANSA_CO_TRY(const BlobSources sources, context_.ports.catalog.read(find_blob_sources, route, digest));
-  const bool is_checked = !who.may_push(route.local) &&
+  const bool is_checked = !who.may_be_pushing(route.local) &&
                           needs_pull_hook(context_, route, sources.awaited ? sources.awaited->size : std::nullopt);
   if (!who.options.mirror.via.empty() || is_checked) {
     HANSA_CO_RETURN_IF_ERROR(co_await store_from_any(blobs_, sources, blob_text(route, digest)));
     co_return co_await registry.head_blob(who, route.local, digest);
   }
-  if (may_be_pushing(who, route)) {
+  if (needs_stored_content(who, route)) {
     if (!sources.awaited && !sources.present) co_return stored;
-    for (const BlobRequest& request : sources.requests) {
-      // After a failed fetch, the retry of a push must be told to upload the blob.
-      if (may_forward(sources, request) && !blobs_.has_failed_recently(request)) {
-        if (const auto size = co_await forward_head(blobs_, request)) co_return sources.head(digest, *size);
-      }
-      if (!sources.awaited) break;
-      const auto fetched = co_await blobs_.store(request);
-      if (fetched) break;
-      if (fetched.error().code != ErrorCode::out_of_space) continue;
-      // A pull must go on. An upload would not fit either, and the push of a manifest that needs the blob is refused.
-      const auto size = co_await request.target.client().head_blob(request.target.source, digest);
-      if (size) co_return sources.head(digest, *size);
-    }
+    // After a failure the answer is 404, which tells a pusher to upload the blob.
+    if (sources.awaited) static_cast<void>(co_await store_from_any(blobs_, sources, blob_text(route, digest)));
     co_return co_await registry.head_blob(who, route.local, digest);
   }
   if (sources.awaited && sources.awaited->size) co_return sources.head(digest, *sources.awaited->size);
@@ -202,27 +185,6 @@ io::Task<Result<registry::BlobContent>> BlobPulls::get(auth::Access who, Route r
   // The data may be lost, and the upstream can replace it.
   auto repaired = co_await get_missing(who, route, digest, pull);
   co_return repaired ? std::move(repaired) : std::move(stored);
-}
-
-// The pusher may have skipped the upload of a blob because of a forwarded HEAD, or of one before its eviction.
-io::Task<Result<registry::ManifestPushed>> BlobPulls::put_manifest(auth::Access who, Route route,
-                                                                   registry::ManifestPush push) {
-  for (std::size_t awaited = 0;; ++awaited) {
-    const auto pushed = co_await context_.ports.registry.put_manifest(who, route.local, push);
-    if (pushed || pushed.error().code != ErrorCode::missing_reference || awaited == max_blobs_awaited_by_push) {
-      co_return pushed;
-    }
-    const auto& details = pushed.error().details;
-    if (!details || !details->contains("digest")) co_return pushed;
-    HANSA_CO_TRY(const auto digest, oci::Digest::parse(details->at("digest")));
-    HANSA_CO_TRY(const BlobSources sources, context_.ports.catalog.read(find_blob_sources, route, digest));
-    if (sources.present) continue;  // It has just arrived.
-    HANSA_CO_TRY(const bool evicted, was_evicted(context_, route.local, digest));
-    const bool forwarded = std::ranges::any_of(sources.requests, std::bind_front(may_forward, std::cref(sources)));
-    if (!(sources.awaited && forwarded) && !evicted) co_return pushed;
-    const auto stored = co_await store_from_any(blobs_, sources, blob_text(route, digest));
-    if (!stored) co_return stored.error().code == ErrorCode::not_found ? pushed.error() : stored.error();
-  }
 }
 
 io::Task<Result<registry::BlobContent>> BlobPulls::get_or_defer(auth::Access who, Route route, oci::Digest digest,

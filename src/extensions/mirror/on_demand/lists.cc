@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "catalog/plan/plan_adoption.h"
 #include "extensions/mirror/images/image_copy.h"
 #include "registry/permissions.h"
 
@@ -35,7 +34,7 @@ enum class SubjectState : std::uint8_t { absent, mirrored, pushed };
 Result<SubjectState> subject_state(Context& context, const Route& route, const oci::Digest& subject) {
   HANSA_TRY(const auto stored, context.ports.catalog.read(&catalog::Snapshot::manifest_record, route.local, subject));
   if (!stored) return SubjectState::absent;
-  const bool pushed = stored->record.upstream.empty() && stored->record.pushed_by != catalog::adoption_user;
+  const bool pushed = stored->record.upstream.empty() && route.kind != RepositoryKind::cache;
   return pushed ? SubjectState::pushed : SubjectState::mirrored;
 }
 
@@ -149,6 +148,7 @@ io::Task<Result<void>> Lists::copy_referrers(Route route, oci::Digest subject, s
   Failures failures;
   const MirroredRepository* answered = nullptr;
   for (const MirroredRepository& target : route.targets) {
+    if (context_.current_rule(target) == nullptr) continue;
     ImageCopy copy(context_, manifests_, target);
     const auto listed =
         co_await io::with_deadline(target.upstream->settings.sync_timeout, copy.copy_referrers(subject, types));

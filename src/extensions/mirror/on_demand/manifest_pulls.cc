@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/io/stall_timeout.h"
-#include "extensions/mirror/on_demand/confirmation.h"
 #include "registry/consistent_reader.h"
 #include "registry/hooks.h"
 #include "registry/permissions.h"
@@ -57,6 +56,8 @@ ManifestPulls::Found ManifestPulls::unstored(const Pull& pull, const oci::Refere
   const registry::Hooks* hooks = context_.ports.hooks;
   const bool is_checked = hooks != nullptr && hooks->pull_hook(pull.route.local) != nullptr;
   if ((!may_be_full_disk(failure) && failure.code != ErrorCode::timeout) || is_checked) return failure;
+  const auto reaches = [this](const MirroredRepository& target) { return context_.current_rule(target) != nullptr; };
+  if (std::ranges::none_of(pull.route.targets, reaches)) return failure;  // A first push has taken the name meanwhile.
   if (const auto content = refresher_.unstored(pull.route, reference)) return *content;
   return failure;
 }
@@ -65,9 +66,9 @@ io::Task<ManifestPulls::Found> ManifestPulls::by_reference(const Pull& pull, con
   const auto* tag = std::get_if<oci::Tag>(&reference);
   if (tag == nullptr) {
     const oci::Digest& digest = std::get<oci::Digest>(reference);
-    // A pusher skips a child of its index, and the child's layers, if this HEAD succeeds. `?ns=` marks a pull.
-    const bool may_skip = !pull.with_body && may_be_pushing(pull.who, pull.route);
-    if (may_skip && pull.who.options.mirror.registry.empty()) co_return co_await complete_by_digest(pull, digest);
+    // A pusher skips a child of its index, and the child's layers, if this HEAD succeeds.
+    if (!pull.with_body && needs_stored_content(pull.who, pull.route))
+      co_return co_await complete_by_digest(pull, digest);
     co_return co_await by_digest(pull, digest);
   }
   if (tag->text().starts_with(scoped_tag_prefix)) co_return co_await stored(pull, *tag);
@@ -135,7 +136,9 @@ io::Task<ManifestPulls::Found> ManifestPulls::by_digest(const Pull& pull, const 
 io::Task<ManifestPulls::Found> ManifestPulls::complete_by_digest(const Pull& pull, const oci::Digest& digest) {
   Found found = co_await by_digest(pull, digest);
   if (!found) co_return found;
-  if (!found->head.stale) HANSA_CO_RETURN_IF_ERROR(co_await confirm_for_push(context_, pull.who, pull.route, digest));
+  HANSA_CO_TRY(const Resolution now, context_.resolve(pull.route.local));
+  if (now.kind != RepositoryKind::hosted)
+    co_return found;  // The name was free, and the upstream of a cache has answered.
   HANSA_CO_TRY(const auto complete,
                context_.ports.catalog.read(&catalog::Snapshot::manifest, pull.route.local, digest));
   if (complete) co_return found;
@@ -146,10 +149,18 @@ io::Task<ManifestPulls::Found> ManifestPulls::complete_by_digest(const Pull& pul
   co_return co_await stored(pull, digest);
 }
 
-io::Task<ManifestPulls::Found> ManifestPulls::stored(const Pull& pull, oci::Reference reference) {
-  registry::Registry& registry = context_.ports.registry;
+// The fetch for this very request may have turned a free name into a cache.
+auth::Access ManifestPulls::reader_of(const Pull& pull) const {
   auth::Access who = pull.who;
   who.options.barrier.reset();  // The manifest may have been fetched since.
+  if (!pull.route.kind)
+    who.options.reads_cache = context_.ports.catalog.read(catalog::is_cache, pull.route.local).value_or(true);
+  return who;
+}
+
+io::Task<ManifestPulls::Found> ManifestPulls::stored(const Pull& pull, oci::Reference reference) {
+  registry::Registry& registry = context_.ports.registry;
+  auth::Access who = reader_of(pull);
   if (pull.with_body) {
     Found found = co_await registry.get_manifest(who, pull.route.local, reference);
     if (found || found.error().code != ErrorCode::unavailable || found.error().subject == Subject::none)
@@ -171,7 +182,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::incomplete(const Pull& pull, const
                                                                 find, pull.route.local.text()));
   if (!found) co_return registry::no_manifest(pull.route.local, digest);
   const registry::Hooks* hooks = context_.ports.hooks;
-  const bool is_checked = pull.with_body || !pull.who.may_push(pull.route.local);
+  const bool is_checked = pull.with_body || !reader_of(pull).may_be_pushing(pull.route.local);
   if (is_checked && hooks != nullptr && hooks->pull_hook(pull.route.local) != nullptr) {
     const catalog::IncompleteId id{pull.route.local, digest};
     const auto completed = co_await refresher_.complete(id);

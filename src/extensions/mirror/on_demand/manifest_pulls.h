@@ -31,7 +31,8 @@ class ManifestPulls {
   Found unstored(const Pull& pull, const oci::Reference& reference, const Error& failure);
   io::Task<Found> by_tag(const Pull& pull, const oci::Tag& tag);
   io::Task<Found> by_digest(const Pull& pull, const oci::Digest& digest);
-  // Works like by_digest(), but waits for the blobs of an incomplete manifest, and finds nothing if they do not arrive.
+  // Works like by_digest(). In a hosted repository it also waits for the blobs, and finds nothing if they do not
+  // arrive.
   io::Task<Found> complete_by_digest(const Pull& pull, const oci::Digest& digest);
   // These three never ask an upstream.
   io::Task<Found> local_by_tag(const Pull& pull, const oci::Tag& tag);
@@ -39,6 +40,7 @@ class ManifestPulls {
   io::Task<Found> stored(const Pull& pull, oci::Reference reference);
   // Waits for the blobs first if a pull hook applies, because the hook judges only stored manifests.
   io::Task<Found> incomplete(const Pull& pull, const oci::Digest& digest, const oci::Tag* tag);
+  auth::Access reader_of(const Pull& pull) const;
   void count(const Route& route, const std::string& upstream, std::uint64_t Counters::* counter);
 
   Context& context_;

@@ -4,6 +4,7 @@
 #include <span>
 #include <string>
 
+#include "base/mutant.h"
 #include "extensions/mirror/images/attachments.h"
 #include "extensions/mirror/images/image_copy.h"
 
@@ -100,6 +101,7 @@ io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oc
   Failures failures;
   for (std::size_t i = 0; i < route.targets.size(); ++i) {
     const MirroredRepository& target = route.targets[i];
+    if (!before.state.follows(target.name()) || context_.current_rule(target) == nullptr) continue;
     const io::Duration interval = target.upstream->settings.manifest_check_interval;
     auto answer = co_await ask_for_tag(target, tag, before.state);
     const UpstreamSettings& settings = target.upstream->settings;
@@ -162,6 +164,13 @@ io::Task<Result<void>> ManifestRefresher::record_tag(const MirroredRepository& t
 
 io::Task<Result<void>> ManifestRefresher::admit(const MirroredRepository& target, Document document,
                                                 MirroredManifests::Claim claim) {
+  // A hosted image must outlast its upstream, so an index is stored only after its platforms.
+  if (is_periodic(*target.upstream) && !document.manifest->children.empty() &&
+      !mutant(Mutant::polled_index_lacks_platforms)) {
+    ImageCopy image(context_, manifests_, target);
+    auto whole = image.copy_image(document.digest, target.upstream->rules.platforms(target.source.repository), false);
+    HANSA_CO_RETURN_IF_ERROR(co_await io::with_deadline(target.upstream->settings.sync_timeout, std::move(whole)));
+  }
   const catalog::IncompleteId id{target.local, document.digest};
   auto admission = manifests_.admit(target, std::move(document), std::move(claim));
   HANSA_CO_TRY(const bool incomplete,
@@ -173,6 +182,7 @@ io::Task<Result<void>> ManifestRefresher::admit(const MirroredRepository& target
 io::Task<Result<void>> ManifestRefresher::fetch_digest(Route route, oci::Digest digest) {
   Failures failures;
   for (const MirroredRepository& target : route.targets) {
+    if (context_.current_rule(target) == nullptr) continue;
     auto document = co_await manifests_.fetch(target, digest);
     if (document) {
       const auto allowed = co_await is_allowed_by_digest(context_, target, *document);
@@ -189,6 +199,7 @@ io::Task<Result<void>> ManifestRefresher::fetch_digest(Route route, oci::Digest 
       if (admitted && target.upstream->settings.cache_signatures && !is_attachment && !is_child()) {
         signatures_.request(target, digest);
       }
+      if (!admitted && admitted.error().code == ErrorCode::precondition) continue;  // The name has got the other kind.
       co_return admitted ? admitted : as_storing_error(target, admitted.error());
     }
     if (document.error().code == ErrorCode::cancelled) co_return document.error();
@@ -212,6 +223,7 @@ io::Task<void> ManifestRefresher::copy(Route route, oci::Reference reference) {
     local_tag = local->name;
   }
   for (MirroredRepository& target : route.targets) {
+    if (context_.current_rule(target) == nullptr) continue;
     target.source.background = true;
     ImageCopy image(context_, manifests_, target);
     auto task =

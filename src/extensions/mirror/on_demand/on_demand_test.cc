@@ -73,10 +73,6 @@ class OnDemand : public OnEachPlane {
                             .reference = testing::ref(tag),
                             .platforms = PlatformFilter::parse(platforms).value()}));
   }
-  std::string evict(const std::string& body) {
-    return code_of(
-        shared().submit([&](const catalog::Planning& p) { return plan_evict(p, name("app"), digest(body)); }));
-  }
 };
 INSTANTIATE_TEST_SUITE_P(, OnDemand, OnEachPlane::planes(), OnEachPlane::name_of);
 
@@ -152,15 +148,16 @@ TEST_P(OnDemand, ABackgroundCopyOfATagEndsAtAnUpstreamThatIsAway) {
   EXPECT_TRUE(!hub->calls.empty() && quay->calls.empty());
 }
 
-TEST_P(OnDemand, ACopyReplacesTheTagOfALaterUpstreamButNotOfAnEarlierOne) {
-  configure({make_upstream(hub, {}), make_upstream(quay, {})});
-  const std::string of_hub = publish(*hub, "app", {"v1"}, {"hub"});
-  publish(*quay, "app", {"v1"}, {"quay"});
+TEST_P(OnDemand, AnUpstreamMovesOnlyTheTagsThatCameFromIt) {
+  configure({make_upstream(hub), make_upstream(quay)});
+  publish(*hub, "app", {"v1"}, {"hub"});
+  const std::string of_quay = publish(*quay, "app", {"v1"}, {"quay"});
   const CopyRequest from_quay{node(0).mirror->upstreams()->back(), name("app"), name("app"), ref("v1")};
   EXPECT_EQ(run(node(0).mirror->copy(from_quay)).value().result, CopyResult::copied);
-  EXPECT_EQ(copy("v1").value().result, CopyResult::copied);
-  EXPECT_EQ(run(node(0).mirror->copy(from_quay)).value().result, CopyResult::pushed_tag);
-  EXPECT_EQ(pull("app", "v1"), of_hub);
+  EXPECT_EQ(copy("v1").value().result, CopyResult::foreign_tag);
+  EXPECT_EQ(pull("app", "v1"), of_quay);
+  configure(Upstreams{make_upstream(hub)});
+  EXPECT_EQ(pull("app", "v1"), of_quay);
 }
 
 TEST_P(OnDemand, ALongCopyFetchesAgainWhatWasCollectedMeanwhile) {
@@ -178,7 +175,8 @@ TEST_P(OnDemand, ALongCopyFetchesAgainWhatWasCollectedMeanwhile) {
   EXPECT_TRUE(is_complete("app", amd) && is_complete("app", arm));
 }
 
-TEST_P(OnDemand, APushersHeadOfADigestSucceedsOnlyForACompleteManifest) {
+TEST_P(OnDemand, APushersHeadInAHostedRepositorySucceedsOnlyForACompleteManifest) {
+  configure(polling_app());
   const std::string body = stuck();
   const auto head = [&](const std::string& user, const std::string& ns) {
     return code_of(run(registry().head_manifest(as(user, {ns, ""}), name("app"), digest(body))));
@@ -189,27 +187,6 @@ TEST_P(OnDemand, APushersHeadOfADigestSucceedsOnlyForACompleteManifest) {
   hub->add_blob("app", "late");
   EXPECT_EQ(head("alice", ""), "ok");
   EXPECT_TRUE(is_complete("app", body));
-}
-
-TEST_P(OnDemand, APushedSignatureOutlivesItsMirroredSubject) {
-  const std::string untagged = cached("app", "v1", "one");
-  const std::string evicted = cached("app", "v2", "two");
-  ASSERT_TRUE(push_blob("app", "mine"));
-  Names signatures;
-  for (const std::string& subject : {untagged, evicted}) {
-    signatures.push_back(image("{}", {"mine"}, signature_of(subject)));
-    ASSERT_TRUE(push_manifest("app", digest(signatures.back()).text(), signatures.back()));
-  }
-  const std::string theirs = publish(*hub, "app", {}, {"theirs"}, signature_of(untagged));
-  ASSERT_EQ(referrers(untagged).value().referrers.size(), 2U);
-  cached("app", "v1", "three");
-  ASSERT_EQ(evict(evicted), "ok");
-  for (int round = 0; round < 4; ++round) {
-    shared().tick(12);
-    shared().sweep("app");
-  }
-  EXPECT_FALSE(is_complete("app", untagged) || is_complete("app", theirs));
-  for (const std::string& signature : signatures) EXPECT_TRUE(is_complete("app", signature));
 }
 
 TEST_P(OnDemand, NsKeepsTheImagesOfTwoUpstreamsApart) {
@@ -275,7 +252,7 @@ TEST_P(OnDemand, OnlyThePlatformThatIsAskedForIsFetched) {
 }
 
 TEST_P(OnDemand, APushWinsOverARunningCheckAndOverAPendingTag) {
-  configure({.on_demand = true, .content = {{.prefix = "app"}}});
+  configure(polling_app());
   publish(*hub, "app", {"racing"}, {"theirs"});
   hub->latency = seconds(2);
   spawn(pull_later("app", "racing"));
@@ -322,11 +299,6 @@ TEST_P(OnDemand, AMovedTagIsFollowedAlthoughThePreviousImageIsCompletedDuringThe
   EXPECT_FALSE(is_incomplete("app", first));
 }
 
-TEST_P(OnDemand, AnImportedTagIsRefreshed) {
-  push_image("app", "v1", "old", std::string(catalog::adoption_user));
-  cached("app", "v1", "new");
-}
-
 TEST_P(OnDemand, AnIncompleteManifestProtectsArrivedBlobsUntilItExpires) {
   const std::string body = stuck();
   shared().tick(30);
@@ -364,27 +336,6 @@ TEST_P(OnDemand, DeletingEvictsAndTheContentMayComeBack) {
   EXPECT_FALSE(is_complete("app", body) || is_incomplete("app", body));
   EXPECT_EQ(pull("app", "v1"), body);
   EXPECT_TRUE(completes("app", body));
-}
-
-TEST_P(OnDemand, EvictionNeverTakesWhatWasAlsoPushed) {
-  const std::string kept = cached("app", "kept", "one");
-  const std::string evicted = cached("app", "evicted", "two");
-  ASSERT_TRUE(push_manifest("app", digest(kept).text(), kept));
-  hub->add_manifest("app", kept, {"alias"});
-  EXPECT_EQ(pull("app", "alias"), kept);
-  {
-    auto view = shared().now();
-    const auto page = catalog::list_mirrored(view, name("app"), std::nullopt, 10).value();
-    ASSERT_EQ(page.manifests.size(), 1U);
-    EXPECT_EQ(page.manifests[0].digest, digest(evicted));
-  }
-  EXPECT_EQ(evict(kept), "referenced");
-  EXPECT_EQ(evict(evicted), "ok");
-  for (int round = 0; round < 2; ++round) {
-    shared().tick(12);
-    shared().sweep("app");
-  }
-  EXPECT_TRUE(contains("app", "one") && !contains("app", "two"));
 }
 
 TEST_P(OnDemand, AManifestTooLargeForARecordIsServedWhenItIsComplete) {
@@ -450,7 +401,7 @@ TEST_P(OnDemand, ReferrersAreCopiedWhenTheyAreListed) {
 }
 
 TEST_P(OnDemand, TheTagListIsMergedAndPaged) {
-  configure({.on_demand = true, .content = {{.prefix = "app"}}});
+  configure(polling_app());
   publish(*hub, "app", {"a", "c", "d", "f"}, {"one"});
   EXPECT_EQ(tags().value().names, (Names{"a", "c", "d", "f"}));
   for (const char* tag : {"b", "c", "e", "g"}) push_image("app", tag, "mine");

@@ -25,7 +25,9 @@ std::optional<upstream::Via> extend_via(std::string_view header, const std::stri
     std::string id(part.begin(), part.end());
     std::erase(id, ' ');
     const bool plain = id.find_first_not_of("0123456789abcdefghijklmnopqrstuvwxyz") == std::string::npos;
-    if (id == self || !plain || id.size() > max_via_id_size || via.size() + 1 >= max_via_ids) return std::nullopt;
+    if (id == self || id == upstream::stored_only_via || !plain || id.size() > max_via_id_size ||
+        via.size() + 1 >= max_via_ids)
+      return std::nullopt;
     if (!id.empty()) via.push_back(std::move(id));
   }
   via.push_back(self);
@@ -46,27 +48,6 @@ bool stands_for(const Upstream& upstream, const std::string& registry) {
 bool may_be_any_proxy(const Upstream& upstream) {
   return upstream.settings.namespaces.empty() &&
          std::ranges::find(public_registries, upstream.client->name()) == public_registries.end();
-}
-
-// What `?ns=` says about a request.
-struct Selection {
-  oci::RepositoryName local;
-  bool known = false;    // Some upstream stands for the registry.
-  bool matched = false;  // Such an upstream mirrors `local`.
-};
-
-Selection select_by_registry(const Upstreams& upstreams, const oci::RepositoryName& requested,
-                             const std::string& registry) {
-  Selection selection{.local = requested};
-  for (const auto& upstream : upstreams) {
-    if (registry.empty() || !stands_for(*upstream, registry)) continue;
-    if (upstream->rules.upstream_name(requested)) return {.local = requested, .known = true, .matched = true};
-    selection.known = true;
-    // containerd sends the upstream's own name unless it is configured with the destination.
-    const auto renamed = upstream->rules.local_name(requested);
-    if (renamed && !selection.matched) selection = {.local = *renamed, .known = true, .matched = true};
-  }
-  return selection;
 }
 
 oci::Tag scoped_tag(const std::string& upstream, const oci::Tag& tag) {
@@ -90,39 +71,59 @@ std::string Route::group() const {
   return names;
 }
 
-std::optional<Route> find_route(const Upstreams& upstreams, const oci::RepositoryName& requested,
-                                const auth::MirrorHints& hints, const std::string& self) {
+LocalNames local_names(const Upstreams& upstreams, const oci::RepositoryName& requested,
+                       const auth::MirrorHints& hints) {
+  if (hints.registry.empty()) return {requested};
   const std::string registry = canonical_registry(hints.registry);
-  Selection selection = select_by_registry(upstreams, requested, registry);
-  Route route{.local = std::move(selection.local), .targets = {}};
-  bool on_demand = false;
+  std::optional<oci::RepositoryName> renamed;
+  bool may_be_local = false;
   for (const auto& upstream : upstreams) {
-    auto remote = upstream->rules.upstream_name(route.local);
-    if (!remote) continue;
+    if (!stands_for(*upstream, registry)) continue;
+    if (!renamed) renamed = upstream->rules.local_name(requested);
+    may_be_local = may_be_local || upstream->rules.upstream_name(requested).has_value();
+  }
+  if (!renamed || *renamed == requested) return {requested};
+  if (!may_be_local) return {*renamed};
+  // containerd gives every name of Docker Hub two components, so a longer one begins with the destination.
+  if (registry == upstream::docker_hub_name)
+    return {std::ranges::count(requested.text(), '/') > 1 ? requested : *renamed};
+  return {*renamed, requested};
+}
+
+std::optional<Route> find_route(const Upstreams& upstreams, const oci::RepositoryName& local,
+                                const Resolution& resolution, const auth::MirrorHints& hints, const std::string& self) {
+  const std::string registry = canonical_registry(hints.registry);
+  const auto is_named = [&](const auto& upstream) { return !registry.empty() && stands_for(*upstream, registry); };
+  const bool is_known = std::ranges::any_of(upstreams, is_named);
+  const bool is_matched = std::ranges::any_of(resolution.rules, is_named, &RuleMatch::upstream);
+  Route route{.local = local, .targets = {}, .kind = resolution.kind};
+  bool on_demand = false;
+  for (const auto& [upstream, remote, skip] : resolution.rules) {
+    if (skip != Skip::none) continue;
     on_demand = on_demand || upstream->settings.on_demand;
     // A name with a destination selects its upstream by itself.
-    const bool by_default =
-        registry.empty() || *remote != route.local || (!selection.known && may_be_any_proxy(*upstream));
-    if (!(selection.matched ? stands_for(*upstream, registry) : by_default)) {
+    const bool by_default = registry.empty() || remote != local || (!is_known && may_be_any_proxy(*upstream));
+    if (!(is_matched ? is_named(upstream) : by_default)) {
       route.narrowed = true;
       if (route.selected.empty()) route.selects_first = false;
       continue;
     }
     route.selected.insert(upstream->client->name());
     if (!upstream->settings.on_demand) continue;
-    route.background = route.background || upstream->settings.on_demand_in_background;
-    route.targets.push_back({upstream, route.local, {.repository = *std::move(remote)}});
+    route.background = route.background || (upstream->settings.on_demand_in_background && !hints.waits);
+    route.targets.push_back({upstream, route.local, {.repository = remote}});
   }
-  if (!on_demand && route.local == requested) return std::nullopt;
+  if (!on_demand) return std::nullopt;
   const auto via = extend_via(hints.via, self);
   if (!via) return std::nullopt;
   for (MirroredRepository& target : route.targets) target.source.via = *via;
   return route;
 }
 
-// Some clients send their credentials only when they are challenged. Another mirror never pushes.
-bool may_be_pushing(const auth::Access& who, const Route& route) {
-  return (who.may_push(route.local) || who.identity().anonymous()) && who.options.mirror.via.empty();
+bool needs_stored_content(const auth::Access& who, const Route& route) {
+  const auth::MirrorHints& hints = who.options.mirror;
+  if (route.kind == RepositoryKind::cache || !hints.via.empty() || !hints.registry.empty()) return false;
+  return who.may_push(route.local) || who.identity().anonymous();
 }
 
 Result<LocalTag> locate_tag(catalog::Snapshot& view, const Route& route, const oci::Tag& tag) {

@@ -20,13 +20,14 @@ inline constexpr std::size_t max_via_ids = 8;  // Bounds the chain of mirrors th
 
 struct Route {
   oci::RepositoryName local;  // Differs from the requested name if `?ns=` selects an upstream with a destination.
-  std::vector<MirroredRepository>
-      targets;              // The on-demand upstreams to ask, in order. May be empty if `narrowed` is set.
-  bool background = false;  // One of them has on_demand_in_background.
+  std::vector<MirroredRepository> targets;  // The on-demand upstreams to ask, in order. May be empty.
+  bool background = false;                  // One of them has on_demand_in_background.
   // `?ns=` excludes some upstreams of the repository. `selected` names the others, including periodic ones.
   bool narrowed = false;
   bool selects_first = true;  // `selected` includes the first upstream that mirrors the repository.
   std::set<std::string> selected = {};
+
+  std::optional<RepositoryKind> kind = std::nullopt;  // Resolution::kind.
 
   // Returns a key that is equal for requests that would ask the same upstreams in the same way.
   std::string key() const;
@@ -34,14 +35,28 @@ struct Route {
   std::string group() const;
 };
 
-// Returns nullopt if the request must be answered from local content alone: no on-demand upstream mirrors the
-// repository, or the request has passed through this registry (`self`) already.
-std::optional<Route> find_route(const Upstreams& upstreams, const oci::RepositoryName& requested,
-                                const auth::MirrorHints& hints, const std::string& self);
+// The local repositories that a request can mean.
+//
+// With `?ns=`, containerd sends the upstream's own name, unless `override_path` makes it put the destination in front.
+// If quay.io is mirrored below `quay`, a request for `quay/busybox` can therefore mean two of its repositories. The
+// upstream's own name comes first, so `first` is `quay/quay/busybox` and `second` is `quay/busybox`.
+struct LocalNames {
+  oci::RepositoryName first;
+  std::optional<oci::RepositoryName> second = std::nullopt;
+};
+LocalNames local_names(const Upstreams& upstreams, const oci::RepositoryName& requested,
+                       const auth::MirrorHints& hints);
 
-// Returns true if the caller may skip an upload because of the answer to a HEAD. That includes anonymous callers,
-// because some clients send credentials only when challenged, and excludes other mirrors.
-bool may_be_pushing(const auth::Access& who, const Route& route);
+// Narrows the rules that reach `local` to those that this request may ask. Returns nullopt if the request must be
+// answered from stored content alone: no such rule has `onDemand`, or the request has passed through this registry
+// (`self`) already.
+std::optional<Route> find_route(const Upstreams& upstreams, const oci::RepositoryName& local,
+                                const Resolution& resolution, const auth::MirrorHints& hints, const std::string& self);
+
+// Returns true if the caller may skip an upload after a successful HEAD, which must therefore confirm only stored
+// content. That includes anonymous callers, because some clients send credentials only when challenged. It is never
+// true in a cache, which takes no pushes, or for containerd's pulls and other mirrors.
+bool needs_stored_content(const auth::Access& who, const Route& route);
 
 struct LocalTag {
   oci::Tag name;

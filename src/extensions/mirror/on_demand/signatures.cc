@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "catalog/plan/plan_adoption.h"
 #include "extensions/mirror/images/image_copy.h"
 
 namespace hansa::mirror {
@@ -16,11 +15,13 @@ std::string signatures_key(const MirroredRepository& target, const oci::Digest& 
 }  // namespace
 
 io::Task<Result<void>> Signatures::fetch_signatures(registry::ManifestRead read) {
-  const auto route = find_route(*context_.upstreams(), read.repository, read.who.options.mirror, context_.id);
-  if (!route || route->local != read.repository) co_return {};
+  HANSA_CO_TRY(const Resolution resolution, context_.resolve(read.repository));
+  const auto route =
+      find_route(*context_.upstreams(), read.repository, resolution, read.who.options.mirror, context_.id);
+  if (!route) co_return {};
   HANSA_CO_TRY(const auto stored,
                context_.ports.catalog.read(&catalog::Snapshot::manifest_record, read.repository, read.digest));
-  if (!stored || (stored->record.upstream.empty() && stored->record.pushed_by != catalog::adoption_user)) co_return {};
+  if (!stored || (stored->record.upstream.empty() && route->kind != RepositoryKind::cache)) co_return {};
   const std::string& origin = stored->record.upstream;
   for (const MirroredRepository& target : route->targets) {
     std::string key = signatures_key(target, read.digest);
@@ -40,6 +41,7 @@ void Signatures::request(MirroredRepository target, oci::Digest digest) {
 }
 
 io::Task<Result<void>> Signatures::fetch(MirroredRepository target, oci::Digest digest) {
+  if (context_.current_rule(target) == nullptr) co_return {};
   const UpstreamSettings& settings = target.upstream->settings;
   ImageCopy copy(context_, manifests_, target);
   const auto done = co_await io::with_deadline(settings.sync_timeout, copy.copy_signatures(digest));

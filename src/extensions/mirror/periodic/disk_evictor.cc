@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/io/every.h"
+#include "catalog/jobs/runner.h"
+#include "extensions/mirror/name_resolution.h"
 #include "extensions/mirror/periodic/evictor.h"
 #include "registry/plane/evicted_files.h"
 
@@ -51,16 +53,18 @@ std::uint64_t wanted_free(const registry::DiskLevel& level, std::uint64_t evicta
 }
 
 io::Task<void> DiskEvictor::run() {
-  const io::TaskContext& task = co_await io::current_context();
-  bool failing = false;
-  do {
+  const auto work = [this](jobs::Round&) -> io::Task<Result<void>> {
     const auto capacity = co_await round(ports_.space->begin_round());
     ports_.space->end_round(capacity.value_or(std::nullopt));
-    if (task.cancelled()) break;
-    if (!std::exchange(failing, !capacity) && failing) {
-      ports_.log.warn("failed to evict mirrored copies from a short disk", {{"error", capacity.error().message}});
-    }
-  } while (co_await ports_.space->await_work(disk_check_interval));
+    co_return capacity ? Result<void>() : capacity.error();
+  };
+  return jobs::run(ports_.catalog, ports_.log,
+                   {.job = jobs::named("evict-for-space"),
+                    .period = disk_check_interval,
+                    .first = jobs::at_once,
+                    .failure = "failed to evict mirrored copies from a short disk",
+                    .wait_for_work = [this](io::Duration limit) { return ports_.space->await_work(limit); }},
+                   work);
 }
 
 io::Task<Result<std::optional<std::uint64_t>>> DiskEvictor::round(std::vector<std::uint64_t> requests) {
@@ -101,11 +105,8 @@ io::Task<Result<void>> DiskEvictor::release_deleted_copies(const Upstreams& upst
     HANSA_CO_TRY(auto copies,
                  co_await ports_.catalog.read(catalog::Freshness::local, io::Pool::metadata, std::move(list)));
     for (catalog::DeletedCopy& copy : copies) {
-      const maintenance::MirrorUse use = use_of(upstreams, copy.repository);
-      const bool limited = std::ranges::any_of(upstreams, [&copy](const auto& upstream) {
-        return upstream->client->name() == copy.upstream && upstream->settings.max_bytes != 0;
-      });
-      if (!(use.cached && !use.synced) && !(limited && !copy.in_history)) continue;
+      HANSA_CO_TRY(const auto state, ports_.catalog.read(catalog::name_state, copy.repository));
+      if (resolve_name(upstreams, copy.repository, state).reaching().empty()) continue;  // An undo may need it.
       const auto released = co_await release(std::move(copy));
       // A busy repository must not keep the space of the others from returning.
       if (!released && released.error().code != ErrorCode::unavailable) co_return released;
@@ -191,9 +192,8 @@ io::Task<void> DiskEvictor::sweep_records() {
   io::Duration grace = ports_.maintenance.grace;
   for (const auto& [route, store] : ports_.maintenance.sub_paths) grace = std::max(grace, store.grace);
   const io::Duration tick = maintenance::tick_length(ports_.maintenance);
-  // A HEAD rewrites a record only when it is renew_age ticks old.
-  const catalog::SweepAge age{.measured_ms = io::milliseconds_in(grace + static_cast<int>(catalog::renew_age) * tick)};
-  const auto step = [this, age]() -> io::Task<Result<void>> {
+  const catalog::SweepAge age{.measured_ms = io::milliseconds_in(grace)};
+  const auto step = [this, age](jobs::Round&) -> io::Task<Result<void>> {
     std::string next;
     do {
       const catalog::Planner plan = [&, after = next](const catalog::Planning& planning) {
@@ -203,7 +203,12 @@ io::Task<void> DiskEvictor::sweep_records() {
     } while (!next.empty());
     co_return {};
   };
-  return io::every(tick, step, {ports_.log, LogLevel::info, "failed to remove old records of evictions"});
+  return jobs::run(ports_.catalog, ports_.log,
+                   {.job = jobs::named("sweep-evictions"),
+                    .period = tick,
+                    .failure = "failed to remove old records of evictions",
+                    .level = LogLevel::info},
+                   step);
 }
 
 }  // namespace hansa::mirror::periodic

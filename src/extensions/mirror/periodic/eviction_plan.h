@@ -15,8 +15,8 @@ struct Candidate {
   oci::RepositoryName repository;
   catalog::MirroredManifest manifest;
   std::int64_t used_ms = 0;  // When it was last pulled or, if that is later, stored.
-  bool kept = false;         // It has a pushed tag or referrer, or periodic sync would copy it again.
-  bool is_child = false;     // Some index lists it, which may be a pushed one.
+  bool kept = false;         // No rule can fetch it again, or an incomplete manifest needs it.
+  bool is_child = false;     // Some index lists it, which may be that of another upstream.
   bool is_blob = false;      // `manifest` has only the blob's digest and size, and the revision of its link.
 };
 

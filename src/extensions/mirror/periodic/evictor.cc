@@ -12,7 +12,6 @@
 namespace hansa::mirror::periodic {
 namespace {
 
-constexpr std::string_view eviction_task = "evict";
 constexpr io::Duration reload_check_interval = std::chrono::seconds(1);
 constexpr std::size_t repositories_per_page = 500;
 
@@ -54,14 +53,10 @@ Result<catalog::Plan> plan_evict_manifest(const catalog::Planning& planning, con
   const catalog::MirroredManifest& manifest = victim.manifest;
   HANSA_TRY(catalog::Plan plan, catalog::plan_evict(planning, victim.repository, manifest.digest, task));
   if (!plan.commit) return plan;
-  // The commit's conflict keys protect the first two checks.
+  // The commit's conflict keys protect this check.
   HANSA_TRY(const auto tags, planning.view.tags_of(victim.repository, manifest.digest, manifest.tags.size() + 1));
-  HANSA_TRY(const bool referred, has_pushed_referrer(planning.view, victim.repository, manifest.digest));
-  HANSA_TRY(const bool confirmed, catalog::has_record(planning.view, catalog::keys::confirmed(manifest.digest)));
-  if (referred || confirmed || tags != manifest.tags) {
-    return make_error(ErrorCode::referenced, Subject::manifest, "a client has tagged, referenced or confirmed it");
-  }
-  plan.commit->compares.push_back({catalog::keys::confirmed(manifest.digest), 0, meta::Compare::Field::mod});
+  if (tags != manifest.tags)
+    return make_error(ErrorCode::referenced, Subject::manifest, "a pull has given it another tag");
   return plan;
 }
 
@@ -72,34 +67,37 @@ void count_eviction(CounterTable& counters, const Candidate& victim, std::uint64
   });
 }
 
-Evictor::Evictor(const Ports& ports, CounterTable& counters)
-    : ports_(ports), counters_(counters), leader_(ports.store, ports.catalog, std::string(eviction_task)) {}
+Evictor::Evictor(const Ports& ports, CounterTable& counters) : ports_(ports), counters_(counters) {}
 
 // Ends early after a reload, so that a new limit applies at once.
-io::Task<Result<void>> Evictor::pause(io::Duration duration) {
+io::Task<bool> Evictor::pause(io::Duration duration) {
   const std::shared_ptr<const Upstreams> before = ports_.upstreams();
   for (io::Duration left = duration; left > io::Duration::zero() && ports_.upstreams() == before;
        left -= reload_check_interval) {
-    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::min(left, reload_check_interval)));
+    if (!co_await io::sleep_for(std::min(left, reload_check_interval))) co_return false;
   }
-  co_return {};
+  co_return true;
 }
 
 io::Task<void> Evictor::run(io::Duration interval) {
-  while (true) {
-    if (!co_await pause(std::max(interval, pause_per_scan_time * std::exchange(scan_time_, {})))) break;
-    const auto done = co_await round();
-    if (!done && done.error().code == ErrorCode::cancelled) break;
-    if (!done) ports_.log.warn("failed to enforce the size limit of the mirror", {{"error", done.error().message}});
-  }
-  leader_.release();
+  const auto work = [this, interval](jobs::Round& job) -> io::Task<Result<void>> {
+    const auto done = co_await round(job);
+    job.next_in(std::max(interval, pause_per_scan_time * std::exchange(scan_time_, {})));
+    co_return done;
+  };
+  return jobs::run(ports_.catalog, ports_.log,
+                   {.job = jobs::named("evict-by-size"),
+                    .period = interval,
+                    .failure = "failed to enforce the size limit of the mirror",
+                    .wait_for_work = std::bind_front(&Evictor::pause, this)},
+                   work);
 }
 
-io::Task<Result<void>> Evictor::round() {
+io::Task<Result<void>> Evictor::round(jobs::Round& job) {
   const std::shared_ptr<const Upstreams> upstreams = ports_.upstreams();
   const auto has_limit = [](const auto& upstream) { return upstream->settings.max_bytes != 0; };
   if (!upstreams || std::ranges::none_of(*upstreams, has_limit)) {
-    leader_.release();
+    job.resign();
     for (const auto& [name, figures] : counters_.all()) {
       counters_.update(name, [](Counters& counters) { counters.usage = {}; });
     }
@@ -110,13 +108,11 @@ io::Task<Result<void>> Evictor::round() {
   Inventories inventories;
   HANSA_CO_TRY(const bool over, co_await measure(*upstreams, inventories));
   if (!over) {
-    settled_upstreams_ = warned_.empty() ? upstreams : nullptr;  // A pusher's HEAD expires without a change.
+    settled_upstreams_ = warned_.empty() ? upstreams : nullptr;  // An incomplete manifest expires without a change.
     settled_revision_ = revision;
     co_return {};
   }
-  HANSA_CO_TRY(const bool follower, another_node_leads());  // Saves the lease that hold() would ask for.
-  if (follower) co_return {};
-  HANSA_CO_TRY(const auto task, co_await leader_.hold_unless_slow());
+  HANSA_CO_TRY(const auto task, co_await job.lead_unless_slow());
   if (!task) co_return {};
   if (std::exchange(led_, task->create) != task->create) {
     // The previous leader may have evicted more than the scan saw.
@@ -140,16 +136,12 @@ io::Task<Result<bool>> Evictor::measure(const Upstreams& upstreams, Inventories&
     if (usage.limit_can_be_met()) {
       warned_.erase(name);
     } else if (warned_.insert(name).second) {
-      ports_.log.warn("the size limit of a mirror is below what periodic sync and pushes keep; raise it or sync less",
-                      {{"upstream", name}, {"bytes", usage.kept_bytes}, {"limit_bytes", usage.limit}});
+      ports_.log.warn(
+          "the size limit of a mirror is below the content that no rule can fetch again; see hansa sync status",
+          {{"upstream", name}, {"bytes", usage.kept_bytes}, {"limit_bytes", usage.limit}});
     }
   }
   co_return over;
-}
-
-Result<bool> Evictor::another_node_leads() {
-  HANSA_TRY(const auto record, ports_.catalog.read(&catalog::Snapshot::get, catalog::keys::task(eviction_task)));
-  return record != nullptr && record->create != led_;
 }
 
 io::Task<Result<void>> Evictor::evict(const std::string& upstream, const Inventory& inventory,

@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "catalog/jobs/task_leader.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/mirror/periodic/counter_table.h"
 #include "extensions/mirror/periodic/inventory.h"
 #include "extensions/mirror/periodic/periodic.h"
@@ -20,8 +20,7 @@ inline constexpr std::size_t max_evictions_per_round = 1000;  // Manifests per u
 
 inline constexpr int pause_per_scan_time = 20;  // A large registry spends at most a twentieth of one thread on scans.
 
-// Adds to catalog::plan_evict() the checks for what may have arrived since the scan: tags, pushed referrers and a
-// pusher's HEAD.
+// Adds to catalog::plan_evict() the check that no tag has arrived since the scan.
 Result<catalog::Plan> plan_evict_manifest(const catalog::Planning& planning, const Candidate& victim,
                                           const std::optional<catalog::TaskLeadership>& task);
 void count_eviction(CounterTable& counters, const Candidate& victim, std::uint64_t bytes);
@@ -32,16 +31,14 @@ class Evictor {
   io::Task<void> run(io::Duration interval);  // Ends when it is cancelled.
 
  private:
-  io::Task<Result<void>> pause(io::Duration duration);
-  io::Task<Result<void>> round();
+  io::Task<bool> pause(io::Duration duration);
+  io::Task<Result<void>> round(jobs::Round& job);
   // Returns true if some upstream has victims.
   io::Task<Result<bool>> measure(const Upstreams& upstreams, Inventories& inventories);
-  Result<bool> another_node_leads();
   io::Task<Result<void>> evict(const std::string& upstream, const Inventory& inventory, catalog::TaskLeadership task);
 
   const Ports& ports_;
   CounterTable& counters_;
-  jobs::TaskLeader leader_;
   meta::Revision led_ = 0;  // The create revision of this node's latest leadership.
   // What the latest round saw, if it found nothing to evict.
   std::shared_ptr<const Upstreams> settled_upstreams_;

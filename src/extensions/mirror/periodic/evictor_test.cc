@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "catalog/plan/counter_plan.h"
+#include "catalog/plan/plan_kind.h"
 #include "catalog/plan/plan_mirror.h"
 #include "catalog/testing/fixture.h"
 #include "extensions/mirror/periodic/rounds.h"
@@ -31,7 +32,7 @@ class Eviction : public ::testing::Test, public Copier {
   io::Task<Result<bool>> remove(CopyRequest, bool) override { co_return false; }
   void SetUp() override {
     for (int i = 0; i < 2; ++i) {
-      nodes.push_back(make_periodic({*this, [this] { return upstreams; }, {}, *f.store, *f.catalog, f.clock, f.log}));
+      nodes.push_back(make_periodic({*this, [this] { return upstreams; }, {}, *f.catalog, f.clock, f.log}));
       nodes.back()->start(scope);
     }
   }
@@ -44,7 +45,7 @@ class Eviction : public ::testing::Test, public Copier {
       const catalog::LinkUpload upload{t::name("app"), blob.digest, blob.size, f.receipts()};
       f.must([&](const catalog::Planning& p) { return catalog::plan_link(p, upload); });
     }
-    catalog::MirrorChange change{t::name("app"), t::digest(id), "hub"};
+    catalog::MirrorChange change{t::name("app"), t::digest(id), {catalog::RepositoryKind::cache, "hub"}};
     if (!tag.empty()) change.claim = catalog::TagClaim{t::tag(tag), {}};
     f.must([&](const catalog::Planning& p) { return plan_mirror_manifest(p, change, f.push("app", id, manifest)); });
     ids.push_back(id);
@@ -56,9 +57,9 @@ class Eviction : public ::testing::Test, public Copier {
     f.must([&](const catalog::Planning& p) { return catalog::plan_pulls(p, "n1", id, batch); });
   }
   // Sets the limit, waits for a round and returns the manifests that are left.
-  std::string enforce(std::uint64_t limit, std::vector<ContentSettings> synced = {}) {
-    upstreams = std::make_shared<const Upstreams>(Upstreams{testing::make_upstream(
-        hub, {.on_demand = true, .poll_interval = 1h, .content = std::move(synced), .max_bytes = limit})});
+  std::string enforce(std::uint64_t limit, std::vector<ContentSettings> content = {}) {
+    upstreams = std::make_shared<const Upstreams>(
+        Upstreams{testing::make_upstream(hub, {.on_demand = true, .content = std::move(content), .max_bytes = limit})});
     f.world.run_for(40s);
     std::string left;
     for (const std::string& id : ids) {
@@ -134,22 +135,16 @@ TEST_F(Eviction, PullOfAPlatformKeepsItsIndex) {
   EXPECT_EQ(enforce(2000), "amd index ");
 }
 
-TEST_F(Eviction, NeverTakesWhatAPushNeeds) {
-  for (const char* id : {"pushed", "tagged", "listed", "signed", "free"}) mirrored(id, t::image({layer(id[0])}));
-  f.put("app", "pushed", t::image({layer('p')}));
-  f.put("app", "tagged", t::image({layer('t')}), {"mine"});
-  f.put("app", "my index", t::index({"listed"}), {"all"});
-  f.put("app", "my signature", t::referrer("signed", "application/x.signature"));
-  EXPECT_EQ(enforce(1), "pushed tagged listed signed ");
-  EXPECT_EQ(usage().kept_bytes, usage().bytes);
+TEST_F(Eviction, NeverTakesFromAHostedRepository) {
+  mirrored("a", t::image({layer('a')}), "v1");
+  f.must([](const catalog::Planning& p) { return plan_change_kind(p, t::name("app"), {}); });
+  EXPECT_EQ(enforce(1), "a ");
+  EXPECT_EQ(usage().bytes, 0U);
 }
 
-TEST_F(Eviction, ReportsALimitBelowWhatPeriodicSyncCopies) {
-  mirrored("amd", t::image({layer('a')}));
-  mirrored("synced", t::index({"amd"}), "v1");
-  mirrored("sig", t::image({}), "sha256-" + t::digest("synced").hex() + ".sig");
-  mirrored("edge", t::image({layer('b')}), "edge");
-  EXPECT_EQ(enforce(1000, {{.prefix = "app", .semver = true}}), "amd synced sig ");
+TEST_F(Eviction, KeepsAndReportsWhatNoRuleCanFetchAgain) {
+  mirrored("a", t::image({layer('a')}), "v1");
+  EXPECT_EQ(enforce(1000, {{.prefix = "other"}}), "a ");
   EXPECT_FALSE(usage().limit_can_be_met());
   EXPECT_EQ(enforce(1000), "");
 }

@@ -11,6 +11,7 @@
 #include "catalog/plan/plan_eviction.h"
 #include "catalog/query/pulls.h"
 #include "extensions/mirror/copier.h"
+#include "extensions/mirror/name_resolution.h"
 #include "extensions/mirror/periodic/rounds.h"
 
 namespace hansa::mirror::periodic {
@@ -18,9 +19,6 @@ namespace {
 
 constexpr std::size_t manifests_per_page = 200;
 constexpr std::size_t links_per_page = 1000;
-// A manifest with more referrers is treated as if one of them had been pushed.
-constexpr std::size_t max_examined_referrers = 2 * upstream::max_listed_referrers;
-constexpr std::size_t max_referrer_bytes = 16 * MiB;
 
 enum class EvictionReason : std::uint8_t { size_limit, short_disk };
 
@@ -28,7 +26,9 @@ class InventoryScan {
  public:
   InventoryScan(catalog::Catalog& catalog, const Upstreams& upstreams, LastPull last_pull, EvictionReason reason)
       : catalog_(catalog), upstreams_(upstreams), last_pull_(std::move(last_pull)), reason_(reason) {
-    for (const auto& upstream : upstreams) limits_[upstream->client->name()] += upstream->settings.max_bytes;
+    for (const auto& upstream : upstreams) {
+      limits_[upstream->client->name()] += is_periodic(*upstream) ? 0 : upstream->settings.max_bytes;
+    }
   }
 
   // Reads one page. Returns true after the last one.
@@ -43,6 +43,10 @@ class InventoryScan {
         if (next.names.empty()) return true;
         HANSA_TRY(repository_, oci::RepositoryName::parse(next.names.front()));
         pulls_.reset();
+        HANSA_TRY(const catalog::NameState state, catalog::name_state(view, *repository_));
+        const Resolution resolution = resolve_name(upstreams_, *repository_, state);
+        if (resolution.kind == RepositoryKind::hosted) return false;
+        rules_ = resolution.reaching();
       }
       HANSA_TRY(auto page, catalog::list_mirrored(view, *repository_, after_, manifests_per_page));
       after_ = page.next;
@@ -74,28 +78,10 @@ class InventoryScan {
   }
 
  private:
-  // Returns true if a short disk must leave the candidate alone, whatever a size limit would do.
-  Result<bool> outlasts_shortage(catalog::Snapshot& view, const Candidate& candidate) const {
-    const catalog::MirroredManifest& content = candidate.manifest;
-    const bool on_demand = std::ranges::any_of(upstreams_, [&](const auto& upstream) {
-      return upstream->settings.on_demand && upstream->client->name() == content.upstream &&
-             upstream->rules.upstream_name(*repository_);
-    });
-    // Without a tag, nothing shows that periodic sync has not copied it.
-    const bool untagged = content.tags.empty() && !candidate.is_child && !content.subject;
-    if (!on_demand || (untagged && use_of(upstreams_, *repository_).synced)) return true;
-    // The mirror may not see the HEAD requests of such a repository.
-    HANSA_TRY(const bool local, catalog::has_only_pushed_manifests(view, *repository_));
-    if (local) return true;
-    // A pusher that has confirmed the top layer has confirmed the others too, so an eviction would free nothing.
-    return catalog::has_record(
-        view, catalog::keys::confirmed(content.blobs.empty() ? content.digest : content.blobs.back().digest));
-  }
-
-  bool is_synced(const std::string& name, const oci::Tag& tag, const oci::Digest& target) const {
-    return !oci::is_standard_attachment(tag, target) && std::ranges::any_of(upstreams_, [&](const auto& upstream) {
-      return is_periodic(*upstream) && upstream->client->name() == name &&
-             upstream->rules.selects_local_tag(*repository_, tag);
+  // A copy is evicted only while a pull can fetch it again.
+  bool can_fetch_again(const std::string& upstream) const {
+    return std::ranges::any_of(rules_, [&](const RuleMatch& rule) {
+      return !is_periodic(*rule.upstream) && rule.upstream->client->name() == upstream;
     });
   }
 
@@ -113,16 +99,9 @@ class InventoryScan {
     const auto pulled = pulls.find(catalog::pull_id(manifest.digest.text()));
     if (pulled != pulls.end()) candidate.used_ms = std::max(candidate.used_ms, pulled->second.last_ms);
     if (last_pull_) candidate.used_ms = std::max(candidate.used_ms, last_pull_(manifest.digest));
-    HANSA_TRY(const bool confirmed, catalog::has_record(view, catalog::keys::confirmed(manifest.digest)));
     HANSA_TRY(candidate.is_child, view.is_child(*repository_, manifest.digest));
-    HANSA_TRY(const bool referred, has_pushed_referrer(view, *repository_, manifest.digest));
-    candidate.kept =
-        referred || confirmed || manifest.has_pushed_tag ||
-        std::ranges::any_of(manifest.tags, [&](const oci::Tag& tag) { return is_synced(name, tag, manifest.digest); });
+    candidate.kept = !can_fetch_again(name);
     candidate.manifest = std::move(manifest);
-    if (reason_ == EvictionReason::short_disk && !candidate.kept) {
-      HANSA_TRY(candidate.kept, outlasts_shortage(view, candidate));
-    }
     candidates.push_back(std::move(candidate));
     return {};
   }
@@ -144,15 +123,12 @@ class InventoryScan {
       HANSA_TRY(const std::int64_t age_ms, view.measured_age(link.mod));
       HANSA_TRY(const auto awaited, catalog::find_awaited_blob(view, *repository_, digest));
       Candidate candidate{.repository = *repository_, .manifest = {}, .used_ms = began_ms_ - age_ms, .is_blob = true};
-      // Periodic sync stores the blobs of an image before its manifest, and only a pull rewrites their links.
-      candidate.kept = awaited || (is_periodic(**origin) && link.mod == link.create);
+      // On a short disk, an image that does not fit would otherwise keep its first blobs for a day.
+      candidate.kept = !can_fetch_again(name) || (awaited && reason_ == EvictionReason::size_limit);
       candidate.manifest.digest = digest;
       candidate.manifest.size = link.record.size;
       candidate.manifest.mod = link.mod;
       candidate.manifest.upstream = name;
-      if (reason_ == EvictionReason::short_disk) {  // An image that does not fit would wait for its blobs for a day.
-        HANSA_TRY(candidate.kept, outlasts_shortage(view, candidate));
-      }
       candidates.push_back(std::move(candidate));
     }
     return {};
@@ -165,6 +141,7 @@ class InventoryScan {
   const EvictionReason reason_;
   std::map<std::string, std::uint64_t> limits_;
   std::optional<catalog::PullCounts> pulls_;  // Of `repository_`.
+  std::vector<RuleMatch> rules_;              // Those that reach `repository_`.
   std::optional<oci::RepositoryName> repository_;
   std::optional<oci::Digest> after_;        // Unset between repositories.
   std::optional<std::int64_t> after_link_;  // Set while the links are read, which follow a repository's manifests.
@@ -173,16 +150,6 @@ class InventoryScan {
 };
 
 }  // namespace
-
-Result<bool> has_pushed_referrer(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
-  HANSA_TRY(const auto page,
-            view.list_referrers(name, digest, {}, std::nullopt, max_examined_referrers, max_referrer_bytes));
-  for (const catalog::ReferrerState& referrer : page.referrers) {
-    HANSA_TRY(const auto stored, view.manifest_record(name, referrer.manifest.digest));
-    if (stored && stored->record.upstream.empty() && stored->record.owning_subject()) return true;
-  }
-  return page.more;
-}
 
 io::Task<Result<Inventory>> list_cached_copies(catalog::Catalog& catalog, const Upstreams& upstreams,
                                                LastPull last_pull) {

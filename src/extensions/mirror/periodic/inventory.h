@@ -1,4 +1,4 @@
-// Reads the mirrored manifests of the whole registry from the view, and plans their eviction.
+// Reads the content of all caches from the view, and plans their eviction.
 #pragma once
 
 #include <cstddef>
@@ -28,8 +28,5 @@ io::Task<Result<Inventories>> take_inventory(catalog::Catalog& catalog, const Up
 // Scans likewise for a short disk. The victims are all copies of all upstreams that can be fetched again on demand.
 io::Task<Result<Inventory>> list_cached_copies(catalog::Catalog& catalog, const Upstreams& upstreams,
                                                LastPull last_pull);
-
-// Returns true if a client pushed a referrer of the manifest, which garbage collection would remove after it.
-Result<bool> has_pushed_referrer(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);
 
 }  // namespace hansa::mirror::periodic

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "catalog/jobs/parallel.h"
+#include "extensions/mirror/name_resolution.h"
 #include "extensions/mirror/periodic/counter_table.h"
 #include "extensions/mirror/periodic/disk_evictor.h"
 #include "extensions/mirror/periodic/evictor.h"
@@ -14,6 +14,7 @@
 #include "extensions/mirror/periodic/repository_sync.h"
 #include "extensions/mirror/periodic/round_worker.h"
 #include "extensions/mirror/periodic/rounds.h"
+#include "extensions/mirror/periodic/sync_queue.h"
 
 namespace hansa::mirror::periodic {
 namespace {
@@ -32,12 +33,19 @@ io::Task<Result<Tally>> run_upstream(const Ports& ports, CounterTable& counters,
   HANSA_CO_TRY(const Listing listing, co_await sync.list_repositories());
   report.common = listing.failure;
   watch.repository_weight = weight / static_cast<double>(std::max<std::size_t>(1, listing.names.size()));
-  const jobs::Step step = [&](std::size_t index) -> io::Task<Result<void>> {
-    HANSA_CO_TRY(const Tally one, co_await sync.sync(listing.names[index]));
-    report.common.add(one);
+  auto name = listing.names.begin();
+  const auto next = [&]() -> Result<std::optional<oci::RepositoryName>> {
+    return name == listing.names.end() ? std::nullopt : std::optional(*name++);
+  };
+  const auto count = [&report](oci::RepositoryName, Tally tally) -> io::Task<Result<void>> {
+    report.common.add(tally);
     co_return {};
   };
-  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(listing.names.size(), concurrent_repositories, step));
+  SyncQueue queue(ports.clock, {.make_sync = [&sync] { return sync; },
+                                .next = next,
+                                .is_still_due = [](const oci::RepositoryName&) -> Result<bool> { return true; },
+                                .on_finished = count});
+  HANSA_CO_RETURN_IF_ERROR(co_await queue.run());
   const catalog::Planner planner = [&](const catalog::Planning& planning) {
     return plan_report(planning, round_key(*upstream), upstream->settings.poll_interval, report);
   };
@@ -60,19 +68,25 @@ io::Task<Result<Tally>> run_repository(const Ports& ports, CounterTable& counter
   }
   std::optional<RepositorySync> sync;
   std::optional<Error> refusal;
-  for (const auto& upstream : upstreams) {
-    const std::optional<oci::RepositoryName> remote = upstream->rules.upstream_name(*local);
-    if (!remote || (!upstream->settings.on_demand && !is_periodic(*upstream))) continue;
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
+  HANSA_CO_TRY(const catalog::NameState state, ports.catalog.read(catalog::name_state, *local));
+  const Resolution resolution = resolve_name(upstreams, *local, state);
+  if (!resolution.rules.empty() && resolution.reaching().empty()) {
+    co_return bad_target("no rule reaches " + local->text() + ": " +
+                         describe_skip(resolution.rules.front().skip, *local));
+  }
+  for (const auto& [upstream, remote, skip] : resolution.rules) {
+    if (skip != Skip::none) continue;
     sync.emplace(ports, counters, upstream, &watch);
-    auto listed = co_await sync->list_tags(*remote);
+    auto listed = co_await sync->list_tags(remote);
     if (!listed) {
       refusal = listed.error();
       if (refusal->code != ErrorCode::not_found && refusal->code != ErrorCode::denied) break;
     } else if (!tag) {
-      co_return co_await sync->sync_listed(*remote, *local, std::move(*listed));
+      co_return co_await sync->sync_listed(remote, *local, std::move(*listed));
     } else if (std::ranges::binary_search(*listed, *tag)) {
       auto all = std::make_shared<const std::vector<oci::Tag>>(std::move(*listed));
-      HANSA_CO_TRY(Tally tally, co_await sync->sync_tag(*remote, *local, *tag, std::move(all), 1));
+      HANSA_CO_TRY(Tally tally, co_await sync->sync_tag(remote, *local, *tag, std::move(all), 1));
       tally.repositories = 1;
       co_return tally;
     } else {
@@ -155,6 +169,7 @@ class PeriodicService final : public Periodic {
   Result<UpstreamStatus> round_status(const Upstream& upstream) {
     UpstreamStatus status;
     status.name = upstream.client->name();
+    status.pauses = upstream.client->pauses();
     status.on_demand = upstream.settings.on_demand;
     if (!is_periodic(upstream)) return status;
     const io::Duration interval = upstream.settings.poll_interval;
@@ -227,8 +242,8 @@ maintenance::MirrorUse use_of(const Upstreams& upstreams, const oci::RepositoryN
   for (const auto& upstream : upstreams) {
     if (!upstream->rules.upstream_name(local)) continue;
     use.synced = use.synced || is_periodic(*upstream);
-    use.cached = use.cached || upstream->settings.on_demand;
-    use.limited = use.limited && (!upstream->settings.on_demand || upstream->settings.max_bytes != 0);
+    use.limited =
+        use.limited && (!upstream->settings.on_demand || is_periodic(*upstream) || upstream->settings.max_bytes != 0);
   }
   return use;
 }

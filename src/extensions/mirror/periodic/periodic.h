@@ -47,7 +47,6 @@ struct Ports {
   Copier& copier;
   std::function<std::shared_ptr<const Upstreams>()> upstreams;  // Mirror::upstreams().
   upstream::Via via;                                            // Mirror::via().
-  meta::MetadataStore& store;
   catalog::Catalog& catalog;
   io::Clock& clock;
   Logger& log;

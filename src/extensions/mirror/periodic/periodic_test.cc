@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "extensions/mirror/periodic/sync_queue.h"
 #include "extensions/mirror/testing/mirror_fixture.h"
 
 namespace hansa::mirror::periodic::periodic_test {
@@ -30,10 +31,9 @@ class PeriodicMirror : public testing::OnEachPlane {
   template <class Member>
   void attach(std::size_t at, Member& member) {
     Mirror& mirror = *node(at).mirror;
-    Ports ports{mirror,          [&mirror] { return mirror.upstreams(); },
-                mirror.via(),    *shared().store,
-                *member.catalog, shared().clock,
-                member.log,      id_of(at)};
+    Ports ports{
+        mirror,   [&mirror] { return mirror.upstreams(); }, mirror.via(), *member.catalog, shared().clock, member.log,
+        id_of(at)};
     if (nodes.size() > 1) ports.peers = responsive_peers({*member.peer, *member.members, *member.heartbeats});
     services.push_back(make_periodic(ports, {.eviction_interval = 2s}));
     services.back()->start(*scopes.emplace_back(std::make_unique<io::TaskScope>(member.executor)));
@@ -70,12 +70,29 @@ TEST_P(PeriodicMirror, UnchangedTagIsNotFetchedAgainButItsNewSignatureArrives) {
   EXPECT_EQ(pull("app", tag), signature);
 }
 
+TEST_P(PeriodicMirror, MovedTagArrivesWhileMissingOnesAreStillBeingFetched) {
+  if (nodes.size() > 1) GTEST_SKIP() << "one node syncs a repository";
+  publish(*hub, "app", {"latest"}, {"old"});
+  configure({.poll_interval = 1min, .content = {{.prefix = "app"}}});
+  ASSERT_EQ(finished_round().copied, 1U);
+  const std::string moved = publish(*hub, "app", {"latest"}, {"new"});
+  std::string last;
+  for (int i = 0; i < 40; ++i) last = publish(*hub, "app", {"v" + std::to_string(i)}, {std::to_string(i)});
+  hub->latency = 5s;
+  world().run_for(max_check_delay);
+  EXPECT_FALSE(is_complete("app", moved));
+  world().run_for(2min);
+  EXPECT_TRUE(is_complete("app", moved));
+  EXPECT_FALSE(is_complete("app", last));
+}
+
 TEST_P(PeriodicMirror, TagWithAnUnsupportedManifestIsSkipped) {
   publish(*hub, "app", {"v1"}, {"layer"});
   const oci::Digest old = hub->add_manifest("app", R"({"schemaVersion":1})", {"old"});
   hub->repositories["app"].manifests[old].media_type = "application/vnd.docker.distribution.manifest.v1+prettyjws";
   configure({.poll_interval = 1h, .content = {{.prefix = "app"}}});
-  EXPECT_EQ(finished_round(), (Tally{.repositories = 1, .copied = 1, .skipped = 1, .fetched_bytes = 7, .errors = {}}));
+  EXPECT_EQ(finished_round(),
+            (Tally{.repositories = 1, .copied = 1, .skipped = 1, .fetched_bytes = 7, .errors = {}, .skips = {}}));
 }
 
 TEST_P(PeriodicMirror, RoundEndsAlthoughANodeIsLost) {

@@ -12,8 +12,11 @@ void Tally::add(const Tally& other) {
   failed += other.failed;
   fetched_bytes += other.fetched_bytes;
   retry = retry || other.retry;
-  for (const std::string& error : other.errors) {
-    if (errors.size() < max_listed_failures && std::ranges::count(errors, error) == 0) errors.push_back(error);
+  for (const auto list : {&Tally::errors, &Tally::skips}) {
+    std::vector<std::string>& lines = this->*list;
+    for (const std::string& line : other.*list) {
+      if (lines.size() < max_listed_failures && std::ranges::count(lines, line) == 0) lines.push_back(line);
+    }
   }
 }
 

@@ -22,6 +22,7 @@ struct Tally {
   std::uint64_t fetched_bytes = 0;
   bool retry = false;               // A failure may be temporary.
   std::vector<std::string> errors;  // The first max_listed_failures different ones, each as one line.
+  std::vector<std::string> skips;   // Likewise for the names that belong to another source, with remedies.
 
   void add(const Tally& other);
   bool operator==(const Tally&) const = default;
@@ -33,12 +34,12 @@ struct RoundSummary {
   Tally tally;
 };
 
-// The mirrored content of all configured upstreams that have one name.
+// The cached content of all configured upstreams that have one name.
 struct Usage {
   std::uint64_t bytes = 0;  // Manifests and blobs. Each digest counts once.
   std::uint64_t manifests = 0;
   std::uint64_t limit = 0;       // In bytes. 0 means no limit.
-  std::uint64_t kept_bytes = 0;  // What is never evicted, because it was pushed or periodic sync selects it.
+  std::uint64_t kept_bytes = 0;  // What is never evicted, because no rule can fetch it again.
   bool partial = false;          // There are too many manifests, and only some were counted.
   bool limit_can_be_met() const { return limit == 0 || kept_bytes <= limit; }
 };
@@ -51,6 +52,12 @@ struct UpstreamStatus {
   std::optional<RoundSummary> running;  // The reported part of a round that is due or has begun.
   std::int64_t next_ms = 0;             // When the next round is due. 0 while one is running.
   Usage usage;
+  std::vector<std::string> pauses;  // Of the node that answers. See upstream::Client::pauses().
+};
+
+struct SyncStatus {
+  std::vector<UpstreamStatus> upstreams;
+  std::vector<std::string> skips;  // See kinds::list_skips().
 };
 
 // The state of a run that an operator started.

@@ -15,6 +15,7 @@ void for_fields(Is<Tally> auto& tally, auto field) {
   field("fetchedBytes", tally.fetched_bytes);
   field("retry", tally.retry);
   field("errors", tally.errors);
+  field.sparse("skips", tally.skips);
 }
 
 void for_fields(Is<RoundSummary> auto& round, auto field) {
@@ -43,6 +44,12 @@ void for_fields(Is<UpstreamStatus> auto& upstream, auto field) {
   field("running", upstream.running);
   field("nextMs", upstream.next_ms);
   field("usage", upstream.usage);
+  field("pauses", upstream.pauses);
+}
+
+void for_fields(Is<SyncStatus> auto& status, auto field) {
+  field("upstreams", status.upstreams);
+  field.sparse("skips", status.skips);
 }
 
 }  // namespace hansa::mirror::periodic

@@ -9,6 +9,7 @@
 #include "base/mutant.h"
 #include "base/oci/attachment.h"
 #include "catalog/plan/plan_mirror.h"
+#include "extensions/mirror/name_resolution.h"
 #include "extensions/mirror/on_demand/route.h"
 
 namespace hansa::mirror::periodic {
@@ -52,6 +53,12 @@ io::Task<Result<std::vector<oci::Tag>>> mirrored_tags(catalog::Catalog& catalog,
   co_return tags;
 }
 
+// Returns false if the view cannot be read. The check of the tag then reports that.
+bool lacks_tag(catalog::Catalog& catalog, const RepositoryPlan& work, const oci::Tag& tag) {
+  const auto stored = catalog.read(&catalog::Snapshot::tag, work.local, tag);
+  return stored && !*stored;
+}
+
 }  // namespace
 
 io::Task<Result<Listing>> RepositorySync::list_repositories() {
@@ -79,56 +86,155 @@ io::Task<Result<std::vector<oci::Tag>>> RepositorySync::list_tags(oci::Repositor
   return upstream_->client->list_tags({.repository = std::move(remote), .via = ports_.via, .background = true});
 }
 
-io::Task<Result<Tally>> RepositorySync::sync(oci::RepositoryName remote) {
+Result<std::optional<Tally>> RepositorySync::skip_unless_reached(const oci::RepositoryName& local) {
+  const auto state = ports_.catalog.read(catalog::name_state, local);
+  if (!state) {
+    HANSA_TRY(Tally failed, failure(local.text(), state.error()));
+    return std::optional(std::move(failed));
+  }
+  const Resolution resolution = resolve_name(*ports_.upstreams(), local, *state);
+  const auto own = std::ranges::find_if(resolution.rules, [this](const RuleMatch& match) {
+    return match.upstream->client->name() == upstream_->client->name() &&
+           match.upstream->settings == upstream_->settings;
+  });
+  if (own != resolution.rules.end() && own->skip == Skip::none) return std::optional<Tally>();
+  Tally tally;
+  tally.skips.push_back(
+      local.text() + ": " +
+      (own != resolution.rules.end() ? describe_skip(own->skip, local) : "a reload has changed the rule"));
+  announce("skipped " + tally.skips.front());
+  return std::optional(std::move(tally));
+}
+
+io::Task<Result<RepositoryPlan>> RepositorySync::plan(oci::RepositoryName remote) {
   const std::optional<oci::RepositoryName> local = upstream_->rules.local_name(remote);
   Result<std::vector<oci::Tag>> listed =
       make_error(ErrorCode::invalid, "it has no valid local name; check destination and stripPrefix");
-  if (local) listed = co_await list_tags(remote);
-  if (listed) co_return co_await sync_listed(std::move(remote), *local, std::move(*listed));
+  if (local) {
+    HANSA_CO_TRY(const auto skipped, skip_unless_reached(*local));
+    if (skipped) {
+      advance(watch_ != nullptr ? watch_->repository_weight : 0, 0);
+      co_return RepositoryPlan{.remote = remote, .local = *local, .tally = *skipped};
+    }
+    listed = co_await list_tags(remote);
+  }
+  if (listed) co_return co_await plan_listed(std::move(remote), *local, std::move(*listed));
   advance(watch_ != nullptr ? watch_->repository_weight : 0, 0);
-  co_return failure(upstream_->client->name() + "/" + remote.text(), listed.error());
+  RepositoryPlan nothing{.remote = remote, .local = local.value_or(remote)};
+  if (listed.error().code == ErrorCode::not_found) {
+    const auto empty = co_await may_be_empty(remote, *local);
+    if (!empty) listed = empty.error();
+    if (empty && *empty) co_return nothing;
+  }
+  HANSA_CO_TRY(nothing.tally, failure(upstream_->client->name() + "/" + remote.text(), listed.error()));
+  co_return nothing;
 }
 
-io::Task<Result<Tally>> RepositorySync::sync_listed(oci::RepositoryName remote, oci::RepositoryName local,
-                                                    std::vector<oci::Tag> listed) {
-  auto select = [&] { return upstream_->rules.select_tags(remote, listed); };
-  const std::vector<oci::Tag> tags = co_await io::blocking(io::Pool::maintenance, std::move(select));
-  const auto unretained = co_await find_unretained(local, tags);
-  if (!unretained) co_return failure("the retention of " + local.text(), unretained.error());
-  const auto all = std::make_shared<const std::vector<oci::Tag>>(std::move(listed));
-  const double weight = watch_ != nullptr ? watch_->repository_weight : 0;
-  if (tags.empty()) advance(weight, 0);
-  Tally total;
-  total.repositories = 1;
+// docker-registry has a repository in its catalog from the first blob on, but answers 404 for the list of tags until
+// there is a tag. That does not explain a 404 for a name that the rules spell out, or whose tags were copied before.
+io::Task<Result<bool>> RepositorySync::may_be_empty(const oci::RepositoryName& remote,
+                                                    const oci::RepositoryName& local) {
+  if (std::ranges::count(upstream_->rules.literal_names(), remote) != 0) co_return false;
+  const std::string& name = upstream_->client->name();
+  HANSA_CO_TRY(const auto copies, co_await mirrored_tags(ports_.catalog, local, name, &catalog::Snapshot::tag_details));
+  co_return copies.empty();
+}
+
+io::Task<Result<RepositoryPlan>> RepositorySync::plan_listed(oci::RepositoryName remote, oci::RepositoryName local,
+                                                             std::vector<oci::Tag> listed) {
+  RepositoryPlan work{.remote = remote, .local = local, .listed_at = ports_.clock.monotonic()};
+  auto select = [&] {
+    work.selected = upstream_->rules.select_tags(remote, listed);
+    for (const oci::Tag& tag : work.selected) {
+      const bool is_missing = !oci::has_digest_form(tag) && lacks_tag(ports_.catalog, work, tag);
+      (is_missing ? work.missing : work.stored).push_back(tag);
+    }
+  };
+  co_await io::blocking(io::Pool::maintenance, std::move(select));
+  work.listed = std::make_shared<const std::vector<oci::Tag>>(std::move(listed));
+  work.tally.repositories = 1;
+  if (work.selected.empty()) advance(watch_ != nullptr ? watch_->repository_weight : 0, 0);
+  co_return work;
+}
+
+io::Task<Result<void>> RepositorySync::fetch_missing(RepositoryPlan& work) {
+  return sync_tags(work, Step::fetch);
+}
+
+io::Task<Result<void>> RepositorySync::check_stored(RepositoryPlan& work) {
+  if (work.stored.empty() || work.is_abandoned) co_return {};
+  if (ports_.clock.monotonic() - work.listed_at > max_tag_list_age) {
+    HANSA_CO_RETURN_IF_ERROR(co_await list_again(work, work.stored.front()));
+  }
+  co_return co_await sync_tags(work, Step::check);
+}
+
+// Abandons the repository, from the tag `next` on, if the upstream does not answer.
+io::Task<Result<void>> RepositorySync::list_again(RepositoryPlan& work, const oci::Tag& next) {
+  auto listed = co_await list_tags(work.remote);
+  if (!listed) co_return abandon(work, work.local.text() + ", from tag " + next.text() + " on", listed.error());
+  work.listed = std::make_shared<const std::vector<oci::Tag>>(std::move(*listed));
+  work.listed_at = ports_.clock.monotonic();
+  co_return {};
+}
+
+Result<void> RepositorySync::abandon(RepositoryPlan& work, const std::string& what, const Error& error) {
+  HANSA_TRY(const Tally failed, failure(what, error));
+  work.tally.add(failed);
+  work.is_abandoned = true;
+  return {};
+}
+
+io::Task<Result<void>> RepositorySync::sync_tags(RepositoryPlan& work, Step step) {
+  const std::vector<oci::Tag>& tags = step == Step::fetch ? work.missing : work.stored;
+  if (tags.empty() || work.is_abandoned) co_return {};
+  const auto unretained = co_await find_unretained(work.local, work.selected);
+  if (!unretained) co_return abandon(work, "the retention of " + work.local.text(), unretained.error());
+  const double share = watch_ != nullptr ? watch_->repository_weight / static_cast<double>(work.selected.size()) : 0;
   int failures = 0;
   for (const oci::Tag& tag : tags) {
     if (failures == failures_before_probe) {
       failures = 0;
-      const auto probe = co_await list_tags(remote);
-      if (!probe) {
-        HANSA_CO_TRY(const Tally rest, failure(local.text() + ", from tag " + tag.text() + " on", probe.error()));
-        total.add(rest);
-        break;
-      }
+      HANSA_CO_RETURN_IF_ERROR(co_await list_again(work, tag));
     }
-    const double share = weight / static_cast<double>(tags.size());
+    if (work.is_abandoned) break;
     const auto unwanted = unretained->find(tag);
-    if (unwanted != unretained->end() && !unwanted->second) {
+    // Retention may remove a stored tag once the missing ones have arrived, and its check must not bring it back.
+    const bool was_removed = step == Step::check && !oci::has_digest_form(tag) && lacks_tag(ports_.catalog, work, tag);
+    if (was_removed || !std::ranges::binary_search(*work.listed, tag)) {
       advance(share, 0);
-      total.add(success(local.text() + ":" + tag.text(), {.result = CopyResult::not_retained}));
-      continue;
+    } else if (unwanted != unretained->end() && !unwanted->second) {
+      advance(share, 0);
+      work.tally.add(success(work.local.text() + ":" + tag.text(), {.result = CopyResult::not_retained}));
+    } else {
+      const auto unless = unwanted != unretained->end() ? unwanted->second : std::nullopt;
+      HANSA_CO_TRY(const Tally one, co_await sync_tag(work.remote, work.local, tag, work.listed, share, unless));
+      work.tally.add(one);
+      failures = one.retry ? failures + 1 : 0;
     }
-    const auto unless = unwanted != unretained->end() ? unwanted->second : std::nullopt;
-    HANSA_CO_TRY(const Tally one, co_await sync_tag(remote, local, tag, all, share, unless));
-    total.add(one);
-    failures = one.retry ? failures + 1 : 0;
   }
+  co_return {};
+}
+
+io::Task<Result<Tally>> RepositorySync::finish(RepositoryPlan& work) {
+  if (!work.listed || work.is_abandoned) co_return work.tally;
   // Older versions stay until the newer ones have arrived.
-  if (const auto removed = co_await remove_obsolete(remote, local, *all, total.failed == 0 ? tags : *all); !removed) {
-    HANSA_CO_TRY(const Tally one, failure("the obsolete tags of " + local.text(), removed.error()));
-    total.add(one);
+  const auto is_listed = [&work](const oci::Tag& tag) { return std::ranges::binary_search(*work.listed, tag); };
+  const bool has_newest = work.tally.failed == 0 && std::ranges::all_of(work.selected, is_listed);
+  const std::vector<oci::Tag>& kept = has_newest ? work.selected : *work.listed;
+  if (const auto removed = co_await remove_obsolete(work.remote, work.local, *work.listed, kept); !removed) {
+    HANSA_CO_TRY(const Tally one, failure("the obsolete tags of " + work.local.text(), removed.error()));
+    work.tally.add(one);
   }
-  co_return total;
+  co_return work.tally;
+}
+
+io::Task<Result<Tally>> RepositorySync::sync_listed(oci::RepositoryName remote, oci::RepositoryName local,
+                                                    std::vector<oci::Tag> listed) {
+  HANSA_CO_TRY(RepositoryPlan work, co_await plan_listed(std::move(remote), std::move(local), std::move(listed)));
+  HANSA_CO_RETURN_IF_ERROR(co_await fetch_missing(work));
+  HANSA_CO_RETURN_IF_ERROR(co_await check_stored(work));
+  co_return co_await finish(work);
 }
 
 io::Task<Result<maintenance::UnretainedTags>> RepositorySync::find_unretained(const oci::RepositoryName& local,
@@ -237,8 +343,11 @@ Tally RepositorySync::success(const std::string& what, const CopyOutcome& outcom
   } else {
     tally.skipped = 1;
     const char* reason = ": it is not signed";
-    if (outcome.result == CopyResult::pushed_tag)
-      reason = ": a client pushed this tag here, or an earlier upstream has it";
+    if (outcome.result == CopyResult::pushed_tag) reason = ": a client pushed this tag here";
+    if (outcome.result == CopyResult::foreign_tag) {
+      reason = ": the tag came from another upstream; to let this one supply it, delete the tag here";
+      tally.skips.push_back(what + reason);
+    }
     if (outcome.result == CopyResult::not_retained) reason = ": the retention policy would remove it";
     announce("skipped " + what + reason);
   }

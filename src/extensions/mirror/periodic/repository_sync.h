@@ -17,7 +17,8 @@
 
 namespace hansa::mirror::periodic {
 
-inline constexpr std::size_t concurrent_repositories = 3;  // Per upstream and node.
+// A list of tags that is older than this is fetched again before the stored tags are checked against it.
+inline constexpr io::Duration max_tag_list_age = std::chrono::minutes(1);
 
 // The repositories of an upstream that the rules select.
 struct Listing {
@@ -32,6 +33,19 @@ struct Watch {
   double repository_weight = 1;  // The part of the whole run that one repository stands for.
 };
 
+// The state of the sync of one repository, from RepositorySync::plan() to finish().
+struct RepositoryPlan {
+  oci::RepositoryName remote;
+  oci::RepositoryName local;
+  std::shared_ptr<const std::vector<oci::Tag>> listed = nullptr;  // Sorted. Null if there is nothing to do.
+  io::MonotonicTime listed_at = {};
+  std::vector<oci::Tag> selected = {};
+  std::vector<oci::Tag> missing = {};  // The selected tags that this registry lacks.
+  std::vector<oci::Tag> stored = {};   // The others, and the tags of attachments, which must follow their subjects.
+  bool is_abandoned = false;           // After a failure that concerns all remaining tags.
+  Tally tally = {};
+};
+
 class RepositorySync {
  public:
   // `watch` may be null.
@@ -42,9 +56,14 @@ class RepositorySync {
   // Returns all tags, whether or not the rules select them. Fails with the errors of upstream::Client.
   io::Task<Result<std::vector<oci::Tag>>> list_tags(oci::RepositoryName remote);
 
-  // Copies the tags that the rules select.
-  io::Task<Result<Tally>> sync(oci::RepositoryName remote);
-  // Copies those of `listed` that the rules select.
+  // The steps of the sync of one repository. fetch_missing() and check_stored() may overlap.
+  io::Task<Result<RepositoryPlan>> plan(oci::RepositoryName remote);
+  io::Task<Result<void>> fetch_missing(RepositoryPlan& work);
+  io::Task<Result<void>> check_stored(RepositoryPlan& work);
+  // Removes the obsolete tags, and returns the tally of all steps.
+  io::Task<Result<Tally>> finish(RepositoryPlan& work);
+
+  // Does all steps for a repository whose tags are `listed`.
   io::Task<Result<Tally>> sync_listed(oci::RepositoryName remote, oci::RepositoryName local,
                                       std::vector<oci::Tag> listed);
   // Copies one tag, whatever the rules say. `listed` has all tags of the repository, `weight` is as in Watch,
@@ -57,10 +76,20 @@ class RepositorySync {
   Result<Tally> failure(const std::string& what, const Error& error);
 
  private:
+  enum class Step : std::uint8_t { fetch, check };
+
+  io::Task<Result<RepositoryPlan>> plan_listed(oci::RepositoryName remote, oci::RepositoryName local,
+                                               std::vector<oci::Tag> listed);
+  io::Task<Result<bool>> may_be_empty(const oci::RepositoryName& remote, const oci::RepositoryName& local);
+  io::Task<Result<void>> sync_tags(RepositoryPlan& work, Step step);
+  io::Task<Result<void>> list_again(RepositoryPlan& work, const oci::Tag& next);
+  Result<void> abandon(RepositoryPlan& work, const std::string& what, const Error& error);
   io::Task<Result<maintenance::UnretainedTags>> find_unretained(const oci::RepositoryName& local,
                                                                 const std::vector<oci::Tag>& selected);
   io::Task<Result<void>> remove_obsolete(const oci::RepositoryName& remote, const oci::RepositoryName& local,
                                          const std::vector<oci::Tag>& listed, const std::vector<oci::Tag>& selected);
+  // Returns the tally of a repository that the rule does not reach, or nullopt if it does.
+  Result<std::optional<Tally>> skip_unless_reached(const oci::RepositoryName& local);
   Tally success(const std::string& what, const CopyOutcome& outcome);
   Tally unsupported(const std::string& what, const Error& error);
   void advance(double fraction, std::uint64_t bytes);

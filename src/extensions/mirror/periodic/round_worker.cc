@@ -4,14 +4,12 @@
 
 #include "base/io/backoff.h"
 #include "base/io/wait.h"
-#include "catalog/jobs/parallel.h"
+#include "catalog/jobs/runner.h"
 
 namespace hansa::mirror::periodic {
 namespace {
 
-io::Duration longer_pause(io::Duration pause) {
-  return std::max(check_interval, io::doubled(pause, 1, max_failure_pause));
-}
+constexpr io::Duration pause_after_failed_step = std::chrono::seconds(5);
 
 std::size_t first_shard(const Shards& shards) {
   std::size_t shard = 0;
@@ -22,15 +20,13 @@ std::size_t first_shard(const Shards& shards) {
 }  // namespace
 
 io::Task<void> RoundWorker::run() {
-  io::Duration pause = check_interval;
-  while (co_await io::sleep_for(pause)) {
-    const auto done = co_await step();
-    if (!done && done.error().code != ErrorCode::cancelled) {
-      ports_.log.warn("failed to continue the periodic sync",
-                      {{"upstream", upstream_->client->name()}, {"error", done.error().message}});
-    }
-    pause = done ? check_interval : longer_pause(pause);
-  }
+  return jobs::run(ports_.catalog, ports_.log,
+                   {.job = jobs::named("poll-upstream"),
+                    .instance = upstream_->client->name(),
+                    .period = check_interval,
+                    .after_failure = pause_after_failed_step,
+                    .failure = "failed to continue the periodic sync"},
+                   [this](jobs::Round&) { return step(); });
 }
 
 io::Task<Result<void>> RoundWorker::step() {
@@ -43,8 +39,12 @@ io::Task<Result<void>> RoundWorker::step() {
   if (!record || !has_work(*record)) co_return {};
   if (is_stale(*record)) HANSA_CO_RETURN_IF_ERROR(co_await begin(record->number));
 
-  const jobs::Step lane = [this](std::size_t) { return sync_shards(); };
-  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(concurrent_repositories, concurrent_repositories, lane));
+  SyncQueue queue(ports_.clock, {.make_sync = [this] { return RepositorySync(ports_, counters_, upstream_, nullptr); },
+                                 .next = [this] { return next_repository(); },
+                                 .is_still_due = std::bind_front(&RoundWorker::is_still_due, this),
+                                 .on_finished = std::bind_front(&RoundWorker::note_finished, this),
+                                 .pauses_after_failures = true});
+  HANSA_CO_RETURN_IF_ERROR(co_await queue.run());
 
   // Empty shards go with any report, so that a node without repositories need not write.
   const bool reports_anyway = !round_->unreported.shards.empty();
@@ -89,7 +89,7 @@ Shards RoundWorker::available(const RoundRecord& record) const {
 }
 
 bool RoundWorker::is_stale(const RoundRecord& record) const {
-  // The record lacks a reported shard only if the metadata was restored from a backup.
+  // The record lacks a taken shard if its work was cut short, or if the metadata was restored from a backup.
   return !round_ || round_->number != record.number || (round_->taken & ~record.done).any();
 }
 
@@ -105,14 +105,13 @@ io::Task<Result<void>> RoundWorker::begin(std::uint64_t number) {
   round.number = number;
   round.unreported = {.number = number, .started_ms = io::unix_ms(ports_.clock.wall())};
   began_ = reported_ = ports_.clock.monotonic();
-  pause_ = {};
   RepositorySync sync(ports_, counters_, upstream_, nullptr);
   HANSA_CO_TRY(Listing listing, co_await sync.list_repositories());
   auto divide = [&round, &listing] {
     for (oci::RepositoryName& name : listing.names) {
       const std::size_t shard = shard_of(name);
       round.occupied.set(shard);
-      round.repositories[shard].push_back(std::move(name));
+      round.shards[shard].repositories.push_back(std::move(name));
     }
   };
   co_await io::blocking(io::Pool::metadata, std::move(divide));
@@ -122,31 +121,35 @@ io::Task<Result<void>> RoundWorker::begin(std::uint64_t number) {
   co_return {};
 }
 
-io::Task<Result<void>> RoundWorker::sync_shards() {
-  while (true) {
+Result<std::optional<oci::RepositoryName>> RoundWorker::next_repository() {
+  HANSA_TRY(const auto record, due_round());
+  if (!record || record->number != round_->number) return std::optional<oci::RepositoryName>();
+  while (round_->waiting.empty()) {
     // The owners are determined again for each shard, because nodes come and go during a round.
-    HANSA_CO_TRY(const auto record, due_round());
-    if (!record || record->number != round_->number) co_return {};
     const std::size_t shard = first_shard(available(*record) & round_->occupied & ~round_->taken);
-    if (shard == shard_count) co_return {};
+    if (shard == shard_count) return std::optional<oci::RepositoryName>();
     round_->taken.set(shard);
-    HANSA_CO_TRY(Tally tally, co_await sync_shard(shard));
-    round_->unreported.shards[shard] = std::move(tally);
-    if (ports_.clock.monotonic() - reported_ >= report_interval) HANSA_CO_RETURN_IF_ERROR(co_await report());
+    const std::vector<oci::RepositoryName>& names = round_->shards[shard].repositories;
+    round_->waiting.assign(names.begin(), names.end());
+    if (names.empty()) round_->unreported.shards[shard] = {};
   }
+  std::optional<oci::RepositoryName> next = std::move(round_->waiting.front());
+  round_->waiting.pop_front();
+  return next;
 }
 
-io::Task<Result<Tally>> RoundWorker::sync_shard(std::size_t shard) {
-  Tally total;
-  const std::vector<oci::RepositoryName> names = std::exchange(round_->repositories[shard], {});
-  for (const oci::RepositoryName& name : names) {
-    if (pause_ > io::Duration::zero()) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pause_));
-    RepositorySync sync(ports_, counters_, upstream_, nullptr);
-    HANSA_CO_TRY(const Tally one, co_await sync.sync(name));
-    pause_ = one.retry && one.copied + one.unchanged + one.skipped == 0 ? longer_pause(pause_) : io::Duration::zero();
-    total.add(one);
-  }
-  co_return total;
+Result<bool> RoundWorker::is_still_due(const oci::RepositoryName& remote) {
+  HANSA_TRY(const auto record, due_round());
+  return record && record->number == round_->number && !record->done[shard_of(remote)];
+}
+
+io::Task<Result<void>> RoundWorker::note_finished(oci::RepositoryName remote, Tally tally) {
+  const std::size_t index = shard_of(remote);
+  Shard& shard = round_->shards[index];
+  shard.tally.add(tally);
+  if (++shard.finished == shard.repositories.size()) round_->unreported.shards[index] = std::exchange(shard, {}).tally;
+  if (ports_.clock.monotonic() - reported_ < report_interval) co_return {};
+  co_return co_await report();
 }
 
 io::Task<Result<void>> RoundWorker::report() {

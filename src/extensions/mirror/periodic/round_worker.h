@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -13,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "extensions/mirror/periodic/repository_sync.h"
 #include "extensions/mirror/periodic/rounds.h"
+#include "extensions/mirror/periodic/sync_queue.h"
 
 namespace hansa::mirror::periodic {
 
@@ -24,7 +25,6 @@ inline constexpr io::Duration report_interval = std::chrono::minutes(2);
 // If a round makes no progress for this long, idle nodes take the open shards of others. Their owner may respond to
 // heartbeats and yet have other settings.
 inline constexpr io::Duration takeover_delay = std::chrono::minutes(10);
-inline constexpr io::Duration max_failure_pause = std::chrono::seconds(30);
 
 class RoundWorker {
  public:
@@ -38,10 +38,16 @@ class RoundWorker {
   io::Task<void> run();  // Ends when it is cancelled.
 
  private:
+  struct Shard {
+    std::vector<oci::RepositoryName> repositories;
+    std::size_t finished = 0;
+    Tally tally;
+  };
   // What this node knows about the round that it works on.
   struct Round {
     std::uint64_t number = 0;
-    std::map<std::size_t, std::vector<oci::RepositoryName>> repositories;  // By shard.
+    std::map<std::size_t, Shard> shards;
+    std::deque<oci::RepositoryName> waiting;  // The rest of the shard that was taken last.
     Shards occupied;  // Those that have repositories, or may have them because the listing failed.
     Shards taken;     // Those that this node has begun.
     RoundReport unreported;
@@ -61,8 +67,10 @@ class RoundWorker {
   bool is_stale(const RoundRecord& record) const;
   bool has_work(const RoundRecord& record) const;
   io::Task<Result<void>> begin(std::uint64_t number);
-  io::Task<Result<void>> sync_shards();
-  io::Task<Result<Tally>> sync_shard(std::size_t shard);
+  // These three implement SyncQueue::Assignment.
+  Result<std::optional<oci::RepositoryName>> next_repository();
+  Result<bool> is_still_due(const oci::RepositoryName& remote);
+  io::Task<Result<void>> note_finished(oci::RepositoryName remote, Tally tally);
   io::Task<Result<void>> report();
 
   const Ports& ports_;
@@ -74,7 +82,6 @@ class RoundWorker {
   std::optional<Progress> progress_;        // The latest change of the running round that this node has seen.
   std::optional<io::MonotonicTime> began_;  // This node's part of the latest round.
   io::MonotonicTime reported_;
-  io::Duration pause_{};  // Before the next repository. It grows while repositories fail.
 };
 
 }  // namespace hansa::mirror::periodic

@@ -62,10 +62,6 @@ std::string encode_round(const RoundRecord& record, const std::string& operation
 
 }  // namespace
 
-bool is_periodic(const Upstream& upstream) {
-  return upstream.settings.poll_interval > io::Duration::zero() && !upstream.settings.content.empty();
-}
-
 std::string round_key(const Upstream& upstream) {
   const UpstreamSettings& settings = upstream.settings;
   Json all = Json::array({upstream.client->identity(), settings.platforms, settings.only_signed,

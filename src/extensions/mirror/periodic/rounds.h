@@ -44,8 +44,6 @@ struct RoundReport {
   Tally common = {};  // What belongs to no shard, such as a failure to list the catalog.
 };
 
-// Returns true if the upstream has a poll interval and content rules.
-bool is_periodic(const Upstream& upstream);
 // Returns the key of the upstream's record. It changes with every setting that affects what is copied, so that new
 // settings start a round at once, and nodes with different settings never take each other's work for their own.
 std::string round_key(const Upstream& upstream);

@@ -66,7 +66,7 @@ class Rounds : public ::testing::Test {
       return ids;
     };
     const auto current = [this, &member] { return member.own_upstreams ? member.own_upstreams : upstreams; };
-    member.periodic = make_periodic({member, current, {}, *f.store, *f.catalog, member.clock, f.log, id, peers});
+    member.periodic = make_periodic({member, current, {}, *f.catalog, member.clock, f.log, id, peers});
     member.periodic->start(member.scope);
     return member;
   }
@@ -107,7 +107,7 @@ TEST_F(Rounds, CopiesWhatTheRulesSelectWithOneCommitPerRound) {
   EXPECT_EQ(stored_names(), "hub/a:v1 ");
   add("team/a", {"v2"});
   f.world.run_for(2min);
-  EXPECT_EQ(status().last->tally, (Tally{.repositories = 1, .copied = 1, .unchanged = 1, .errors = {}}));
+  EXPECT_EQ(status().last->tally, (Tally{.repositories = 1, .copied = 1, .unchanged = 1, .errors = {}, .skips = {}}));
   EXPECT_EQ(f.now().revision(), before + 2);
 }
 

@@ -1,4 +1,4 @@
-// `hansa sync` shows the state of the mirror, or syncs now.
+// `hansa sync` shows the state of the mirror, syncs now, and shows or changes the kinds of repositories.
 #include <unistd.h>
 
 #include <chrono>
@@ -27,6 +27,16 @@ Examples:
   hansa sync run                       Sync all upstreams that have pollInterval and content
   hansa sync run docker.io             Sync one of them, by its name in `hansa sync status`
   hansa sync run library/alpine:3.20   Copy one image by its local name, also into a pull-through cache)";
+
+constexpr const char* set_kind_help =
+    R"(A hosted repository takes pushes and is never evicted. A cache takes only what pulls fetch from an upstream.
+The first image of a free name decides its kind. Without --confirm, the command only says what may be lost.
+It exits with 1 if a repository was refused. See docs/how-to/mirror-other-registries.md.
+
+Examples:
+  hansa sync set-kind team/app hosted --drop   Discard a cache, and use its name for your own images
+  hansa sync set-kind 'old/**' hosted          Keep what these caches hold
+  hansa sync set-kind 'hub/**' free --drop     Remove these caches; this also works at a standby)";
 
 template <class Report>
 Result<Report> read_sync_report(const Json& json) {
@@ -72,10 +82,51 @@ Result<void> run_sync(Call& call) {
 
 Result<void> show_sync_status(Call& call) {
   HANSA_TRY(const Json answer, call.send({.path = api::upstreams_path}));
-  HANSA_TRY(const auto upstreams,
-            read_sync_report<std::vector<mirror::periodic::UpstreamStatus>>(json_member(answer, "upstreams")));
-  call.print(answer, format_sync_status(upstreams, std::int64_t{std::time(nullptr)} * 1000));
+  HANSA_TRY(const auto status, read_sync_report<mirror::periodic::SyncStatus>(answer));
+  std::string text = format_sync_status(status.upstreams, std::int64_t{std::time(nullptr)} * 1000);
+  for (const std::string& skip : status.skips) text += "\n\n" + skip;
+  call.print(answer, text);
   return {};
+}
+
+Result<void> explain_kind(Call& call) {
+  HANSA_RETURN_IF_ERROR(call.check_no_host("REPOSITORY"));
+  HANSA_TRY(const Json answer, call.send({.path = api::kinds_path, .query = call.fields()}));
+  HANSA_TRY(const auto explanation, read_sync_report<mirror::kinds::Explanation>(answer));
+  call.print(answer, format_explanation(explanation));
+  return {};
+}
+
+Result<void> show_caches(Call& call) {
+  return call.list({.path = api::caches_path}, "caches",
+                   {{"NAME", "name"},
+                    {"CACHE OF", "cacheOf"},
+                    {"TAGS", "tags"},
+                    {"SIZE", "bytes", size_cell},
+                    {"PROBLEM", "problem"}});
+}
+
+Result<void> set_kind(Call& call) {
+  std::vector<mirror::kinds::KindChange> changes;
+  const auto on_line = [&](const Json& line) {
+    if (const auto omitted = json_number(line, "omitted"); omitted != 0) {
+      print_note(std::to_string(omitted) + " repositories are not shown, because the output was read too slowly");
+    }
+    auto change = read_sync_report<mirror::kinds::KindChange>(json_member(line, "item"));
+    if (!change) return;
+    if (!call.json()) print_line(format_kind_change(*change));
+    changes.push_back(*std::move(change));
+  };
+  HANSA_TRY(Json answer, call.stream({.method = "POST", .path = api::kinds_path, .body = call.fields()}, on_line));
+  HANSA_TRY(const auto totals, read_sync_report<mirror::kinds::ChangeTotals>(answer));
+  answer["repositories"] = json_of(changes);
+  call.print(answer, format_kind_totals(totals));
+  if (totals.refused > 0) call.set_exit_code(command_failed);
+  return {};
+}
+
+void print_upstream_pauses(const Json& status) {
+  for (const std::string& pause : json_strings(status, "upstream_pauses")) print_line("warning: " + pause);
 }
 
 Result<void> serve_as_mirror(ServePlan& plan) {
@@ -96,8 +147,20 @@ void add_sync_command(Commands& commands) {
       .with({argument("TARGET", "Upstream, REPOSITORY or REPOSITORY:TAG").optional().field("target")})
       .details(sync_run_help)
       .anywhere(run_sync);
+  command.verb("explain", "Say whether a name is hosted or a cache, and which upstreams are asked")
+      .with({argument("REPOSITORY", "Any repository name, which need not exist").field("repository")})
+      .anywhere(explain_kind);
+  command.verb("caches", "List the repositories that are caches").anywhere(show_caches);
+  command.verb("set-kind", "Make repositories hosted or caches, or free their names")
+      .with({argument("PATTERN", "A repository, or a pattern such as 'hub/**'").field("pattern"),
+             argument("KIND", "hosted, cache or free").field("kind"),
+             flag("--drop", "Discard the content of the caches").field("drop"),
+             flag("--confirm", "Make the change, instead of saying what may be lost").field("confirm")})
+      .details(set_kind_help)
+      .anywhere(set_kind);
   commands.find("serve").with(
       {text_option("--mirror", "URL", "Cache this registry, without a configuration").repeated().excludes("CONFIG")});
+  commands.status_printers.push_back(print_upstream_pauses);
   commands.before_serving.emplace_back(serve_as_mirror);
 }
 

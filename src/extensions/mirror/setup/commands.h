@@ -7,6 +7,8 @@ namespace hansa::api {
 
 inline constexpr const char* upstreams_path = "/v2/_hansa/mirrors";
 inline constexpr const char* sync_path = "/v2/_hansa/admin/sync";
+inline constexpr const char* kinds_path = "/v2/_hansa/admin/sync/kinds";
+inline constexpr const char* caches_path = "/v2/_hansa/admin/sync/caches";
 
 }  // namespace hansa::api
 

@@ -142,8 +142,12 @@ void read_behavior(const Keys& in, mirror::UpstreamSettings& out) {
     name = lower(name);
   }
   in.bind(out.max_bytes, "maxSize", "0",
-          "Size such as 50GiB above which the least recently pulled images are evicted; 0 means no limit",
-          ToBytes{"must be a size like \"50GiB\", not \"{value}\""});
+          "Size such as 50GiB above which the least recently pulled images of its caches are evicted; 0 means no limit",
+          ToBytes{"must be a size like \"50GiB\", not \"{value}\""})
+      .warn_if(
+          out.max_bytes != 0 && (!out.on_demand || mirror::is_periodic(out)),
+          "has no effect, because it limits only caches, which a rule with onDemand and without pollInterval fills; "
+          "limit polled content with tags.newest or retention");
   in.bind(out.only_signed, "onlySigned", "false", "Mirror only images that have a signature, which is not verified");
   in.bind(out.legacy_cosign_tags, "syncLegacyCosignTags", "true",
           "Copy cosign's .sig, .att and .sbom tags along with an image");
@@ -170,6 +174,18 @@ SyncRegistry read_registry(const Keys& in) {
   return out;
 }
 
+void warn_about_unreachable_content(const Keys& in, const mirror::UpstreamSettings& rule,
+                                    const std::vector<std::string>& named_earlier) {
+  for (std::size_t i = 0; i < rule.content.size(); ++i) {
+    const auto entry = mirror::ContentRules::compile({rule.content[i]}, {});
+    if (!entry || !entry->lies_within(named_earlier)) continue;
+    in.warn(
+        fmt::format("can never apply content[{}], because an earlier rule names {}; list this rule first, or give "
+                    "it another destination. A second address of one registry belongs in the urls of one rule",
+                    i, strings::join(entry->named_paths(), ", ")));
+  }
+}
+
 std::string bracketed(const std::vector<std::string>& words) {
   std::string out = "[";
   for (const std::string& word : words) out += fmt::format("{}:{}", word.size(), word);
@@ -187,9 +203,13 @@ void read_mirror_feature(const Keys& file, Config& config) {
   const bool too_many = registries.size() > max_sync_registries;
   if (too_many) registries.error(fmt::format("must have at most {} entries", max_sync_registries));
   Sync out;
+  std::vector<std::string> named_earlier;
   for (const Keys& entry : registries.when(!too_many).entries()) {
     out.registries.push_back(read_registry(entry));
     out.registries.back().connection.credentials_file = credentials.text();
+    const mirror::UpstreamSettings& rule = out.registries.back().behavior;
+    warn_about_unreachable_content(entry, rule, named_earlier);
+    for (std::string& path : paths_named_by(rule)) named_earlier.push_back(std::move(path));
   }
   const auto has_helper = [](const SyncRegistry& registry) {
     return registry.connection.credential_helper != upstream::CredentialHelper::none;
@@ -202,6 +222,11 @@ void read_mirror_feature(const Keys& file, Config& config) {
 }  // namespace
 
 constinit const Feature mirror_feature{read_mirror_feature};
+
+std::vector<std::string> paths_named_by(const mirror::UpstreamSettings& rule) {
+  if (!rule.on_demand && !mirror::is_periodic(rule)) return {};
+  return mirror::ContentRules::compile(rule.content, {}).value_or(mirror::ContentRules()).named_paths();
+}
 
 Setting read_registry_credentials(const Keys& in, upstream::Settings& out) {
   out.section = in.path();

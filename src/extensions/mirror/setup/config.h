@@ -32,6 +32,9 @@ Result<Sync> on_demand_mirrors(const std::vector<std::string>& urls);
 // members of a cluster. Paths, timeouts and rate limits may differ and are omitted.
 std::string shared_sync_settings(const Sync& sync);
 
+// Returns the mirror::ContentRules::named_paths() of a rule, or none if it neither polls nor has onDemand.
+std::vector<std::string> paths_named_by(const mirror::UpstreamSettings& rule);
+
 // Reads the keys of a registry that push mirrors have too: the credential helper and certDir. Returns the latter.
 Setting read_registry_credentials(const Keys& in, upstream::Settings& out);
 

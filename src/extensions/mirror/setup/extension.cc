@@ -14,12 +14,15 @@
 #include "base/io/scope.h"
 #include "base/io/task.h"
 #include "base/mutex.h"
+#include "extensions/mirror/kinds/dropped_caches.h"
+#include "extensions/mirror/kinds/explain.h"
 #include "extensions/mirror/mirror.h"
 #include "extensions/mirror/periodic/periodic.h"
 #include "extensions/mirror/periodic/report_json.h"
 #include "extensions/mirror/settings.h"
 #include "extensions/mirror/setup/commands.h"
 #include "extensions/mirror/setup/config.h"
+#include "extensions/mirror/setup/kind_routes.h"
 #include "host/api/admin/route.h"
 #include "host/api/operations.h"
 #include "host/config/config.h"
@@ -121,7 +124,8 @@ Result<std::shared_ptr<const mirror::Upstream>> Mirroring::make_upstream(const c
   }
   HANSA_TRY(const std::string name, upstream::remote::name_of(registry.connection.urls.front()));
   const auto ports = system_driver_ports(client_for(name), ports_.disk, ports_.clock, ports_.random, ports_.log);
-  HANSA_TRY(auto client, upstream::remote::make_client(ports, registry.connection));
+  HANSA_TRY(auto client,
+            upstream::remote::make_client(ports, registry.connection, upstream::remote::max_rate_limit_wait));
   HANSA_TRY(auto rules, mirror::ContentRules::compile(registry.behavior.content, registry.behavior.platforms));
   return std::make_shared<const mirror::Upstream>(
       mirror::Upstream{.settings = registry.behavior, .rules = std::move(rules), .client = std::move(client)});
@@ -183,15 +187,35 @@ Result<api::LongOperation> prepare_sync(mirror::periodic::Periodic& periodic, ap
   return api::LongOperation(std::bind_front(sync_now, std::ref(periodic), std::move(target)));
 }
 
-api::JsonAnswer mirror_status(mirror::periodic::Periodic& periodic, api::AdminCall& call) {
-  HANSA_CO_TRY(auto upstreams, co_await periodic.status());
-  if (!api::may_see_errors(call)) {
-    for (auto& upstream : upstreams) {
-      if (upstream.last) upstream.last->tally.errors.clear();
-      if (upstream.running) upstream.running->tally.errors.clear();
+api::JsonAnswer mirror_status(catalog::Catalog& catalog, const mirror::Mirror& mirror,
+                              mirror::periodic::Periodic& periodic, api::AdminCall& call) {
+  mirror::periodic::SyncStatus status;
+  HANSA_CO_TRY(status.upstreams, co_await periodic.status());
+  if (api::may_see_errors(call)) {
+    const auto rules = mirror.upstreams();
+    HANSA_CO_TRY(status.skips, co_await mirror::kinds::list_skips(catalog, *rules));
+    co_return json_of(status);
+  }
+  for (auto& upstream : status.upstreams) {
+    for (auto* round : {&upstream.last, &upstream.running}) {
+      if (!*round) continue;
+      (*round)->tally.errors.clear();
+      (*round)->tally.skips.clear();
     }
   }
-  co_return Json{{"upstreams", json_of(upstreams)}};
+  co_return json_of(status);
+}
+
+// Adds the pauses to the node's status. They do not change its health, because the node itself works.
+io::Task<Result<std::string>> with_upstream_pauses(io::Task<Result<std::string>> status, mirror::Mirror& mirror) {
+  HANSA_CO_TRY(std::string text, co_await std::move(status));
+  const auto upstreams = mirror.upstreams();
+  Json pauses = Json::array();
+  for (const auto& upstream : *upstreams) {
+    for (const std::string& pause : upstream->client->pauses()) pauses.push_back(pause);
+  }
+  if (!pauses.empty()) text.insert(text.rfind('}'), R"(,"upstream_pauses":)" + format_json(pauses));
+  co_return text;
 }
 
 struct UpstreamNumbers {
@@ -292,7 +316,6 @@ MirrorPart::MirrorPart(node::Node& node, std::shared_ptr<Mirroring> configured)
       {.copier = *mirror,
        .upstreams = [this] { return mirror->upstreams(); },
        .via = mirror->via(),
-       .store = node.metadata(),
        .catalog = node.catalog(),
        .clock = ports.clock,
        .log = ports.log,
@@ -304,6 +327,7 @@ MirrorPart::MirrorPart(node::Node& node, std::shared_ptr<Mirroring> configured)
        .evicted_files = parts.evicted_files});
   parts.hooks.set(mirror->signatures());
   mirror->start(scope);
+  scope.spawn("dropped caches", mirror::kinds::run_dropped_cache_job(node.catalog(), ports.log));
 }
 
 Result<void> configure_mirror_node(const config::Config& config, const SystemPorts* server, node::Options& options) {
@@ -342,10 +366,15 @@ class MirrorExtension final : public Extension {
 Result<void> MirrorExtension::start(const config::Config& /*config*/, Endpoints& endpoints) {
   apply_upstreams();
   endpoints.registry = &part_.mirror->registry();
-  endpoints.routes.push_back(api::json_route({http::Method::get, api::upstreams_path, api::Need::status},
-                                             std::bind_front(mirror_status, std::ref(*part_.periodic))));
-  endpoints.routes.push_back(api::stream_route({http::Method::post, api::sync_path, api::Need::full_admin},
-                                               std::bind_front(prepare_sync, std::ref(*part_.periodic))));
+  endpoints.status = [this, inner = endpoints.status] { return with_upstream_pauses(inner(), *part_.mirror); };
+  endpoints.routes.push_back(
+      api::json_route({http::Method::get, api::upstreams_path, api::Need::status, catalog::modes::serving},
+                      std::bind_front(mirror_status, std::ref(host_.node.catalog()), std::cref(*part_.mirror),
+                                      std::ref(*part_.periodic))));
+  mirror::kinds::add_kind_routes(endpoints.routes, host_.node.catalog(), *part_.mirror);
+  endpoints.routes.push_back(
+      api::stream_route({http::Method::post, api::sync_path, api::Need::full_admin, catalog::modes::writable},
+                        std::bind_front(prepare_sync, std::ref(*part_.periodic))));
   endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_metrics(registry); });
   return {};
 }

@@ -42,6 +42,7 @@ SyncRow sync_row(const UpstreamStatus& upstream, std::int64_t now_ms) {
 
 std::string sync_problems(const UpstreamStatus& upstream) {
   std::string text;
+  for (const std::string& pause : upstream.pauses) text += "\n\n" + pause;
   const auto add = [&](const auto& round, const char* which) {
     if (!round || round->tally.failed == 0) return;
     text += "\n\n" + upstream.name + ": " + format_count(round->tally.failed, "failure", "failures") + " in the " +
@@ -50,10 +51,15 @@ std::string sync_problems(const UpstreamStatus& upstream) {
   };
   add(upstream.last, "last");
   add(upstream.running, "running");
+  if (const auto& round = upstream.last ? upstream.last : upstream.running; round && !round->tally.skips.empty()) {
+    text += "\n\n" + upstream.name + " skips:";
+    for (const std::string& skip : round->tally.skips) text += "\n  " + skip;
+  }
   if (!upstream.usage.limit_can_be_met()) {
     text += "\n\n" + upstream.name + ": the size limit cannot be met, because " +
             format_size(upstream.usage.kept_bytes) +
-            " are selected by periodic sync or were also pushed; raise maxSize or sync less";
+            " are in caches that no rule fills any more; raise maxSize, or remove those caches with `hansa sync "
+            "set-kind PATTERN free --drop`";
   }
   return text;
 }
@@ -82,6 +88,34 @@ std::string format_sync_summary(const mirror::periodic::Tally& tally) {
                      format_count(tally.repositories, "repository", "repositories"),
                      format_count(tally.copied, "tag", "tags"), format_size(tally.fetched_bytes), tally.unchanged,
                      tally.skipped, tally.failed);
+}
+
+std::string format_explanation(const mirror::kinds::Explanation& explanation) {
+  const std::string kind = explanation.cache_of.empty() ? explanation.kind : "a cache of " + explanation.cache_of;
+  const std::string text = fmt::format("{} is {}: {}\n\n", explanation.name, kind, explanation.reason);
+  if (explanation.rules.empty()) return text + "no upstream is configured; see extensions.sync";
+  std::vector<SyncRow> rows{{"RULE", "UPSTREAM", "NAME THERE", "ASKED", "WHY"}};
+  for (const mirror::kinds::RuleVerdict& rule : explanation.rules) {
+    std::string asked = rule.on_pull ? "on pulls" : "never";
+    if (rule.polled) asked = rule.on_pull ? "on pulls and polls" : "on polls";
+    rows.push_back(
+        {std::to_string(rule.index), rule.upstream, rule.remote.empty() ? "-" : rule.remote, asked, rule.reason});
+  }
+  return text + format_rows(std::move(rows));
+}
+
+std::string format_kind_change(const mirror::kinds::KindChange& change) {
+  if (!change.refusal.empty()) return change.name + ": refused: " + change.refusal;
+  std::string text = fmt::format("{}: {} -> {}", change.name, change.from, change.to);
+  for (const std::string& loss : change.losses) text += "\n  " + loss;
+  return text;
+}
+
+std::string format_kind_totals(const mirror::kinds::ChangeTotals& totals) {
+  if (totals.changed + totals.unchanged + totals.refused == 0) return "no repository matches the pattern";
+  return fmt::format("{} {}, {} unchanged, {} refused{}", format_count(totals.changed, "repository", "repositories"),
+                     totals.dry_run ? "would change" : "changed", totals.unchanged, totals.refused,
+                     totals.dry_run && totals.changed > 0 ? "; repeat this with --confirm to make the change" : "");
 }
 
 }  // namespace hansa::cli

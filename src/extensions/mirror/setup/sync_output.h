@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "extensions/mirror/kinds/reports.h"
 #include "extensions/mirror/periodic/periodic.h"
 
 namespace hansa::cli {
@@ -16,5 +17,9 @@ std::string format_sync_status(const std::vector<mirror::periodic::UpstreamStatu
 std::string format_sync_progress(const mirror::periodic::RunProgress& progress);
 
 std::string format_sync_summary(const mirror::periodic::Tally& tally);
+
+std::string format_explanation(const mirror::kinds::Explanation& explanation);
+std::string format_kind_change(const mirror::kinds::KindChange& change);
+std::string format_kind_totals(const mirror::kinds::ChangeTotals& totals);
 
 }  // namespace hansa::cli

@@ -15,7 +15,8 @@ TEST(SyncOutput, StatusShowsATableAndTheProblems) {
   upstreams[0].on_demand = true;
   upstreams[1].name = "quay.io";
   upstreams[1].poll_interval_ms = 3'600'000;
-  upstreams[1].last = {.finished_ms = 10'000, .tally = {.copied = 2, .failed = 1, .errors = {"app:v1: denied"}}};
+  upstreams[1].last = {.finished_ms = 10'000,
+                       .tally = {.copied = 2, .failed = 1, .errors = {"app:v1: denied"}, .skips = {}}};
   upstreams[1].next_ms = 3'610'000;
   upstreams[1].usage = {.bytes = 3 << 20, .limit = 1536, .kept_bytes = 2048};
   EXPECT_EQ(format_sync_status(upstreams, 70'000),
@@ -23,8 +24,8 @@ TEST(SyncOutput, StatusShowsATableAndTheProblems) {
             "docker.io  on demand  0 B                 -       -       -       -          -        -\n"
             "quay.io    every 1h   3.0 MiB of 1.5 KiB  in 59m  1m ago  2       0          0        1\n"
             "\nquay.io: 1 failure in the last round\n  app:v1: denied\n"
-            "\nquay.io: the size limit cannot be met, because 2.0 KiB are selected by periodic sync or were also "
-            "pushed; raise maxSize or sync less");
+            "\nquay.io: the size limit cannot be met, because 2.0 KiB are in caches that no rule fills any more; raise "
+            "maxSize, or remove those caches with `hansa sync set-kind PATTERN free --drop`");
 }
 
 TEST(SyncOutput, BarFitsTheTerminal) {

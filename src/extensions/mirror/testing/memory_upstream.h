@@ -64,6 +64,7 @@ class MemoryUpstream final : public upstream::Client {
 
   const std::string& name() const override { return name_; }
   const std::string& identity() const override { return identity_; }
+  std::vector<std::string> pauses() const override { return {}; }
 
   io::Task<Result<oci::Digest>> resolve(upstream::Source source, oci::Reference reference) override {
     const auto found = find_manifest(source, reference);

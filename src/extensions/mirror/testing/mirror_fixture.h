@@ -41,6 +41,11 @@ std::string code_of(const Result<T>& result) {
   return result ? "ok" : std::string(to_string(result.error().code));
 }
 
+// A rule that polls the repository "app" and also answers pulls, which makes that repository hosted.
+inline UpstreamSettings polling_app() {
+  return {.on_demand = true, .poll_interval = std::chrono::hours(1), .content = {{.prefix = "app"}}};
+}
+
 struct MirrorNode {
   io::Executor* executor = nullptr;
   std::function<void()> stop;

@@ -16,6 +16,7 @@ struct Operation {
   http::Method method;
   const char* path;
   Answer (*handler)(const Request&);
+  catalog::Modes modes;
   api::Need need = api::Need::user;
   int status = 200;
 
@@ -23,28 +24,28 @@ struct Operation {
 };
 
 constexpr Operation operations[] = {
-    {http::Method::get, namespaces_path, list_namespaces, api::Need::identity},
-    {http::Method::post, namespaces_path, create_namespace, api::Need::admin, 201},
-    {http::Method::get, namespace_path, get_namespace, api::Need::identity},
-    {http::Method::patch, namespace_path, change_namespace},
-    {http::Method::del, namespace_path, delete_namespace, api::Need::admin},
-    {http::Method::put, members_path, set_member},
-    {http::Method::del, members_path, remove_member},
-    {http::Method::get, repositories_path, list_repositories, api::Need::identity},
-    {http::Method::put, repositories_path, describe_repository, api::Need::identity},
-    {http::Method::get, robots_path, list_robots, api::Need::identity},
-    {http::Method::post, robots_path, create_robot, api::Need::user, 201},
-    {http::Method::patch, robot_path, change_robot},
-    {http::Method::del, robot_path, delete_robot},
-    {http::Method::post, secret_path, rotate_robot},
-    {http::Method::post, preview_path, show_retention},
-    {http::Method::post, apply_path, apply_namespaces},
-    {http::Method::get, can_i_path, can_i, api::Need::identity},
-    {http::Method::get, space_path, get_space, api::Need::admin},
-    {http::Method::post, prune_path, prune_space, api::Need::admin},
-    {http::Method::get, namespace_space_path, get_space, api::Need::identity},
-    {http::Method::post, namespace_prune_path, prune_space, api::Need::identity},
-    {http::Method::post, resume_path, resume_robots, api::Need::local},
+    {http::Method::get, namespaces_path, list_namespaces, catalog::modes::serving, api::Need::identity},
+    {http::Method::post, namespaces_path, create_namespace, catalog::modes::writable, api::Need::admin, 201},
+    {http::Method::get, namespace_path, get_namespace, catalog::modes::serving, api::Need::identity},
+    {http::Method::patch, namespace_path, change_namespace, catalog::modes::primary},
+    {http::Method::del, namespace_path, delete_namespace, catalog::modes::writable, api::Need::admin},
+    {http::Method::put, members_path, set_member, catalog::modes::primary},
+    {http::Method::del, members_path, remove_member, catalog::modes::primary},
+    {http::Method::get, repositories_path, list_repositories, catalog::modes::serving, api::Need::identity},
+    {http::Method::put, repositories_path, describe_repository, catalog::modes::writable, api::Need::identity},
+    {http::Method::get, robots_path, list_robots, catalog::modes::serving, api::Need::identity},
+    {http::Method::post, robots_path, create_robot, catalog::modes::writable, api::Need::user, 201},
+    {http::Method::patch, robot_path, change_robot, catalog::modes::primary},
+    {http::Method::del, robot_path, delete_robot, catalog::modes::primary},
+    {http::Method::post, secret_path, rotate_robot, catalog::modes::primary},
+    {http::Method::post, preview_path, show_retention, catalog::modes::serving},
+    {http::Method::post, apply_path, apply_namespaces, catalog::modes::primary},
+    {http::Method::get, can_i_path, can_i, catalog::modes::serving, api::Need::identity},
+    {http::Method::get, space_path, get_space, catalog::modes::serving, api::Need::admin},
+    {http::Method::post, prune_path, prune_space, catalog::modes::writable, api::Need::admin},
+    {http::Method::get, namespace_space_path, get_space, catalog::modes::serving, api::Need::identity},
+    {http::Method::post, namespace_prune_path, prune_space, catalog::modes::writable, api::Need::identity},
+    {http::Method::post, resume_path, resume_robots, catalog::modes::primary, api::Need::local},
 };
 
 Answer serve(const Ports& ports, const Operation& operation, api::AdminCall& call) {
@@ -73,6 +74,7 @@ std::vector<api::Route> routes(const Ports& ports) {
     all.push_back(api::json_route({.method = operation.method,
                                    .pattern = operation.path,
                                    .need = operation.need,
+                                   .modes = operation.modes,
                                    .status = operation.status,
                                    .body_limit = is_large ? max_request_bytes : api::small_body,
                                    .read_only = operation.handler == show_retention},

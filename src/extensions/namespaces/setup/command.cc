@@ -212,6 +212,7 @@ void add_namespace_verbs(Command& command, const Option& name) {
                          {{"NAME", "name"},
                           {"SIZE", "bytes", size_cell},
                           {"MANIFESTS", "manifests"},
+                          {"CACHE OF", "cacheOf"},
                           {"DESCRIPTION", "description"}});
       });
   command.verb("describe", "Set the description of a repository")

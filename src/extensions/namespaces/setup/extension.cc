@@ -7,10 +7,10 @@
 #include <string>
 #include <utility>
 
-#include "base/io/every.h"
 #include "base/io/wait.h"
 #include "base/mutex.h"
 #include "base/strings.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/accounts/setup/account_service.h"
 #include "extensions/bearer/settings.h"
@@ -97,19 +97,12 @@ io::Task<Result<std::string>> SpaceService::status() const {
   co_return text;
 }
 
-// Returns a pattern for the local names of a mirror's entry.
-std::string mirrored_names(const mirror::ContentSettings& content) {
-  const std::string_view destination = strings::trim(content.destination, "/");
-  if (!destination.empty()) return std::string(destination) + "/**";
-  return content.strip_prefix ? "**" : std::string(strings::trim(content.prefix, "/"));
-}
-
 namespaces::Claims claims_of(const config::Config& config) {
   namespaces::Claims claims;
   if (config.http.policy) claims.patterns = config.http.policy->patterns();
   for (const config::SyncRegistry& registry : config.extensions.get<config::Sync>().registries) {
-    if (registry.behavior.content.empty()) claims.destinations.emplace_back("**");
-    for (const auto& content : registry.behavior.content) claims.destinations.push_back(mirrored_names(content));
+    for (const std::string& path : config::paths_named_by(registry.behavior))
+      claims.destinations.push_back(path + "/**");
   }
   return claims;
 }
@@ -201,18 +194,16 @@ class NamespaceService final : public Extension {
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
     std::ranges::move(namespaces::routes(ports_), std::back_inserter(endpoints.routes));
     space_.start(endpoints);
-    call_and_wait(tasks_.executor(), [&] {
-      tasks_.spawn("store the uses of robots",
-                   io::every(namespaces::robot_usage_interval, [this] { return robot_usage_.flush(); },
-                             {host_.log, LogLevel::info, unsaved_robot_uses}));
-    });
+    start_job({.job = jobs::named("commit-robot-uses"),
+               .period = namespaces::robot_usage_interval,
+               .failure = unsaved_robot_uses,
+               .level = LogLevel::info},
+              [this](jobs::Round&) { return robot_usage_.flush(); });
     if (ports_.history == nullptr) return {};
-    const io::Duration interval = history::trim_interval(host_.node.components().options.gc.interval);
-    call_and_wait(tasks_.executor(), [&] {
-      tasks_.spawn("remove deleted namespaces",
-                   io::every(interval, [this] { return namespaces::settle_pending(ports_.catalog, *ports_.history); },
-                             {host_.log, LogLevel::warn, "failed to remove a deleted namespace"}));
-    });
+    start_job({.job = jobs::named("settle-namespaces"),
+               .period = history::trim_interval(host_.node.components().options.gc.interval),
+               .failure = "failed to remove a deleted namespace"},
+              [this](jobs::Round&) { return namespaces::settle_pending(ports_.catalog, *ports_.history); });
     return {};
   }
 
@@ -222,6 +213,11 @@ class NamespaceService final : public Extension {
   }
 
  private:
+  void start_job(const jobs::Schedule& schedule, const jobs::Work& work) {
+    call_and_wait(tasks_.executor(),
+                  [&] { tasks_.spawn(schedule.job.name, jobs::run(ports_.catalog, host_.log, schedule, work)); });
+  }
+
   std::shared_ptr<const namespaces::Configured> configured() const {
     const MutexLock lock(mutex_);
     return configured_;

@@ -11,7 +11,6 @@
 #include "extensions/push_mirror/state/commits.h"
 #include "extensions/push_mirror/transfer/loss_finder.h"
 #include "extensions/push_mirror/transfer/outcomes.h"
-#include "extensions/push_mirror/transfer/upstream_parts.h"
 #include "extensions/push_mirror/transfer/worker.h"
 
 namespace hansa::push_mirror {
@@ -52,13 +51,18 @@ Result<Json> describe_mirror(catalog::Snapshot& view, const PushMirror& mirror, 
   const Summary summary = *mirror.backlog.summary(name_space);
   HANSA_TRY(const auto stored, read_rule_record(view, settings.name));
   HANSA_TRY(const catalog::Revision task, view.mod_of(catalog::keys::task(task_of(settings.name))));
+  HANSA_TRY(const catalog::Mode mode, mirror.rule.ports.catalog.mode().in(view));
+  // Each member is confirmed by itself, so another one may be working.
+  const bool works_elsewhere = task != 0 && mode.role == catalog::SiteRole::unconfirmed;
+  const std::string paused = works_elsewhere ? "" : pause_reason(mode);
   const RuleRecord& record = stored.record;
   HANSA_TRY(Json problems, describe_problems(view, mirror, record.holds_deletes, name_space));
   const std::uint64_t held = record.holds_deletes ? summary.of(State::held) : 0;
   return Json{{"name", settings.name},
               {"url", settings.connection.urls.front()},
               {"node", task != 0 ? record.node : ""},
-              {"error", record.error},
+              {"paused", paused},
+              {"error", paused.empty() ? record.error : ""},
               {"replicated", summary.of(State::replicated)},
               {"pending", summary.of(State::pending) + summary.of(State::deleting) + summary.of(State::held) - held},
               {"failed", summary.of(State::failed)},
@@ -111,14 +115,12 @@ io::Task<Result<bool>> confirm_arrival(PushMirror& mirror, const std::vector<Ite
   LossFinder losses(mirror.rule);
   std::vector<ItemId> incomplete;
   const auto confirm = [&](std::size_t i) -> io::Task<Result<void>> {
-    // After an error of the upstream, the copy meets it too and records it.
-    const bool has_grown = (co_await fetch_upstream_parts(mirror.rule, items[i], true)).value_or(true);
     HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(mirror.rule, items[i]));
     ItemValue lost = items[i].value();
     if (at_target == lost) {
       HANSA_CO_TRY(lost, co_await losses.find_lost_part(items[i]));
     }
-    if (lost || has_grown) incomplete.push_back(items[i].id);
+    if (lost) incomplete.push_back(items[i].id);
     co_return {};
   };
   HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(items.size(), parallel_comparisons, confirm));
@@ -128,13 +130,10 @@ io::Task<Result<bool>> confirm_arrival(PushMirror& mirror, const std::vector<Ite
 }
 
 // Returns why an item that has the same digest at both sites is not equal, or empty text.
-io::Task<Result<std::string>> find_incompleteness(const Rule& rule, const Item& item, LossFinder& losses) {
-  const auto fetched = co_await fetch_upstream_parts(rule, item, true);
-  if (!fetched && fetched.error().code == ErrorCode::cancelled) co_return fetched.error();
-  if (!fetched) co_return fetched.error().message;
+io::Task<Result<std::string>> find_incompleteness(const Item& item, LossFinder& losses) {
   HANSA_CO_TRY(const ItemValue lost, co_await losses.find_lost_part(item));
   if (lost) co_return "the target lacks its part " + lost->text();
-  co_return std::string(*fetched ? "its upstream had further parts, which are now being sent" : "");
+  co_return std::string();
 }
 
 // A busy node does not ask, and so does not take the target for away.
@@ -148,7 +147,7 @@ io::Task<Result<std::set<ItemId>>> items_at_either_site(const Rule& rule, const 
   const auto destination = rule.destination(repository);
   if (!destination) co_return std::set<ItemId>();
   HANSA_CO_TRY(std::set<ItemId> ids, co_await list_items(rule, repository));
-  const auto tags = co_await rule.target->reads().list_tags({*destination, {}, true});
+  const auto tags = co_await rule.target->reads().list_tags(upstream::remote::stored_in(*destination));
   if (!tags && tags.error().code != ErrorCode::not_found) co_return tags.error();
   for (const oci::Tag& tag : tags.value_or(std::vector<oci::Tag>())) ids.insert({repository, tag});
   co_return ids;
@@ -223,7 +222,7 @@ io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName 
     HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(rule, item));
     std::string lack;
     if (at_target && at_target == item.value()) {
-      HANSA_CO_TRY(lack, co_await find_incompleteness(rule, item, losses));
+      HANSA_CO_TRY(lack, co_await find_incompleteness(item, losses));
       if (lack.empty()) ++equal;
     }
     if (at_target == item.value() && lack.empty()) co_return {};

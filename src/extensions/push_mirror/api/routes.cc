@@ -228,22 +228,30 @@ Result<ImageName> parse_image_name(std::string_view text) {
 std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog, Logger& log) {
   const RoutePorts ports{mirrors, catalog, log};
   using Handler = api::JsonAnswer (*)(RoutePorts, api::AdminCall&);
-  const auto post = [ports](const char* path, Handler handler, bool read_only = false) {
-    return api::json_route(
-        {.method = http::Method::post, .pattern = path, .need = api::Need::admin, .read_only = read_only},
-        std::bind_front(handler, ports));
+  const auto post = [ports](const char* path, catalog::Modes modes, Handler handler, bool read_only = false) {
+    return api::json_route({.method = http::Method::post,
+                            .pattern = path,
+                            .need = api::Need::admin,
+                            .modes = modes,
+                            .read_only = read_only},
+                           std::bind_front(handler, ports));
   };
-  return {api::json_route({.pattern = admin_path, .need = api::Need::admin}, std::bind_front(get_status, ports)),
-          api::json_route({.pattern = "/v2/_hansa/namespaces/{namespace}/push-mirrors", .need = api::Need::identity},
+  return {api::json_route({.pattern = admin_path, .need = api::Need::admin, .modes = catalog::modes::all},
+                          std::bind_front(get_status, ports)),
+          api::json_route({.pattern = "/v2/_hansa/namespaces/{namespace}/push-mirrors",
+                           .need = api::Need::identity,
+                           .modes = catalog::modes::serving},
                           std::bind_front(get_namespace_status, ports)),
-          post("/v2/_hansa/admin/push-mirrors/compare", post_compare, /*read_only=*/true),
-          post("/v2/_hansa/admin/push-mirrors/check", post_check),
-          post("/v2/_hansa/admin/push-mirrors/resolve", post_resolve),
-          post("/v2/_hansa/admin/push-mirrors/confirm-deletes", post_confirm_deletes),
-          post("/v2/_hansa/admin/push-mirrors/reset", post_reset),
-          api::json_route(
-              {.pattern = "/v2/{name}/_hansa/push-mirrors/{reference}", .need = api::Need::read, .takes_turn = false},
-              std::bind_front(get_arrival, ports))};
+          post("/v2/_hansa/admin/push-mirrors/compare", catalog::modes::all, post_compare, /*read_only=*/true),
+          post("/v2/_hansa/admin/push-mirrors/check", catalog::modes::primary, post_check),
+          post("/v2/_hansa/admin/push-mirrors/resolve", catalog::modes::primary, post_resolve),
+          post("/v2/_hansa/admin/push-mirrors/confirm-deletes", catalog::modes::primary, post_confirm_deletes),
+          post("/v2/_hansa/admin/push-mirrors/reset", catalog::modes::primary, post_reset),
+          api::json_route({.pattern = "/v2/{name}/_hansa/push-mirrors/{reference}",
+                           .need = api::Need::read,
+                           .modes = catalog::modes::serving,
+                           .takes_turn = false},
+                          std::bind_front(get_arrival, ports))};
 }
 
 }  // namespace hansa::push_mirror

@@ -86,6 +86,7 @@ void print_push_mirror(const Json& mirror) {
   if (const auto checked = static_cast<std::int64_t>(json_number(mirror, "checkedAt")); checked > 0) {
     print_line("  the last check of the target began at " + format_time(io::WallTime{std::chrono::seconds(checked)}));
   }
+  if (const std::string reason = json_string(mirror, "paused"); !reason.empty()) print_line("  paused: " + reason);
   if (const std::string error = json_string(mirror, "error"); !error.empty())
     print_line("  the target is away: " + error);
   for (const Json& problem : json_member(mirror, "problems")) {
@@ -105,7 +106,7 @@ void print_push_mirror(const Json& mirror) {
   }
 }
 
-// Returns the status once nothing is pending and no requested check is running.
+// Returns the status once nothing is pending and no requested check is running, or once the mirrors are paused.
 Result<Json> watch_push_mirrors(Call& call, const Request& request) {
   io::asio::EventLoops loops{1};
   for (ProgressBar bar;; pause_between_polls(loops)) {
@@ -114,6 +115,7 @@ Result<Json> watch_push_mirrors(Call& call, const Request& request) {
     std::uint64_t pending = 0;
     std::string note;
     for (const Json& mirror : json_member(status, "mirrors")) {
+      if (!json_string(mirror, "paused").empty()) return status;
       replicated += json_number(mirror, "replicated");
       pending += json_number(mirror, "pending");
       if (json_flag(mirror, "checking")) note = "  checking " + json_string(mirror, "name");

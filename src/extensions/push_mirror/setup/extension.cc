@@ -105,8 +105,7 @@ class PushMirrorExtension final : public Extension {
     HANSA_TRY(auto content, mirror::ContentRules::compile(settings.content, {}));
     const MutexLock lock(mutex_);
     return std::make_shared<push_mirror::PushMirror>(
-        push_mirror::Rule{ports_, settings, std::move(content), std::move(target), *pull_mirror().upstreams(),
-                          &pull_mirror()},
+        push_mirror::Rule{ports_, settings, std::move(content), std::move(target), *pull_mirror().upstreams()},
         counters_[settings.name]);
   }
 
@@ -121,10 +120,12 @@ class PushMirrorExtension final : public Extension {
 
   // A series cannot be removed, so those of a removed rule are 0. A new rule has none until its backlog is known.
   void export_metrics(metrics::Registry& registry) const {
+    // Another site is responsible for the backlog of a standby, so it must raise no alert here.
+    const bool is_primary = catalog::modes::primary.contains(ports_.catalog.mode().current().value_or(catalog::Mode()));
     const MutexLock lock(mutex_);
     for (const auto& [name, counters] : counters_) {
       const auto mirror = mirrors_.find(name);
-      const auto summary = mirror ? (*mirror)->backlog.summary() : push_mirror::Summary();
+      const auto summary = mirror && is_primary ? (*mirror)->backlog.summary() : push_mirror::Summary();
       if (summary) export_push_mirror(registry, name, counters, *summary);
     }
   }

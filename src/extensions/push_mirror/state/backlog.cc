@@ -7,6 +7,7 @@
 #include "base/io/every.h"
 #include "catalog/query/image_parts.h"
 #include "catalog/query/reachability.h"
+#include "catalog/query/repository_kind.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -20,7 +21,9 @@ constexpr io::Duration catch_up_poll = std::chrono::milliseconds(5);
 jobs::FeedConsumer::Wanted keys_of_rule(const std::string& rule) {
   return [own = rule_key(rule), items = items_prefix(rule)](std::string_view key) {
     const catalog::KeyKind kind = catalog::split_key(key).kind;
-    return kind == catalog::KeyKind::tag || kind == catalog::KeyKind::manifest || key == own || key.starts_with(items);
+    return kind == catalog::KeyKind::tag || kind == catalog::KeyKind::manifest ||
+           kind == catalog::KeyKind::repository_kind || key == own ||
+           key == catalog::key_name::push_mirror_role_change || key.starts_with(items);
   };
 }
 
@@ -114,6 +117,10 @@ Result<Backlog::Changes> Backlog::changes_of(catalog::Snapshot& view, const std:
     }
     const catalog::KeyParts parts = catalog::split_key(key);
     const auto name = oci::RepositoryName::parse(parts.repository);
+    if (name && parts.kind == catalog::KeyKind::repository_kind && rule_.destination(*name)) {
+      HANSA_TRY(const auto kind, catalog::kind_record(view, *name));
+      if (kind.record.converted) changes.repositories.insert(*name);
+    }
     const auto reference = oci::parse_reference(parts.rest);
     if (!name || !reference || !rule_.destination(*name) || changes.repositories.contains(*name)) continue;
     const ItemId id{*name, *reference};

@@ -125,7 +125,7 @@ Action decide(const Item& item, const ItemValue& at_target, bool overwrite) {
 }
 
 bool is_repeated_push(const Item& item) {
-  if (!item.local || item.subject || item.local->from_site || item.local->is_copied) return false;
+  if (!item.local || item.subject || item.local->from_site || !item.local->push_time.is_local()) return false;
   const ItemRecord& record = item.record;
   return record.written_by_source && record.last_synced == item.value() && record.source_push != 0 &&
          item.local->order.revision > record.source_push;

@@ -25,8 +25,7 @@ struct Local {
   bool from_target = false;       // It is new, and the target pushed it.
   bool from_site = false;         // The push mirror of any site pushed it. Once the record has it, this may be false.
   catalog::PushOrder order = {};  // The place among the pushes. A restored item has its original place.
-  std::int64_t origin_ms = 0;     // For a tag, when a client pushed it at any site (catalog::PushTime).
-  bool is_copied = false;         // Another site has stated `origin_ms`.
+  oci::PushTime push_time = {};   // Only of a tag.
 };
 
 // Why this registry no longer has an item.
@@ -61,7 +60,7 @@ std::string_view to_string(State state);
 
 // Why a rule does not send the tag of an image, although it selects the repository.
 enum class Omission : std::uint8_t {
-  cached,    // It is only cached on demand, or is a copy of the target's own tag.
+  cached,    // Its repository is a cache, or it is a copy of the target's own tag.
   filtered,  // The rule's tag filter excludes it.
 };
 

@@ -8,11 +8,11 @@
 #include "base/oci/attachment.h"
 #include "catalog/query/history.h"
 #include "catalog/query/image_parts.h"
+#include "catalog/query/repository_kind.h"
 #include "catalog/records/activity_records.h"
 #include "catalog/records/key_names.h"
 #include "catalog/records/push_order.h"
 #include "extensions/mirror/on_demand/route.h"
-#include "extensions/mirror/periodic/rounds.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -66,17 +66,38 @@ bool attaches_by_suffix(catalog::Snapshot& view, const oci::RepositoryName& repo
   return tagged && oci::subject_of(tag.text(), tagged->manifest.digest);
 }
 
-// Returns true if the tag came from the upstream `from` and periodic sync does not keep it, so that it may be evicted.
-// A copy of the target's own tag counts too, because sending it back could undo a push or a delete there.
-bool is_only_cached(const Rule& rule, const Item& item, const oci::Tag& tag, const std::string& from) {
-  if (from.empty()) return false;
-  if (tag.text().starts_with(mirror::scoped_tag_prefix)) return true;
-  return std::ranges::none_of(rule.upstreams, [&](const auto& upstream) {
-    if (upstream->client->name() != from || !mirror::periodic::is_periodic(*upstream)) return false;
+// Returns true if a polling rule has copied the record from the very repository to which the item would be sent.
+// Sending it back could undo a push or a delete there. Once that rule is gone, the name of the target's registry
+// decides alone.
+template <class Record>
+bool is_from_target(const Rule& rule, const Item& item, const Result<std::optional<catalog::Stored<Record>>>& stored) {
+  if (!stored || !*stored) return false;
+  const std::string& from = (*stored)->record.upstream;
+  if (from.empty() || !item.record.location.starts_with(from + "/")) return false;
+  for (const auto& upstream : rule.upstreams) {
     const auto remote = upstream->rules.upstream_name(item.id.repository);
-    return remote && item.record.location != from + "/" + remote->text() &&
-           upstream->rules.selects_local_tag(item.id.repository, tag);
-  });
+    if (remote && upstream->client->name() == from) return item.record.location == from + "/" + remote->text();
+  }
+  return true;
+}
+
+// Returns true for a tag or a referrer of a hosted repository that is not sent, whatever the filters say.
+bool is_local_copy(catalog::Snapshot& view, const Rule& rule, const Item& item, const oci::Reference& reference) {
+  const oci::RepositoryName& name = item.id.repository;
+  const auto* const tag = std::get_if<oci::Tag>(&reference);
+  if (tag == nullptr) return is_from_target(rule, item, view.manifest_record(name, std::get<oci::Digest>(reference)));
+  return tag->text().starts_with(mirror::scoped_tag_prefix) || is_from_target(rule, item, view.tag_record(name, *tag));
+}
+
+// Nothing in a cache is sent. A record from its time as a hosted repository is deleted, because it would make an
+// eviction look like a delete.
+Result<Item> item_in_cache(catalog::Snapshot& view, Item item) {
+  item.state = item.record_mod != 0 ? State::obsolete : State::ignored;
+  const oci::Tag* const tag = item.id.tag();
+  if (tag == nullptr || item.record.location.empty() || oci::has_digest_form(*tag)) return item;
+  HANSA_TRY(const auto tagged, view.tag(item.id.repository, *tag));
+  if (tagged) item.omitted = Omission::cached;
+  return item;
 }
 
 // Calls `page` with new snapshots until it returns an empty position. It receives the previous one.
@@ -107,7 +128,10 @@ bool is_cosign_tag(const oci::Tag& tag) {
 }
 
 Result<catalog::Stored<RuleRecord>> read_rule_record(catalog::Snapshot& view, std::string_view rule) {
-  return catalog::find_or_default<RuleRecord>(view, rule_key(rule));
+  HANSA_TRY(auto stored, catalog::find_or_default<RuleRecord>(view, rule_key(rule)));
+  HANSA_TRY(const catalog::Revision role_change, view.mod_of(catalog::key_name::push_mirror_role_change));
+  if (stored.create != 0) stored.create = std::max(stored.create, role_change);  // It is the epoch; see RuleRecord.
+  return stored;
 }
 
 Result<catalog::Stored<RuleRecord>> read_rule_record(const Rule& rule) {
@@ -139,7 +163,7 @@ Result<void> ItemReader::read_record(Item& item) {
   return {};
 }
 
-Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
+Result<void> ItemReader::read_local(Item& item) {
   const oci::RepositoryName& repository = item.id.repository;
   const auto describe = [&](const oci::Digest& digest, const auto& stored) {
     const catalog::PushOrder order = catalog::push_order_of(stored.record, stored.mod);
@@ -154,21 +178,14 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
                  .from_site = is_site_user(rule_.settings, stored.record.pushed_by),
                  .order = order};
   };
-  const auto take = [&](const oci::Digest& digest, const auto& stored) {
-    item.local = describe(digest, stored);
-    const std::string& from = stored.record.upstream;
-    is_mirrored = item.subject ? !from.empty() : is_only_cached(rule_, item, *item.id.tag(), from);
-  };
   if (const oci::Tag* tag = item.id.tag()) {
     HANSA_TRY(const auto visible, view_.tag(repository, *tag));
     HANSA_TRY(const auto stored, view_.tag_record(repository, *tag));
     const oci::Digest target = visible ? visible->manifest.digest : item.record.last_synced.value_or(oci::Digest());
     if (is_cosign_tag(*tag)) item.subject = oci::subject_of(tag->text(), target);
     if (visible && stored) {
-      take(visible->manifest.digest, *stored);
-      const catalog::PushTime time = catalog::push_time_of(stored->record);
-      item.local->origin_ms = time.wall_ms;
-      item.local->is_copied = time.is_copied;
+      item.local = describe(visible->manifest.digest, *stored);
+      item.local->push_time = catalog::push_time_of(stored->record);
     }
     if (!item.local && item.record.source_push != 0) {
       HANSA_TRY(const auto expired, view_.expired_tag(repository, *tag));
@@ -179,7 +196,7 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
     HANSA_TRY(const auto stored, view_.manifest_record(repository, digest));
     HANSA_TRY(const auto subject, catalog::subject_in_copies(view_, repository, digest));
     item.subject = stored ? subject : item.record.subject;
-    if (stored && item.subject) take(digest, *stored);
+    if (stored && item.subject) item.local = describe(digest, *stored);
   }
   HANSA_RETURN_IF_ERROR(read_last_change(view_, rule_.settings, item));
   if (!item.local) return {};
@@ -192,7 +209,7 @@ Result<void> ItemReader::read_local(Item& item, bool& is_mirrored) {
 
 // An attachment is selected if a tag of its image is. If the image has no tag, or is in another repository, the rule's
 // tag filters are applied to the attachment's own tag.
-Result<void> ItemReader::select_attachment(Item& item, bool is_mirrored) {
+Result<void> ItemReader::select_attachment(Item& item) {
   const oci::RepositoryName& repository = item.id.repository;
   HANSA_TRY(const auto subject, view_.manifest(repository, *item.subject));
   item.subject_exists = subject.has_value();
@@ -202,31 +219,32 @@ Result<void> ItemReader::select_attachment(Item& item, bool is_mirrored) {
   const auto above = catalog::find_tag_above(view_, repository, *item.subject, [&](const oci::Tag& tag) {
     if (attaches_by_suffix(view_, repository, tag) || is_referrers_index(repository, tag).value_or(false)) return false;
     has_other_tag = true;
-    if (!rule_.content.selects_tag(repository, tag)) return false;
-    const auto stored = view_.tag_record(repository, tag);
-    return !stored || !*stored || !is_only_cached(rule_, item, tag, (*stored)->record.upstream);
+    return rule_.content.selects_tag(repository, tag) && !is_local_copy(view_, rule_, item, tag);
   });
   if (!above && above.error().code != ErrorCode::too_many) return above.error();
   item.has_tag_above = !above || above->has_value();
   if (item.has_tag_above || !item.local) return {};
   const auto name = item.id.tag() != nullptr ? *item.id.tag() : oci::attachment_tag(*item.subject, "");
-  item.selected = !has_other_tag && !is_mirrored && name && rule_.content.selects_tag(repository, *name);
+  item.selected = !has_other_tag && !is_local_copy(view_, rule_, item, item.id.reference) && name &&
+                  rule_.content.selects_tag(repository, *name);
   return {};
 }
 
 Result<Item> ItemReader::read(const ItemId& id) {
   Item item{.id = id};
   HANSA_RETURN_IF_ERROR(read_record(item));
+  HANSA_TRY(const bool is_cache, catalog::is_cache(view_, id.repository));
+  if (is_cache) return item_in_cache(view_, std::move(item));
   const oci::Tag* const tag = id.tag();
   HANSA_TRY(const bool is_derived, tag != nullptr ? is_referrers_index(id.repository, *tag) : Result<bool>(false));
   if (!item.record.location.empty() && !is_derived) {
-    bool is_mirrored = false;
-    HANSA_RETURN_IF_ERROR(read_local(item, is_mirrored));
+    HANSA_RETURN_IF_ERROR(read_local(item));
     if (item.subject) {
-      HANSA_RETURN_IF_ERROR(select_attachment(item, is_mirrored));
+      HANSA_RETURN_IF_ERROR(select_attachment(item));
     } else {
-      item.selected = tag != nullptr && !is_mirrored && rule_.content.selects_tag(id.repository, *tag);
-      if (item.local && !item.selected) item.omitted = is_mirrored ? Omission::cached : Omission::filtered;
+      const bool is_copy = item.local && is_local_copy(view_, rule_, item, id.reference);
+      item.selected = tag != nullptr && !is_copy && rule_.content.selects_tag(id.repository, *tag);
+      if (item.local && !item.selected) item.omitted = is_copy ? Omission::cached : Omission::filtered;
       // If only the target has such a tag, it is taken for its index of referrers.
       if (item.selected && !item.local && item.record_mod == 0) item.selected = !is_named_after_digest(*tag);
     }

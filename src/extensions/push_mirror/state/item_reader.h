@@ -43,8 +43,8 @@ class ItemReader {
   Result<bool> add_children(const oci::RepositoryName& repository, const oci::Digest& digest,
                             oci::ImageWalk<oci::Digest>& walk);
   Result<void> read_record(Item& item);
-  Result<void> read_local(Item& item, bool& is_mirrored);
-  Result<void> select_attachment(Item& item, bool is_mirrored);
+  Result<void> read_local(Item& item);
+  Result<void> select_attachment(Item& item);
 
   catalog::Snapshot& view_;
   const Rule& rule_;

@@ -3,6 +3,7 @@
 //
 //   push-mirror/rule/RULE                        RuleRecord
 //   push-mirror/item/RULE/REPOSITORY:REFERENCE   ItemRecord
+//   push-mirror/role-change                      catalog::Marker
 #pragma once
 
 #include <cstdint>
@@ -29,6 +30,9 @@ using ItemValue = std::optional<oci::Digest>;
 
 // What all nodes need to know about one rule. The create revision of this record is the rule's *epoch*. An ItemRecord
 // of another epoch is ignored, so `hansa push-mirrors reset` only has to delete this record. Times are Unix times.
+//
+// A later write of push-mirror/role-change begins a new epoch too. While a site follows, another one writes to the
+// target, and this one may discard tags that no client deleted. It must not send those removals after a promotion.
 struct RuleRecord : catalog::RecordBase {
   static const catalog::Codec<RuleRecord> codec;
   std::int64_t started_ms = 0;        // When the epoch began.

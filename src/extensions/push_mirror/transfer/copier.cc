@@ -10,7 +10,6 @@
 #include "catalog/jobs/parallel.h"
 #include "extensions/push_mirror/privacy.h"
 #include "extensions/push_mirror/state/item_reader.h"
-#include "extensions/push_mirror/transfer/upstream_parts.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -67,7 +66,6 @@ io::Task<Result<void>> Copier::copy_alone(ItemId id, bool distrusts_record) {
 }
 
 io::Task<Result<void>> Copier::make_equal(Item& item) {
-  if (item.state != State::replicated) HANSA_CO_RETURN_IF_ERROR(co_await fetch_upstream_parts(rule_, item, true));
   HANSA_CO_RETURN_IF_ERROR(co_await remover_.await_deletion(item.id.repository));
   const io::MonotonicTime looked = rule_.ports.clock.monotonic();
   HANSA_CO_TRY(const ItemValue at_target, co_await look_at_target(rule_, sender_, item));
@@ -121,7 +119,7 @@ io::Task<Result<void>> Copier::write_tag(const Item& item, const Sender::Manifes
     HANSA_CO_TRY(const ItemValue now, co_await value_at_target(rule_, item));
     if (now != at_target) co_return make_error(ErrorCode::precondition, "the tag has changed at the target");
   }
-  const upstream::remote::TagWrite tag{*item.id.tag(), at_target, item.local->origin_ms};
+  const upstream::remote::TagWrite tag{*item.id.tag(), at_target, item.local->push_time};
   co_return co_await rule_.target->put_manifest(item.destination, manifest, tag);
 }
 

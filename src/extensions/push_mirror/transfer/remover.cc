@@ -34,7 +34,7 @@ io::Task<Result<std::set<oci::Digest>>> manifests_at_target(upstream::remote::Ta
     const auto& [digest, is_index] = *part;
     found.insert(digest);
     if (!is_index) continue;
-    const auto index = co_await target.reads().get_manifest({repository, {}, true}, digest);
+    const auto index = co_await target.reads().get_manifest(upstream::remote::stored_in(repository), digest);
     if (!index && index.error().code == ErrorCode::not_found) continue;
     if (!index) co_return index.error();
     HANSA_CO_TRY(const auto parsed,
@@ -166,7 +166,7 @@ io::Task<Result<void>> Remover::remove_by_digest(const Item& item, const oci::Di
 io::Task<Result<Remover::Uses>> Remover::list_uses(const oci::RepositoryName& destination) {
   const io::MonotonicTime began = rule_.ports.clock.monotonic();
   upstream::remote::TargetRegistry& target = *rule_.target;
-  HANSA_CO_TRY(const auto tags, co_await target.reads().list_tags({destination, {}, true}));
+  HANSA_CO_TRY(const auto tags, co_await target.reads().list_tags(upstream::remote::stored_in(destination)));
   Uses uses{};
   const auto examine = [&](std::size_t i) -> io::Task<Result<void>> {
     HANSA_CO_TRY(const auto tagged, co_await target.find_manifest(destination, tags[i]));

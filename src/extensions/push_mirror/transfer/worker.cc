@@ -12,11 +12,10 @@
 #include "base/io/scope.h"
 #include "base/io/wakeup.h"
 #include "catalog/jobs/parallel.h"
-#include "catalog/jobs/task_leader.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/push_mirror/transfer/copier.h"
 #include "extensions/push_mirror/transfer/loss_finder.h"
 #include "extensions/push_mirror/transfer/schedule.h"
-#include "extensions/push_mirror/transfer/upstream_parts.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -25,6 +24,7 @@ namespace {
 constexpr io::Duration worker_tick = std::chrono::milliseconds(250);
 constexpr io::Duration max_probe_delay = std::chrono::seconds(5);
 constexpr io::Duration pause_after_failed_step = std::chrono::seconds(5);
+constexpr io::Duration preparation_interval = std::chrono::seconds(5);
 constexpr io::Duration time_to_answer = std::chrono::seconds(5);
 constexpr io::Duration max_wait_for_turn = std::chrono::seconds(30);  // Then a tag overtakes the earlier ones.
 constexpr std::size_t parallel_checks = 8;
@@ -206,12 +206,11 @@ class WorkerTerm {
 
   // Makes the item pending if the target lacks a part of it.
   io::Task<Result<void>> check_parts(const Item& item, LossFinder& losses) {
-    const auto fetched = co_await fetch_upstream_parts(rule_, item, false);
     const auto lost = co_await losses.find_lost_part(item);
     if (!lost && !co_await outcomes_.probe()) co_return lost.error();
     const std::vector<ItemId> ids{item.id};
     // After an error, the copy meets it too and records it.
-    if (!fetched || !lost || *lost) HANSA_CO_RETURN_IF_ERROR(co_await edit_items(rule_, ids, complete_again));
+    if (!lost || *lost) HANSA_CO_RETURN_IF_ERROR(co_await edit_items(rule_, ids, complete_again));
     co_return {};
   }
 
@@ -247,7 +246,11 @@ class WorkerTerm {
 
 // Ends the leadership of a node that answers neither heartbeats nor a challenge in the rule's record. On a bucket, its
 // lease would last another 90 s. The challenge protects a leader that is only cut off from this node.
-io::Task<Result<void>> watch_leader(const Rule& rule, catalog::TaskLeadership leadership) {
+io::Task<Result<void>> watch_leader(const Rule& rule) {
+  const std::string key = catalog::keys::task(task_of(rule.settings.name));
+  HANSA_CO_TRY(const auto task, rule.ports.catalog.read(&catalog::Snapshot::get, key));
+  if (!task) co_return {};
+  catalog::TaskLeadership leadership{key, task->create};
   HANSA_CO_TRY(const auto stored, read_rule_record(rule));
   const std::string& node = stored.record.node;
   if (!rule.ports.peers || node == rule.ports.node || std::ranges::count(rule.ports.peers(), node) > 0) {
@@ -264,13 +267,10 @@ io::Task<Result<catalog::Revision>> newest_revision(const Rule& rule) {
 }
 
 // Returns when another node leads, or when the leadership or the epoch has ended.
-io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& counters) {
-  const std::string task = task_of(rule.settings.name);
-  HANSA_CO_TRY(const auto taken, rule.ports.catalog.read(&catalog::Snapshot::get, catalog::keys::task(task)));
-  if (taken) co_return co_await watch_leader(rule, {taken->key, taken->create});
-  jobs::TaskLeader leader(rule.ports.store, rule.ports.catalog, task);
-  HANSA_CO_TRY(const auto leadership, co_await leader.hold_unless_slow());
-  if (!leadership) co_return {};
+io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& counters, jobs::Round& round) {
+  round.resign_at_end();
+  HANSA_CO_TRY(const auto leadership, co_await round.lead_unless_slow());
+  if (!leadership) co_return co_await watch_leader(rule);
   HANSA_CO_TRY(const catalog::Revision newest, co_await newest_revision(rule));
   const auto sign = [&rule, newest, mapping = mapping_of(rule.settings)](RuleRecord& record) {
     // Earlier pushes were not meant for the new place, and must overwrite nothing there.
@@ -286,9 +286,10 @@ io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& c
   WorkerTerm term(rule, backlog, counters, *leadership, (co_await io::current_context()).executor());
   term.start();
   while (epoch.create != 0 && co_await io::sleep_for(worker_tick)) {
-    const auto held = co_await leader.hold_unless_slow();
+    const auto held = co_await round.lead_unless_slow();
     const auto record = read_rule_record(rule);
     if (!held || !*held || (*held)->create != leadership->create || !record || record->create != epoch.create) break;
+    round.report(record->record.error);
     if (record->record.answered_challenges != record->record.challenges && !co_await edit_rule(rule, sign)) break;
   }
   co_await term.stop();
@@ -298,9 +299,38 @@ io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& c
 }  // namespace
 
 io::Task<void> work_on_rule(const Rule& rule, Backlog& backlog, Counters& counters) {
-  return io::every(
-      io::now_and_after(worker_tick), [&] { return lead_rule(rule, backlog, counters); },
-      {rule.ports.log, LogLevel::warn, "failed to begin the work on a push mirror", pause_after_failed_step});
+  return jobs::run(rule.ports.catalog, rule.ports.log,
+                   {.job = jobs::named("push-mirror"),
+                    .instance = rule.settings.name,
+                    .period = worker_tick,
+                    .first = jobs::at_once,
+                    .after_failure = pause_after_failed_step,
+                    .failure = "failed to begin the work on a push mirror"},
+                   [&](jobs::Round& round) { return lead_rule(rule, backlog, counters, round); });
+}
+
+io::Task<void> prepare_for_promotion(const Rule& rule) {
+  const auto create_record = [&rule](jobs::Round&) -> io::Task<Result<void>> {
+    HANSA_CO_TRY(const auto stored, read_rule_record(rule));
+    if (stored.mod == 0) HANSA_CO_RETURN_IF_ERROR(co_await edit_rule(rule, [](RuleRecord&) {}));
+    co_return {};
+  };
+  return jobs::run(rule.ports.catalog, rule.ports.log,
+                   {.job = jobs::named("prepare-push-mirror"),
+                    .instance = rule.settings.name,
+                    .period = preparation_interval,
+                    .first = jobs::at_once,
+                    .failure = "failed to create the record of a push mirror"},
+                   create_record);
+}
+
+std::string pause_reason(const catalog::Mode& mode) {
+  if (jobs::named("push-mirror").modes.contains(mode)) return {};
+  if (mode.role == catalog::SiteRole::unconfirmed) {
+    return "no standby has answered since this node started, so another site may be the primary; if none was promoted, "
+           "run `hansa sites promote` here";
+  }
+  return fmt::format("only the primary site sends, and the role of this site is {}", to_string(mode.role));
 }
 
 }  // namespace hansa::push_mirror

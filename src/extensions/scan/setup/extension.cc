@@ -186,11 +186,12 @@ Result<void> ScanExtension::start(const config::Config& config, Endpoints& endpo
     parts.scope.spawn("scan sweeper", parts.sweeper.run());
     if (parts.scanner) parts.scanner->start(parts.scope);
   });
-  endpoints.routes.push_back(
-      api::response_route({.pattern = "/v2/{name}/_hansa/scan/{reference}", .need = api::Need::read},
-                          std::bind_front(&ScanExtension::get_result, this)));
-  endpoints.routes.push_back(api::response_route({.pattern = "/v2/_hansa/vulnerabilities", .need = api::Need::identity},
-                                                 std::bind_front(&ScanExtension::get_overview, this)));
+  endpoints.routes.push_back(api::response_route(
+      {.pattern = "/v2/{name}/_hansa/scan/{reference}", .need = api::Need::read, .modes = catalog::modes::serving},
+      std::bind_front(&ScanExtension::get_result, this)));
+  endpoints.routes.push_back(api::response_route(
+      {.pattern = "/v2/_hansa/vulnerabilities", .need = api::Need::identity, .modes = catalog::modes::serving},
+      std::bind_front(&ScanExtension::get_overview, this)));
   add_scan_metrics(endpoints.metrics, parts_->ports, parts_->scanner != nullptr);
   return {};
 }
@@ -229,7 +230,7 @@ Result<void> ScanExtension::reload(const config::Config& /*fresh*/, config::Conf
 
 void ScanExtension::add_admin_routes(std::vector<api::Route>& routes) {
   const auto add = [&routes](http::Method method, const char* path, auto handler) {
-    routes.push_back(api::json_route({method, path, api::Need::full_admin}, handler));
+    routes.push_back(api::json_route({method, path, api::Need::full_admin, catalog::modes::all}, handler));
   };
   add(http::Method::get, api::scans_path, std::bind_front(&ScanExtension::get_status, this));
   add(http::Method::post, api::scan_retry_path, std::bind_front(&ScanExtension::request_work, this, scan::keys::retry));

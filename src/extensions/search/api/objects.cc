@@ -24,11 +24,12 @@ bool may(const auth::Access& caller, auth::Action action, const std::string& rep
   return name && caller.may(action, *name);
 }
 
-Output permissions_output(const std::string& repository, const auth::Access& caller) {
+Output permissions_output(const results::Repository& repository, const auth::Access& caller) {
   return object([&](std::string_view field) -> Output {
-    if (field == "Create") return may(caller, auth::Action::create, repository);
-    if (field == "Update") return may(caller, auth::Action::update, repository);
-    if (field == "Delete") return may(caller, auth::Action::remove, repository);
+    const bool is_hosted = repository.cache_of.empty();
+    if (field == "Create") return is_hosted && may(caller, auth::Action::create, repository.name);
+    if (field == "Update") return is_hosted && may(caller, auth::Action::update, repository.name);
+    if (field == "Delete") return may(caller, auth::Action::remove, repository.name);
     return unresolved(field);
   });
 }
@@ -142,7 +143,8 @@ Output repository_output(const results::Repository& repository, const auth::Acce
     if (field == "Rank") return repository.rank;
     if (field == "TagCount") return repository.tags;
     if (field == "Description") return repository.description;
-    if (field == "Permissions") return permissions_output(repository.name, caller);
+    if (field == "Permissions") return permissions_output(repository, caller);
+    if (field == "CacheOf") return repository.cache_of.empty() ? Output() : Output(repository.cache_of);
     return unresolved(field);
   });
 }

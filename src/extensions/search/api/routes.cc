@@ -106,6 +106,7 @@ std::vector<Route> routes(Ports ports) {
   all.push_back({.method = get,
                  .pattern = "/v2/_oci/ext/discover",
                  .need = Need::identity,
+                 .modes = catalog::modes::serving,
                  .handler = [json = discovery_json(ports)](Call&) { return send_json(json); }});
   if (ports.search == nullptr) return all;
   const auto endpoint = std::make_shared<Endpoint>(*ports.search, ports.verifier);
@@ -113,6 +114,7 @@ std::vector<Route> routes(Ports ports) {
     all.push_back({.method = method,
                    .pattern = std::string(search_path),
                    .need = Need::identity,
+                   .modes = catalog::modes::serving,
                    .handler = [endpoint](Call& call) { return endpoint->handle(call); },
                    .body_limit = graphql::max_request_bytes,
                    .audited = false});
@@ -120,12 +122,14 @@ std::vector<Route> routes(Ports ports) {
   all.push_back({.method = get,
                  .pattern = std::string(mgmt_path),
                  .need = Need::nothing,
+                 .modes = catalog::modes::all,
                  .handler = [info = ports.server_info](Call&) { return send_json(mgmt_json(info())); }});
   if (ports.preferences == nullptr) return all;
-  all.push_back(
-      {.method = put, .pattern = std::string(userprefs_path), .need = Need::user, .handler = [ports](Call& call) {
-         return toggle_mark(call, *ports.search, *ports.preferences);
-       }});
+  all.push_back({.method = put,
+                 .pattern = std::string(userprefs_path),
+                 .need = Need::user,
+                 .modes = catalog::modes::serving,
+                 .handler = [ports](Call& call) { return toggle_mark(call, *ports.search, *ports.preferences); }});
   return all;
 }
 

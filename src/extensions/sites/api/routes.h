@@ -9,8 +9,6 @@
 
 namespace hansa::sites {
 
-// Makes a standby refuse uploads before their first byte, and a fenced site refuse all but its administrators.
-void guard_routes(Site& site, std::vector<api::Route>& routes);
 // Add the routes of `hansa sites`, and those that the other sites call.
 void add_admin_routes(Site& site, std::vector<api::Route>& routes);
 void add_site_routes(Site& site, PullExchange& pulls, std::vector<api::Route>& routes);

@@ -24,23 +24,50 @@ Error unknown_site() {
       "lost");
 }
 
-// Runs before the body is read. The barrier also makes the view current for the answer.
+// Refuses an unknown credential before the body is read. A paired site passes without a barrier, so that it can fence a
+// node that has no quorum. Each handler therefore checks the credential again on a current view.
 io::Task<Result<http::Response>> serve_if_known(Site& site, const api::RouteHandler& handler, api::Call& call) {
   const Ports& ports = site.ports();
+  Links& links = site.links();
   const std::string_view authorization = authorization_of(call.request);
   if (authorization.empty()) co_return unknown_site();
-  HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
-  if (site.links().sender_of(authorization).empty()) {
+  if (links.sender_of(authorization).empty()) {
+    HANSA_CO_RETURN_IF_ERROR(co_await ports.catalog.barrier());
     HANSA_CO_TRY(const auto pairing, ports.catalog.read(read_pairing));
-    if (!pairing || invited_site(*pairing, authorization, ports.now_ms()).empty()) co_return unknown_site();
+    const bool is_invited = pairing && !invited_site(*pairing, authorization, ports.now_ms()).empty();
+    if (!is_invited && links.sender_of(authorization).empty() && !links.removed_sender_of(authorization))
+      co_return unknown_site();
   }
   co_return co_await handler(call);
+}
+
+// A site that was unpaired learns only that, and nothing that it says is used.
+api::JsonAnswer answer_state(Site& site, std::string authorization, const Json& request) {
+  catalog::Catalog& catalog = site.ports().catalog;
+  HANSA_CO_TRY(SiteState other, parse_message<SiteState>(request));
+  const auto is_paired = [&] {
+    return !other.group.site.empty() && site.links().sender_of(authorization) == other.group.site;
+  };
+  if (is_paired()) site.fence().hear(other);
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
+  site.fence().end_if_stored();
+  if (const auto removed = site.links().removed_sender_of(authorization)) {
+    HANSA_CO_TRY(const Pairing pairing, catalog.read(require_pairing));
+    co_return json_of(notice_of_removal(pairing, *removed));
+  }
+  if (!is_paired()) co_return unknown_site();
+  HANSA_CO_RETURN_IF_ERROR(co_await site.receive(std::move(other)));
+  HANSA_CO_TRY(const SiteState own, site.state());
+  co_return json_of(own);
 }
 
 api::JsonAnswer post_exchange(Site& site, PullExchange& pulls, api::AdminCall& call) {
   const Json& request = call.body.json();
   const std::string verb = json_string(request, "verb");
-  const std::string sender = site.links().sender_of(authorization_of(call.request));
+  const std::string authorization(authorization_of(call.request));
+  if (verb == "state") co_return co_await answer_state(site, authorization, request);
+  HANSA_CO_RETURN_IF_ERROR(co_await site.ports().catalog.barrier());
+  const std::string sender = site.links().sender_of(authorization);
   if (sender.empty() && verb != "join") co_return unknown_site();
   if (verb == "pulls") co_return co_await pulls.answer(request);
   if (verb == "changes" || verb == "differences" || verb == "gone") {
@@ -49,10 +76,7 @@ api::JsonAnswer post_exchange(Site& site, PullExchange& pulls, api::AdminCall& c
     co_return json_of(page);
   }
   if (verb == "join") {
-    HANSA_CO_RETURN_IF_ERROR(co_await admit_site(site.ports(), std::string(authorization_of(call.request)), request));
-  } else if (verb == "state") {
-    HANSA_CO_TRY(SiteState other, parse_message<SiteState>(request));
-    HANSA_CO_RETURN_IF_ERROR(co_await site.receive(std::move(other)));
+    HANSA_CO_RETURN_IF_ERROR(co_await admit_site(site.ports(), authorization, request));
   } else if (verb == "pause" || verb == "resume" || verb == "hand_over") {
     HANSA_CO_RETURN_IF_ERROR(co_await answer_switch(site.ports(), sender, verb, json_string(request, "id")));
   } else if (verb != "ping") {
@@ -62,8 +86,9 @@ api::JsonAnswer post_exchange(Site& site, PullExchange& pulls, api::AdminCall& c
   co_return json_of(own);
 }
 
-// A copy is no pull, and no rule for pulls applies to it.
+// The transfer does not count as a pull, and no policy for pulls applies to it.
 io::Task<Result<http::Response>> get_blob(Site& site, api::AdminCall& call) {
+  HANSA_CO_RETURN_IF_ERROR(co_await site.ports().catalog.barrier());
   if (site.links().sender_of(authorization_of(call.request)).empty()) co_return unknown_site();
   const auto name = call.query.required<oci::RepositoryName>("repository");
   const auto digest = call.query.required<oci::Digest>("digest");
@@ -87,11 +112,13 @@ void add_site_routes(Site& site, PullExchange& pulls, std::vector<api::Route>& r
   const api::AdminRoute exchange{.method = http::Method::post,
                                  .pattern = exchange_path,
                                  .need = api::Need::nothing,
+                                 .modes = catalog::modes::all,
                                  .body_limit = max_request_bytes,
                                  .read_only = true,
                                  .first_loop = true,
                                  .takes_turn = false};
-  const api::AdminRoute blobs{.pattern = blob_path, .need = api::Need::nothing, .takes_turn = false};
+  const api::AdminRoute blobs{
+      .pattern = blob_path, .need = api::Need::nothing, .modes = catalog::modes::all, .takes_turn = false};
   for (api::Route route : {api::json_route(exchange, std::bind_front(post_exchange, std::ref(site), std::ref(pulls))),
                            api::response_route(blobs, std::bind_front(get_blob, std::ref(site)))}) {
     route.handler = std::bind_front(serve_if_known, std::ref(site), route.handler);

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mutant.h"
 #include "catalog/jobs/parallel.h"
+#include "catalog/plan/plan_kind.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/records/push_order.h"
 #include "extensions/sites/copy/access.h"
@@ -27,10 +29,15 @@ Result<catalog::Plan> plan_copied_tag(const catalog::Planning& planning, const I
   HANSA_TRY(const auto manifest, planning.view.manifest(image.repository, record.digest));
   if (!manifest) return waits();
   // The primary's revisions mean nothing here, so the time of the push ranks the tag (ADR 65).
-  const catalog::PushTime pushed{.wall_ms = catalog::push_time_of(record).wall_ms, .is_copied = true};
+  const catalog::PushTime pushed = catalog::push_time_of(record).as_copy();
   record.pushed_mod = 0;
   record.extra.clear();
   catalog::set_push_time(record, pushed);
+  if (own.contains("guessed") && pushed.is_from_guess() && json_string(own, "digest") == record.digest.text()) {
+    // The confirmation of a guess is no new arrival.
+    HANSA_TRY(const auto stored, catalog::find_or_default<catalog::TagRecord>(planning.view, item.key));
+    catalog::set_push_order(record, catalog::push_order_of(stored.record, stored.mod));
+  }
   catalog::Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(catalog::add_push_guards(planning, image.repository, draft));
   HANSA_TRY(const meta::Revision mod, planning.view.mod_of(item.key));
@@ -47,12 +54,30 @@ Result<catalog::Plan> plan_copied_manifest(const catalog::Planning& planning, co
   record.references = std::move(parsed.references);
   record.annotations = std::move(parsed.annotations);
   record.details_in_body = parsed.details_in_body;
+  const catalog::PushTime pushed = catalog::push_time_of(record).as_copy();
   record.pushed_mod = 0;
   record.extra.clear();
+  catalog::set_push_time(record, pushed);
   std::ranges::find(plan.commit->puts, item.key, &meta::Put::key)->value =
       catalog::ManifestRecord::codec.write(record, planning.operation);
   plan.cause = cause_of_addition(item);
   return plan;
+}
+
+// Makes the repository hosted if the change shows that the primary hosts it. A cache of that name is dropped.
+io::Task<Result<void>> take_kind_of_primary(const Writer& writer, const Change& change) {
+  const Shared kind = change.item->kind();
+  if (kind != Shared::repository_kind && kind != Shared::manifest && kind != Shared::tag) co_return {};
+  HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(repository_in(change.item->key)));
+  const auto plan = [&](const catalog::Planning& planning) {
+    if (mutant(Mutant::standby_keeps_cache)) return catalog::plan_change_kind(planning, name, {});
+    return catalog::plan_drop_cache(planning, name, catalog::AfterDrop::hosted);
+  };
+  while (true) {
+    HANSA_CO_TRY(const auto own, writer.ports.catalog.read(catalog::kind_record, name));
+    if (own.mod != 0 && own.record.kind == catalog::RepositoryKind::hosted) co_return {};
+    HANSA_CO_RETURN_IF_ERROR(co_await writer.submit({&change, 1}, plan));
+  }
 }
 
 }  // namespace
@@ -79,6 +104,7 @@ io::Task<Result<void>> Additions::copy(std::span<const Change> changes) {
 io::Task<Result<Additions::Content>> Additions::fetch(const Change& change) {
   const Item& item = *change.item;
   if (*change.is_outdated) co_return waits();
+  HANSA_CO_RETURN_IF_ERROR(co_await take_kind_of_primary(writer_, change));
   if (item.kind() != Shared::manifest) co_return Content{};
   HANSA_CO_TRY(const Json own, ports_.catalog.read(read_value, item.key));
   if (own == item.value) co_return Content{};

@@ -7,7 +7,7 @@
 #include "base/io/scope.h"
 #include "base/io/wait.h"
 #include "base/mutant.h"
-#include "catalog/jobs/task_leader.h"
+#include "catalog/jobs/runner.h"
 #include "catalog/running_pushes.h"
 #include "extensions/sites/comparison.h"
 #include "extensions/sites/copy/access.h"
@@ -17,7 +17,6 @@
 namespace hansa::sites {
 namespace {
 
-constexpr const char* follower_task = "standby";
 constexpr std::size_t records_per_commit = 12;
 
 // Stores the changes of a backlog, in an order that never shows an image to more readers than the primary did.
@@ -89,7 +88,7 @@ class Applier {
       const Item& item = *change.item;
       (is_access(item.kind()) ? grants[item.kind()] : removals[repository_in(item.key)]).push_back(change);
     }
-    std::set<std::string> unfinished;  // Namespaces that may still have what their new readers must not get.
+    std::set<std::string> unfinished;  // Namespaces with a failed deletion. Their new grants must wait.
     const Report report = [&](const Change& change, const Result<void>& outcome) {
       backlog_.finish(change, outcome, ports_.clock.boot());
       if (!outcome) unfinished.insert(namespace_in(change.item->key));
@@ -142,7 +141,7 @@ class Follower {
         primary_{std::move(primary), writer_.term.id, pairing.progress.received},
         is_joining_(pairing.self.role == Role::joining) {}
 
-  io::Task<void> run(Links& links) {
+  io::Task<void> run(Links& links, jobs::Round& job) {
     io::TaskScope lanes((co_await io::current_context()).executor());
     // A site that joins again in the same term has a new credential, and begins with an empty Progress.
     while (ports_.catalog.read(std::bind_front(&Writer::check_follows, &writer_)) &&
@@ -152,6 +151,7 @@ class Follower {
       const std::string error = pause ? backlog_.error() : pause.error().message;
       if (!error.empty() && error_.empty())
         ports_.log.warn("failed to follow the primary site", {{"peer", writer_.term.primary}, {"error", error}});
+      job.report(error);
       // If this fails too, the age of the copy shows the problem.
       if (std::exchange(error_, error) != error || !pause) static_cast<void>(co_await store_progress());
       if (!co_await io::sleep_for(pause.value_or(idle_round_interval))) break;
@@ -162,7 +162,7 @@ class Follower {
  private:
   // Returns the pause before the next round.
   io::Task<Result<io::Duration>> run_round(io::TaskScope& lanes) {
-    if (has_news_) HANSA_CO_RETURN_IF_ERROR(co_await store_progress());
+    if (backlog_changed_) HANSA_CO_RETURN_IF_ERROR(co_await store_progress());
     for (const io::BootTime began = ports_.clock.boot(); scan_ && ports_.clock.boot() - began < max_scan_time;) {
       HANSA_CO_TRY(auto items, co_await scan_->next(primary_));
       receive(std::move(items));
@@ -174,7 +174,7 @@ class Follower {
     if (page.needs_scan || (backlog_.needs_scan() && !scan_)) {
       backlog_.clear();
       scan_.emplace();
-      has_news_ = true;
+      backlog_changed_ = true;
     }
     receive(std::move(page.items));
     const bool is_complete = page.is_complete && !scan_;
@@ -191,11 +191,11 @@ class Follower {
   }
 
   void receive(std::vector<Item> items) {
-    has_news_ = has_news_ || !items.empty();
+    backlog_changed_ = backlog_changed_ || !items.empty();
     for (Item& item : items) backlog_.add(std::move(item));
   }
 
-  // News are stored only after this commit, which has their serial and ends all commits of outdated values (writer.h).
+  // Commits the number of the primary's answer before its changes. That also aborts pending commits of older values.
   io::Task<Result<void>> store_progress() {
     const Checkpoint copied = backlog_.copied();
     const auto plan = [&, received = *primary_.received,
@@ -210,14 +210,14 @@ class Follower {
       Progress former = stored.record;
       if (std::abs(progress.copied.time_ms - former.copied.time_ms) < io::milliseconds_in(copy_time_precision))
         former.copied.time_ms = progress.copied.time_ms;
-      if (!has_news_ && json_of(progress) == json_of(former)) return catalog::Plan{};
+      if (!backlog_changed_ && json_of(progress) == json_of(former)) return catalog::Plan{};
       meta::Commit commit = catalog::empty_commit(planning);
       catalog::put_record(commit, std::string(progress_key), progress);
       return catalog::plan_of(std::move(commit));
     };
     HANSA_CO_TRY(const bool changed, co_await writer_.submit({}, plan));
     if (changed) HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());
-    has_news_ = false;
+    backlog_changed_ = false;
     co_return {};
   }
 
@@ -239,7 +239,7 @@ class Follower {
   jobs::FeedCursor cursor_;  // The empty one matches no commit, so the first answer asks for a scan.
   std::optional<Scan> scan_;
   bool is_joining_;
-  bool has_news_ = false;  // The backlog has changed since store_progress().
+  bool backlog_changed_ = false;  // Since the last store_progress().
   std::string error_;
 };
 
@@ -272,11 +272,9 @@ io::Task<Result<void>> enter_timeline(const Ports& ports, const Pairing& before,
 
 }  // namespace
 
-io::Task<Result<void>> follow_primary(const Ports& ports, Links& links) {
-  HANSA_CO_TRY(const bool is_taken, ports.catalog.read(catalog::has_record, catalog::keys::task(follower_task)));
-  if (is_taken) co_return {};
-  jobs::TaskLeader leader(ports.store, ports.catalog, follower_task);
-  HANSA_CO_TRY(const auto leadership, co_await leader.hold());
+io::Task<Result<void>> follow_primary(const Ports& ports, Links& links, jobs::Round& round) {
+  round.resign_at_end();
+  HANSA_CO_TRY(const auto leadership, co_await round.lead());
   if (!leadership) co_return {};
   HANSA_CO_TRY(const auto pairing,
                co_await ports.catalog.read(catalog::Freshness::current, io::Pool::metadata, read_pairing));
@@ -285,7 +283,7 @@ io::Task<Result<void>> follow_primary(const Ports& ports, Links& links) {
   HANSA_CO_TRY(Link primary, links.to(term.primary));
   if (pairing->self.timeline != term.timeline) co_return co_await enter_timeline(ports, *pairing, std::move(primary));
   Follower follower({ports, term, *leadership}, std::move(primary), *pairing);
-  co_await follower.run(links);
+  co_await follower.run(links, round);
   co_return {};
 }
 

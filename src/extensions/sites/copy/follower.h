@@ -3,6 +3,7 @@
 
 #include <chrono>
 
+#include "catalog/jobs/runner.h"
 #include "extensions/sites/links.h"
 
 namespace hansa::sites {
@@ -16,6 +17,6 @@ inline constexpr io::Duration copy_time_precision = std::chrono::seconds(10);
 
 // Follows the primary until the term or the role changes. It returns at once if another node does the work. Errors of
 // the copying go to Progress::error, and others fail the task. The arguments must outlive it.
-io::Task<Result<void>> follow_primary(const Ports& ports, Links& links);
+io::Task<Result<void>> follow_primary(const Ports& ports, Links& links, jobs::Round& round);
 
 }  // namespace hansa::sites

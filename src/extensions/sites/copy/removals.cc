@@ -10,6 +10,7 @@
 #include "catalog/plan/plan_retention.h"
 #include "catalog/query/history.h"
 #include "catalog/query/reachability.h"
+#include "catalog/query/repository_kind.h"
 #include "catalog/records/key_names.h"
 #include "extensions/sites/copy/access.h"
 #include "extensions/sites/state/grants.h"
@@ -50,14 +51,15 @@ Result<catalog::Plan> plan_removal(const Change& change, const catalog::Planning
   return catalog::plan_expire(planning, image.repository, {{image.tag, mod}});
 }
 
-// Returns the pushed blobs that clients can read although no manifest has them.
+// Returns the hosted blobs that clients can read although no manifest has them.
 Result<std::set<oci::Digest>> unreferenced_blobs(const oci::RepositoryName& name, catalog::Snapshot& view) {
   std::set<oci::Digest> blobs;
+  HANSA_TRY(const bool is_cache, catalog::is_cache(view, name));
+  if (is_cache) return blobs;
   const auto examine = [&](const oci::Digest& digest) -> Result<void> {
     HANSA_TRY(const auto blob, view.blob(name, digest));
     if (!blob || blob->referenced || blob->manifest) return {};
-    HANSA_TRY(const auto link, view.link(name, digest));
-    if (!link || link->record.upstream.empty()) blobs.insert(digest);
+    blobs.insert(digest);
     return {};
   };
   const auto examine_record = [&](const meta::KeyValue& stored) -> Result<void> {

@@ -38,7 +38,7 @@ class BlobRepair {
   Damage seen_;
   bool must_search_ = false;
   Blobs lost_;
-  jobs::TaskLeader reporter_{ports_.store, ports_.catalog, task};
+  jobs::TaskLeader reporter_{ports_.catalog, task};
 };
 
 }  // namespace hansa::sites

@@ -6,6 +6,7 @@
 
 #include "base/io/wait.h"
 #include "catalog/query/history.h"
+#include "catalog/records/kind_record.h"
 #include "extensions/namespaces/records.h"
 
 namespace hansa::sites {
@@ -49,6 +50,10 @@ Result<Page> read_changes(const Ports& ports, const Question& question) {
     HANSA_TRY(meta::Revision newest_access, view.mod_of(namespaces::keys::index));
     for (const std::string& key : keys) {
       HANSA_TRY(Item item, read_item(view, key));
+      if (item.kind() == Shared::repository_kind) {  // Another kind changes the values of all tags and manifests.
+        HANSA_TRY(const auto kind, catalog::find_or_default<catalog::KindRecord>(view, key));
+        page.needs_scan = page.needs_scan || kind.record.converted;
+      }
       if (is_access(item.kind()) && !item.value.is_null()) newest_access = std::max(newest_access, item.mod);
       page.items.push_back(std::move(item));
     }
@@ -108,9 +113,11 @@ io::Task<Result<Page>> answer_question(const Ports& ports, std::string site, std
   HANSA_CO_TRY(Page page, co_await io::blocking(io::Pool::metadata, read));
   page.switch_id = own.self.switch_id;
   if (!question.received || (page.items.empty() && !page.needs_scan)) co_return page;
+  HANSA_CO_TRY(const auto group, ports.catalog.read(catalog::find_or_default<Group>, group_key));
   const auto count = [&](Pairing& now) -> Result<void> {
     HANSA_RETURN_IF_ERROR(check_question(now, site, question));
     page.serial = ++now.progress.sent[site];
+    if (verb == "changes") now.progress.last_sent[site] = {page.cursor.revision, group.create};
     return {};
   };
   HANSA_CO_RETURN_IF_ERROR(co_await change_pairing(ports.catalog, count));

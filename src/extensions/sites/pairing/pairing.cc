@@ -8,6 +8,7 @@
 
 #include "base/crypto/base64.h"
 #include "base/crypto/mac.h"
+#include "catalog/records/activity_records.h"
 #include "catalog/records/record_json.h"
 
 namespace hansa::sites {
@@ -33,6 +34,16 @@ Result<void> update_record(catalog::Snapshot& view, std::string_view key, const 
   return catalog::compare_unchanged(view, key, commit);
 }
 
+// A standby dates each change by its arrival, and may receive several as one. Its history is therefore complete only
+// from the time at which it takes changes itself.
+Result<void> restart_history(const catalog::Planning& planning, meta::Commit& commit) {
+  const std::string key(catalog::activity_dropped_key);
+  HANSA_TRY(auto stored, catalog::find_or_default<catalog::DroppedActivity>(planning.view, key));
+  stored.record.until_ms = std::max(stored.record.until_ms, io::unix_ms(planning.wall));
+  catalog::replace_record(commit, key, stored.mod, stored.record);
+  return {};
+}
+
 Result<catalog::Plan> plan_pairing(const PairingChange& change, const catalog::Planning& planning) {
   HANSA_TRY(const auto stored, read_pairing(planning.view));
   const Pairing before = stored.value_or(Pairing());
@@ -48,6 +59,12 @@ Result<catalog::Plan> plan_pairing(const PairingChange& change, const catalog::P
     commit.puts.clear();
     if (stored) commit.deletes = {std::string(group_key), std::string(self_key), std::string(progress_key)};
   }
+  if (before.self.follows() != (after.self.follows() && !after.group.id.empty())) {
+    commit.puts.push_back(
+        {.key = catalog::key_name::push_mirror_role_change, .value = catalog::encode_operation_id(commit.operation)});
+  }
+  if (stored && before.self.role != Role::primary && (after.self.role == Role::primary || after.group.id.empty()))
+    HANSA_RETURN_IF_ERROR(restart_history(planning, commit));
   return catalog::plan_of(std::move(commit));
 }
 
@@ -85,6 +102,7 @@ void for_fields(Is<Self> auto& self, auto field) {
   field.sparse("ledTerm", self.led_term);
   field.sparse("promotedAt", self.promoted_at);
   field.sparse("invitations", self.invitations);
+  field.sparse("unpairedBy", self.unpaired_by);
 }
 
 constinit const catalog::Codec<Group> Group::codec = catalog::json::codec<Group>("paired sites");

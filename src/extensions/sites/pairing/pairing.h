@@ -19,6 +19,7 @@
 namespace hansa::sites {
 
 inline constexpr std::size_t max_sites = 16;
+inline constexpr std::size_t max_removed_sites = 32;  // The oldest entry of Group::removed is dropped beyond it.
 inline constexpr std::size_t random_id_bytes = 8;
 inline constexpr std::size_t site_secret_bytes = 32;
 inline constexpr std::string_view group_key = catalog::key_name::site_members;
@@ -39,12 +40,14 @@ struct Group : catalog::RecordBase {
   std::string site;             // The name of the site that stores or sends this record.
   std::uint64_t version = 0;    // Counts the changes of `members`, which only a primary makes.
   std::vector<Member> members;  // Including this site.
+  // The sites that were unpaired or replaced, oldest first. Their keys serve only to tell them so when they return.
+  std::vector<Member> removed = {};
 
   const Member* find(std::string_view name) const;  // Returns null if there is no such member.
 };
 
 // A primary counts the answers in which it has sent changes to each standby, and stores the count before it answers.
-// A standby that has received a higher count therefore proves that the primary's store was set back.
+// A standby that has received a higher count therefore proves that the primary's store was restored to an older state.
 using Serials = std::map<std::string, std::uint64_t>;
 
 // The state of a primary that a standby has copied completely.
@@ -79,25 +82,33 @@ struct Invitation {
   std::int64_t expires_ms = 0;
 };
 
-// What a site keeps to itself. No backup has this record, so a restored copy is fenced and cannot act as the site.
+// This site's key and role. No backup has this record, so a restored copy is fenced and cannot act as the site.
 struct Self : catalog::RecordBase {
   static const catalog::Codec<Self> codec;
   std::string secret;  // The private key is derived from it.
   Role role = Role::fenced;
   Term term;             // The one with the highest epoch that this site has seen.
-  std::string timeline;  // That of this site's content. A standby follows only a term of the same one.
+  std::string timeline;  // The timeline of this site's content. A standby follows only a term with the same one.
   // While a primary has stopped taking writes for a planned switch: its successor, and the id of the next term.
   std::string switch_to;
   std::string switch_id;
   std::string led_term;            // The id of the last term in which this site was the primary.
   meta::Revision promoted_at = 0;  // The revision of this site's store at which that term began.
   std::vector<Invitation> invitations;
+  std::string unpaired_by;  // The primary that has unpaired this site, which is then fenced. Otherwise it is empty.
 
   bool takes_writes() const { return role == Role::primary && switch_id.empty(); }
   bool follows() const { return role == Role::standby || role == Role::joining; }
 };
 
-// What changes with each round of copying. It is apart from Self, which every write at a primary compares.
+// The state that a primary last sent to a standby with any change. It bounds CopyPoint::revision, whose number stands
+// for other commits once the primary's store has been set back or rebuilt.
+struct SentPoint {
+  meta::Revision revision = 0;
+  meta::Revision paired_at = 0;  // The revision that created the Group record. A rebuilt store has another.
+};
+
+// The state of the copying. It changes often, so it is not part of Self, which every commit at a primary compares.
 struct Progress : catalog::RecordBase {
   static const catalog::Codec<Progress> codec;
   Serials sent;                // At a primary. The next four are those of a standby.
@@ -105,7 +116,8 @@ struct Progress : catalog::RecordBase {
   CopyPoint copied;
   std::uint64_t pending = 0;  // Changes that are known and not yet stored.
   std::string error;
-  std::uint64_t lost_blobs = 0;  // In any role. See BlobRepair.
+  std::uint64_t lost_blobs = 0;                // In any role. See BlobRepair.
+  std::map<std::string, SentPoint> last_sent;  // By standby, in the term Self::led_term.
 };
 
 struct Pairing {
@@ -146,6 +158,7 @@ void for_fields(Is<Group> auto& group, auto field) {
   field.required("site", group.site);
   field("version", group.version);
   field("members", group.members);
+  field.sparse("removed", group.removed);
 }
 
 auto for_items(Is<CopyPoint> auto& point) {
@@ -156,6 +169,10 @@ auto for_items(Is<Term> auto& term) {
   return std::tie(term.epoch, term.primary, term.id, term.timeline, term.base, term.serials);
 }
 
+auto for_items(Is<SentPoint> auto& point) {
+  return std::tie(point.revision, point.paired_at);
+}
+
 void for_fields(Is<Progress> auto& progress, auto field) {
   field.sparse("sent", progress.sent);
   field("received", progress.received);
@@ -163,6 +180,7 @@ void for_fields(Is<Progress> auto& progress, auto field) {
   field.sparse("pending", progress.pending);
   field.sparse("error", progress.error);
   field.sparse("lostBlobs", progress.lost_blobs);
+  field.sparse("lastSent", progress.last_sent);
 }
 
 }  // namespace hansa::sites

@@ -20,6 +20,8 @@ namespace {
 
 constexpr io::Duration default_sites_timeout = std::chrono::minutes(10);
 
+constexpr const char* different_settings_flag = "--allow-different-settings";
+
 constexpr const char* sites_help =
     R"(A standby is a copy of its primary, with all images and all access. It serves pulls and logins, and refuses
 changes. See docs/how-to/recover-from-the-loss-of-a-site.md.
@@ -125,9 +127,20 @@ Result<void> wait_for_sites(Call& call) {
 }
 
 Result<void> promote_the_site(Call& call) {
-  HANSA_TRY(const Json status, run_site_operation(call, "/promote", {{"force", call.has("--force")}}));
+  const Json request = {{"force", call.has("--force")}, {"allowDifferentSettings", call.has(different_settings_flag)}};
+  HANSA_TRY(const Json status, run_site_operation(call, "/promote", request));
   call.print(status, print_site_role);
   return {};
+}
+
+// A site that was away may have missed a change of the configuration.
+Result<void> check_settings_for_rejoin(const Call& call, const std::vector<sites::Difference>& differences) {
+  constexpr std::string_view label = sites::setting_label;
+  std::vector<std::string> names;
+  for (const sites::Difference& one : differences) {
+    if (one.item.starts_with(label)) names.push_back(one.item.substr(label.size()));
+  }
+  return sites::check_settings(names, sites::DifferentSettings{call.has(different_settings_flag)});
 }
 
 Result<std::vector<sites::Difference>> unsent_differences(Call& call) {
@@ -143,6 +156,7 @@ Result<std::vector<sites::Difference>> unsent_differences(Call& call) {
   read_json(json_member(comparison, "differences"), differences, Strictness::lenient);
   if (differences.size() != json_number(comparison, "count"))
     return sites::refusal("the list of the differences is incomplete; run the command again");
+  HANSA_RETURN_IF_ERROR(check_settings_for_rejoin(call, differences));
   return differences;
 }
 
@@ -173,6 +187,11 @@ Result<void> rejoin_the_sites(OfflineReport& out) {
         strings::join(exported.damaged, "\n") +
         "\nStart any member that is down. To give up these images, rejoin with a new directory and --allow-missing");
   }
+  if (std::ranges::any_of(differences, &sites::Difference::is_in_doubt)) {
+    out.add(
+        "warning: this site cannot tell how much the primary had copied, so the export may have images that were "
+        "deleted or purged there; compare its list with `hansa history log` at the primary before you import it");
+  }
   for (const std::string& image : exported.damaged) out.add("gave up " + image);
   for (const std::string& layouts : exported.directories) {
     out.add(layouts + " has the only copy of its images; copy it to the running primary, and run `hansa import` there");
@@ -191,6 +210,9 @@ void add_sites_command(Commands& commands) {
   const Option url =
       text_option("--url", "URL", "Where the other sites reach this one, also after a fail-over").field("url");
   const Option authority = text_option("--ca", "FILE", "The authority of this site's certificate, unless it is public");
+  const Option settings =
+      flag(different_settings_flag, "Go on although the sites differ in who may read or what is kept")
+          .field("allowDifferentSettings");
   command.verb("invite", "Print the invitation with which another site becomes a standby of this one")
       .with({argument("SITE", "Name of the other site").field("site"),
              text_option("--name", "NAME", "Name of this site").field("name"), url, authority})
@@ -202,28 +224,31 @@ void add_sites_command(Commands& commands) {
           {argument("INVITATION", "What `hansa sites invite` has printed, or - for standard input").field("invitation"),
            Option(url).required(), authority,
            flag("--replace", "Join although this site has content, and fence it until `hansa sites rejoin`")
-               .field("replace")})
+               .field("replace"),
+           settings})
       .local(reason, join_the_sites);
   command.verb("status", "Show the role, the age of the copy and the problems, and exit with 1 if there is one")
       .anywhere(show_sites_status);
-  command.verb("compare", "List the images, access and files that differ between the sites, and exit with 1 if any do")
+  command.verb("compare", "List the images, access and settings that differ between sites, and exit with 1 if any do")
       .anywhere(compare_the_sites);
   command.verb("wait", "Wait until this standby, or every standby of this primary, has all earlier changes")
       .with({duration_option("--timeout", "The longest time to wait (default: 10m)")})
       .anywhere(wait_for_sites);
   command.verb("promote", "Make this site the primary")
-      .with({flag("--force", "Do not wait for the primary, and go on without its last pushes and revocations")})
+      .with(
+          {flag("--force", "Do not wait for the primary, and go on without its last pushes and revocations"), settings})
       .details(
-          "Without --force, no change is lost. At the primary, the command cancels an interrupted switch.\n"
+          "Without --force, no change is lost. At the primary, the command cancels an interrupted switch,\n"
+          "and lets push mirrors send although no standby has answered since the start.\n"
           "--force works only on a node, because a site that is cut off may still admit a revoked administrator.")
       .anywhere(promote_the_site);
   command.verb("rejoin", "Save what a fenced site never sent, and make the site a standby")
       .with({argument("DIRECTORY", "New or empty directory for the images and the list of changes"),
-             flag("--allow-missing", "Give up the unsent images whose data this site has lost")})
+             flag("--allow-missing", "Give up the unsent images whose data this site has lost"), settings})
       .local("it exports images, and then replaces all that the site has", with_report(rejoin_the_sites));
-  command.verb("unpair", "End the credential of another site, or leave with the name of this one")
+  command.verb("unpair", "Remove and fence another site, or leave with the name of this one")
       .with({argument("SITE", "Name of the site").field("site"),
-             flag("--force", "Let a fenced or joining site leave, which then admits those whom the primary has revoked")
+             flag("--force", "Leave even if this site, or one that it has unpaired, may then admit revoked users")
                  .field("force")})
       .details("A site that leaves keeps its copy, and can change it from then on.")
       .local("it lets a standby take changes", [](Call& call) {

@@ -7,6 +7,7 @@
 #include "extensions/accounts/node_part.h"
 #include "extensions/sites/api/routes.h"
 #include "extensions/sites/setup/commands.h"
+#include "extensions/sites/setup/compared_settings.h"
 #include "extensions/sites/state/guard.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
@@ -19,7 +20,10 @@ namespace {
 // The guard is a part of the node, so that it also covers the commands that work without a server.
 class SiteGuard final : public node::Part {
  public:
-  explicit SiteGuard(catalog::Catalog& catalog) { catalog.set_site_guard(sites::guard_changes); }
+  explicit SiteGuard(catalog::Catalog& catalog) {
+    catalog.mode().set_role_reader(sites::read_role);
+    catalog.set_site_guard(sites::guard_changes);
+  }
 };
 
 // Garbage collection starts before the extensions, and also runs without a server. The pulls are unknown then.
@@ -27,10 +31,6 @@ struct PairedSitePulls final : maintenance::SitePulls {
   bool is_paired(catalog::Catalog& catalog) const override {
     const auto pairing = catalog.read(sites::read_pairing);
     return !pairing || (*pairing && (*pairing)->group.members.size() > 1);
-  }
-  bool may_remove_images(catalog::Catalog& catalog) const override {
-    const auto pairing = catalog.read(sites::read_pairing);
-    return pairing && (!*pairing || (*pairing)->self.takes_writes());
   }
   io::Task<Result<void>> fetch(oci::RepositoryName repository, io::BootTime since) override {
     if (exchange == nullptr) co_return make_error(ErrorCode::unavailable, "only a running server can ask paired sites");
@@ -79,23 +79,21 @@ class SitesExtension final : public Extension {
       : host_(host),
         site_({host.node.metadata(), host.node.catalog(), host.node.components().plane, accounts::of(host.node),
                *host.services.get<history::Service*>(), host.clock, host.random, host.log,
-               std::bind_front(&SitesExtension::http_client, this), std::bind_front(&SitesExtension::files, this),
+               std::bind_front(&SitesExtension::http_client, this),
+               std::bind_front(&SitesExtension::compared_settings, this),
                std::bind_front(damage_of, std::ref(host.node))}) {}
 
   Result<void> prepare_logins(const config::Config& config, auth::AuthSettings&) override {
-    next_files_ = rules_of(config);
-    std::erase_if(next_files_,
-                  [](const auto& rule) { return !rule.first.starts_with("http.") && rule.first != "policies"; });
+    next_settings_ = settings_compared_by_sites(config);
     return {};
   }
 
   void commit_logins() override {
     const MutexLock lock(mutex_);
-    files_ = std::move(next_files_);
+    settings_ = std::move(next_settings_);
   }
 
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
-    sites::guard_routes(site_, endpoints.routes);
     sites::add_admin_routes(site_, endpoints.routes);
     sites::add_site_routes(site_, pulls_, endpoints.routes);
     endpoints.closed_reason = [this] { return site_.closed_reason(); };
@@ -121,18 +119,18 @@ class SitesExtension final : public Extension {
     return *http_;
   }
 
-  sites::Files files() const {
+  sites::ComparedSettings compared_settings() const {
     const MutexLock lock(mutex_);
-    return files_;
+    return settings_;
   }
 
   Host& host_;
   std::function<io::Task<Result<std::string>>()> inner_status_;
   std::once_flag has_client_;
-  std::unique_ptr<io::HttpClient> http_;  // Null until another site is called.
-  sites::Files next_files_;               // From prepare_logins() to commit_logins().
+  std::unique_ptr<io::HttpClient> http_;   // Null until another site is called.
+  sites::ComparedSettings next_settings_;  // From prepare_logins() to commit_logins().
   mutable Mutex mutex_;
-  sites::Files files_ HANSA_GUARDED_BY(mutex_);
+  sites::ComparedSettings settings_ HANSA_GUARDED_BY(mutex_);
   sites::Site site_;
   sites::PullExchange pulls_{site_.ports(), site_.links(), host_.node.components().pulls};
   io::TaskScope tasks_{host_.loops.executor(0)};

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "catalog/plan/read_only.h"
 #include "catalog/records/backup_records.h"
 #include "catalog/records/record_json.h"
 #include "extensions/namespaces/records.h"
@@ -76,34 +77,43 @@ Result<bool> amend_if_local(catalog::Snapshot& view, const SharedWrites& writes,
   return true;
 }
 
-bool is_background_work(const meta::Commit& commit) {
-  return std::ranges::any_of(commit.compares,
-                             [](const auto& one) { return one.key.starts_with(catalog::keys::task("")); });
+catalog::SiteRole site_role_of(const Pairing& pairing) {
+  using catalog::SiteRole;
+  switch (pairing.self.role) {
+    case Role::fenced: break;
+    case Role::joining: return SiteRole::joining;
+    case Role::standby: return SiteRole::standby;
+    case Role::primary:
+      if (!pairing.self.takes_writes()) return SiteRole::switching;
+      return pairing.group.members.size() > 1 ? SiteRole::unconfirmed : SiteRole::primary;
+  }
+  return SiteRole::fenced;
 }
 
 }  // namespace
 
-Result<void> guard_changes(const catalog::Planning& planning, catalog::Plan& plan) {
+Result<catalog::Mode> read_role(catalog::Snapshot& view) {
+  HANSA_TRY(const auto pairing, read_pairing(view));
+  if (!pairing) return catalog::Mode();
+  return catalog::Mode{.role = site_role_of(*pairing),
+                       .role_reason = pairing->self.takes_writes() ? "" : refusal_of_changes(*pairing).message};
+}
+
+Result<void> guard_changes(const catalog::Planning& planning, const catalog::ModeSource& source, catalog::Plan& plan) {
   meta::Commit& commit = *plan.commit;
+  if (plan.only_caches) return {};  // Each site has its own caches.
   if (!commit.puts.empty() && commit.puts.back().key == catalog::restore_key) return {};
   const SharedWrites writes = shared_writes_of(plan);
   if (writes.records.empty() && writes.stamp.empty() && !writes.changes_namespace) return {};
   HANSA_TRY(const bool is_paired, catalog::has_record(planning.view, group_key));
   if (!is_paired) return {};
 
-  HANSA_TRY(const auto self, catalog::find_for_update<Self>(planning.view, std::string(self_key), commit));
-  if (self && self->takes_writes()) return amend_at_primary(planning.view, writes, commit);
+  HANSA_RETURN_IF_ERROR(catalog::compare_unchanged(planning.view, self_key, commit));
+  HANSA_TRY(const catalog::Mode mode, source.in(planning.view));
+  if (catalog::modes::primary.contains(mode)) return amend_at_primary(planning.view, writes, commit);
   HANSA_TRY(const bool is_local, amend_if_local(planning.view, writes, commit));
   if (is_local) return {};
-  // A mirror serves the stored image after this error, as it does if a client has pushed the tag.
-  if (plan.cause == catalog::cause::mirror)
-    return make_error(ErrorCode::precondition, Subject::tag, "only the primary site may refresh an imported tag");
-  if (is_background_work(commit)) {  // An error would end the collection of this site's own garbage.
-    plan.commit.reset();
-    return {};
-  }
-  HANSA_TRY(const Pairing pairing, require_pairing(planning.view));
-  return refusal_of_changes(pairing);
+  return catalog::refuse_plan(plan, catalog::refusal_in(mode, catalog::modes::primary));
 }
 
 }  // namespace hansa::sites

@@ -7,6 +7,7 @@
 #include "base/crypto/digest.h"
 #include "catalog/internal_repository.h"
 #include "catalog/query/history.h"
+#include "catalog/query/repository_kind.h"
 #include "catalog/records/key_names.h"
 #include "catalog/records/push_order.h"
 #include "catalog/records/record_json.h"
@@ -40,11 +41,13 @@ Json identity_value(const accounts::UserRecord& account) {
 
 // The time of the push is a part of both values, because retention goes by it after a promotion.
 Json tag_value(const oci::Digest& digest, catalog::PushTime time) {
-  return {{"digest", digest.text()}, {"pushed", time.wall_ms}};
+  Json value = {{"digest", digest.text()}, {"pushed", time.wall_ms}};
+  if (time.is_guessed()) value["guessed"] = true;
+  return value;
 }
 
 Json manifest_value(const catalog::ManifestRecord& record) {
-  return record.upstream.empty() ? Json{{"mediaType", record.media_type}, {"pushed", record.pushed_ms}} : Json();
+  return Json{{"mediaType", record.media_type}, {"pushed", record.pushed_ms}};
 }
 
 // Returns an empty entry if the activity log has none. `name` is a catalog::ChangeRow::name.
@@ -80,6 +83,7 @@ Result<void> describe_tag(catalog::Snapshot& view, const ImageKey& image, const 
   HANSA_TRY(const auto stored, catalog::find_or_default<catalog::TagRecord>(view, item.key));
   if (item.cause.empty()) item.author.user = stored.record.pushed_by;
   item.order = catalog::push_order_of(stored.record, stored.mod);
+  item.written_at = stored.mod;
   item.record = catalog::encode(stored.record);
   return {};
 }
@@ -102,6 +106,7 @@ Result<void> describe_manifest(catalog::Snapshot& view, const ImageKey& image, c
   HANSA_TRY(auto stored, catalog::find_or_default<catalog::ManifestRecord>(view, item.key));
   if (item.cause.empty()) item.author.user = stored.record.pushed_by;
   item.order = catalog::push_order_of(stored.record, stored.mod);
+  item.written_at = std::max(stored.create, item.order.revision);
   stored.record.references.clear();
   stored.record.annotations.clear();
   item.record = catalog::encode(stored.record);
@@ -122,8 +127,9 @@ std::string name_in(std::string_view key) {
 
 std::string label_of(std::string_view key) {
   constexpr std::array labels = {
-      "",          "sessions of ", "user ",           "identity ", "namespace ",       "robot ", "key ", "trusted key ",
-      "manifest ", "tag ",         "description of ", "purge in ", "deleted blobs in "};
+      "",          "sessions of ",     "user ",     "identity ", "namespace ",      "robot ",
+      "key ",      "trusted key ",     "manifest ", "tag ",      "description of ", "hosted name ",
+      "purge in ", "deleted blobs in "};
   static_assert(labels.size() == std::to_underlying(Shared::blob_deletion) + 1);
   return labels[std::to_underlying(kind_of(key))] + name_in(key);
 }
@@ -156,11 +162,15 @@ Result<ImageKey> parse_image_key(std::string_view key) {
 Result<Json> value_of(Shared kind, std::string_view stored) {
   if (kind == Shared::tag) {
     HANSA_TRY(const auto tag, catalog::decode<catalog::TagRecord>(stored));
-    return tag.upstream.empty() ? tag_value(tag.digest, catalog::push_time_of(tag)) : Json();
+    return tag_value(tag.digest, catalog::push_time_of(tag));
   }
   if (kind == Shared::manifest) {
     HANSA_TRY(const auto manifest, catalog::decode<catalog::ManifestRecord>(stored));
     return manifest_value(manifest);
+  }
+  if (kind == Shared::repository_kind) {
+    HANSA_TRY(const auto record, catalog::decode<catalog::KindRecord>(stored));
+    return record.kind == catalog::RepositoryKind::hosted ? Json{{"hosted", true}} : Json();
   }
   if (kind == Shared::identity) {
     HANSA_TRY(const auto account, catalog::decode<accounts::UserRecord>(stored));
@@ -177,8 +187,11 @@ Result<Json> read_value(catalog::Snapshot& view, const std::string& key) {
   const Shared kind = kind_of(key);
   HANSA_TRY(const auto stored, view.get(key));
   if (stored == nullptr || kind == Shared::no) return Json();
-  if (kind == Shared::tag) {
+  if (kind == Shared::tag || kind == Shared::manifest) {
     HANSA_TRY(const ImageKey image, parse_image_key(key));
+    HANSA_TRY(const bool is_cache, catalog::is_cache(view, image.repository));
+    if (is_cache) return Json();
+    if (kind == Shared::manifest) return value_of(kind, stored->value);
     HANSA_TRY(const auto visible, view.tag(image.repository, image.tag));
     if (!visible) return Json();
   } else if (kind == Shared::identity) {
@@ -205,6 +218,9 @@ Result<Item> read_item(catalog::Snapshot& view, const std::string& key, const st
   if (item.kind() != Shared::tag && item.kind() != Shared::manifest) return item;
   HANSA_TRY(const ImageKey image, parse_image_key(key));
   HANSA_RETURN_IF_ERROR((item.kind() == Shared::tag ? describe_tag : describe_manifest)(view, image, other, item));
+  // The images of a cache become items when it becomes a hosted repository.
+  HANSA_TRY(const meta::Revision hosted_at, view.mod_of(catalog::key_name::repository_kind + image.repository.text()));
+  item.written_at = std::max(item.written_at, hosted_at);
   return item;
 }
 

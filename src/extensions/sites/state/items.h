@@ -1,5 +1,5 @@
 // An *item* is a record that a standby copies. Its *value* is the part of the record that is equal at all sites, as a
-// JSON object. The value is null if the record is absent or belongs to one site alone, as a mirrored image does.
+// JSON object. The value is null if the record is absent or belongs to one site alone, as the content of a cache does.
 //
 // Thread safety: the functions keep no state. The errors and the thread rule of catalog::Snapshot apply.
 #pragma once
@@ -38,7 +38,8 @@ struct Item {
   // The others are set only for tags and manifests.
   std::string record = {};  // The stored record, without what follows from the manifest's body.
   catalog::PushOrder order = {};
-  std::string cause = {};  // Of the last change (catalog::cause), or empty if that is unknown.
+  meta::Revision written_at = 0;  // When the record got its value. The renewal of a manifest changes only `mod`.
+  std::string cause = {};         // Of the last change (catalog::cause), or empty if that is unknown.
   catalog::Author author = {};
   bool had_other = false;  // The site once had the value that the other site has now, and has replaced or removed it.
 

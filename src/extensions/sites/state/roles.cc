@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
@@ -11,12 +12,13 @@
 namespace hansa::sites {
 namespace {
 
-// The other site may have an earlier key of this one.
+// Keeps this site's own entry, because the other site may still list an earlier key for it.
 void take_members(Group& own, const Group& other) {
   std::erase_if(own.members, [&](const Member& member) { return member.name != own.site; });
   for (const Member& member : other.members) {
     if (member.name != own.site && own.members.size() < max_sites) own.members.push_back(member);
   }
+  own.removed = other.removed;
   own.version = other.version;
 }
 
@@ -28,7 +30,7 @@ void enter_term(Pairing& own, Term term, Role role) {
   Self& self = own.self;
   self.term = std::move(term);
   self.role = role;
-  self.switch_to = self.switch_id = "";
+  self.switch_to = self.switch_id = self.unpaired_by = "";
   self.invitations.clear();
   if (role != Role::primary) return;
   self.timeline = self.term.timeline;
@@ -39,11 +41,13 @@ void enter_term(Pairing& own, Term term, Role role) {
 
 std::string problem_of(const Pairing& pairing, std::optional<std::int64_t> copy_age_seconds) {
   const Self& self = pairing.self;
-  if (self.takes_writes() && pairing.group.members.size() > 1) return {};
+  // A primary that has unpaired its last standby stays paired, in order to fence that site if it returns.
+  if (self.takes_writes() && pairing.group.members.size() + pairing.group.removed.size() > 1) return {};
   if (self.takes_writes())
     return fmt::format("{0} has no standby; invite one, or run `hansa sites unpair {0}`", pairing.name());
   if (!self.follows()) return refusal_of_changes(pairing).message;
-  if (!pairing.progress.error.empty()) return pairing.name() + " fails to follow: " + pairing.progress.error;
+  if (!pairing.progress.error.empty())
+    return fmt::format("{} cannot replicate from {}: {}", pairing.name(), self.term.primary, pairing.progress.error);
   if (!copy_age_seconds || self.timeline != self.term.timeline)
     return fmt::format("{} has no complete copy of {} yet", pairing.name(), self.term.primary);
   if (std::chrono::seconds(*copy_age_seconds) <= max_healthy_age) return {};
@@ -86,13 +90,32 @@ bool was_set_back(const Pairing& primary, const std::string& standby, std::uint6
   return received > (sent.contains(standby) ? sent.at(standby) : 0) && !mutant(Mutant::restored_primary_followed);
 }
 
+SiteState notice_of_removal(const Pairing& own, const Member& removed) {
+  const Term& term = own.self.term;
+  return {.group = {{}, own.group.id, own.name(), 0, {}, {removed}},
+          .role = own.self.role,
+          .term = {.epoch = term.epoch, .primary = term.primary}};
+}
+
+bool reports_removal(const SiteState& other, const Group& own) {
+  const Member* const self = own.find(own.site);
+  return self != nullptr && std::ranges::count(other.group.removed, self->public_key, &Member::public_key) > 0;
+}
+
 void learn(Pairing& own, const SiteState& other) {
   Self& self = own.self;
-  if (other.group.id != own.group.id) return;
+  if (other.group.id != own.group.id || own.find(other.group.site) == nullptr) return;
+  if (other.term.epoch < self.term.epoch) return;
+  if (reports_removal(other, own.group)) {
+    if (!self.unpaired_by.empty()) return;
+    enter_term(own, self.term, Role::fenced);
+    self.unpaired_by = other.term.primary;
+    return;
+  }
   if (other.term.epoch > self.term.epoch) {
     Role role = self.role == Role::primary ? Role::fenced : self.role;
     if (other.term.primary == own.name()) {
-      // Without the complete copy of that switch, this site was set back to a time before its promotion.
+      // A site that lacks the complete copy of that switch was restored to a state from before its own promotion.
       const bool is_ready = self.follows() && own.progress.copied.switch_id == other.term.id;
       role = is_ready ? Role::primary : Role::fenced;
     }
@@ -106,6 +129,17 @@ void learn(Pairing& own, const SiteState& other) {
     enter_term(own, self.term, Role::fenced);
     self.led_term.clear();  // Its revisions no longer say what a standby has copied.
   }
+}
+
+// Another node of this site may just have stored a promotion, the end of a switch, or a higher count of answers. Only a
+// commit can tell these from a restored store, so they fence no node by themselves.
+std::optional<Pairing> fenced_by(const SiteState& other, Pairing own) {
+  const Self& self = own.self;
+  const bool is_replaced =
+      other.term.epoch > self.term.epoch && other.term.primary != own.name() && other.term.id != self.switch_id;
+  if (self.role == Role::fenced || !(is_replaced || reports_removal(other, own.group))) return std::nullopt;
+  learn(own, other);
+  return self.role == Role::fenced ? std::optional(std::move(own)) : std::nullopt;
 }
 
 void force_promotion(Pairing& own, const std::string& id) {
@@ -133,8 +167,8 @@ Error refusal_of_changes(const Pairing& pairing) {
   if (self.role == Role::primary) {
     return make_error(
         ErrorCode::unavailable, Subject::request,
-        fmt::format("{0} takes no changes while it makes {1} the primary; if this lasts, run `hansa sites promote` at "
-                    "{1} to repeat the switch, or at {0} to cancel it",
+        fmt::format("{0} takes no changes while it makes {1} the primary; an interrupted switch ends by itself within "
+                    "a minute, or run `hansa sites promote` at {0} to cancel it",
                     name, self.switch_to));
   }
   if (self.secret.empty()) {
@@ -142,6 +176,13 @@ Error refusal_of_changes(const Pairing& pairing) {
         fmt::format("{0} is fenced, because it was restored from a backup; run `hansa sites invite {0}` at the primary "
                     "and `hansa sites join` at {0}, or `hansa sites unpair {0}` if no other site is left",
                     name));
+  }
+  if (!self.unpaired_by.empty()) {
+    return registry::policy_refusal(fmt::format(
+        "{0} is fenced, because it is no longer paired with the primary {1}; to make it a standby, run "
+        "`hansa sites invite {0}` at {1}, and `hansa sites join` and `hansa sites rejoin` at {0}; to use it "
+        "alone, run `hansa sites unpair {0} --force` at {0}",
+        name, self.unpaired_by));
   }
   if (pairing.primary() == nullptr) {
     return registry::policy_refusal(

@@ -2,17 +2,15 @@
 #pragma once
 
 #include <chrono>
-#include <map>
 #include <optional>
 #include <string>
 
 #include "extensions/sites/pairing/pairing.h"
+#include "extensions/sites/state/settings.h"
 
 namespace hansa::sites {
 
 inline constexpr io::Duration max_healthy_age = std::chrono::seconds(30);  // Of a standby's copy.
-
-using Files = std::map<std::string, std::string>;  // Fingerprints of the settings that decide access, by their keys.
 
 // What a site tells the others about itself.
 struct SiteState {
@@ -24,18 +22,26 @@ struct SiteState {
   std::optional<std::int64_t> copy_age_seconds = {};  // Unset without a complete copy.
   std::string problem = {};
   std::string loss = {};  // Describes the blobs that the site has lost, or is empty.
-  Files files = {};
+  ComparedSettings settings = {};
 };
 
-// Leaves `revision` and `files` to the caller.
+// Leaves `revision` and `settings` to the caller.
 SiteState state_of(const Pairing& pairing, std::int64_t now_ms);
 std::string_view to_string(Role role);
 constexpr bool serves_clients(Role role) {
   return role == Role::standby || role == Role::primary;
 }
 
-// Adopts a higher epoch and newer members. That may fence the site, or complete a planned switch to it.
+// Returns the answer to a site of Group::removed. It has only what that site needs in order to fence itself.
+SiteState notice_of_removal(const Pairing& own, const Member& removed);
+// Returns true if `other` says that the site which stores `own` was unpaired or replaced.
+bool reports_removal(const SiteState& other, const Group& own);
+
+// Adopts a higher epoch, newer members, or the removal of this site. That may fence the site, or complete a planned
+// switch to it. The state of a site that is not paired with this one, or that has a lower epoch, changes nothing.
 void learn(Pairing& own, const SiteState& other);
+// Returns the result of learn() if `other` fences the site even though `own` may come from a view that lags.
+std::optional<Pairing> fenced_by(const SiteState& other, Pairing own);
 // Returns true if the standby has received changes that this primary's store no longer has.
 bool was_set_back(const Pairing& primary, const std::string& standby, std::uint64_t received);
 // Makes the site the primary of a new timeline. `id` is random.
@@ -60,7 +66,7 @@ void for_fields(Is<SiteState> auto& state, auto field) {
   field("copyAgeSeconds", state.copy_age_seconds);
   field("problem", state.problem);
   field("loss", state.loss);
-  field("files", state.files);
+  field("settings", state.settings);
 }
 
 }  // namespace hansa::sites

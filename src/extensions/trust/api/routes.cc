@@ -76,13 +76,14 @@ std::vector<Route> trust_routes(trust::KeyStore& keys, trust::Settings settings)
     route.raw_body = true;
     routes.push_back(json_route(std::move(route), std::bind_front(handler, std::ref(keys), arguments...)));
   };
-  if (settings.cosign) add({Method::post, cosign_path, Need::admin}, upload_like_zot, true);
-  if (settings.notation) add({Method::post, notation_path, Need::admin}, upload_like_zot, false);
+  if (settings.cosign) add({Method::post, cosign_path, Need::admin, catalog::modes::writable}, upload_like_zot, true);
+  if (settings.notation)
+    add({Method::post, notation_path, Need::admin, catalog::modes::writable}, upload_like_zot, false);
   // An API key with the scope "admin" manages the trusted keys only once the configuration has enabled a tool.
   const Need need = settings.enabled() ? Need::admin : Need::full_admin;
-  add({Method::get, trust_keys_path, need}, list_keys);
-  add({Method::del, trust_keys_path, need}, remove_key);
-  add({Method::post, trust_keys_path, Need::full_admin}, add_keys, settings);
+  add({Method::get, trust_keys_path, need, catalog::modes::all}, list_keys);
+  add({Method::del, trust_keys_path, need, catalog::modes::primary}, remove_key);
+  add({Method::post, trust_keys_path, Need::full_admin, catalog::modes::writable}, add_keys, settings);
   return routes;
 }
 

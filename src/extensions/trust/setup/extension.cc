@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/io/asio/posix_process.h"
-#include "base/io/every.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/trust/api/routes.h"
 #include "extensions/trust/key_store.h"
 #include "extensions/trust/keyless.h"
@@ -43,7 +43,7 @@ Result<void> TrustExtension::start(const config::Config& config, Endpoints& endp
   const auto& settings = config.extensions.get<trust::Settings>();
   std::ranges::move(api::trust_routes(keys_, settings), std::back_inserter(endpoints.routes));
   if (!settings.enabled()) return {};
-  keyless_.emplace(trust::KeylessPorts{host_.node.metadata(), host_.node.catalog(), *process_, host_.disk, host_.log,
+  keyless_.emplace(trust::KeylessPorts{host_.node.catalog(), *process_, host_.disk, host_.log,
                                        process_->find(settings.cosign_path).value_or(""),
                                        node_directory(config) + std::string(cosign_directory)});
   service_ = trust::make_service({.catalog = host_.node.catalog(),
@@ -52,11 +52,11 @@ Result<void> TrustExtension::start(const config::Config& config, Endpoints& endp
                                   .keyless = &*keyless_},
                                  settings);
   io::Executor& executor = host_.loops.executor(0);
-  call_and_wait(executor, [&] {
-    scope_.emplace(executor).spawn("sweep the verdicts of cosign",
-                                   io::every(trust::rejection_lifetime, [this] { return keyless_->sweep(); },
-                                             {host_.log, LogLevel::warn, "failed to remove old verdicts of cosign"}));
-  });
+  const jobs::Schedule schedule{.job = jobs::named("sweep-verdicts"),
+                                .period = trust::rejection_lifetime,
+                                .failure = "failed to remove old verdicts of cosign"};
+  auto job = jobs::run(host_.node.catalog(), host_.log, schedule, [this](jobs::Round&) { return keyless_->sweep(); });
+  call_and_wait(executor, [&] { scope_.emplace(executor).spawn("sweep the verdicts of cosign", std::move(job)); });
   host_.services.set<trust::Verifier*>(service_.get());
   endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] {
     const trust::Statistics now = service_->statistics();

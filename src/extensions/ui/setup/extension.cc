@@ -50,7 +50,8 @@ class WebUi final : public Extension {
     const auto collection = [this, storage = config.storage](api::Call& call) {
       return collection_status(call, node_, storage);
     };
-    endpoints.routes.push_back(api::json_route({.pattern = "/v2/_hansa/gc", .need = api::Need::status}, collection));
+    endpoints.routes.push_back(api::json_route(
+        {.pattern = "/v2/_hansa/gc", .need = api::Need::status, .modes = catalog::modes::serving}, collection));
     return {};
   }
 

@@ -115,24 +115,28 @@ std::vector<api::Route> routes(Management& management, api::BrowserSessions& bro
   using http::Method;
   using Handler = api::JsonAnswer (*)(Management&, api::AdminCall&);
   std::vector<api::Route> all;
-  const auto add = [&](Method method, const char* pattern, Handler handler, int status = 200) {
+  const auto add = [&](Method method, const char* pattern, catalog::Modes modes, Handler handler, int status = 200) {
     const api::AdminRoute route{.method = method,
                                 .pattern = pattern,
                                 .need = api::Need::admin,
+                                .modes = modes,
                                 .status = status,
                                 .body_limit = max_request_bytes};
     all.push_back(enabled ? api::json_route(route, std::bind_front(handler, std::ref(management)))
                           : api::json_route(route, refuse_without_local_users));
   };
-  add(Method::get, users_path, list_users);
-  add(Method::post, users_path, create_user, 201);
-  add(Method::get, user_path, get_user);
-  add(Method::patch, user_path, update_user);
-  add(Method::del, user_path, delete_user);
-  add(Method::post, imports_path, import_users);
-  all.push_back(api::json_route(
-      {.method = Method::put, .pattern = own_password_path, .need = api::Need::user, .own_account = true},
-      std::bind_front(change_password, std::ref(management), std::ref(browsers))));
+  add(Method::get, users_path, catalog::modes::all, list_users);
+  add(Method::post, users_path, catalog::modes::primary, create_user, 201);
+  add(Method::get, user_path, catalog::modes::all, get_user);
+  add(Method::patch, user_path, catalog::modes::primary, update_user);
+  add(Method::del, user_path, catalog::modes::primary, delete_user);
+  add(Method::post, imports_path, catalog::modes::writable, import_users);
+  all.push_back(api::json_route({.method = Method::put,
+                                 .pattern = own_password_path,
+                                 .need = api::Need::user,
+                                 .modes = catalog::modes::primary,
+                                 .own_account = true},
+                                std::bind_front(change_password, std::ref(management), std::ref(browsers))));
   return all;
 }
 

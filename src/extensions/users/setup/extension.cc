@@ -71,7 +71,9 @@ class LocalUsers final : public Extension {
     call_and_wait(executor, [&] { follower_.wake(); });
     if (scope_) return;
     io::asio::run_and_wait(executor, follower_.flush());
-    call_and_wait(executor, [&] { scope_.emplace(executor).spawn("follow the htpasswd file", follower_.run()); });
+    call_and_wait(executor, [&] {
+      scope_.emplace(executor).spawn("follow the htpasswd file", follower_.run(host_.node.catalog()));
+    });
   }
 
   void stop() override {

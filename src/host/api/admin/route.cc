@@ -127,6 +127,7 @@ Route response_route(AdminRoute route, AdminHandler handler) {
   Route served{.method = route.method,
                .pattern = route.pattern,
                .need = route.need,
+               .modes = route.modes,
                .body_limit = route.body_limit,
                .logged = route.logged,
                .implies_existence = false,

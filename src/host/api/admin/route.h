@@ -6,7 +6,7 @@
 //     HANSA_CO_RETURN_IF_ERROR(call.finish());
 //     co_return co_await things.rename(call.path("thing"), name);
 //   }
-//   routes.push_back(api::json_route({.method = http::Method::patch, .pattern = path, .need = api::Need::full_admin},
+//   routes.push_back(api::json_route({http::Method::patch, path, api::Need::full_admin, catalog::modes::writable},
 //                                    std::bind_front(rename, std::ref(things))));
 //
 // Before the handler runs, the adapter reads and bounds the body, waits for a turn, and checks the login and the
@@ -36,6 +36,7 @@ struct AdminRoute {
   http::Method method = http::Method::get;
   std::string pattern;  // See host/api/route.h.
   Need need = Need::undeclared;
+  catalog::Modes modes;
   int status = 200;                     // Of a successful json_route().
   std::size_t body_limit = small_body;  // In bytes.
   bool raw_body = false;                // The body is not JSON. The handler reads AdminCall::text.

@@ -65,7 +65,7 @@ class AdminRoutes : public ::testing::Test {
   }
   std::string streamed() { return await(io::read_to_end(source_of(send()), 64 * MiB)).value(); }
 
-  const AdminRoute change{.method = post, .pattern = "/x", .need = Need::full_admin};
+  const AdminRoute change{.method = post, .pattern = "/x", .need = Need::full_admin, .modes = catalog::modes::all};
   testing::MemoryRegistry registry;
   testing::Fixture fixture{registry};
   sim::SimExecutor first_executor{fixture.world, "first"};
@@ -82,7 +82,9 @@ TEST_F(AdminRoutes, ReadsFieldsAndRefusesWhatItDidNotRead) {
     HANSA_CO_RETURN_IF_ERROR(call.finish());
     co_return Json::array({call.path("a"), call.path("b"), count.value_or(0), tag.text()});
   };
-  serve(json_route({.method = post, .pattern = "/x/{a}/y/{b}", .need = Need::admin, .body_limit = 100}, echo));
+  serve(json_route(
+      {.method = post, .pattern = "/x/{a}/y/{b}", .need = Need::admin, .modes = catalog::modes::all, .body_limit = 100},
+      echo));
   const std::string good = R"({"tag":"v1"})";
   EXPECT_EQ(testing::text_of(send("/x/p/y/q?count=7", good)), R"(["p","q",7,"v1"])");
   const auto refused = [this](const std::string& query, const std::string& body) {
@@ -107,7 +109,7 @@ TEST_F(AdminRoutes, ChecksTheNeedAgainAfterTheBody) {
     }
   } body;
   body.rights = fixture.users.rights.get();
-  serve_slow({.method = post, .pattern = "/v2/{name}/x", .need = Need::push}, second);
+  serve_slow({.method = post, .pattern = "/v2/{name}/x", .need = Need::push, .modes = catalog::modes::all}, second);
   EXPECT_EQ(fixture.send(post, "/v2/app/x").status, 200);
   fixture.handler = [&body, inner = fixture.handler](http::Request& request) {
     request.body = &body;
@@ -117,7 +119,7 @@ TEST_F(AdminRoutes, ChecksTheNeedAgainAfterTheBody) {
 }
 
 TEST_F(AdminRoutes, LocalRouteAnswersOnlyTheOperatorWhoIsAudited) {
-  serve_slow({.method = post, .pattern = "/x", .need = Need::local}, second);
+  serve_slow({.method = post, .pattern = "/x", .need = Need::local, .modes = catalog::modes::all}, second);
   EXPECT_EQ(send().status, 404);
   fixture.handler = local;
   EXPECT_EQ(fixture.send(post, "/x").status, 200);
@@ -147,7 +149,12 @@ TEST_F(AdminRoutes, ChangeDoesNotOutlastAnOverdueShutdown) {
 }
 
 TEST_F(AdminRoutes, QueryOnTheFirstLoopEndsWithItsClient) {
-  serve_slow({.method = post, .pattern = "/x", .need = Need::admin, .read_only = true, .first_loop = true},
+  serve_slow({.method = post,
+              .pattern = "/x",
+              .need = Need::admin,
+              .modes = catalog::modes::all,
+              .read_only = true,
+              .first_loop = true},
              20 * second);
   EXPECT_EQ(send().status, 200);
   EXPECT_TRUE(on_first);

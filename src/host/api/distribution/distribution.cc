@@ -19,28 +19,33 @@ ResponseTask ping(Call& call) {
 
 std::vector<Route> routes() {
   using enum http::Method;
+  using catalog::modes::serving;
+  using catalog::modes::writable;
+  // A switch of sites may be cancelled, so it interrupts no upload.
+  constexpr catalog::Modes uploading = writable.with(catalog::SiteRole::switching);
   const std::string manifest = "/v2/{name}/manifests/{reference}";
   const std::string blob = "/v2/{name}/blobs/{digest}";
   const std::string uploads = "/v2/{name}/blobs/uploads/";
   const std::string upload = "/v2/{name}/blobs/uploads/{session}";
   std::vector<Route> all = {
-      {get, "/v2/", Need::identity, ping},
-      {get, "/v2/_catalog", Need::identity, list_repositories},
-      {get, "/v2/{name}/tags/list", Need::read, list_tags},
+      {get, "/v2/", Need::identity, catalog::modes::all, ping},
+      {get, "/v2/_catalog", Need::identity, serving, list_repositories},
+      {get, "/v2/{name}/tags/list", Need::read, serving, list_tags},
       // This route returns an empty list even if the repository does not exist.
-      {get, "/v2/{name}/referrers/{digest}", Need::read, list_referrers, small_body, Subject::request, true, false},
-      {get, manifest, Need::read, get_manifest},
-      {head, manifest, Need::read, head_manifest},
-      {put, manifest, Need::push, put_manifest, oci::max_manifest_size, Subject::manifest},
-      {del, manifest, Need::remove, delete_manifest},
-      {get, blob, Need::read_or_ticket, get_blob},
-      {head, blob, Need::read, head_blob},
-      {del, blob, Need::remove, delete_blob},
-      {post, uploads, Need::push, begin_upload, std::nullopt},
-      {get, upload, Need::push, upload_status},
-      {patch, upload, Need::push, append_upload, std::nullopt},
-      {put, upload, Need::push, finish_upload, std::nullopt},
-      {del, upload, Need::push, cancel_upload},
+      {get, "/v2/{name}/referrers/{digest}", Need::read, serving, list_referrers, small_body, Subject::request, true,
+       false},
+      {get, manifest, Need::read, serving, get_manifest},
+      {head, manifest, Need::read, serving, head_manifest},
+      {put, manifest, Need::push, writable, put_manifest, oci::max_manifest_size, Subject::manifest},
+      {del, manifest, Need::remove, writable, delete_manifest},
+      {get, blob, Need::read_or_ticket, serving, get_blob},
+      {head, blob, Need::read, serving, head_blob},
+      {del, blob, Need::remove, writable, delete_blob},
+      {post, uploads, Need::push, uploading, begin_upload, std::nullopt},
+      {get, upload, Need::push, uploading, upload_status},
+      {patch, upload, Need::push, uploading, append_upload, std::nullopt},
+      {put, upload, Need::push, uploading, finish_upload, std::nullopt},
+      {del, upload, Need::push, serving, cancel_upload},
   };
   for (Route& route : all) route.mirrored = true;
   return all;

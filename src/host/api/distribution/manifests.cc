@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/oci/clients.h"
 #include "base/oci/push_time.h"
 #include "base/oci/relay.h"
 #include "base/strings.h"
@@ -79,8 +80,7 @@ Result<registry::ManifestPush> push_of(const Call& call) {
   HANSA_RETURN_IF_ERROR(oci::manifest_kind(push.media_type));
   HANSA_TRY(push.tags, tags_of(call.request.query));
   HANSA_RETURN_IF_ERROR(add_conditions(call.request.headers, push));
-  push.origin_ms =
-      strings::parse_number<std::int64_t>(call.request.headers.get(oci::push_time_header).value_or("")).value_or(0);
+  push.pushed = oci::parse_push_time(call.request.headers.get(oci::push_time_header).value_or(""));
   return push;
 }
 
@@ -113,6 +113,8 @@ ResponseTask get_manifest(Call& call) {
 }
 
 ResponseTask head_manifest(Call& call) {
+  call.access.options.head_decides_push = oci::head_decides_push(call.request.headers.get("User-Agent").value_or(""),
+                                                                 call.request.headers.get("Accept").value_or(""));
   HANSA_CO_TRY(auto reference, existing_reference(call.parameter));
   HANSA_CO_TRY(const auto head,
                co_await call.services.registry.head_manifest(call.access, call.repository, std::move(reference)));

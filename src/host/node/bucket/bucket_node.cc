@@ -15,6 +15,7 @@
 #include "host/node/bucket/descriptor.h"
 #include "host/node/health_checks.h"
 #include "host/node/node.h"
+#include "host/node/record_difference.h"
 #include "registry/plane/shared_bucket.h"
 #include "store/meta/log/view_adoption.h"
 
@@ -134,6 +135,7 @@ meta::log::StoreOptions BucketNode::log_options() {
   options.view.path = options_.root + "/view.db";
   options.own_thread = options_.own_metadata_thread;
   options.joins_later = true;
+  if (bucket_options().member) options.describe_difference = describe_difference;
   options.on_load_progress = [this](std::uint64_t loaded, std::uint64_t total) {
     if (running_) return;
     set_activity(fmt::format("loading the metadata from the commit log ({} of {} records)", loaded, total));
@@ -226,8 +228,8 @@ io::Task<Result<void>> BucketNode::join_cluster() {
   if (bucket_options().log.start_from_view || store_->health().refuses_all_writes) {
     scope_.spawn("join after the outage", join_after_outage());
   } else {
-    HANSA_CO_RETURN_IF_ERROR(co_await join_log());
-    HANSA_CO_RETURN_IF_ERROR(co_await group_->register_node(scope_));
+    HANSA_CO_RETURN_IF_ERROR(co_await run_start_step([this] { return join_log(); }));
+    HANSA_CO_RETURN_IF_ERROR(co_await run_start_step([this] { return group_->register_node(scope_); }));
   }
   group_->run(scope_);
   co_return {};
@@ -284,8 +286,7 @@ io::Task<void> BucketNode::open_storage() {
 void BucketNode::create_maintenance() {
   maintenance::BucketPorts bucket{.cluster_id = cluster_id(), .stores = ports_.stores};
   if (log_store_ != nullptr) bucket.verify_metadata = [store = log_store_] { return store->verify(); };
-  maintenance::Ports ports{.store = *store_,
-                           .catalog = *catalog_,
+  maintenance::Ports ports{.catalog = *catalog_,
                            .storage = std::move(bucket),
                            .recent_pulls = recent_pulls_,
                            .clock = ports_.clock,
@@ -308,9 +309,9 @@ io::Task<Result<void>> BucketNode::open() {
   auto open_files = [this] { return open_store(); };
   HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
   set_activity(log_store_ != nullptr ? "loading the metadata from the commit log" : "loading the metadata from etcd");
-  HANSA_CO_RETURN_IF_ERROR(co_await open_catalog(*store_));
+  HANSA_CO_RETURN_IF_ERROR(co_await run_start_step([this] { return open_catalog(*store_); }));
   HANSA_CO_RETURN_IF_ERROR(check_no_restore());
-  HANSA_CO_RETURN_IF_ERROR(co_await open_cluster());
+  HANSA_CO_RETURN_IF_ERROR(co_await run_start_step([this] { return open_cluster(); }));
   co_await open_storage();
   std::optional<registry::ClusterDependencies> cluster;
   if (group_) cluster.emplace(group_->registry_parts());

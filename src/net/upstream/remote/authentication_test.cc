@@ -135,15 +135,79 @@ TEST_F(UpstreamAuthentication, ConcurrentRequestsShareTheFirstTokenAndItsReplace
 
 TEST_F(UpstreamAuthentication, ARefusalIsDeniedWithoutRetriesOrSecrets) {
   log_in("ann", "secret");
-  script({bearer_challenge(), status(401, {}, R"({"errors":[{"code":"X","message":"secret"}]})")});
+  script({bearer_challenge(), status(401, {}, R"({"errors":[{"code":"X","message":"secret"}]})"), status(200)});
   const auto refused = resolve();
   EXPECT_EQ(outcome(refused), "denied");
   EXPECT_THAT(message(refused), ::testing::AllOf(HasSubstr("upstream reg.example"), Not(HasSubstr("secret"))));
-  EXPECT_EQ(requests().size(), 2U);
+  EXPECT_EQ(requests().size(), 3U);  // The last one checks the login.
 
   script({bearer_challenge(), status(200, {}, R"({"access_token":"t"})"), bearer_challenge()});
   EXPECT_EQ(outcome(resolve()), "denied");
   EXPECT_EQ(requests().size(), 3U);
+}
+
+// The parameter is true for a registry with a token service. It refuses the repository "private".
+class UpstreamLogin : public UpstreamAuthentication, public ::testing::WithParamInterface<bool> {
+ protected:
+  void accept_only(const std::string& password) {
+    driver.respond_with([tokens = GetParam(), login = basic("ann:" + password)](const SeenRequest& request) {
+      const bool is_private = request.url.contains("private") || request.parameter("scope").contains("private");
+      const bool allowed = request.header("Authorization") == login && !is_private;
+      if (!tokens) return allowed ? manifest() : basic_challenge;
+      if (request.url.contains("auth.example")) return allowed ? status(200, {}, R"({"token":"t"})") : status(401);
+      return request.header("Authorization") == "Bearer t" ? manifest() : bearer_challenge();
+    });
+  }
+  auto sent_logins() {
+    return std::ranges::count_if(requests(), [](const std::string& line) { return line.contains("Basic"); });
+  }
+  void SetUp() override {
+    log_in("ann", "old");
+    accept_only("new");
+  }
+};
+
+TEST_P(UpstreamLogin, ARefusedLoginIsRepeatedAfterGrowingPauses) {
+  for (const auto pause : {10s, 20s, 40s}) {
+    EXPECT_EQ(outcome(resolve()), "unavailable");
+    EXPECT_EQ(sent_logins(), 2);
+    advance(pause - 1ms);
+    EXPECT_THAT(message(resolve("other")), HasSubstr("refused the configured login"));
+    EXPECT_EQ(sent_logins(), 0);
+    advance(1ms);
+  }
+  EXPECT_EQ(client().pauses().size(), 1U);
+  accept_only("old");
+  EXPECT_EQ(message(resolve()), "");
+  EXPECT_EQ(client().pauses(), Lines{});
+}
+
+TEST_P(UpstreamLogin, AChangedFileEndsThePause) {
+  EXPECT_EQ(outcome(resolve()), "unavailable");
+  log_in("ann", "new");
+  EXPECT_EQ(message(resolve()), "");
+  EXPECT_EQ(client().pauses(), Lines{});
+}
+
+TEST_P(UpstreamLogin, ARefusedNamePausesNothing) {
+  accept_only("old");
+  for (int i = 0; i < 5; ++i) EXPECT_EQ(outcome(resolve("private")), "denied");
+  EXPECT_EQ(client().pauses(), Lines{});
+  EXPECT_EQ(message(resolve()), "");
+}
+
+INSTANTIATE_TEST_SUITE_P(, UpstreamLogin, ::testing::Bool());
+
+TEST_F(UpstreamAuthentication, A429OfTheTokenServicePausesAllRequests) {
+  script({bearer_challenge(), status(429, {{"Retry-After", "60"}})});
+  EXPECT_EQ(outcome(resolve()), "unavailable");
+  EXPECT_EQ(outcome(get()), "unavailable");
+  advance(59s);
+  EXPECT_EQ(outcome(resolve("other")), "unavailable");
+  EXPECT_EQ(requests().size(), 2U);
+  advance(1s);
+  require_tokens();
+  EXPECT_EQ(message(get()), "");
 }
 
 TEST_F(UpstreamAuthentication, PostsAnIdentityTokenAndFallsBackToGet) {
@@ -187,9 +251,9 @@ TEST_F(UpstreamAuthentication, CredentialsDoNotFollowARedirect) {
 
 TEST_F(UpstreamAuthentication, CredentialsDoNotFollowARedirectOfTheTokenService) {
   log_in("ann", "secret");
-  script({bearer_challenge(), status(302, {{"Location", "https://other.example/t"}}), status(403)});
+  script({bearer_challenge(), status(302, {{"Location", "https://other.example/t"}}), status(403), status(200)});
   EXPECT_EQ(outcome(resolve()), "denied");
-  EXPECT_EQ(requests().back(), "GET https://other.example/t");
+  EXPECT_EQ(requests().at(2), "GET https://other.example/t");
 }
 
 TEST_F(UpstreamAuthentication, EachUrlGetsOnlyItsOwnLogin) {

@@ -85,18 +85,27 @@ io::Task<Result<io::HttpAnswer>> call_realm(const Transport& transport, const To
   }
 }
 
+// Returns the error for an answer to a login that says nothing about the credentials.
+Error login_fault(const io::HttpAnswer& answer, const std::string& server, Pauses& pauses, io::WallTime now) {
+  if (answer.status == 429) pauses.note_rate_limit(std::nullopt, requested_delay(answer.headers, now));
+  return make_error(answer.status == 429 ? ErrorCode::too_many : ErrorCode::unavailable,
+                    fmt::format("{} answered HTTP {}", server, answer.status));
+}
+
 // Returns a bearer token. Fails with ErrorCode::unauthenticated if the service refuses, and otherwise with a transient
-// error or ErrorCode::cancelled. `transport` and `query` must outlive the task.
-io::Task<Result<cloud::Expiring<std::string>>> fetch_token(const Transport& transport, const TokenQuery& query,
-                                                           io::WallTime now) {
+// error or ErrorCode::cancelled. Subject::config marks a login that was not sent. The references must outlive the task.
+io::Task<Result<cloud::Expiring<std::string>>> fetch_token(const Transport& transport, Pauses& pauses,
+                                                           const TokenQuery& query, io::WallTime now) {
+  if (query.trusted) HANSA_CO_RETURN_IF_ERROR(pauses.admit(query.login));
   HANSA_CO_TRY(io::HttpAnswer answer, co_await call_realm(transport, query));
   const std::string service = "the token service " + query.realm.origin + query.realm.path;
   if (!cloud::is_success(answer.status)) {
     co_await transport.drain(answer);  // The body is not quoted, because it may repeat the credentials.
     const bool refused = answer.status == 400 || answer.status == 401 || answer.status == 403;
-    co_return make_error(refused ? ErrorCode::unauthenticated : ErrorCode::unavailable,
-                         fmt::format("{} answered HTTP {}", service, answer.status));
+    if (!refused) co_return login_fault(answer, service, pauses, now);
+    co_return make_error(ErrorCode::unauthenticated, fmt::format("{} answered HTTP {}", service, answer.status));
   }
+  if (query.trusted) pauses.note_accepted(query.login);
   const auto body = co_await transport.read(answer, max_token_response_bytes);
   if (!body && body.error().code != ErrorCode::too_large) co_return body.error();
   const Json json = parse_json(body.value_or(""));
@@ -120,9 +129,9 @@ std::string audience_key(const Authenticator::Audience& audience) {
 // A refused token is dropped together with its cache. Requests that fail with it later thus cannot discard its
 // successor.
 struct Authenticator::Token {
-  Token(const cloud::DriverPorts& ports, const Transport& transport, TokenQuery asked)
-      : query(std::move(asked)), cache(ports.clock, ports.log, [this, &ports, &transport] {
-          return fetch_token(transport, query, ports.clock.wall());
+  Token(const cloud::DriverPorts& ports, const Transport& transport, Pauses& pauses, TokenQuery asked)
+      : query(std::move(asked)), cache(ports.clock, ports.log, [this, &ports, &transport, &pauses] {
+          return fetch_token(transport, pauses, query, ports.clock.wall());
         }) {}
 
   const TokenQuery query;
@@ -130,8 +139,13 @@ struct Authenticator::Token {
 };
 
 Authenticator::Authenticator(const cloud::DriverPorts& ports, const Transport& transport,
-                             credentials::Provider& provider, cloud::Endpoint registry)
-    : ports_(ports), transport_(transport), provider_(provider), registry_(std::move(registry)) {}
+                             credentials::Provider& provider, Pauses& pauses, const Address& address)
+    : ports_(ports),
+      transport_(transport),
+      provider_(provider),
+      pauses_(pauses),
+      registry_(address.configured),
+      root_(address.root) {}
 
 io::Task<Result<Authenticator::Grant>> Authenticator::authorize(Audience audience, std::optional<Challenge> challenge) {
   if (challenge) {
@@ -150,13 +164,16 @@ io::Task<Result<Authenticator::Grant>> Authenticator::authorize(Audience audienc
     co_return make_error(cancelled ? ErrorCode::cancelled : ErrorCode::unavailable,
                          "credentialHelper: " + login.error().message);
   }
-  grant.has_login = !login->is_anonymous();
-  if (grant.challenge->scheme == Challenge::Scheme::basic) {
-    if (grant.has_login) grant.header = basic_authorization(*login);
-    co_return grant;
-  }
+  grant.login = std::move(*login);
+  if (grant.challenge->scheme == Challenge::Scheme::bearer) co_return co_await add_token(audience, std::move(grant));
+  if (audience.trusted) HANSA_CO_RETURN_IF_ERROR(pauses_.admit(grant.login));
+  if (grant.has_login()) grant.header = basic_authorization(grant.login);
+  co_return grant;
+}
 
-  HANSA_CO_TRY(grant, find_token(audience, std::move(grant), std::move(*login)));
+// A valid token stays in use while the login is paused.
+io::Task<Result<Authenticator::Grant>> Authenticator::add_token(const Audience& audience, Grant grant) {
+  HANSA_CO_TRY(grant, find_token(audience, std::move(grant)));
   auto token = co_await grant.token->cache.get();
   if (token) {
     grant.header = "Bearer " + *token;
@@ -164,19 +181,62 @@ io::Task<Result<Authenticator::Grant>> Authenticator::authorize(Audience audienc
   }
   Error error = std::move(token).error();
   if (error.code == ErrorCode::cancelled) co_return error;
-  // The registry may name another token service by now, so the next request asks it again.
-  forget(audience, grant.token, true);
+  // After a failure the registry may name another token service, so the next request asks it again.
+  const bool was_sent = error.subject != Subject::config;
+  forget(audience, grant.token, was_sent);
+  if (!was_sent) co_return pauses_.login_error();
   if (error.code != ErrorCode::unauthenticated) co_return error;
-  if (grant.has_login) provider_.invalidate(registry_);
+  if (grant.has_login()) {
+    provider_.invalidate(registry_);
+    HANSA_CO_RETURN_IF_ERROR(co_await check_login(grant));
+  }
   error.code = ErrorCode::denied;
-  error.message += grant.has_login ? "; check the credentials" : "; no credentials are configured";
+  error.message += grant.has_login() ? "; check the name and the credentials" : "; no credentials are configured";
   co_return error;
+}
+
+io::Task<Result<void>> Authenticator::check_login(Grant grant) {
+  // Requests that were refused together share the result of one check.
+  const std::uint64_t passed_before = passed_checks_;
+  const auto turn = co_await login_checks_.take(cloud::credential_fetch_timeout);
+  if (!turn && turn.error().code == ErrorCode::cancelled) co_return turn.error();
+  if (!turn) co_return make_error(ErrorCode::timeout, root_.origin + " did not answer a login in time");
+  if (pauses_.is_paused(grant.login)) co_return pauses_.login_error();
+  if (passed_checks_ != passed_before) co_return {};
+
+  HANSA_CO_TRY(io::HttpAnswer answer, co_await send_login(grant));
+  co_await transport_.drain(answer);
+  if (io::is_transient_status(answer.status)) {
+    co_return login_fault(answer, "the login at " + root_.origin, pauses_, ports_.clock.wall());
+  }
+  // Some token services answer a wrong password with 403. From a registry, 403 means that it knows the user.
+  if (answer.status == 401 || (answer.status == 403 && grant.token)) {
+    pauses_.note_refused(grant.login);
+    co_return pauses_.login_error();
+  }
+  ++passed_checks_;
+  pauses_.note_accepted(grant.login);
+  co_return {};
+}
+
+io::Task<Result<io::HttpAnswer>> Authenticator::send_login(const Grant& grant) const {
+  if (grant.token) {
+    TokenQuery query = grant.token->query;
+    query.challenge.scope.clear();
+    co_return co_await call_realm(transport_, query);
+  }
+  const Message ping{.url = root_, .headers = {{"Authorization", grant.header}}};
+  co_return co_await transport_.send(ping);
+}
+
+void Authenticator::note_accepted(const Grant& grant) {
+  if (grant.sends_password()) pauses_.note_accepted(grant.login);
 }
 
 void Authenticator::discard(const Audience& audience, const Grant& grant) {
   if (grant.token) {
     forget(audience, grant.token, false);
-  } else if (grant.has_login) {
+  } else if (grant.has_login()) {
     provider_.invalidate(registry_);
   }
 }
@@ -198,8 +258,7 @@ void Authenticator::remember(const Audience& audience, const Challenge& challeng
   usual_ = challenge.scope == audience.scope ? std::optional(challenge) : std::nullopt;
 }
 
-Result<Authenticator::Grant> Authenticator::find_token(const Audience& audience, Grant grant,
-                                                       credentials::Login login) {
+Result<Authenticator::Grant> Authenticator::find_token(const Audience& audience, Grant grant) {
   auto realm = cloud::resolve_url(audience.url, grant.challenge->realm);
   Result<void> usable;
   if (!realm) {
@@ -214,10 +273,11 @@ Result<Authenticator::Grant> Authenticator::find_token(const Audience& audience,
   const MutexLock lock(mutex_);
   Entry& entry = entries_[audience_key(audience)];
   entry.used = ports_.clock.monotonic();
-  grant.is_new = !entry.token || entry.token->query.challenge != *grant.challenge || entry.token->query.login != login;
+  grant.is_new =
+      !entry.token || entry.token->query.challenge != *grant.challenge || entry.token->query.login != grant.login;
   if (grant.is_new) {
     entry.token = std::make_shared<Token>(
-        ports_, transport_, TokenQuery{std::move(*realm), *grant.challenge, std::move(login), audience.trusted});
+        ports_, transport_, pauses_, TokenQuery{std::move(*realm), *grant.challenge, grant.login, audience.trusted});
   }
   grant.token = entry.token;
   if (entries_.size() > max_scopes) {

@@ -5,19 +5,25 @@
 // The login is used only for the configured origin and the token service that it names. A server that is reached by a
 // redirect gets at most an anonymous token from its own token service.
 //
+// A refusal may concern one repository or the login itself. To tell them apart, the authenticator logs in without
+// naming a repository, as `docker login` does. Only a refusal of that starts a pause.
+//
 // Thread safety: may be used from any executor.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include "base/io/semaphore.h"
 #include "base/mutex.h"
 #include "net/cloud/driver_ports.h"
 #include "net/upstream/credentials/provider.h"
 #include "net/upstream/remote/challenge.h"
+#include "net/upstream/remote/pauses.h"
 #include "net/upstream/remote/transport.h"
 
 namespace hansa::upstream::remote {
@@ -38,31 +44,45 @@ class Authenticator {
   struct Grant {
     std::string header;  // Empty if the request is anonymous.
     std::optional<Challenge> challenge;
-    bool has_login = false;
+    credentials::Login login;
     bool is_new = false;  // The token was requested for this grant.
     std::shared_ptr<Token> token;
+
+    bool has_login() const { return !login.is_anonymous(); }
+    bool sends_password() const { return has_login() && !token; }
   };
 
   // The references must outlive this object.
   Authenticator(const cloud::DriverPorts& ports, const Transport& transport, credentials::Provider& provider,
-                cloud::Endpoint registry);
+                Pauses& pauses, const Address& address);
 
   // Answers `challenge` or, without one, the challenge that the server is expected to make. Fails with
-  // ErrorCode::denied if the token service refuses, and otherwise with a transient error or ErrorCode::cancelled.
+  // ErrorCode::denied if the token service refuses the scope, and otherwise like check_login().
   io::Task<Result<Grant>> authorize(Audience audience, std::optional<Challenge> challenge);
   // Reports that the server has refused a grant.
   void discard(const Audience& audience, const Grant& grant);
+  // Reports that the server has served a request with this grant.
+  void note_accepted(const Grant& grant);
+  // Tests the login of a refused grant. Fails with ErrorCode::unauthenticated if the login itself is refused, and
+  // otherwise with a transient error or ErrorCode::cancelled. REQUIRES: grant.has_login().
+  io::Task<Result<void>> check_login(Grant grant);
 
  private:
+  io::Task<Result<Grant>> add_token(const Audience& audience, Grant grant);
+  io::Task<Result<io::HttpAnswer>> send_login(const Grant& grant) const;
   std::optional<Challenge> expected_challenge(const Audience& audience);
   void remember(const Audience& audience, const Challenge& challenge);
-  Result<Grant> find_token(const Audience& audience, Grant grant, credentials::Login login);
+  Result<Grant> find_token(const Audience& audience, Grant grant);
   void forget(const Audience& audience, const std::shared_ptr<Token>& token, bool also_challenge);
 
   const cloud::DriverPorts& ports_;
   const Transport& transport_;
   credentials::Provider& provider_;
+  Pauses& pauses_;
   const cloud::Endpoint registry_;
+  const Url root_;
+  io::Semaphore login_checks_{"checks of the login at an upstream registry", 1};
+  std::atomic<std::uint64_t> passed_checks_ = 0;
 
   struct Entry {
     std::shared_ptr<Token> token;

@@ -197,7 +197,7 @@ TEST(UpstreamLimits, ReferrersWithOverlongTypesAreDropped) {
 }
 
 TEST_F(UpstreamClient, RetriesAsOftenAsConfigured) {
-  script({status(500), status(429), manifest()});
+  script({status(500), status(503), manifest()});
   EXPECT_EQ(outcome(get()), "ok");
   requests();
   script({status(502, {}, R"({"errors":[{"code":"BUSY","message":"later"}]})")});
@@ -227,6 +227,24 @@ TEST_F(UpstreamClient, ALongRetryAfterPausesOnlyRequestsOfTheSameKind) {
   advance(60s);
   EXPECT_EQ(outcome(get()), "ok");
   EXPECT_EQ(requests().size(), 3U);
+}
+
+TEST_F(UpstreamClient, ThePauseAfterA429GrowsUntilARequestSucceeds) {
+  const auto expect_pause = [this](io::Duration pause) {
+    script({status(429)});
+    requests();
+    EXPECT_EQ(outcome(resolve()), "unavailable");
+    advance(pause - 1ms);
+    EXPECT_EQ(outcome(resolve("other")), "unavailable");
+    EXPECT_EQ(requests().size(), 1U);
+    EXPECT_THAT(client().pauses(), ::testing::ElementsAre(HasSubstr("429")));
+    advance(1ms);
+    EXPECT_EQ(client().pauses(), Lines{});
+  };
+  for (const auto pause : {1s, 2s, 4s, 8s, 16s, 32s, 64s, 128s, 256s, 300s, 300s}) expect_pause(pause);
+  script({manifest()});
+  EXPECT_EQ(outcome(resolve()), "ok");
+  expect_pause(1s);
 }
 
 TEST_F(UpstreamClient, FailsOverAndAvoidsADeadUrl) {

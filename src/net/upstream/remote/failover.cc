@@ -1,6 +1,7 @@
 #include "net/upstream/remote/failover.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/io/backoff.h"
@@ -19,12 +20,21 @@ struct Failover::Call {
   int round = 0;
   std::vector<Host*> to_retry;
   io::Duration requested_delay = io::Duration::max();  // The shortest among `to_retry`.
+  bool all_paused = true;                              // Every URL in `to_retry` limits the rate.
+  io::Duration waited = {};                            // For rate limits, without using a retry.
   std::optional<Error> final_answer;
   std::optional<Error> fault;
 };
 
-Failover::Failover(const io::Clock& clock, const Settings& settings, std::vector<std::unique_ptr<Host>> hosts)
-    : clock_(clock), settings_(settings), hosts_(std::move(hosts)) {}
+Failover::Failover(const io::Clock& clock, const Settings& settings, std::vector<std::unique_ptr<Host>> hosts,
+                   io::Duration rate_limit_wait)
+    : clock_(clock), settings_(settings), hosts_(std::move(hosts)), rate_limit_wait_(rate_limit_wait) {}
+
+std::vector<std::string> Failover::pauses() const {
+  std::vector<std::string> lines;
+  for (const auto& host : hosts_) std::ranges::move(host->pauses().describe(), std::back_inserter(lines));
+  return lines;
+}
 
 // Returns the result of the call, or nullopt if the call continues.
 io::Task<std::optional<Result<Reply>>> Failover::try_host(const Request& request, Host& host, bool may_retry,
@@ -38,9 +48,12 @@ io::Task<std::optional<Result<Reply>>> Failover::try_host(const Request& request
     co_return std::nullopt;
   }
   call.fault = std::move(error);
+  // Such a HEAD checks a cached tag, which the waiting client can have at once.
+  if (attempt.is_paused && !request.background && request.has_fallback && request.method == "HEAD") may_retry = false;
   const io::Duration tolerated = request.background ? max_requested_background_delay : max_requested_delay;
   if (may_retry && !request.open_upload && attempt.retry_after <= tolerated) {
     call.to_retry.push_back(&host);
+    call.all_paused = call.all_paused && attempt.is_paused;
     call.requested_delay = std::min(call.requested_delay, attempt.retry_after);
   }
   co_return std::nullopt;
@@ -70,15 +83,25 @@ io::Task<std::optional<Result<Reply>>> Failover::first_round(const Request& requ
   co_return std::nullopt;
 }
 
+// Returns the wait before the next attempts, or nullopt if the call ends.
+std::optional<io::Duration> Failover::next_delay(const Request& request, Call& call) const {
+  if (call.to_retry.empty()) return std::nullopt;
+  const io::Duration requested = std::exchange(call.requested_delay, io::Duration::max());
+  const bool all_paused = std::exchange(call.all_paused, true);
+  if (request.background && all_paused && !call.final_answer && call.waited < rate_limit_wait_) {
+    call.waited += std::max(requested, first_rate_pause);
+    return requested;
+  }
+  if (call.round >= settings_.max_retries) return std::nullopt;
+  const io::Duration delay = retry_delay(settings_, ++call.round);
+  return std::max(request.background ? delay : std::min(delay, max_foreground_delay), requested);
+}
+
 io::Task<Result<Reply>> Failover::send(const Request& request) {
   Call call;
   if (auto result = co_await first_round(request, call)) co_return std::move(*result);
-  while (!call.to_retry.empty() && call.round < settings_.max_retries) {
-    ++call.round;
-    const io::Duration requested = std::exchange(call.requested_delay, io::Duration::max());
-    io::Duration delay = retry_delay(settings_, call.round);
-    if (!request.background) delay = std::min(delay, max_foreground_delay);
-    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(std::max(delay, requested)));
+  while (const auto delay = next_delay(request, call)) {
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(*delay));
     const std::vector<Host*> hosts = std::exchange(call.to_retry, {});
     for (Host* host : hosts) {
       if (auto result = co_await try_host(request, *host, true, call)) co_return std::move(*result);

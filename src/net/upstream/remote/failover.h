@@ -27,23 +27,27 @@ io::Duration retry_delay(const Settings& settings, int failures);
 
 class Failover {
  public:
-  // The references must outlive this object.
-  Failover(const io::Clock& clock, const Settings& settings, std::vector<std::unique_ptr<Host>> hosts);
+  // The references must outlive this object. For `rate_limit_wait`, see make_client().
+  Failover(const io::Clock& clock, const Settings& settings, std::vector<std::unique_ptr<Host>> hosts,
+           io::Duration rate_limit_wait = {});
 
   // Returns the first accepted response. Otherwise the error of a URL that gave a final answer, such as 404, takes
   // precedence over the transient errors of the others.
   io::Task<Result<Reply>> send(const Request& request);
 
   const Address& address(std::size_t host) const { return hosts_.at(host)->address(); }
+  std::vector<std::string> pauses() const;  // See Client::pauses().
 
  private:
   struct Call;
   io::Task<std::optional<Result<Reply>>> try_host(const Request& request, Host& host, bool may_retry, Call& call);
   io::Task<std::optional<Result<Reply>>> first_round(const Request& request, Call& call);
+  std::optional<io::Duration> next_delay(const Request& request, Call& call) const;
 
   const io::Clock& clock_;
   const Settings& settings_;
   const std::vector<std::unique_ptr<Host>> hosts_;
+  const io::Duration rate_limit_wait_;
 };
 
 }  // namespace hansa::upstream::remote

@@ -36,14 +36,4 @@ bool Health::record_failure(std::string error, bool unreachable, io::Duration to
   return was_up && failed_calls_ == max_failed_calls;
 }
 
-void Health::pause(RequestKind kind, io::Duration duration, io::MonotonicTime now) {
-  const MutexLock lock(mutex_);
-  paused_until_.at(std::to_underlying(kind)) = now + std::min(duration, max_pause);
-}
-
-io::Duration Health::remaining_pause(RequestKind kind, io::MonotonicTime now) {
-  const MutexLock lock(mutex_);
-  return std::max(paused_until_.at(std::to_underlying(kind)) - now, io::Duration::zero());
-}
-
 }  // namespace hansa::upstream::remote

@@ -1,16 +1,14 @@
-// Health remembers for a short time that a URL is down or has asked for a pause. It performs no I/O and reads no clock.
+// Health remembers for a short time that a URL is down. It performs no I/O and reads no clock.
 //
 // Thread safety: may be used from any thread.
 #pragma once
 
-#include <array>
 #include <chrono>
 #include <cstdint>
 #include <string>
 
 #include "base/io/clock.h"
 #include "base/mutex.h"
-#include "net/upstream/remote/request.h"
 
 namespace hansa::upstream::remote {
 
@@ -23,7 +21,6 @@ class Health {
   static constexpr io::Duration max_avoidance = std::chrono::seconds(30);
   // A server that answers with errors may have trouble with one image only. It is down after this many failed calls.
   static constexpr int max_failed_calls = 3;
-  static constexpr io::Duration max_pause = std::chrono::minutes(5);
 
   enum class State : std::uint8_t {
     up,
@@ -37,9 +34,6 @@ class Health {
   bool record_answer(io::MonotonicTime now);
   bool record_failure(std::string error, bool unreachable, io::Duration took, io::MonotonicTime now);
 
-  void pause(RequestKind kind, io::Duration duration, io::MonotonicTime now);
-  io::Duration remaining_pause(RequestKind kind, io::MonotonicTime now);
-
  private:
   Mutex mutex_;
   int failed_calls_ HANSA_GUARDED_BY(mutex_) = 0;
@@ -47,7 +41,6 @@ class Health {
   io::MonotonicTime next_probe_ HANSA_GUARDED_BY(mutex_);
   io::MonotonicTime last_answer_ HANSA_GUARDED_BY(mutex_);
   std::string last_error_ HANSA_GUARDED_BY(mutex_);
-  std::array<io::MonotonicTime, request_kinds> paused_until_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::upstream::remote

@@ -8,7 +8,6 @@
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
 #include "net/cloud/exchange.h"
-#include "net/cloud/timestamp.h"
 #include "net/upstream/remote/documents.h"
 
 #include "base/strings.h"
@@ -29,12 +28,6 @@ struct StreamWithSlot {
 std::shared_ptr<io::ByteSource> hold_slot(std::shared_ptr<io::ByteSource> source, Throttle::Slot slot) {
   const auto owner = std::make_shared<StreamWithSlot>(std::move(slot), std::move(source));
   return {owner, owner->source.get()};
-}
-
-io::Duration requested_delay(const io::HttpHeaders& headers, io::WallTime now) {
-  if (const auto delay = io::retry_after(headers)) return *delay;
-  const auto time = cloud::parse_http_date(io::find_header(headers, "Retry-After").value_or(""));
-  return time && *time > now ? *time - now : io::Duration::zero();
 }
 
 // `from_registry` is false for a plain file server, whose refusal means that a signed URL has expired.
@@ -88,7 +81,7 @@ struct Host::Exchange {
   Authenticator::Audience audience;  // Its URL changes with each redirect.
   Authenticator::Grant grant = {};
   io::MonotonicTime began = {};
-  bool had_slot = false;
+  bool queue_was_full = false;
   bool unreachable = false;
   int status = 0;
   io::Duration retry_after = {};
@@ -103,7 +96,7 @@ struct Host::Exchange {
     const bool is_unsigned = query.empty() || (query.starts_with("?digest=") && !query.contains('&'));
     if (audience.trusted && is_unsigned && !repeats_secret) text += describe_errors(body);
     if (code == ErrorCode::denied) {
-      text += grant.has_login ? "; check the name and the credentials" : "; check the name, or configure credentials";
+      text += grant.has_login() ? "; check the name and the credentials" : "; check the name, or configure credentials";
     }
     // The other refusals concern the moment or the connection, and a file server's may mean an expired URL.
     const bool lasts = code == ErrorCode::invalid && from_registry && status >= 400 && status != 409 && status != 412 &&
@@ -119,15 +112,11 @@ Host::Host(const cloud::DriverPorts& ports, const Settings& settings, const io::
       address_(std::move(address)),
       index_(index),
       has_alternative_(settings.urls.size() > 1),
-      authenticator_(ports, transport_, provider, address_.configured),
+      pauses_(ports, address_.configured.url()),
+      authenticator_(ports, transport_, provider, pauses_, address_),
       throttle_(ports.clock, settings) {}
 
 io::Task<Attempt> Host::attempt(const Request& request, bool is_retry) {
-  const io::Duration pause = health_.remaining_pause(request.kind, ports_.clock.monotonic());
-  if (pause > io::Duration::zero()) {
-    co_return Attempt{make_error(ErrorCode::too_many, address_.root.origin + " has asked for a pause (HTTP 429)"),
-                      pause};
-  }
   Exchange exchange{.method = request.method, .audience = {.url = address_.root, .scope = "registry:catalog:*"}};
   if (!request.repository.empty()) {
     exchange.audience.scope = scope_of(request, address_);
@@ -139,16 +128,30 @@ io::Task<Attempt> Host::attempt(const Request& request, bool is_retry) {
   exchange.audience.trusted = exchange.audience.url.origin == address_.root.origin;
 
   Result<Reply> reply = co_await perform(request, exchange);
+  if (reply) pauses_.note_success(request.kind);
+  // A URL that limits the rate is not down, and may still answer other kinds of requests.
+  const io::Duration pause = pauses_.remaining(request.kind);
+  const bool is_held_back = !reply && reply.error().code == ErrorCode::too_many && !exchange.queue_was_full;
+  if (exchange.status == 429 || is_held_back) {
+    co_return Attempt{.reply = std::move(reply), .retry_after = pause, .is_paused = true};
+  }
   // A full queue says nothing about the health of the URL, and a client that has waited once must not wait again.
-  if (!exchange.had_slot) co_return Attempt{std::move(reply), io::Duration::max()};
-  if (exchange.status == 429) health_.pause(request.kind, exchange.retry_after, ports_.clock.monotonic());
+  if (exchange.queue_was_full) co_return Attempt{std::move(reply), io::Duration::max()};
   record(reply, exchange, is_retry);
   co_return Attempt{std::move(reply), exchange.retry_after, has_alternative_ && exchange.status == 412};
 }
 
+Result<void> Host::check_pause(RequestKind kind) const {
+  if (pauses_.remaining(kind) == io::Duration::zero()) return {};
+  return make_error(ErrorCode::too_many, address_.root.origin + " has asked for a pause (HTTP 429)");
+}
+
 io::Task<Result<Reply>> Host::perform(const Request& request, Exchange& exchange) {
-  HANSA_CO_TRY(Throttle::Slot slot, co_await throttle_.enter(request));
-  exchange.had_slot = true;
+  HANSA_CO_RETURN_IF_ERROR(check_pause(request.kind));
+  auto entered = co_await throttle_.enter(request);
+  exchange.queue_was_full = !entered;
+  HANSA_CO_TRY(Throttle::Slot slot, std::move(entered));
+  HANSA_CO_RETURN_IF_ERROR(check_pause(request.kind));  // A pause may have begun during the wait.
   exchange.began = ports_.clock.monotonic();
   Reply reply;
   reply.host = index_;
@@ -158,6 +161,7 @@ io::Task<Result<Reply>> Host::perform(const Request& request, Exchange& exchange
   exchange.status = reply.status = answer.status;
   if (!cloud::is_success(answer.status)) {
     exchange.retry_after = requested_delay(answer.headers, ports_.clock.wall());
+    if (answer.status == 429) pauses_.note_rate_limit(request.kind, exchange.retry_after);
     const std::string body = co_await transport_.drain(answer);
     Error error = exchange.explain_status(body);
     if (answer.status == 412 && request.right != Right::pull) error.code = ErrorCode::precondition;
@@ -213,10 +217,17 @@ io::Task<Result<io::HttpAnswer>> Host::send_authorized(const Request& request, E
     const Message message = make_message(request, exchange.method, audience, grant.header, has_alternative_);
     auto answer = co_await transport_.send(message);
     exchange.unreachable = !answer && audience.trusted && answer.error().code != ErrorCode::disconnected;
+    if (answer && (answer->status < 400 || answer->status == 404)) authenticator_.note_accepted(grant);
     if (!answer || (answer->status != 401 && answer->status != 403)) co_return answer;
 
     authenticator_.discard(audience, grant);
     challenge = parse_challenge(answer->headers);
+    const bool wants_token = challenge && challenge->scheme == Challenge::Scheme::bearer;
+    if (answer->status == 401 && grant.sends_password() && !wants_token) {
+      // After the first round, a credential helper may still supply a newer login.
+      const auto usable = co_await authenticator_.check_login(grant);
+      if (!usable && (round > 1 || usable.error().code != ErrorCode::unauthenticated)) co_return usable.error();
+    }
     // Amazon ECR and others refuse expired credentials with 403 and no challenge.
     if (!challenge && round == 1 && !grant.header.empty() && !grant.is_new) challenge = grant.challenge;
     // A registry that admits anonymous readers may refuse them an image without a challenge, but not a pusher.

@@ -53,17 +53,18 @@ ErrorCode public_code(ErrorCode code) {
 class RemoteClient final : public Client {
  public:
   RemoteClient(cloud::DriverPorts ports, Settings settings, const std::vector<Address>& addresses,
-               const io::HttpTls& tls, std::unique_ptr<credentials::Provider> provider)
+               const io::HttpTls& tls, std::unique_ptr<credentials::Provider> provider, io::Duration rate_limit_wait)
       : ports_(std::move(ports)),
         settings_(std::move(settings)),
         name_(addresses.front().name),
         identity_(identity_of(settings_, addresses, tls)),
         provider_(std::move(provider)),
-        failover_(ports_.clock, settings_, make_hosts(addresses, tls)),
+        failover_(ports_.clock, settings_, make_hosts(addresses, tls), rate_limit_wait),
         operations_(failover_, ports_.clock) {}
 
   const std::string& name() const override { return name_; }
   const std::string& identity() const override { return identity_; }
+  std::vector<std::string> pauses() const override { return failover_.pauses(); }
 
   io::Task<Result<oci::Digest>> resolve(Source source, oci::Reference reference) override {
     return call(Subject::manifest, about(source, oci::to_string(reference)), operations_.resolve(source, reference));
@@ -116,7 +117,7 @@ class RemoteClient final : public Client {
     if (result) co_return result;
     Error error = std::move(result).error();
     error.code = public_code(error.code);
-    if (error.subject == Subject::none) error.subject = subject;
+    if (error.subject == Subject::none || error.subject == Subject::config) error.subject = subject;
     co_return std::move(error).with_context(context);
   }
 
@@ -131,12 +132,13 @@ class RemoteClient final : public Client {
 
 }  // namespace
 
-Result<std::shared_ptr<Client>> make_client(const cloud::DriverPorts& ports, const Settings& settings) {
+Result<std::shared_ptr<Client>> make_client(const cloud::DriverPorts& ports, const Settings& settings,
+                                            io::Duration rate_limit_wait) {
   HANSA_RETURN_IF_ERROR(check_settings(settings));
   HANSA_TRY(const auto addresses, parse_addresses(settings));
   HANSA_TRY(const io::HttpTls tls, load_tls(ports, settings));
   HANSA_TRY(auto provider, credentials::make_provider(ports, settings, endpoints_of(addresses)));
-  return std::make_shared<RemoteClient>(ports, settings, addresses, tls, std::move(provider));
+  return std::make_shared<RemoteClient>(ports, settings, addresses, tls, std::move(provider), rate_limit_wait);
 }
 
 }  // namespace hansa::upstream::remote

@@ -49,6 +49,7 @@ std::string TargetRegistry::location(const oci::RepositoryName& repository) cons
 
 io::Task<Result<Reply>> TargetRegistry::send(Request request) {
   request.background = true;
+  request.via = {std::string(stored_only_via)};  // Hansa then asks no upstream, and counts no HEAD as a pull.
   request.max_body_bytes = max_write_response_bytes;
   request.accept = [](Reply&) { return Result<void>{}; };
   co_return co_await failover_.send(request);
@@ -69,14 +70,13 @@ io::Task<Result<std::optional<oci::Descriptor>>> TargetRegistry::find_manifest(c
                                                                                oci::Reference reference) {
   Request request = push_request("HEAD", repository, "manifests/" + oci::to_string(reference));
   request.headers = {{"Accept", accepted_manifest_types()}};
-  if (std::holds_alternative<oci::Tag>(reference)) request.via = {"push-mirror"};  // Hansa then counts no pull.
   const auto reply = co_await send(std::move(request));
   if (!reply && reply.error().code == ErrorCode::not_found) co_return std::optional<oci::Descriptor>();
   if (!reply) co_return reply.error();
   const std::string type(io::find_header(reply->headers, "Content-Type").value_or(""));
   const auto stated = stated_digest(reply->headers);
   if (stated && oci::manifest_kind(type)) co_return std::optional(oci::Descriptor{type, *stated});
-  HANSA_CO_TRY(const auto whole, co_await operations_.get_manifest({repository, {}, true}, std::move(reference)));
+  HANSA_CO_TRY(const auto whole, co_await operations_.get_manifest(stored_in(repository), std::move(reference)));
   co_return std::optional(oci::Descriptor{whole.media_type, whole.digest});
 }
 
@@ -94,14 +94,14 @@ io::Task<Result<Reply>> TargetRegistry::send_manifest(const oci::RepositoryName&
   request.headers = {{"Content-Type", manifest.parsed.media_type}};
   request.headers.emplace_back(oci::relay::header, oci::relay::copy);
   if (manifest.sends_private) request.headers.emplace_back(oci::relay::private_header, "true");
-  if (tag && tag->pushed_ms > 0) request.headers.emplace_back(oci::push_time_header, std::to_string(tag->pushed_ms));
+  if (tag && tag->pushed) request.headers.emplace_back(oci::push_time_header, oci::to_string(*tag->pushed));
   request.body = manifest.body;
   if (tag && !by_tag) request.query = "?tag=" + tag->tag.text();
   if (tag && tag->previous) request.headers.emplace_back("If-Match", '"' + tag->previous->text() + '"');
   if (tag && !tag->previous) request.headers.emplace_back("If-None-Match", "*");
   HANSA_CO_TRY(Reply reply, co_await send(std::move(request)));
   HANSA_CO_RETURN_IF_ERROR(check_created(reply, manifest.digest));
-  if (tag && tag->pushed_ms > 0) keeps_push_times_ = io::find_header(reply.headers, oci::push_time_header).has_value();
+  if (tag && tag->pushed) keeps_push_times_ = io::find_header(reply.headers, oci::push_time_header).has_value();
   if (tag && !by_tag && !io::find_header(reply.headers, "OCI-Tag")) {
     co_return make_error(ErrorCode::unsupported, "the target can tag only manifests with a SHA-256 digest");
   }
@@ -120,7 +120,7 @@ io::Task<Result<void>> TargetRegistry::edit_referrers_tag(const oci::RepositoryN
                                                           const oci::Manifest* manifest) {
   HANSA_CO_TRY(const oci::Tag tag, referrers_tag(subject));
   HANSA_CO_TRY(const auto turn, co_await index_edits_.take(repository.text() + tag.text(), settings_.sync_timeout));
-  const auto present = co_await operations_.get_manifest({repository, {}, true}, tag);
+  const auto present = co_await operations_.get_manifest(stored_in(repository), tag);
   if (!present && present.error().code != ErrorCode::not_found) co_return present.error();
   if (present && (present->digest == subject || present->media_type != oci::media_type::image_index)) {
     if (manifest == nullptr) co_return {};

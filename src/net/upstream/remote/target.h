@@ -1,7 +1,8 @@
 // TargetRegistry writes to another registry, with the logins, limits and outgoing policy of upstream::Client. It stores
 // nothing. See docs/adr/0067-push-mirrors.md.
 //
-// Errors have the codes of upstream::Client, or any transient code. Their messages contain no secret.
+// Errors have the codes of upstream::Client, any transient code, or ErrorCode::unauthenticated if the target has
+// refused the login itself. Their messages contain no secret.
 //
 // Thread safety: may be used from any executor. Await each task before its reference parameters end.
 #pragma once
@@ -14,6 +15,7 @@
 #include <string>
 
 #include "base/io/semaphore.h"
+#include "base/oci/push_time.h"
 #include "net/upstream/remote/blob_uploader.h"
 #include "net/upstream/remote/operations.h"
 
@@ -31,7 +33,7 @@ struct ManifestUpload {
 struct TagWrite {
   oci::Tag tag;
   std::optional<oci::Digest> previous;  // If unset, the tag must not exist.
-  std::int64_t pushed_ms = 0;           // See base/oci/push_time.h. It is not sent if it is 0.
+  std::optional<oci::PushTime> pushed = {};
 };
 
 class TargetRegistry {
@@ -42,7 +44,7 @@ class TargetRegistry {
   // Returns "host[:port]/name", as a client would write the repository.
   std::string location(const oci::RepositoryName& repository) const;
   Operations& reads() { return operations_; }
-  // Returns true if the answer to the last write of a tag confirmed TagWrite::pushed_ms.
+  // Returns true if the answer to the last write of a tag confirmed TagWrite::pushed.
   bool keeps_push_times() const { return keeps_push_times_; }
 
   // Succeeds if the registry answers with anything but 404 or a transient error.
@@ -87,5 +89,11 @@ class TargetRegistry {
   std::atomic<bool> keeps_push_times_ = false;
   io::PerClientSemaphore index_edits_{"edits of an index of referrers", 1};
 };
+
+// Returns the argument for TargetRegistry::reads(). A target that is a mirror then answers only with what it has
+// stored.
+inline Source stored_in(const oci::RepositoryName& repository) {
+  return {repository, {std::string(stored_only_via)}, true};
+}
 
 }  // namespace hansa::upstream::remote

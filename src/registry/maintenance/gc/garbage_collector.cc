@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "catalog/jobs/runner.h"
 #include "catalog/plan/counter_plan.h"
 #include "catalog/query/push_parts.h"
 #include "catalog/records/key_names.h"
@@ -68,36 +69,35 @@ Error CollectionLock::busy_error() {
 }
 
 GarbageCollector::GarbageCollector(Dependencies deps, const Options& options)
-    : deps_(std::move(deps)), options_(options), dry_run_leader_(deps_.store, deps_.catalog, "dry-run") {}
+    : deps_(std::move(deps)), options_(options), dry_run_leader_(deps_.catalog, "dry-run") {}
 
 io::Task<void> GarbageCollector::run(std::string store) {
   const StoreOptions& settings = options_.of_store(store);
-  io::Duration wait = first_wait(options_, settings.interval);
-  while (true) {
-    auto slept = co_await io::sleep_for(std::exchange(wait, settings.interval));
-    if (slept && settings.window) slept = co_await wait_for_window(settings);
-    if (!slept) co_return;
-    auto done = co_await run_periodic_cycle(store);
-    if (done) continue;
-    if (done.error().code == ErrorCode::cancelled) co_return;
-    // Retry soon, so that a daily dry run which coincides with the daily cycle does not prevent collection forever.
-    if (done.error().code == ErrorCode::conflict) wait = std::min(settings.interval, busy_retry_delay);
-    deps_.log.warn("failed to finish a garbage collection cycle; the next cycle will continue the work",
-                   {{"error", done.error().message}});
-  }
-}
-
-io::Task<Result<void>> GarbageCollector::wait_for_window(const StoreOptions& settings) {
-  for (bool first = true;; first = false) {
-    const io::Duration rest = time_until_open(*settings.window, deps_.catalog.wall_time());
-    if (rest == io::Duration::zero()) co_return {};
-    if (first) {
-      deps_.log.info("deferred garbage collection until its time window",
-                     {{"window_utc", to_string(*settings.window)}});
+  const auto work = [this, &settings, store,
+                     is_deferred = false](jobs::Round& round) mutable -> io::Task<Result<void>> {
+    const io::Duration closed_for =
+        settings.window ? time_until_open(*settings.window, deps_.catalog.wall_time()) : io::Duration::zero();
+    const bool was_deferred = std::exchange(is_deferred, closed_for > io::Duration::zero());
+    if (is_deferred) {
+      if (!was_deferred) {
+        deps_.log.info("deferred garbage collection until its time window",
+                       {{"window_utc", to_string(*settings.window)}});
+      }
+      round.postpone(std::min({closed_for, settings.interval, window_check_interval}));
+      co_return {};
     }
-    const io::Duration pause = std::min({rest, settings.interval, window_check_interval});
-    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pause));
-  }
+    const auto done = co_await run_periodic_cycle(store);
+    // Otherwise a daily dry run that coincides with the daily cycle would prevent collection forever.
+    if (!done && done.error().code == ErrorCode::conflict) round.next_in(std::min(settings.interval, busy_retry_delay));
+    co_return done;
+  };
+  return jobs::run(deps_.catalog, deps_.log,
+                   {.job = jobs::named("gc"),
+                    .instance = options_.sub_paths.empty() ? "" : store,
+                    .period = settings.interval,
+                    .first = first_wait(options_, settings.interval),
+                    .failure = "failed to finish a garbage collection cycle; the next cycle will continue the work"},
+                   work);
 }
 
 io::Task<Result<void>> GarbageCollector::run_periodic_cycle(std::string store) {

@@ -63,7 +63,6 @@ class CollectionLock {
 class GarbageCollector {
  public:
   struct Dependencies {
-    meta::MetadataStore& store;
     catalog::Catalog& catalog;
     BlobSweeper& sweeper;
     CollectionLock& lock;
@@ -103,7 +102,6 @@ class GarbageCollector {
     bool found = false;  // Set once the sweep has spared a record.
   };
 
-  io::Task<Result<void>> wait_for_window(const StoreOptions& settings);
   io::Task<Result<void>> run_periodic_cycle(std::string store);
   std::vector<std::string> stores_for_manual_run() const;
   io::Task<Result<void>> collect_store(Cycle cycle);

@@ -7,7 +7,7 @@
 namespace hansa::maintenance {
 
 GcClock::GcClock(Dependencies deps, io::Duration tick, io::Duration already_elapsed)
-    : deps_(std::move(deps)), tick_length_(tick), leader_(deps_.store, deps_.catalog, "tick") {
+    : deps_(std::move(deps)), tick_length_(tick) {
   const io::Duration credit = std::min(already_elapsed, tick_length_);
   tick_started_ = (deps_.clock.monotonic().since_origin - credit).count();
   timed_tick_ = deps_.catalog.newest_tick();
@@ -32,30 +32,32 @@ bool GcClock::sync_with_newest_tick() {
 }
 
 io::Task<void> GcClock::run() {
-  while (true) {
-    const io::Duration remaining = tick_length_ - elapsed_in_tick();
-    if (remaining > io::Duration::zero()) {
-      if (!co_await io::sleep_for(remaining)) co_return;
-      continue;  // A timer may fire slightly early.
-    }
-    Result<void> advanced;
-    if (sync_with_newest_tick()) advanced = co_await advance();
-    if (!advanced) {
-      deps_.log.warn("failed to advance the GC clock; retrying", {{"error", advanced.error().message}});
-      if (!co_await io::sleep_for(std::chrono::seconds(1))) co_return;
-      continue;
-    }
-    auto expired = co_await deps_.expire_uploads();
-    if (!expired) deps_.log.warn("failed to expire idle uploads", {{"error", expired.error().message}});
-    io::TaskContext& context = co_await io::current_context();
-    if (context.cancelled()) co_return;
+  return jobs::run(deps_.catalog, deps_.log,
+                   {.job = jobs::named("gc-clock"),
+                    .period = tick_length_,
+                    .first = jobs::at_once,
+                    .after_failure = jobs::outage_check_interval,
+                    .failure = "failed to advance the GC clock; retrying"},
+                   std::bind_front(&GcClock::tick_if_due, this));
+}
+
+io::Task<Result<void>> GcClock::tick_if_due(jobs::Round& round) {
+  const auto remaining = [this] { return std::max(tick_length_ - elapsed_in_tick(), io::Duration::zero()); };
+  if (remaining() > io::Duration::zero()) {  // After the start, or if a timer fires slightly early.
+    round.postpone(remaining());
+    co_return {};
   }
+  if (sync_with_newest_tick()) HANSA_CO_RETURN_IF_ERROR(co_await advance(round));
+  const auto expired = co_await deps_.expire_uploads();
+  if (!expired) deps_.log.warn("failed to expire idle uploads", {{"error", expired.error().message}});
+  round.next_in(remaining());
+  co_return {};
 }
 
 // Commits the next tick if this node is the leader. Leader or not, the node then times a full tick.
-io::Task<Result<void>> GcClock::advance() {
+io::Task<Result<void>> GcClock::advance(jobs::Round& round) {
   const auto current = timed_tick_;
-  HANSA_CO_TRY(const auto leadership, co_await leader_.hold());
+  HANSA_CO_TRY(const auto leadership, co_await round.lead());
   if (!leadership) {
     restart_timer();
     co_return {};

@@ -14,7 +14,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "catalog/catalog.h"
-#include "catalog/jobs/task_leader.h"
+#include "catalog/jobs/runner.h"
 
 namespace hansa::maintenance {
 
@@ -24,7 +24,6 @@ class GcClock {
   using ExpireUploads = std::function<io::Task<Result<std::size_t>>()>;
 
   struct Dependencies {
-    meta::MetadataStore& store;
     catalog::Catalog& catalog;
     io::Clock& clock;
     Logger& log;
@@ -42,12 +41,12 @@ class GcClock {
 
  private:
   bool sync_with_newest_tick();
-  io::Task<Result<void>> advance();
+  io::Task<Result<void>> tick_if_due(jobs::Round& round);
+  io::Task<Result<void>> advance(jobs::Round& round);
   void restart_timer();
 
   Dependencies deps_;
   const io::Duration tick_length_;
-  jobs::TaskLeader leader_;
   std::atomic<std::int64_t> tick_started_{};  // Monotonic nanoseconds, moved back by `already_elapsed`.
   catalog::TickNumber timed_tick_ = 0;        // The tick that `tick_started_` refers to.
 };

@@ -2,6 +2,7 @@
 
 #include <functional>
 
+#include "catalog/query/repository_kind.h"
 #include "registry/maintenance/gc/blob_sweeper.h"
 #include "registry/maintenance/retention/retention_scan.h"
 
@@ -65,7 +66,8 @@ Result<void> IdleRepositories::examine(const oci::RepositoryName& name) {
 Result<IdleRepositories::Version> IdleRepositories::version_of(const oci::RepositoryName& name) const {
   HANSA_TRY(const auto state, catalog_.read(&catalog::Snapshot::repository_state, name));
   if (!state || state->manifests == 0 || state->links + state->tombstones + state->unloaded > 0) return Version{};
-  if (options_.mirror_use && options_.mirror_use(name).cached) return Version{};
+  HANSA_TRY(const bool is_cache, catalog_.read(catalog::is_cache, name));
+  if (is_cache) return Version{};
   HANSA_TRY(const RepositoryRetention retention, options_.retention_of(name));
   return Version{.records = state->touched, .policy = retention.mod};
 }

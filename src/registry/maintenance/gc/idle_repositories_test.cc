@@ -1,4 +1,5 @@
 // Tests that a collection skips what has not changed, and still removes everything on time (ADR 111).
+#include "catalog/plan/plan_kind.h"
 #include "host/node/testing/fixture.h"
 
 namespace hansa::node::testing::idle_repositories_test {
@@ -12,8 +13,8 @@ class IncrementalCollection : public ::testing::Test {
   IncrementalCollection() {
     fixture.options().gc.grace = hours(8);
     fixture.options().gc.collect = false;
-    fixture.options().stored_retention = [this](const oci::RepositoryName&) {
-      ++policy_reads;
+    fixture.options().stored_retention = [this](const oci::RepositoryName& repository) {
+      if (repository.text() == "app") ++policy_reads;
       return Result<maintenance::RepositoryRetention>(retention);
     };
     fixture.start();
@@ -58,6 +59,20 @@ TEST_F(IncrementalCollection, PushMakesARepositoryDue) {
   ASSERT_TRUE(fixture.put("app", "v3", image("{}", {"v2"})));
   fixture.collect();
   EXPECT_FALSE(has_tag("v1"));
+}
+
+TEST_F(IncrementalCollection, OnlyARepositoryThatIsItselfACacheIsNeverSkipped) {
+  const auto make_cache = [this](const char* repository) {
+    const catalog::Planner plan = [repository](const catalog::Planning& planning) {
+      return catalog::plan_change_kind(planning, name(repository), {catalog::RepositoryKind::cache, "hub", true});
+    };
+    return fixture.run(fixture.node->catalog().submit(plan));
+  };
+  ASSERT_TRUE(make_cache("library/alpine"));
+  make_idle();
+  ASSERT_TRUE(make_cache("app"));
+  collect_hourly(2);
+  EXPECT_FALSE(is_skipped());
 }
 
 TEST_F(IncrementalCollection, NewPolicyAppliesInTheNextCycle) {

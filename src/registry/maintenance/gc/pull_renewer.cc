@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/io/every.h"
+#include "base/io/wait.h"
+#include "catalog/jobs/runner.h"
 #include "catalog/query/reachability.h"
 
 namespace hansa::maintenance {
@@ -16,9 +17,12 @@ constexpr std::size_t pulls_per_snapshot = 500;  // Keeps each read transaction 
 }  // namespace
 
 io::Task<void> PullRenewer::run() {
-  return io::every(
-      std::min(tick_length(options_) / 2, longest_renewal_pause), [this] { return renew_due(); },
-      {deps_.log, LogLevel::debug, "failed to protect recently pulled manifests from garbage collection; retrying"});
+  return jobs::run(deps_.catalog, deps_.log,
+                   {.job = jobs::named("protect-pulled"),
+                    .period = std::min(tick_length(options_) / 2, longest_renewal_pause),
+                    .failure = "failed to protect recently pulled manifests from garbage collection; retrying",
+                    .level = LogLevel::debug},
+                   [this](jobs::Round&) { return renew_due(); });
 }
 
 io::Task<Result<void>> PullRenewer::renew_due() {

@@ -17,7 +17,7 @@ constexpr io::Duration longest_pause = std::chrono::milliseconds(100);
 
 // The name differs between runs, because the record of the previous run may not have expired yet.
 void RecordRemover::begin_extra_run() {
-  extra_.emplace(store_, catalog_, fmt::format("collect-{}", clock_.wall().time_since_epoch().count()));
+  extra_.emplace(catalog_, fmt::format("collect-{}", clock_.wall().time_since_epoch().count()));
 }
 
 io::Task<Result<std::size_t>> RecordRemover::remove(catalog::Planner plan) {

@@ -1,5 +1,6 @@
 // RecordRemover commits the deletions of garbage collection and retention. It holds the leadership of the task
 // "collect", so that one node of a cluster at a time removes records, and it throttles the commits in favour of pushes.
+// The leadership is here and not in the job's runner, because `hansa gc` and the jobs of all stores share it.
 //
 // Thread safety: use it only while holding the CollectionLock.
 #pragma once
@@ -8,14 +9,15 @@
 
 #include "base/io/clock.h"
 #include "catalog/catalog.h"
+#include "catalog/jobs/job_list.h"
 #include "catalog/jobs/task_leader.h"
 
 namespace hansa::maintenance {
 
 class RecordRemover {
  public:
-  RecordRemover(meta::MetadataStore& store, catalog::Catalog& catalog, io::Clock& clock)
-      : store_(store), catalog_(catalog), clock_(clock), leader_(store, catalog, "collect") {}
+  RecordRemover(catalog::Catalog& catalog, io::Clock& clock)
+      : catalog_(catalog), clock_(clock), leader_(catalog, jobs::named("gc").task) {}
 
   // Returns the leadership that each plan must compare, or std::nullopt if another node is the leader.
   io::Task<Result<std::optional<catalog::TaskLeadership>>> hold_leadership() {
@@ -36,7 +38,6 @@ class RecordRemover {
  private:
   jobs::TaskLeader& leader() { return extra_ ? *extra_ : leader_; }
 
-  meta::MetadataStore& store_;
   catalog::Catalog& catalog_;
   io::Clock& clock_;
   jobs::TaskLeader leader_;

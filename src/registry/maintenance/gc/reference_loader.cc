@@ -5,6 +5,7 @@
 
 #include "base/io/backoff.h"
 #include "base/io/wait.h"
+#include "catalog/jobs/runner.h"
 
 namespace hansa::maintenance {
 namespace {
@@ -14,15 +15,21 @@ constexpr std::size_t unloaded_page = 20;  // Manifests that are listed at a tim
 }  // namespace
 
 io::Task<void> ReferenceLoader::run() {
-  constexpr io::Duration poll_interval = std::chrono::seconds(1);
-  constexpr io::Duration max_backoff = std::chrono::minutes(1);
-  io::Duration pause = poll_interval;
-  while (co_await io::sleep_for(pause)) {
-    const auto failed = co_await load_all();
-    if (!failed && failed.error().code == ErrorCode::cancelled) co_return;
+  static constexpr io::Duration poll_interval = std::chrono::seconds(1);
+  static constexpr io::Duration max_backoff = std::chrono::minutes(1);
+  const auto work = [this, pause = poll_interval](jobs::Round& round) mutable -> io::Task<Result<void>> {
+    HANSA_CO_TRY(const std::size_t failed, co_await load_all());
     // Back off, so that a permanently lost body is not fetched and logged every second.
-    pause = failed && *failed != 0 ? io::doubled(pause, 1, max_backoff) : poll_interval;
-  }
+    pause = failed != 0 ? io::doubled(pause, 1, max_backoff) : poll_interval;
+    round.next_in(pause);
+    co_return {};
+  };
+  return jobs::run(deps_.catalog, deps_.log,
+                   {.job = jobs::named("load-references"),
+                    .period = poll_interval,
+                    .failure = "failed to load the references of large manifests",
+                    .level = LogLevel::debug},
+                   work);
 }
 
 // Committing a record again changes nothing in a view that already has its references, so every node may do this.

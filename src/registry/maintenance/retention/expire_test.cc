@@ -137,7 +137,6 @@ TEST(Expire, PullByDigestCountsForTagsOfThatManifest) {
 
 // Every answer of this paired site is older than max_age_of_pulls when it arrives.
 struct DistantSite final : maintenance::SitePulls {
-  bool may_remove_images(catalog::Catalog&) const override { return true; }
   bool is_paired(catalog::Catalog&) const override { return true; }
   io::Task<Result<void>> fetch(oci::RepositoryName, io::BootTime since) override {
     if (answers-- <= 0) co_return make_error(ErrorCode::unavailable, "the link is cut");

@@ -4,6 +4,7 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <cstring>
 #include <map>
 #include <numeric>
 #include <set>
@@ -31,7 +32,14 @@ bool pushed_later(const Candidate& a, const Candidate& b) {
 }
 
 bool pushed_later_at_origin(const Candidate& a, const Candidate& b) {
-  return a.push_time.wall_ms != b.push_time.wall_ms ? a.push_time.wall_ms > b.push_time.wall_ms : pushed_later(a, b);
+  if (a.push_time.wall_ms != b.push_time.wall_ms) return a.push_time.wall_ms > b.push_time.wall_ms;
+  if (a.push_time.is_from_guess() != b.push_time.is_from_guess()) return b.push_time.is_from_guess();
+  // Guessed tags arrive in any order. Without different dates, build-10 is taken to follow build-9.
+  return a.push_time.is_from_guess() ? ::strverscmp(a.name.c_str(), b.name.c_str()) > 0 : pushed_later(a, b);
+}
+
+bool is_higher_version(const Candidate& a, const Candidate& b) {
+  return oci::compare_versions(a.name, b.name) > 0;
 }
 
 bool pulled_later(const Candidate& a, const Candidate& b) {
@@ -42,6 +50,7 @@ bool pulled_later(const Candidate& a, const Candidate& b) {
   return pushed_later(a, b);
 }
 
+using Precedes = bool (*)(const Candidate&, const Candidate&);
 using Indices = std::vector<std::size_t>;  // Indices into the list of candidates.
 
 // Applies one KeepRules entry to the candidates that belong to it.
@@ -118,7 +127,7 @@ class RuleEvaluator {
       last = &one;
     }
     const std::size_t left = count - std::clamp(manifests.size(), ranks, count);
-    keep_top({others.begin(), others.end()}, left, pulled_later, rule);
+    for (const std::size_t i : top({others.begin(), others.end()}, left, pulled_later)) keep(i, rule);
     keep_newest_at_origin({others.begin(), others.end()}, left, rule);
     return left == 0 ? last->pulled_ago.value_or(io::Duration::max()) : io::Duration::max();
   }
@@ -139,33 +148,59 @@ class RuleEvaluator {
   void keep_top_pushed(std::span<std::size_t> of) {
     const std::size_t count = std::min(rules_.most_recently_pushed, of.size());
     const std::string rule = fmt::format("mostRecentlyPushedCount {}", rules_.most_recently_pushed);
-    const auto middle = of.begin() + static_cast<std::ptrdiff_t>(count);
-    std::ranges::partial_sort(of, middle, [&](std::size_t a, std::size_t b) { return pushed_later(all_[a], all_[b]); });
-    std::size_t version_ranks = 0;
-    for (const std::size_t i : of.first(count)) {
-      if (all_[i].is_version) ++version_ranks;
-      if (!all_[i].is_version) keep(i, rule);
+    for (const std::size_t i : top_with_versions(of, count, pushed_later)) {
+      all_[i].push_time.is_from_guess() && !all_[i].is_version ? wait_if_guessed(i) : keep(i, rule);
     }
-    const auto others = std::ranges::partition(of, [&](std::size_t i) { return all_[i].is_version; });
-    const auto is_higher = [](const Candidate& a, const Candidate& b) {
-      return oci::compare_versions(a.name, b.name) > 0;
-    };
-    keep_top({of.begin(), others.begin()}, version_ranks, is_higher, rule);
     keep_newest_at_origin(of, count, rule);
   }
 
   // The times come from wall clocks and from clients, so they add to what the order of arrival keeps.
   void keep_newest_at_origin(std::span<std::size_t> of, std::size_t count, const std::string& rule) {
-    if (std::ranges::none_of(of, [&](std::size_t i) { return all_[i].push_time.is_copied; })) return;
-    keep_top(of, count, pushed_later_at_origin, rule);
+    if (count == 0 || std::ranges::all_of(of, [&](std::size_t i) { return all_[i].push_time.is_local(); })) return;
+    for (const std::size_t i : top_with_versions(of, count, pushed_later_at_origin)) keep(i, rule);
+    wait_unless_superseded(of, count);
   }
 
-  void keep_top(std::span<std::size_t> of, std::size_t count, bool (*before)(const Candidate&, const Candidate&),
-                const std::string& rule) {
+  // A guessed push happened before its arrival, so a candidate with a later time is newer whatever the true order is.
+  // Among versions, a higher number has the same effect.
+  void wait_unless_superseded(std::span<std::size_t> of, std::size_t count) {
+    const auto others = std::ranges::partition(of, [&](std::size_t i) { return all_[i].is_version; });
+    const std::span versions(of.begin(), others.begin());
+    const auto time_of = [this](std::size_t i) { return all_[i].push_time.wall_ms; };
+    std::ranges::sort(versions, {}, time_of);
+    std::ranges::sort(others, {}, time_of);
+    const auto later_than = [&](std::size_t i, const auto& sorted) {
+      return static_cast<std::size_t>(sorted.end() - std::ranges::lower_bound(sorted, all_[i].arrival_ms, {}, time_of));
+    };
+    for (const std::size_t i : others) {
+      if (later_than(i, others) + later_than(i, versions) < count) wait_if_guessed(i);
+    }
+    for (std::size_t higher = 0; const std::size_t i : top(versions, count, is_higher_version)) {
+      if (higher++ + later_than(i, others) < count) wait_if_guessed(i);
+    }
+  }
+
+  void wait_if_guessed(std::size_t index) {
+    if (decisions_[index].keep || !all_[index].push_time.is_guessed()) return;
+    decisions_[index] = {false, "only after an owner confirms the guessed order of pushes", true};
+  }
+
+  // Like top(), but the highest versions take the places of the versions in the result.
+  Indices top_with_versions(std::span<std::size_t> of, std::size_t count, Precedes before) const {
+    const auto is_version = [this](std::size_t i) { return all_[i].is_version; };
+    Indices chosen = top(of, count, before);
+    const std::size_t places = std::erase_if(chosen, is_version);
+    const auto others = std::ranges::partition(of, is_version);
+    for (const std::size_t i : top({of.begin(), others.begin()}, places, is_higher_version)) chosen.push_back(i);
+    return chosen;
+  }
+
+  // Returns the first `count` candidates in order.
+  Indices top(std::span<std::size_t> of, std::size_t count, Precedes before) const {
     const std::size_t taken = std::min(count, of.size());
     const auto middle = of.begin() + static_cast<std::ptrdiff_t>(taken);
     std::ranges::partial_sort(of, middle, [&](std::size_t a, std::size_t b) { return before(all_[a], all_[b]); });
-    for (const std::size_t i : of.first(taken)) keep(i, rule);
+    return Indices(of.begin(), middle);
   }
 
   const KeepRules& rules_;

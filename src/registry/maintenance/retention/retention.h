@@ -8,8 +8,10 @@
 //  - Count rules rank by the GC clock and then by revision, so the wall clock cannot expire anything (P10). Content
 //    that was never pulled ranks last, but is kept while its repository is new to this registry. The tags of one pulled
 //    manifest count as one.
-//  - Tags that a push mirror has copied may arrive in another order than they were pushed. A rule that keeps N tags
-//    then keeps both the last N to arrive and the last N by their original push times, so at most 2N.
+//  - Tags from another registry may arrive in another order than they were pushed. A rule that keeps N tags then keeps
+//    both the last N to arrive and the last N by their push times, so at most 2N. Rules by age go by the arrival.
+//  - If the time of a push is a guess, only that time ranks the tag. Its removal waits for an owner's confirmation,
+//    unless N other tags were built or pushed after it arrived.
 //  - If a pull may have gone unrecorded, the content is kept as if it had been pulled, but uses none of the N places of
 //    a count rule. For example, a count of 3 keeps the three last pulled tags, and also a tag that may have been pulled
 //    after the third.
@@ -90,7 +92,6 @@ struct RetentionPolicy {
   bool delete_untagged = true;
   std::vector<KeepRules> keep_tags;
   std::optional<KeepRules> keep_untagged;
-  bool only_mirrored = false;  // If true, the policy never removes a tag that a client has pushed.
   bool applies_to(const oci::RepositoryName& name) const;
   // Returns the first entry of `keep_tags` for the tag, or null. Without `kind`, only the patterns decide.
   const KeepRules* rules_of(std::string_view tag, std::optional<ArtifactKind> kind = {}) const;
@@ -127,7 +128,8 @@ struct Candidate {
   // The maximum means that there is no such pull.
   io::Duration maybe_pulled_ago = io::Duration::max();
   io::Duration child_pulled_ago = io::Duration::max();
-  catalog::PushTime push_time = {};                        // Only of a tag.
+  catalog::PushTime push_time = {};
+  std::int64_t arrival_ms = 0;                             // By the wall clock.
   bool has_site_pulls = false;                             // See catalog::StatsRecord::has_site_pulls.
   std::optional<ArtifactKind> kind = ArtifactKind::image;  // A tag whose kind is unknown is kept.
 };
@@ -135,6 +137,7 @@ struct Candidate {
 struct Decision {
   bool keep = true;
   std::string reason;  // A short phrase for the log.
+  bool waits = false;  // The removal depends on a guessed order, which an owner must confirm first.
 };
 
 // Return one decision per candidate, in the same order.

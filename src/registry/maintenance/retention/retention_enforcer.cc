@@ -10,6 +10,8 @@
 #include "catalog/internal_repository.h"
 #include "catalog/plan/plan_retention.h"
 #include "catalog/query/reachability.h"
+#include "catalog/query/repository_kind.h"
+#include "registry/maintenance/retention/retention_waits.h"
 #include "registry/maintenance/retention/site_pulls.h"
 #include "registry/maintenance/stats/counters.h"
 
@@ -23,12 +25,12 @@ RetentionPolicy cache_policy(std::optional<io::Duration> lifetime) {
   RetentionPolicy policy;
   policy.delete_referrers = true;
   policy.keep_untagged.emplace().pulled_within = lifetime;
-  policy.only_mirrored = true;
   return policy;
 }
 
-bool keeps_pushed_images(const Options& options, catalog::Catalog& catalog) {
-  return options.site_pulls && !options.site_pulls->may_remove_images(catalog);
+bool keeps_hosted_images(catalog::Catalog& catalog) {
+  const auto mode = catalog.mode().current();
+  return !mode || !catalog::modes::writable.contains(*mode);
 }
 
 // Makes `plan` depend on the stored rules from which it follows. It is empty if they have changed.
@@ -74,24 +76,19 @@ Result<catalog::SweepRules> SweepPolicy::rules_in(catalog::Snapshot& view) const
 Result<bool> SweepPolicy::keeps(catalog::Snapshot& view, const oci::RepositoryName& name,
                                 const catalog::SweepItem& item) const {
   if (item.kind == catalog::SweepKind::manifest) {
-    if (keeps_pushed) {
-      HANSA_TRY(const auto stored, view.manifest_record(name, item.digest));
-      if (stored && stored->record.upstream.empty()) return true;
-    }
+    if (keeps_images) return true;
     if (evaluated_at != 0) {
       // A child is old as soon as its index is collected, but the rules have not yet been evaluated for it.
       HANSA_TRY(const auto parent_removed, catalog::Reachability(view).last_parent_removal(name, item.digest));
       if (parent_removed > evaluated_at) return true;
     }
-    if (!keeps_only_mirrored || !kept.contains(item.digest)) return kept.contains(item.digest);
-    HANSA_TRY(const auto stored, view.manifest_record(name, item.digest));
-    return stored && !stored->record.upstream.empty();
+    return kept.contains(item.digest);
   }
   if (item.kind == catalog::SweepKind::expired && keeps_expired_mirrored) {
     HANSA_TRY(const auto stored, view.expired_tag(name, item.tag));
     return stored && !stored->record.upstream.empty() && !oci::is_standard_attachment(item.tag, stored->record.digest);
   }
-  if (item.kind != catalog::SweepKind::tombstone || evaluated_at == 0 || keeps_only_mirrored) return false;
+  if (item.kind != catalog::SweepKind::tombstone || evaluated_at == 0 || has_cache_policy) return false;
   HANSA_TRY(const auto listed, view.references(name, item.digest));
   if (!listed) return false;
   // An index may also list a manifest under an unknown media type, which makes it one of its blobs.
@@ -129,24 +126,24 @@ MirrorUse RetentionEnforcer::mirror_use(const oci::RepositoryName& name) const {
 }
 
 const RetentionPolicy* RetentionEnforcer::policy_in(const RepositoryRetention& retention,
-                                                    const oci::RepositoryName& name) const {
+                                                    const oci::RepositoryName& name, bool is_cache) const {
   static const RetentionPolicy with_limit = cache_policy(std::nullopt);
   static const RetentionPolicy without_limit = cache_policy(cache_lifetime);
   if (retention.policy) return retention.policy.get();
-  const MirrorUse use = mirror_use(name);
-  return !use.cached ? nullptr : use.limited ? &with_limit : &without_limit;
+  return !is_cache ? nullptr : mirror_use(name).limited ? &with_limit : &without_limit;
 }
 
 io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryName name, int overruns) {
   HANSA_CO_TRY(const RepositoryRetention retention, options_.retention_of(name));
   SweepPolicy out{.rules = rules_for(name, retention.policy.get()), .kept = {}};
   out.keeps_expired_mirrored = mirror_use(name).synced;
-  out.keeps_pushed = !catalog::is_internal(name) && keeps_pushed_images(options_, deps_.catalog);
-  const RetentionPolicy* policy = policy_in(retention, name);
+  HANSA_CO_TRY(const bool is_cache, deps_.catalog.read(catalog::is_cache, name));
+  out.keeps_images = !is_cache && !catalog::is_internal(name) && keeps_hosted_images(deps_.catalog);
+  const RetentionPolicy* policy = policy_in(retention, name, is_cache);
   if (policy != nullptr && !policy->delete_untagged) co_return out;
   const std::optional<KeepRules> rules = policy != nullptr ? policy->keep_untagged : std::nullopt;
-  out.keeps_only_mirrored = rules && policy->only_mirrored;
-  if (!out.keeps_only_mirrored && !out.keeps_pushed && options_.has_paired_sites(deps_.catalog)) {
+  out.has_cache_policy = is_cache && !retention.policy;
+  if (!is_cache && !out.keeps_images && options_.has_paired_sites(deps_.catalog)) {
     HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged_with_sites(name, rules, overruns, out));
   } else if (rules) {
     HANSA_CO_RETURN_IF_ERROR(co_await evaluate_untagged(name, *rules, out));
@@ -254,23 +251,19 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_under(o
 
 io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::scan_tags(oci::RepositoryName name,
                                                                      RepositoryRetention retention, TagEdits assumed) {
-  const RetentionPolicy* policy = policy_in(retention, name);
+  HANSA_CO_TRY(const bool is_cache, deps_.catalog.read(catalog::is_cache, name));
+  if (!is_cache && keeps_hosted_images(deps_.catalog)) co_return std::vector<Expiring>();
+  const RetentionPolicy* policy = policy_in(retention, name, is_cache);
   if (policy == nullptr ||
       (policy->keep_tags.empty() && !policy->delete_referrers && !policy->referrers_follow_subject)) {
     co_return std::vector<Expiring>();
   }
   // A client may verify a signature through a cache without pulling the image.
-  const io::Duration grace = policy->only_mirrored ? cache_lifetime : options_.of(name).grace;
+  const io::Duration grace = !retention.policy ? cache_lifetime : options_.of(name).grace;
   auto query = [this, &name, policy, grace, &assumed] {
     auto found = expiring_tags(deps_.catalog, name, *policy, grace, assumed);
     if (found && options_.is_immutable) {
       std::erase_if(*found, [&](const Expiring& one) { return options_.is_immutable(name, one.tag.tag, one.digest); });
-    }
-    if (found && keeps_pushed_images(options_, deps_.catalog)) {
-      std::erase_if(*found, [&](const Expiring& one) {
-        const auto stored = deps_.catalog.read(&catalog::Snapshot::tag_record, name, one.tag.tag);
-        return !stored || !*stored || (*stored)->record.upstream.empty();
-      });
     }
     return found;
   };
@@ -287,6 +280,10 @@ io::Task<Result<void>> RetentionEnforcer::expire_tags(oci::RepositoryName name) 
     const io::BootTime deadline = begin_evaluation(overruns);
     HANSA_CO_TRY(const RepositoryRetention retention, options_.retention_of(name));
     HANSA_CO_TRY(auto expiring, co_await find_expiring_under(name, retention));
+    const bool waits = std::erase_if(expiring, [](const Expiring& one) { return one.waits; }) > 0;
+    // A full metadata store refuses this record, and only the removals below can make space.
+    const auto recorded = co_await record_retention_wait(deps_.catalog, name, waits);
+    if (!recorded && recorded.error().code != ErrorCode::out_of_space) co_return recorded;
     if (expiring.empty()) co_return {};
     const std::size_t round = tags_of_round(expiring.size());
     const bool more = expiring.size() > round;

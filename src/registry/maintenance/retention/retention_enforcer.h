@@ -26,9 +26,9 @@ struct SweepPolicy {
   // The revision and the GC clock time at which `kept` was computed. The revision is 0 if no keepUntagged rule applies.
   catalog::Revision evaluated_at = 0;
   std::int64_t evaluated_ms = 0;
-  bool keeps_only_mirrored = false;                     // `kept` applies only to mirrored manifests.
-  bool keeps_expired_mirrored = false;                  // See MirrorUse::synced.
-  bool keeps_pushed = false;                            // See SitePulls::may_remove_images().
+  bool has_cache_policy = false;        // The repository is a cache to which no retention policy applies.
+  bool keeps_expired_mirrored = false;  // See MirrorUse::synced.
+  bool keeps_images = false;            // The repository is hosted, and the mode is not in modes::writable.
   std::optional<io::BootTime> deadline = std::nullopt;  // After it, the pulls behind `kept` are too old for a removal.
 
   bool is_outdated(io::BootTime now) const { return deadline && now > *deadline; }
@@ -89,7 +89,8 @@ class RetentionEnforcer {
   catalog::SweepRules rules_for(const oci::RepositoryName& name, const RetentionPolicy* policy) const;
   MirrorUse mirror_use(const oci::RepositoryName& name) const;
   // Returns the policy of `retention`, or that of a cache, or null.
-  const RetentionPolicy* policy_in(const RepositoryRetention& retention, const oci::RepositoryName& name) const;
+  const RetentionPolicy* policy_in(const RepositoryRetention& retention, const oci::RepositoryName& name,
+                                   bool is_cache) const;
   io::Task<Result<std::vector<Expiring>>> find_expiring_under(oci::RepositoryName name, RepositoryRetention retention);
   // Returns the deadline for the removals of an evaluation that begins now.
   io::BootTime begin_evaluation(int overruns);

@@ -36,11 +36,11 @@ Result<LastPulls> read_pulls(catalog::Catalog& catalog, const oci::RepositoryNam
 }
 
 // Returns true if the subject was removed from the repository after the tag was written, and either was collected or
-// has been absent for `grace`. The eviction of a mirrored subject does not count for a signature that a client pushed.
+// has been absent for `grace`.
 Result<bool> has_lost_subject(catalog::Snapshot& view, const oci::RepositoryName& name, const catalog::TagDetail& entry,
                               const oci::Digest& subject, io::Duration grace) {
   HANSA_TRY(const auto gone, view.tombstone(name, subject));
-  if (!gone || (!gone->record.manifest.upstream.empty() && entry.record.upstream.empty())) return false;
+  if (!gone) return false;
   const catalog::Revision deleted = gone->record.deleted_at(gone->mod);
   HANSA_TRY(const std::int64_t age, view.measured_age(deleted));
   // A restore to a time between the removals of an image and of its signature brings back only the signature.
@@ -71,6 +71,7 @@ class TagScan {
     candidate.kind = kind;
     candidate.rank = catalog::restored_rank(entry.record);
     candidate.push_time = catalog::push_time_of(entry.record);
+    candidate.arrival_ms = entry.record.pushed_ms;
     candidate.is_version = !entry.record.upstream.empty() && oci::is_version(candidate.name);
     HANSA_RETURN_IF_ERROR(pulls_.describe(view, entry.record.digest, &entry.tag, candidate));
     candidates_.push_back(std::move(candidate));
@@ -105,6 +106,7 @@ class TagScan {
     for (std::size_t i = 0; i < decisions.size(); ++i) {
       if (decisions[i].keep || (i == 1 && mutant(Mutant::expired_tag_stays))) continue;
       tags_[i].reason = decisions[i].reason;
+      tags_[i].waits = decisions[i].waits;
       const KeepRules* const rules = policy_.rules_of(candidates_[i].name, candidates_[i].kind);
       tags_[i].depends_on_pulls = rules != nullptr && rules->depends_on_pulls();
       expiring_.push_back(std::move(tags_[i]));
@@ -139,7 +141,6 @@ class TagScan {
       HANSA_TRY(const bool lost, has_lost_subject(view, name_, entry, subject, grace_));
       if (!lost) return {};
     }
-    if (policy_.only_mirrored && entry.record.upstream.empty()) return {};
     HANSA_TRY(const auto present, view.manifest(name_, subject));
     HANSA_TRY(const catalog::Revision arriving, view.mod_of(catalog::keys::incomplete(name_, subject)));
     if ((present || arriving != 0) && !mutant(Mutant::attachment_expired)) return {};
@@ -193,6 +194,17 @@ Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci
     if (record) HANSA_RETURN_IF_ERROR(scan.add(view, {tag, *record, view.revision()}));
   }
   return std::move(scan).decide();
+}
+
+Result<std::vector<catalog::ExpiringTag>> guessed_tags(catalog::Catalog& catalog, const oci::RepositoryName& name) {
+  std::vector<catalog::ExpiringTag> tags;
+  const auto add = [&tags](catalog::Snapshot&, catalog::TagDetail entry) {
+    if (catalog::push_time_of(entry.record).is_guessed() && !oci::subject_of(entry.tag.text(), entry.record.digest))
+      tags.push_back({std::move(entry.tag), entry.mod});
+    return Result<void>();
+  };
+  HANSA_RETURN_IF_ERROR(for_each_tag(catalog, name, &catalog::Snapshot::tag_details, add));
+  return tags;
 }
 
 Result<UnretainedTags> unretained_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
@@ -267,7 +279,9 @@ Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci
                           .pulled_ms = 0,
                           .mod = pushed,
                           .is_child = is_child,
-                          .rank = catalog::restored_rank(state->record)};
+                          .rank = catalog::restored_rank(state->record),
+                          .push_time = catalog::push_time_of(state->record),
+                          .arrival_ms = state->record.pushed_ms};
       if (!pulls) {
         HANSA_TRY(pulls, LastPulls::read(view, name));
       }
@@ -280,7 +294,7 @@ Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci
   const auto decisions = decide_untagged(rules, candidates);
   std::set<oci::Digest> kept;
   for (std::size_t i = 0; i < decisions.size(); ++i) {
-    if (decisions[i].keep) kept.insert(digests[i]);
+    if (decisions[i].keep || decisions[i].waits) kept.insert(digests[i]);
   }
   return kept;
 }

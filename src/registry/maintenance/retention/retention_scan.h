@@ -27,6 +27,7 @@ struct Expiring {
   oci::Digest digest;
   std::string reason;
   bool depends_on_pulls = false;  // A pull could have kept it.
+  bool waits = false;             // It must stay for now. See Decision::waits.
 };
 
 // Hypothetical changes that an evaluation applies on top of the stored tags. A record sets the tag, and needs only its
@@ -41,6 +42,9 @@ using TagEdits = std::map<oci::Tag, std::optional<catalog::TagRecord>>;
 Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
                                             const RetentionPolicy& policy, io::Duration grace,
                                             const TagEdits& assumed = {});
+
+// Returns the tags whose push times are unconfirmed guesses. Attachments are omitted, because no rule counts them.
+Result<std::vector<catalog::ExpiringTag>> guessed_tags(catalog::Catalog& catalog, const oci::RepositoryName& name);
 
 // Tags that a mirror should not copy. With a digest, this holds only while the upstream's tag has that digest. With
 // nullopt, it holds for any digest.

@@ -32,6 +32,50 @@ std::vector<std::string> kept(const std::vector<KeepRules>& keep, const std::vec
   return out;
 }
 
+// Returns a tag that has arrived at time 100, and whose image was built at `built_ms`.
+Candidate guessed(const std::string& name, std::int64_t built_ms) {
+  Candidate one = tag(name, 5);
+  one.push_time = {built_ms, oci::PushTime::Basis::guessed};
+  one.arrival_ms = 100;
+  return one;
+}
+
+// Returns a letter for each tag under a count of 2: it is kept, waits or is removed.
+std::string outcomes(const std::vector<Candidate>& tags,
+                     std::size_t KeepRules::* count = &KeepRules::most_recently_pushed) {
+  KeepRules two;
+  two.*count = 2;
+  std::string letters;
+  for (const Decision& decision : decide_tags({two}, tags)) letters += decision.keep ? 'k' : decision.waits ? 'w' : 'r';
+  return letters;
+}
+
+TEST(Retention, AGuessedOrderRemovesOnlyAfterItsConfirmationWhateverTheOrderOfArrival) {
+  std::vector<catalog::Revision> arrivals{1, 2, 3, 4};
+  do {
+    std::vector tags{guessed("b9", 0), guessed("b10", 0), guessed("b8", 0), guessed("a", 7)};
+    for (std::size_t i = 0; i < tags.size(); ++i) tags[i].mod = arrivals[i];
+    EXPECT_EQ(outcomes(tags), "wkwk");
+    EXPECT_FALSE(outcomes(tags, &KeepRules::most_recently_pulled).contains('r'));
+    for (Candidate& one : tags) one.push_time.basis = oci::PushTime::Basis::confirmed;
+    EXPECT_EQ(outcomes(tags), "rkrk");
+  } while (std::ranges::next_permutation(arrivals).found);
+}
+
+TEST(Retention, EnoughLaterPushesMakeAGuessIrrelevant) {
+  std::vector tags{guessed("a", 1), guessed("b", 2)};
+  for (const char* expected : {"wkk", "rrkk"}) {
+    tags.emplace_back(tag(expected, 0)).push_time.wall_ms = 200;
+    EXPECT_EQ(outcomes(tags), expected);
+  }
+}
+
+TEST(Retention, SyncedVersionsNeedNoConfirmation) {
+  std::vector tags{guessed("1.9.1", 3), guessed("2.0.0", 2), guessed("1.10.0", 1)};
+  for (Candidate& one : tags) one.is_version = true;
+  EXPECT_EQ(outcomes(tags), "rkk");
+}
+
 TEST(Retention, WithoutRulesEveryTagIsKept) {
   EXPECT_THAT(kept({}, {tag("a", 9000), tag("b", 0)}), ElementsAre("a", "b"));
 }

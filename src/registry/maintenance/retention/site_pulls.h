@@ -15,8 +15,6 @@ class SitePulls {
   virtual ~SitePulls() = default;
   // Returns false only if this registry has no paired site. It blocks for a short read.
   virtual bool is_paired(catalog::Catalog& catalog) const = 0;
-  // Returns false if only another site may remove pushed images now. It blocks for a short read.
-  virtual bool may_remove_images(catalog::Catalog& catalog) const = 0;
   // Adds to this site's last pulls of the repository those that all other sites served before `since`. The view has
   // them afterwards. A recent `since` makes the sites wait for their next commit of pulls, so callers reuse it. After
   // an error, any image may be in use. A site that has failed after `since` is not asked again.

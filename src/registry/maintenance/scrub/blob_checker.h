@@ -12,6 +12,7 @@
 #include "base/io/clock.h"
 #include "base/io/task.h"
 #include "base/result.h"
+#include "catalog/jobs/runner.h"
 #include "store/blob/store.h"
 
 namespace hansa::maintenance {
@@ -30,7 +31,7 @@ class BlobChecker {
   virtual io::Task<Result<std::vector<oci::Digest>>> absent(std::vector<oci::Digest> digests) = 0;
 
   // Returns zero if this node must run the periodic scrub now, and otherwise the time after which to ask again.
-  virtual io::Task<Result<io::Duration>> time_until_turn() = 0;
+  virtual io::Task<Result<io::Duration>> time_until_turn(jobs::Round& round) = 0;
   // Reports that this node has finished the periodic scrub.
   virtual io::Task<Result<void>> end_turn() = 0;
 };

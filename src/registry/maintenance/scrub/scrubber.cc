@@ -25,34 +25,37 @@ Scrubber::Scrubber(Dependencies deps, const Options& options)
     : deps_(std::move(deps)), options_(options), scrubbed_at_(deps_.clock.monotonic()) {}
 
 io::Task<void> Scrubber::run() {
-  io::Duration wait = first_wait(options_, options_.scrub_interval);
-  while (co_await io::sleep_for(std::exchange(wait, options_.scrub_interval))) {
-    const auto turn = co_await deps_.blobs.time_until_turn();
-    if (!turn || *turn > io::Duration::zero()) {
-      wait = turn.value_or(first_wait(options_, options_.scrub_interval));
-      continue;
-    }
-    // Each pass starts at a different digest. Otherwise a node that always restarts before its scrub finishes would
-    // never check the last blobs.
-    const std::string tick = std::to_string(deps_.catalog.newest_tick());
-    auto report = co_await run_pass({.start_after = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(tick)),
-                                     .progress = nullptr,
-                                     .bytes_per_second = options_.scrub_bytes_per_second,
-                                     .report = {}});
-    if (!report) {
-      if (report.error().code == ErrorCode::cancelled) co_return;
-      deps_.log.warn("failed to finish the periodic scrub", {{"error", report.error().message}});
-      continue;
-    }
-    deps_.log.info("finished the periodic scrub", {{"blobs", report->checked},
-                                                   {"bytes", report->checked_bytes},
-                                                   {"corrupt", report->corrupt.size()},
-                                                   {"unreadable", report->unreadable.size()},
-                                                   {"missing", report->missing},
-                                                   {"listing_errors", report->unlisted}});
-    const auto ended = co_await deps_.blobs.end_turn();
-    if (!ended) deps_.log.warn("failed to record the periodic scrub", {{"error", ended.error().message}});
+  return jobs::run(deps_.catalog, deps_.log,
+                   {.job = jobs::named("scrub"),
+                    .period = options_.scrub_interval,
+                    .first = first_wait(options_, options_.scrub_interval),
+                    .failure = "failed to finish the periodic scrub"},
+                   std::bind_front(&Scrubber::scrub_if_due, this));
+}
+
+io::Task<Result<void>> Scrubber::scrub_if_due(jobs::Round& round) {
+  HANSA_CO_TRY(const io::Duration until_turn, co_await deps_.blobs.time_until_turn(round));
+  if (until_turn > io::Duration::zero()) {
+    round.postpone(until_turn);
+    co_return {};
   }
+  // Each pass starts at a different digest. Otherwise a node that always restarts before its scrub finishes would
+  // never check the last blobs.
+  const std::string tick = std::to_string(deps_.catalog.newest_tick());
+  auto report = co_await run_pass({.start_after = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(tick)),
+                                   .progress = nullptr,
+                                   .bytes_per_second = options_.scrub_bytes_per_second,
+                                   .report = {}});
+  if (!report) co_return report.error();
+  deps_.log.info("finished the periodic scrub", {{"blobs", report->checked},
+                                                 {"bytes", report->checked_bytes},
+                                                 {"corrupt", report->corrupt.size()},
+                                                 {"unreadable", report->unreadable.size()},
+                                                 {"missing", report->missing},
+                                                 {"listing_errors", report->unlisted}});
+  const auto ended = co_await deps_.blobs.end_turn();
+  if (!ended) deps_.log.warn("failed to record the periodic scrub", {{"error", ended.error().message}});
+  co_return {};
 }
 
 io::Duration Scrubber::time_since_scrub() const {

@@ -53,6 +53,7 @@ class Scrubber {
 
  private:
   struct Pass;
+  io::Task<Result<void>> scrub_if_due(jobs::Round& round);
   io::Task<Result<blob::ScrubReport>> run_pass(Pass pass);
   io::Task<Result<void>> scrub_range(Pass& pass, std::optional<oci::Digest> after, std::optional<oci::Digest> to);
   io::Task<Result<void>> scrub_blob(Pass& pass, blob::StoredBlob entry);

@@ -8,6 +8,7 @@
 #include "base/io/every.h"
 #include "base/io/wait.h"
 #include "base/memory_limit.h"
+#include "catalog/jobs/runner.h"
 #include "catalog/records/pull_records.h"
 #include "cluster/membership/scaling.h"
 
@@ -56,7 +57,7 @@ std::size_t Counters::Hash::operator()(const PullKeyView& key) const noexcept {
   return std::hash<oci::Digest>{}(key.digest) ^ (text(key.repository) * 31) ^ (text(key.tag) * 17);
 }
 
-Counters::Counters(Ports ports) : ports_(std::move(ports)), leader_(ports_.store, ports_.catalog, "pulls") {
+Counters::Counters(Ports ports) : ports_(std::move(ports)) {
   if (ports_.disk != nullptr) journal_.emplace(*ports_.disk, ports_.clock, ports_.log, ports_.directory);
 }
 
@@ -271,24 +272,30 @@ io::Task<Result<bool>> Counters::await_first_pulls() const {
   return await_committed(latest);
 }
 
-io::Task<Result<bool>> Counters::fold() {
+io::Task<Result<void>> Counters::fold(jobs::Round& round) {
   HANSA_CO_TRY(const auto first, ports_.catalog.read(&catalog::Snapshot::pull_batches, 1));
-  if (first.empty()) co_return false;
-  for (int i = 0; i < max_folds; ++i) {
-    HANSA_CO_TRY(const auto task, co_await leader_.hold_unless_slow());
-    if (!task) co_return true;
+  for (int i = 0; !first.empty() && i < max_folds; ++i) {
+    HANSA_CO_TRY(const auto task, co_await round.lead_unless_slow());
+    if (!task) co_return {};
     catalog::Planner plan = [task](const catalog::Planning& planning) { return plan_fold(planning, *task); };
     HANSA_CO_TRY(const auto folded, co_await ports_.catalog.submit(std::move(plan), catalog::Weight::heavy));
-    if (!folded.changed) co_return true;
+    if (!folded.changed) co_return {};
   }
-  co_return false;
+  round.next_in(idle_fold_interval);
+  co_return {};
 }
 
 void Counters::run(io::TaskScope& scope) {
   committed_until_ = gathered_at_ = ports_.clock.monotonic();
   shards_.front().first_pull_at = gathered_at_;  // The previous process may have left pulls.
   scope.spawn("put pulls", flush_loop());
-  scope.spawn("fold pulls", fold_loop());
+  const jobs::Schedule folds{.job = jobs::named("fold-pulls"),
+                             .period = fold_interval,
+                             .first = idle_fold_interval,
+                             .after_failure = idle_fold_interval,
+                             .failure = "failed to merge pull counts into repository statistics; retrying",
+                             .level = LogLevel::debug};
+  scope.spawn("fold pulls", jobs::run(ports_.catalog, ports_.log, folds, std::bind_front(&Counters::fold, this)));
   if (!journal_) return;
   scope.spawn("journal pulls", journal_->run());
   scope.spawn("sync pulls", journal_->run_syncs());
@@ -298,22 +305,18 @@ io::Task<void> Counters::flush_loop() {
   const io::OnFailure failure{ports_.log, LogLevel::debug, "failed to commit pull counts; retrying"};
   const io::OnFailure load_failure{ports_.log, LogLevel::warn, "failed to commit the saved pulls; retrying"};
   if (journal_) failure.report(co_await load_journal());
-  while (true) {
+  if (ports_.disk != nullptr && !loaded_) load_failure.report(co_await load_saved());
+  const jobs::Work work = [&](jobs::Round& round) -> io::Task<Result<void>> {
+    const auto flushed = co_await flush();
     if (ports_.disk != nullptr && !loaded_) load_failure.report(co_await load_saved());
-    const auto slept = co_await io::sleep_for(pause_between_flushes(ports_.catalog));
-    if (!slept) co_return;
-    failure.report(co_await flush());
-  }
-}
-
-io::Task<void> Counters::fold_loop() {
-  const io::OnFailure failure{ports_.log, LogLevel::debug,
-                              "failed to merge pull counts into repository statistics; retrying"};
-  for (io::Duration wait = idle_fold_interval; co_await io::sleep_for(wait);) {
-    const auto folded = co_await fold();
-    failure.report(folded);
-    wait = folded && *folded ? fold_interval : idle_fold_interval;
-  }
+    round.next_in(pause_between_flushes(ports_.catalog));
+    co_return flushed;
+  };
+  const jobs::Schedule schedule{.job = jobs::named("commit-pulls"),
+                                .period = pause_between_flushes(ports_.catalog),
+                                .failure = failure.message,
+                                .level = failure.level};
+  co_await jobs::run(ports_.catalog, ports_.log, schedule, work);
 }
 
 }  // namespace hansa::maintenance

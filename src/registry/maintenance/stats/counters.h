@@ -30,7 +30,7 @@
 #include "base/log.h"
 #include "base/mutex.h"
 #include "catalog/catalog.h"
-#include "catalog/jobs/task_leader.h"
+#include "catalog/jobs/runner.h"
 #include "catalog/plan/counter_plan.h"
 #include "catalog/recent_pulls.h"
 #include "registry/maintenance/stats/pull_journal.h"
@@ -55,7 +55,6 @@ inline constexpr io::Duration last_flush_limit = std::chrono::seconds(2);  // Th
 class Counters final : public catalog::PullCounter {
  public:
   struct Ports {
-    meta::MetadataStore& store;
     catalog::Catalog& catalog;
     io::Clock& clock;
     Logger& log;
@@ -81,9 +80,6 @@ class Counters final : public catalog::PullCounter {
   io::Task<Result<void>> flush();
   // Commits all counts, whether or not they are due. Used at a clean shutdown.
   io::Task<Result<void>> last_flush();
-  // Folds the pending batches if this node is the leader. Returns false if there were none, or if some remain
-  // after `max_folds` commits, so that the next call should come soon.
-  io::Task<Result<bool>> fold();
   // Returns true if retention can rely on the stored pulls up to `time`: this node has committed the first pull of each
   // reference that it served before then, and its last complete flush is less than `fold_interval` old. In a cluster,
   // that flush must be at least one flush pause later than `time`, so that the other members have probably flushed too.
@@ -154,10 +150,11 @@ class Counters final : public catalog::PullCounter {
   io::Task<Result<void>> save_uncommitted();
   io::Task<void> update_saved(bool flushed);
   io::Task<void> flush_loop();
-  io::Task<void> fold_loop();
+  // Folds the pending batches if this node is the leader. The next round comes soon if there were none, or if some
+  // remain after `max_folds` commits.
+  io::Task<Result<void>> fold(jobs::Round& round);
 
   Ports ports_;
-  jobs::TaskLeader leader_;
   std::optional<PullJournal> journal_;  // Set with Ports::disk.
   std::array<Shard, 16> shards_;
   std::atomic<std::uint64_t> not_counted_ = 0;

@@ -81,8 +81,7 @@ struct NodeProcess {
     store = std::make_unique<ReplicatedStore>(shared, *replica);
     catalog::Catalog::Read read = [this] { return replica->read(); };
     catalog = catalog::Catalog::open(*store, std::move(read), view, clock, random, log).value();
-    counters = std::make_unique<Counters>(Counters::Ports{.store = *store,
-                                                          .catalog = *catalog,
+    counters = std::make_unique<Counters>(Counters::Ports{.catalog = *catalog,
                                                           .clock = clock,
                                                           .log = log,
                                                           .node = node,

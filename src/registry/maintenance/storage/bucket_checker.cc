@@ -103,11 +103,11 @@ Result<bool> BucketChecker::is_due() {
   return std::chrono::milliseconds(age_ms) >= options_.scrub_interval;
 }
 
-io::Task<Result<io::Duration>> BucketChecker::time_until_turn() {
+io::Task<Result<io::Duration>> BucketChecker::time_until_turn(jobs::Round& round) {
   const io::Duration poll = first_wait(options_, options_.scrub_interval);
   HANSA_CO_TRY(bool due, is_due());
   if (!due) co_return poll;
-  HANSA_CO_TRY(const auto leadership, co_await leader_.hold_unless_slow());
+  HANSA_CO_TRY(const auto leadership, co_await round.lead_unless_slow());
   HANSA_CO_TRY(due, is_due());  // The view may only now show the scrub of the previous leader.
   co_return leadership&& due ? io::Duration::zero() : poll;
 }

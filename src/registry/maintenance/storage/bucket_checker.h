@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "catalog/catalog.h"
-#include "catalog/jobs/task_leader.h"
+#include "catalog/jobs/runner.h"
 #include "registry/maintenance/options.h"
 #include "registry/maintenance/scrub/blob_checker.h"
 #include "registry/maintenance/storage/bucket_ports.h"
@@ -17,20 +17,18 @@ namespace hansa::maintenance {
 class BucketChecker final : public BlobChecker {
  public:
   struct Dependencies {
-    meta::MetadataStore& store;
     catalog::Catalog& catalog;
     const BucketPorts& buckets;
     Logger& log;
   };
   // `options` must outlive this object.
-  BucketChecker(Dependencies deps, const Options& options)
-      : deps_(deps), options_(options), leader_(deps.store, deps.catalog, "scrub") {}
+  BucketChecker(Dependencies deps, const Options& options) : deps_(deps), options_(options) {}
 
   io::Task<Result<std::vector<blob::StoredBlob>>> list(std::optional<oci::Digest> after, std::size_t limit) override;
   std::uint64_t unlisted() const override { return 0; }
   io::Task<Result<void>> check(oci::Digest digest) override;
   io::Task<Result<std::vector<oci::Digest>>> absent(std::vector<oci::Digest> digests) override;
-  io::Task<Result<io::Duration>> time_until_turn() override;
+  io::Task<Result<io::Duration>> time_until_turn(jobs::Round& round) override;
   io::Task<Result<void>> end_turn() override;
 
  private:
@@ -39,7 +37,6 @@ class BucketChecker final : public BlobChecker {
 
   Dependencies deps_;
   const Options& options_;
-  jobs::TaskLeader leader_;
   std::size_t failures_in_a_row_ = 0;
 };
 

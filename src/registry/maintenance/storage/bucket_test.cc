@@ -35,8 +35,7 @@ class BucketMaintenance : public ::testing::Test {
   Maintenance& add_node() {
     BucketPorts buckets{.cluster_id = "c", .stores = {{"default", &main}, {"/team", team_store}}};
     buckets.verify_metadata = [this]() -> io::Task<Result<void>> { co_return verified; };
-    Ports ports{.store = *f.store,
-                .catalog = *f.catalog,
+    Ports ports{.catalog = *f.catalog,
                 .storage = std::move(buckets),
                 .recent_pulls = pulls,
                 .clock = f.clock,

@@ -19,7 +19,7 @@ class DiskChecker final : public BlobChecker {
   io::Task<Result<std::vector<oci::Digest>>> absent(std::vector<oci::Digest> digests) override {
     co_return co_await blobs_.absent(std::move(digests));
   }
-  io::Task<Result<io::Duration>> time_until_turn() override { co_return io::Duration::zero(); }
+  io::Task<Result<io::Duration>> time_until_turn(jobs::Round&) override { co_return io::Duration::zero(); }
   io::Task<Result<void>> end_turn() override { co_return {}; }
 
  private:

@@ -7,7 +7,16 @@
 namespace hansa::blob::disk {
 namespace {
 
-constexpr std::size_t max_unreadable = 100'000;  // Bounds memory use if the whole disk fails.
+// Reads the range from the current file, because the reader's file may have been replaced since it was opened.
+bool is_still_unreadable(io::Disk& disk, const std::string& path, Store::Part part) {
+  const auto file = disk.open(path, io::OpenMode::read);
+  if (!file) return false;
+  // Round to whole chunks, as verification does.
+  const std::uint64_t from = part.offset / chunk_size * chunk_size;
+  const std::uint64_t end = (part.offset + part.length + chunk_size - 1) / chunk_size * chunk_size;
+  const auto read = read_part(**file, from, end, [](ConstBytes) {});
+  return !read && read.error().code == ErrorCode::io;
+}
 
 }  // namespace
 
@@ -146,20 +155,9 @@ io::Task<Result<void>> Store::hash_shared(oci::Digest digest) {
   });
 }
 
-// Reads the range from the current file, because the reader's file may have been replaced since it was opened.
-bool Store::is_still_unreadable(const oci::Digest& digest, Part part) {
-  const auto file = disk_.open(paths_.file(digest), io::OpenMode::read);
-  if (!file) return false;
-  // Round to whole chunks, as verification does.
-  const std::uint64_t from = part.offset / chunk_size * chunk_size;
-  const std::uint64_t end = (part.offset + part.length + chunk_size - 1) / chunk_size * chunk_size;
-  const auto read = read_part(**file, from, end, [](ConstBytes) {});
-  return !read && read.error().code == ErrorCode::io;
-}
-
 io::Task<void> Store::handle_read_error(oci::Digest digest, ErrorCode error, Part part) {
   if (error == ErrorCode::io) {
-    auto check = [this, &digest, part] { return is_still_unreadable(digest, part); };
+    auto check = [this, &digest, part] { return is_still_unreadable(disk_, paths_.file(digest), part); };
     if (co_await io::blocking(io::Pool::disk, std::move(check))) note_unreadable(digest);
   }
   if (error != ErrorCode::corrupt) co_return;
@@ -174,25 +172,31 @@ io::Task<void> Store::handle_read_error(oci::Digest digest, ErrorCode error, Par
              {{"digest", digest.text()}, {"error", hashed_result.error().message}});
 }
 
-// A read error does not prove corruption, so the file stays and later reads try it again. However, it no longer counts
-// as a replica.
-void Store::note_unreadable(const oci::Digest& digest) {
+// Closes an open blob whose file has changed its size. One whose file is gone no longer counts as a replica, but stays
+// open, because pulls and peers can still read it.
+void Store::check_open_file(const oci::Digest& digest) {
+  const auto is_unchanged = [&](const Result<io::FileInfo>& file) {
+    const auto known = open_blobs_.find(digest);
+    return !known || (file ? file->size == known->size() : file.error().code != ErrorCode::not_found);
+  };
+  if (is_unchanged(disk_.info(paths_.file(digest)))) return;
   {
-    const MutexLock guard(mutex_);
-    if (!unreadable_.insert(digest).second) return;
-    // Another blob is forgotten in its place. Its next read fails, and records and reports it again.
-    if (unreadable_.size() > max_unreadable) {
-      const auto next = unreadable_.upper_bound(digest);
-      unreadable_.erase(next != unreadable_.end() ? next : unreadable_.begin());
-    }
+    const MutexLock guard(lock_of(digest));  // An install or a sweep may have been half done.
+    const auto file = disk_.info(paths_.file(digest));
+    if (is_unchanged(file)) return;
+    if (file) open_blobs_.drop(digest);
+    if (file || !unreadable_.add(digest)) return;
   }
-  log_.error("failed to read blob from disk; push it again to repair it", {{"digest", digest.text()}});
+  log_.error("found that the file of a blob was removed; push it again to repair it", {{"digest", digest.text()}});
   if (options_.on_corrupt) options_.on_corrupt(digest);
 }
 
-bool Store::is_unreadable(const oci::Digest& digest) {
-  const MutexLock guard(mutex_);
-  return unreadable_.contains(digest);
+// A read error does not prove corruption, so the file stays and later reads try it again. However, it no longer counts
+// as a replica.
+void Store::note_unreadable(const oci::Digest& digest) {
+  if (!unreadable_.add(digest)) return;
+  log_.error("failed to read blob from disk; push it again to repair it", {{"digest", digest.text()}});
+  if (options_.on_corrupt) options_.on_corrupt(digest);
 }
 
 }  // namespace hansa::blob::disk

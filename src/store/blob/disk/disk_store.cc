@@ -112,6 +112,19 @@ io::Task<Result<BlobInfo>> Store::stat(oci::Digest digest) {
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
 }
 
+io::Task<Result<BlobInfo>> Store::examine(oci::Digest digest, std::uint64_t expected_size) {
+  if (open_blobs_.find(digest)) {
+    auto check = [this, &digest] { check_open_file(digest); };
+    co_await io::blocking(io::Pool::disk, std::move(check));
+  }
+  HANSA_CO_TRY(const BlobInfo info, co_await stat(digest));
+  if (info.size == expected_size) co_return info;
+  // open() hashes a file that has no checksums for its size.
+  const auto opened = co_await open(digest);
+  if (opened) co_return BlobInfo{.size = (*opened)->size()};
+  co_return opened.error().code == ErrorCode::corrupt ? no_blob(digest) : opened.error();
+}
+
 io::Task<Result<std::shared_ptr<BlobReader>>> Store::open(oci::Digest digest) {
   auto blob = open_blobs_.find(digest);
   if (!blob) {
@@ -176,10 +189,7 @@ Result<std::shared_ptr<OpenBlob>> Store::rebuild_locked(const oci::Digest& diges
   if (auto written = write_sidecar(paths_.sidecar(digest), digest, hashed.size, hashed.sums); !written) {
     log_.warn("failed to write blob checksums", {{"digest", digest.text()}, {"error", written.error().message}});
   }
-  {
-    const MutexLock guard(mutex_);
-    unreadable_.erase(digest);
-  }
+  unreadable_.erase(digest);
   auto blob = std::make_shared<OpenBlob>(digest, std::move(file), hashed.size, hashed.sums);
   blob->mark_verified(clock_.boot());
   open_blobs_.insert(blob);
@@ -371,7 +381,7 @@ Result<DurabilityReceipt> Store::renew_now(const oci::Digest& digest) {
   auto info = disk_.info(paths_.file(digest));
   if (!info && info.error().code == ErrorCode::not_found) return no_blob(digest);
   if (!info) return info.error();
-  if (is_unreadable(digest)) return no_blob(digest);
+  if (unreadable_.contains(digest)) return no_blob(digest);
   // The file was fsynced before its rename, but a killed process may not have synced the directory.
   HANSA_RETURN_IF_ERROR(sync_directory(digest));
   {

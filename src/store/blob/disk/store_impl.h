@@ -20,6 +20,7 @@
 #include "store/blob/disk/open_blob.h"
 #include "store/blob/disk/recent_receipts.h"
 #include "store/blob/disk/staged.h"
+#include "store/blob/disk/unreadable_blobs.h"
 #include "store/blob/disk/write_space.h"
 
 namespace hansa::blob::disk {
@@ -44,6 +45,7 @@ class Store final : public DiskBlobStore {
   Result<void> prepare();
 
   io::Task<Result<BlobInfo>> stat(oci::Digest digest) override;
+  io::Task<Result<BlobInfo>> examine(oci::Digest digest, std::uint64_t expected_size) override;
   io::Task<Result<std::shared_ptr<BlobReader>>> open(oci::Digest digest) override;
   io::Task<Result<std::shared_ptr<StagedReader>>> read_staged(std::string id) override;
   io::Task<Result<std::shared_ptr<StagedBlob>>> create_staged(std::string id, oci::Algorithm algorithm) override;
@@ -143,9 +145,8 @@ class Store final : public DiskBlobStore {
   Result<void> finish_scrub(Scrubbing& now);
   io::Task<Result<void>> hash_shared(oci::Digest digest);
   void note_replaced_locked(const oci::Digest& digest);
-  bool is_still_unreadable(const oci::Digest& digest, Part part);
+  void check_open_file(const oci::Digest& digest);
   void note_unreadable(const oci::Digest& digest);
-  bool is_unreadable(const oci::Digest& digest);
 
   // maintenance.cc
   Result<std::size_t> sweep_now(const std::vector<oci::Digest>& digests,
@@ -169,6 +170,7 @@ class Store final : public DiskBlobStore {
   WriteSpace space_;
   BackgroundIo background_;
   OpenBlobs open_blobs_;
+  UnreadableBlobs unreadable_;
   std::atomic<bool> unchecked_;
   std::atomic<std::uint64_t> unlisted_ = 0;
   oci::ChangedDigests stored_;
@@ -189,8 +191,6 @@ class Store final : public DiskBlobStore {
   std::set<oci::Digest> trusted_ HANSA_GUARDED_BY(mutex_);
   // Blobs whose directory fsync failed and whose files could not be moved away. They get no receipts.
   std::set<oci::Digest> undurable_ HANSA_GUARDED_BY(mutex_);
-  // Blobs with read errors. They are reported as absent so that a client or a peer sends them again.
-  std::set<oci::Digest> unreadable_ HANSA_GUARDED_BY(mutex_);
   std::set<Scrubbing*> scrubbing_ HANSA_GUARDED_BY(mutex_);
   // Blobs that are being hashed for a reader, so that other readers can wait for the result.
   io::SingleFlight<oci::Digest, void> hashes_;

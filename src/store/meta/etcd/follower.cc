@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::size_t load_page = 1000;  // Keys per range request.
 constexpr io::Duration follow_pause = std::chrono::milliseconds(100);
+constexpr io::Duration failed_save_pause = std::chrono::seconds(2);
 constexpr io::Duration load_attempt = std::chrono::seconds(10);  // The deadline for one page.
 
 // Adds the events of `reply` to `open`, grouped by revision, without `prefix` and with unpacked values.
@@ -110,6 +111,7 @@ io::Task<void> EtcdStore::follow_loop() {
 
 io::Task<Result<void>> EtcdStore::follow_once() {
   if (must_load_ || replica_->position().origin.empty()) HANSA_CO_RETURN_IF_ERROR(co_await load());
+  co_await lost_changes_.report(*replica_, feed_thread_);
   HANSA_CO_RETURN_IF_ERROR(observe_view());
   const auto position = replica_->position();
   applied_head_ = {.version = position.head_version, .operation = position.head_operation};
@@ -246,8 +248,15 @@ io::Task<Result<void>> EtcdStore::load() {
     health.loaded_keys = 0;
   });
   remember_replaced_view();
-  if (must_discard_) {
+  if (must_discard_ || alarms_.pending() == rewound_alarm) {
     HANSA_CO_RETURN_IF_ERROR(co_await alarms_.persist());
+    auto save = [this] { return lost_changes_.save(*replica_); };
+    if (const auto saved = co_await feed_thread_.run(std::move(save)); !saved) {
+      HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(failed_save_pause));
+      co_return saved;
+    }
+  }
+  if (must_discard_) {
     auto empty = [this] { return replica_->discard(); };
     HANSA_CO_RETURN_IF_ERROR(co_await feed_thread_.run(std::move(empty)));
     discarded_ = true;

@@ -39,6 +39,7 @@
 #include "base/io/random.h"
 #include "store/meta/etcd/channel.h"
 #include "store/meta/feed.h"
+#include "store/meta/replica/lost_changes.h"
 #include "store/meta/replica/replicated_store.h"
 #include "store/meta/sqlite/database.h"
 
@@ -72,6 +73,7 @@ struct StoreOptions {
   // path of a file written by Store::copy_view(), which the store removes after use. If the function is null or fails,
   // the view is loaded from etcd.
   std::function<io::Task<Result<std::string>>(std::unique_ptr<sqlite::ReadTransaction> stale)> peer_view = nullptr;
+  DescribeDifference describe_difference = nullptr;  // Optional. See LostChanges.
   std::size_t history = default_history;  // Limits of the history kept for follow(), in change sets and in bytes.
   std::size_t history_bytes = default_history_bytes;
 };

@@ -201,6 +201,7 @@ class EtcdStore final : public Store {
   std::shared_ptr<Feed> feed_;
   FeedThread feed_thread_;
   Alarms alarms_;
+  LostChanges lost_changes_{disk_, clock_, log_, options_.view.path, options_.describe_difference};
   OwnWriter writer_;
   CommitBatcher commits_;
   SpaceGuard space_;

@@ -18,7 +18,9 @@ constexpr io::Duration start_log_interval = std::chrono::seconds(5);
 class LogStore final : public Store {
  public:
   LogStore(StorePorts ports, StoreOptions options, std::unique_ptr<sqlite::Replica> replica)
-      : ports_(ports), options_(std::move(options)), view_(options_, health_, checkpoints_, std::move(replica)) {
+      : ports_(ports),
+        options_(std::move(options)),
+        view_(ports_, options_, health_, checkpoints_, std::move(replica)) {
     writer_.on_appended = [this](std::uint64_t entry) { peers_.announce(entry); };
     health_.on_stop = [this](const Error& reason) { report_stop(reason); };
     health_.on_damage = peers_.on_suspicion = [this] { rescuer_.wake(); };

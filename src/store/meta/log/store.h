@@ -34,6 +34,7 @@
 #include "base/log.h"
 #include "base/version.h"
 #include "store/meta/log/commit_log.h"
+#include "store/meta/replica/lost_changes.h"
 #include "store/meta/replica/replicated_store.h"
 #include "store/meta/store.h"
 #include "store/object_store/object_store.h"
@@ -111,6 +112,7 @@ struct StoreOptions {
   std::function<void(const Error&)> on_stop = nullptr;
   // Optional. Receives the number of records that have been loaded from a checkpoint, and the number that it has.
   std::function<void(std::uint64_t loaded, std::uint64_t total)> on_load_progress = nullptr;
+  DescribeDifference describe_difference = nullptr;  // Optional. See LostChanges.
   // If true, ready() returns before the store has written anything, and writes fail until join() has succeeded.
   bool joins_later = false;
   // Set it if the bucket or table is known to be unreachable. ready() then returns at once if the view's file has at

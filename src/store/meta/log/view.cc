@@ -20,13 +20,14 @@ Error view_loading_error() {
   return make_error(ErrorCode::unavailable, "this node's view of the metadata is being loaded; try again soon");
 }
 
-View::View(const StoreOptions& options, Health& health, Checkpoints& checkpoints,
+View::View(const StorePorts& ports, const StoreOptions& options, Health& health, Checkpoints& checkpoints,
            std::unique_ptr<sqlite::Replica> replica)
     : options_(options),
       health_(health),
       checkpoints_(checkpoints),
       replica_(std::move(replica)),
-      thread_(options.own_thread) {
+      thread_(options.own_thread),
+      lost_changes_(ports.disk, ports.clock, ports.log, options.view.path, options.describe_difference) {
   const sqlite::ReplicaPosition stored = replica_->position();
   auto state = decode_state(stored.origin, options_.cluster_id);
   if (state && state->revision == stored.revision) {
@@ -74,6 +75,7 @@ std::vector<Entry> View::recent_entries(std::uint64_t entry) const {
 io::Task<Result<void>> View::apply(std::vector<Entry> entries) {
   if (needs_load_ || entries.empty()) co_return {};
   HANSA_CO_TRY(const auto permit, co_await writing_.take(max_wait_for_view));
+  if (from_disk_) co_await lost_changes_.report(*replica_, thread_);  // The previous process may have left that.
   std::erase_if(entries, [this](const Entry& one) { return one.position.entry <= entry(); });
   if (needs_load_ || entries.empty() || entries.front().position.entry != entry() + 1) co_return {};
   const Position* last = &state_.position;
@@ -139,6 +141,7 @@ io::Task<Result<void>> View::load(CheckpointRef checkpoint) {
   recent_bytes_ = 0;
   if (on_load) on_load();
   auto loaded = co_await replace_content(std::move(checkpoint));
+  if (loaded) co_await lost_changes_.report(*replica_, thread_);
   needs_load_ = !loaded || must_discard_;
   report();
   co_return loaded;
@@ -149,7 +152,10 @@ io::Task<Result<void>> View::replace_content(CheckpointRef checkpoint) {
   const std::uint64_t epoch = epoch_of(checkpoint.entry);
   // Another epoch may use the same revisions for other changes.
   if (std::exchange(must_discard_, false) || epoch != content_epoch_ || checkpoint.name.empty()) {
-    auto clear = [this] { return replica_->discard(); };
+    auto clear = [this, is_restored = epoch != content_epoch_]() -> Result<void> {
+      if (is_restored) HANSA_RETURN_IF_ERROR(lost_changes_.save(*replica_));
+      return replica_->discard();
+    };
     auto cleared = co_await thread_.run(std::move(clear));
     if (!cleared) must_discard_ = true;
     HANSA_CO_RETURN_IF_ERROR(std::move(cleared));

@@ -29,7 +29,8 @@ Error view_loading_error();
 
 class View {
  public:
-  View(const StoreOptions& options, Health& health, Checkpoints& checkpoints, std::unique_ptr<sqlite::Replica> replica);
+  View(const StorePorts& ports, const StoreOptions& options, Health& health, Checkpoints& checkpoints,
+       std::unique_ptr<sqlite::Replica> replica);
 
   std::function<void(const std::vector<BatchResult>&)> on_applied;
   std::function<void()> on_load;  // The view is about to pass over entries without applying them.
@@ -69,6 +70,7 @@ class View {
   const std::unique_ptr<sqlite::Replica> replica_;
   const std::shared_ptr<Feed> feed_ = std::make_shared<Feed>(default_history, default_history_bytes);
   FeedThread thread_;
+  LostChanges lost_changes_;
   io::Semaphore writing_{"writes to the view", 1};
   State state_;
   std::deque<Entry> recent_;

@@ -1,0 +1,47 @@
+#include "catalog/jobs/job_report.h"
+
+#include <array>
+#include <chrono>
+#include <utility>
+
+#include "base/json_fields.h"
+#include "catalog/jobs/job_list.h"
+
+namespace hansa::jobs {
+namespace {
+
+Json describe_job(const Job& job, const catalog::JobStatus& status, io::BootTime now) {
+  constexpr std::array states = {"off", "idle", "running", "elsewhere", "stopped", "waiting"};
+  Json result;
+  if (const auto& last = status.last_result) {
+    result = {{"age_seconds", std::chrono::duration_cast<std::chrono::seconds>(now - last->at).count()},
+              {"error", last->error}};
+  }
+  return {{"name", job.name},
+          {"instance", status.instance},
+          {"period_seconds", std::chrono::duration<double>(status.period).count()},
+          {"led", !job.task.empty()},
+          {"modes", job.modes.names()},
+          {"state", states.at(std::to_underlying(status.state))},
+          {"last_result", std::move(result)}};
+}
+
+}  // namespace
+
+std::string report_jobs(catalog::Catalog& catalog) {
+  const auto mode = catalog.mode().current();
+  Json rows = Json::array();
+  for (const Job& job : all_jobs) {
+    auto instances = catalog.jobs().instances_of(job.name);
+    // Between two rounds, a runner does not look at the mode.
+    const bool is_forbidden = mode && !job.modes.contains(*mode);
+    for (catalog::JobStatus& status : instances) {
+      if (is_forbidden && status.state != catalog::JobState::running) status.state = catalog::JobState::stopped;
+    }
+    if (instances.empty()) instances.push_back({.name = job.name});
+    for (const catalog::JobStatus& status : instances) rows.push_back(describe_job(job, status, catalog.boot_time()));
+  }
+  return format_json(rows);
+}
+
+}  // namespace hansa::jobs

@@ -1,0 +1,81 @@
+#include "extensions/images/guessed_order.h"
+
+#include <fmt/core.h>
+
+#include <set>
+
+#include "base/io/wait.h"
+#include "registry/maintenance/retention/retention_scan.h"
+#include "registry/maintenance/retention/retention_waits.h"
+
+namespace hansa::images {
+namespace {
+
+constexpr std::size_t preview_code_digits = 12;
+constexpr std::size_t confirmed_tags_per_commit = catalog::max_sweep_records / 2;
+
+struct GuessedOrder {
+  std::vector<catalog::ExpiringTag> guessed;
+  std::set<oci::Tag> removed;  // After a confirmation.
+};
+
+Result<GuessedOrder> read_guessed_order(catalog::Catalog& catalog, const maintenance::Options& options,
+                                        const oci::RepositoryName& name) {
+  HANSA_TRY(const auto state, catalog.read(&catalog::Snapshot::repository_state, name));
+  if (!state) return make_error(ErrorCode::not_found, Subject::repository, "there is no repository " + name.text());
+  GuessedOrder order;
+  HANSA_TRY(order.guessed, maintenance::guessed_tags(catalog, name));
+  HANSA_TRY(const auto retention, options.retention_of(name));
+  if (!retention.policy) return order;
+  HANSA_TRY(const auto expiring, maintenance::expiring_tags(catalog, name, *retention.policy, options.of(name).grace));
+  for (const maintenance::Expiring& one : expiring) {
+    if (!options.is_immutable || !options.is_immutable(name, one.tag.tag, one.digest))
+      order.removed.insert(one.tag.tag);
+  }
+  return order;
+}
+
+Json preview_of(const GuessedOrder& order) {
+  Json preview = {{"removedTags", Json::array()}, {"keptTags", Json::array()}};
+  std::string state;
+  std::size_t removed = 0;
+  for (const catalog::ExpiringTag& one : order.guessed) {
+    const bool is_removed = order.removed.contains(one.tag);
+    removed += is_removed ? 1 : 0;
+    Json& list = preview[is_removed ? "removedTags" : "keptTags"];
+    if (list.size() < max_previewed_guesses) list.push_back(one.tag.text());
+    state += fmt::format("{} {} {}\n", one.tag.text(), one.mod, is_removed);
+  }
+  preview["removed"] = removed;
+  preview["kept"] = order.guessed.size() - removed;
+  preview["code"] = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(state)).hex().substr(0, preview_code_digits);
+  return preview;
+}
+
+}  // namespace
+
+io::Task<Result<Json>> review_guessed_order(catalog::Catalog& catalog, const maintenance::Options& options,
+                                            oci::RepositoryName name, std::string confirmed_code) {
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
+  const auto read = [&] { return read_guessed_order(catalog, options, name); };
+  HANSA_CO_TRY(const GuessedOrder order, co_await io::blocking(io::Pool::query, read));
+  Json preview = co_await io::blocking(io::Pool::query, [&order] { return preview_of(order); });
+  preview["confirmed"] = !confirmed_code.empty();
+  if (confirmed_code.empty()) co_return preview;
+  if (confirmed_code != json_string(preview, "code")) {
+    co_return make_error(ErrorCode::wrong_state, Subject::request,
+                         "the code is not that of the current preview, so nothing was confirmed; see `hansa "
+                         "repositories order " +
+                             name.text() + "`");
+  }
+  for (std::span rest(order.guessed); !rest.empty();) {
+    const auto some = rest.first(std::min(rest.size(), confirmed_tags_per_commit));
+    rest = rest.subspan(some.size());
+    const auto plan = [&](const catalog::Planning& planning) { return plan_confirm_push_times(planning, name, some); };
+    HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(plan, catalog::Weight::heavy));
+  }
+  HANSA_CO_RETURN_IF_ERROR(co_await maintenance::record_retention_wait(catalog, name, false));
+  co_return preview;
+}
+
+}  // namespace hansa::images

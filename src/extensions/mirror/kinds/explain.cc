@@ -1,0 +1,194 @@
+#include "extensions/mirror/kinds/explain.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "base/io/wait.h"
+#include "base/strings.h"
+#include "catalog/query/usage.h"
+
+namespace hansa::mirror::kinds {
+namespace {
+
+std::string reason_for_kind(const Resolution& resolution, const catalog::NameState& state) {
+  if (state.is_dropped) return "it is being removed, and is no longer served";
+  if (resolution.kind == RepositoryKind::cache) {
+    return state.kind ? "that kind is stored; it takes no pushes"
+                      : "it lies below the destination of an on-demand rule; it takes no pushes";
+  }
+  if (resolution.kind) {
+    return state.kind ? "that kind is stored; it takes pushes, and nothing in it is evicted"
+                      : "a polling rule names it; it takes pushes, and nothing in it is evicted";
+  }
+  const auto fills_caches = [](const RuleMatch& match) { return !is_periodic(*match.upstream); };
+  if (std::ranges::none_of(resolution.reaching(), fills_caches)) return "its first image makes it hosted";
+  return "a first push makes it hosted, but a first pull can make it a cache; a namespace prevents that";
+}
+
+RuleVerdict judge_rule(const std::shared_ptr<const Upstream>& rule, const oci::RepositoryName& name,
+                       const Resolution& resolution, const catalog::Mode& mode) {
+  RuleVerdict verdict;
+  verdict.upstream = rule->client->name();
+  const auto match = std::ranges::find(resolution.rules, rule, &RuleMatch::upstream);
+  if (match == resolution.rules.end()) {
+    verdict.reason = rule->rules.upstream_name(name) ? "the rule has neither onDemand nor pollInterval with content"
+                                                     : "no entry of its content produces this name";
+    return verdict;
+  }
+  verdict.remote = match->remote.text();
+  if (match->skip != Skip::none) {
+    verdict.reason = describe_skip(match->skip, name);
+  } else if (is_periodic(*rule) && !catalog::modes::writable.contains(mode)) {
+    verdict.reason = fmt::format("a polling rule runs only at a writable primary, and the mode of this site is {}",
+                                 mode.read_only ? "read-only" : to_string(mode.role));
+    verdict.on_pull = rule->settings.on_demand && !resolution.kind;
+    if (verdict.on_pull) verdict.reason += "; a pull still asks it, so that no later rule supplies a name that it has";
+  } else {
+    verdict.on_pull = rule->settings.on_demand;
+    verdict.polled = is_periodic(*rule);
+    verdict.reason = rule->rules.names(name) ? "the rule names the repository"
+                                             : "a wildcard of the rule matches, and the name is in no namespace";
+  }
+  return verdict;
+}
+
+Result<std::string> problem_of_cache(catalog::Snapshot& view, const Upstreams& upstreams,
+                                     const oci::RepositoryName& name, const catalog::NameState& state) {
+  if (state.is_dropped) return std::string("it is being removed");
+  std::set<std::string> asked;
+  for (const RuleMatch& match : resolve_name(upstreams, name, state).reaching()) {
+    asked.insert(match.upstream->client->name());
+  }
+  if (asked.empty()) return std::string("no rule fills it");
+  HANSA_TRY(const auto tags, view.tag_details(name, "", max_tags_per_summary));
+  for (const catalog::TagDetail& tag : tags) {
+    const std::string& source = tag.record.upstream;
+    if (!source.empty() && !asked.contains(source)) return "it has tags from " + source + ", which is no longer asked";
+  }
+  return std::string();
+}
+
+Result<CacheSummary> summarize_cache(catalog::Snapshot& view, const Upstreams& upstreams,
+                                     const oci::RepositoryName& name) {
+  HANSA_TRY(const catalog::NameState state, catalog::name_state(view, name));
+  HANSA_TRY(const auto content, view.repository_state(name));
+  HANSA_TRY(const catalog::Space space, catalog::Usage(view).space_in(name));
+  HANSA_TRY(std::string problem, problem_of_cache(view, upstreams, name, state));
+  return CacheSummary{.name = name.text(),
+                      .cache_of = state.upstream,
+                      .tags = content ? content->tags : 0,
+                      .bytes = space.mirrored,
+                      .problem = std::move(problem)};
+}
+
+Result<std::vector<std::string>> namespace_names(catalog::Snapshot& view) {
+  const std::string_view prefix = catalog::key_name::name_space;
+  std::vector<std::string> names;
+  const auto add = [&](const meta::KeyValue& row) -> Result<void> {
+    names.push_back(row.key.substr(prefix.size()));
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(catalog::for_each_value(view, prefix, add));
+  return names;
+}
+
+std::vector<std::string> skips_of_rules(const Upstreams& upstreams, const std::vector<std::string>& namespaces) {
+  std::vector<std::string> skips;
+  std::set<std::string> named_earlier;
+  for (const auto& rule : upstreams) {
+    const std::vector<std::string> own = rule->rules.named_paths();
+    const auto report = [&](std::vector<std::string> names, std::string_view what, std::string_view remedy) {
+      if (names.empty() || !rule->settings.on_demand) return;
+      skips.push_back(fmt::format("{} is not asked for {}: {}; {}", rule->client->name(), what,
+                                  list_names(std::move(names)), remedy));
+    };
+    if (rule->rules.has_unnamed_content()) {
+      std::vector<std::string> closed = namespaces;
+      std::erase_if(closed, [&own](const std::string& name) { return std::ranges::count(own, name) != 0; });
+      report(
+          std::move(closed), "the namespaces that its rule does not name",
+          "to let it into one, add the prefix NAMESPACE/** to its content, beside ** if the rule has no content yet");
+    }
+    std::vector<std::string> taken;
+    for (const std::string& path : named_earlier) {
+      if (rule->rules.overlaps(path)) taken.push_back(path);
+    }
+    report(std::move(taken), "what earlier rules name",
+           "to change that, list its rule first or give it another destination");
+    if (rule->settings.on_demand || is_periodic(*rule)) named_earlier.insert(own.begin(), own.end());
+  }
+  return skips;
+}
+
+}  // namespace
+
+std::string list_names(std::vector<std::string> names) {
+  if (names.size() <= max_listed_names) return strings::join(names, ", ");
+  const std::size_t more = names.size() - max_listed_names;
+  names.resize(max_listed_names);
+  return fmt::format("{} and {} more", strings::join(names, ", "), more);
+}
+
+Explanation explain_name(const Upstreams& upstreams, const oci::RepositoryName& name, const catalog::NameState& state,
+                         const catalog::Mode& mode) {
+  const Resolution resolution = resolve_name(upstreams, name, state);
+  Explanation explanation{.name = name.text(),
+                          .kind = kind_text(resolution.kind),
+                          .stored = state.kind.has_value(),
+                          .cache_of = state.upstream,
+                          .reason = reason_for_kind(resolution, state),
+                          .rules = {}};
+  if (resolution.kind == RepositoryKind::cache && resolution.kind_from) {
+    explanation.cache_of = resolution.kind_from->client->name();
+  }
+  for (std::size_t i = 0; i < upstreams.size(); ++i) {
+    explanation.rules.push_back(judge_rule(upstreams[i], name, resolution, mode));
+    explanation.rules.back().index = i;
+  }
+  return explanation;
+}
+
+Result<CachePage> list_caches(catalog::Snapshot& view, const Upstreams& upstreams, const std::string& after) {
+  HANSA_TRY(const auto kinds, catalog::list_kinds(view, "", after, max_kinds_per_page));
+  CachePage page;
+  if (kinds.size() == max_kinds_per_page) page.next = kinds.back().name.text();
+  for (const auto& [name, kind] : kinds) {
+    if (kind != RepositoryKind::cache) continue;
+    if (page.caches.size() == max_caches_per_page) {
+      page.next = page.caches.back().name;
+      break;
+    }
+    HANSA_TRY(CacheSummary cache, summarize_cache(view, upstreams, name));
+    page.caches.push_back(std::move(cache));
+  }
+  return page;
+}
+
+io::Task<Result<std::vector<std::string>>> list_skips(catalog::Catalog& catalog, const Upstreams& upstreams) {
+  HANSA_CO_TRY(const auto namespaces,
+               co_await catalog.read(catalog::Freshness::local, io::Pool::query, namespace_names));
+  std::vector<std::string> skips = skips_of_rules(upstreams, namespaces);
+
+  std::vector<std::string> stale;
+  std::string after;
+  auto step = [&]() -> Result<bool> {
+    HANSA_TRY(const CachePage page, catalog.read(list_caches, upstreams, after));
+    for (const CacheSummary& cache : page.caches) {
+      if (!cache.problem.empty()) stale.push_back(cache.name + " (" + cache.problem + ")");
+    }
+    after = page.next;
+    return after.empty();
+  };
+  HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::query, std::move(step)));
+  if (stale.empty()) co_return skips;
+  skips.push_back(
+      "these caches have content that is neither updated nor evicted: " + list_names(std::move(stale)) +
+      "; remove one with `hansa sync set-kind NAME free --drop`, or keep it with `hansa sync set-kind NAME hosted`");
+  co_return skips;
+}
+
+}  // namespace hansa::mirror::kinds
