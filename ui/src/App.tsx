@@ -4,6 +4,7 @@ import { Footer } from './components/Footer';
 import { Header } from './components/Header';
 import { LateIndexNotice } from './components/LateIndexNotice';
 import { PartialAnswerNotice } from './components/PartialAnswerNotice';
+import { ReadOnlyNotice } from './components/ReadOnlyNotice';
 import { StandbyNotice } from './components/StandbyNotice';
 import { Async, EmptyState } from './components/states';
 import { Toasts } from './components/Toasts';
@@ -45,6 +46,7 @@ export function App() {
       <main id="main" class="page" tabIndex={-1} ref={main}>
         <LateIndexNotice path={path} />
         <PartialAnswerNotice path={path} />
+        <ReadOnlyNotice reason={viewer.data?.caller?.readOnly} />
         <StandbyNotice path={path} primary={viewer.data?.caller?.primary} />
         <Async query={viewer}>
           {({ caller }) =>

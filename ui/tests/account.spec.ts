@@ -141,3 +141,10 @@ test('a healthy single node, whose metadata has no limit, gives no advice on fre
   await expect(page.locator('#space')).toContainText('Metadata');
   await expect(page.locator('#space')).not.toContainText('To free it');
 });
+
+test('the cluster page lists the background jobs that the node runs', async ({ page }) => {
+  await startSession(page, 'alice');
+  await page.goto('cluster');
+  await expect(page.locator('#jobs').getByRole('row', { name: 'commit-pulls' })).toContainText('Succeeded');
+  await expect(page.locator('#jobs')).not.toContainText('snapshot-etcd');
+});

@@ -55,6 +55,7 @@ export type RestoreRequest = RestoreScope & {
   digest?: string;
   to?: string;
   removeNewer?: boolean;
+  allowIncomplete?: boolean;
   dryRun?: boolean;
 };
 
@@ -73,7 +74,7 @@ export interface RestoreItem {
 
 export interface RestoreResult {
   items: RestoreItem[];
-  /** The time up to which entries have been dropped, if that is after the requested one. */
+  /** The time from which the history is complete, if that is after the requested one. */
   incompleteUntil?: string;
 }
 

@@ -13,6 +13,8 @@ export interface Caller {
   localUser?: boolean;
   /** The site at which access is changed, if that is another one. */
   primary?: { name: string; url: string };
+  /** The operator's reason, while the registry is read-only. */
+  readOnly?: string;
   privileges: { account: boolean; status: boolean; admin: boolean };
 }
 

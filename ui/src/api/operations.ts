@@ -79,6 +79,16 @@ export interface CacheNode {
 /** Bytes per second, oldest first. Null is an unknown sample. */
 export type Samples = (number | null)[];
 
+export interface Job {
+  name: string;
+  instance: string;
+  period_seconds: number;
+  led: boolean;
+  modes: string[];
+  state: 'off' | 'idle' | 'running' | 'elsewhere' | 'stopped' | 'waiting';
+  last_result: { age_seconds: number; error: string } | null;
+}
+
 export interface ClusterStatus {
   cluster?: string;
   self: string;
@@ -86,8 +96,10 @@ export interface ClusterStatus {
   members: Member[];
   space?: Space;
   cache_nodes?: CacheNode[];
+  jobs?: Job[];
   health?: 'healthy' | 'degraded' | 'down';
   degraded?: string[];
+  retention_waits?: string[];
   drift?: { rule: string; groups: string[][] }[];
   layout?: { number?: number; members?: string[]; write_copies?: number; replicas?: number | 'all' };
   metadata?: MetadataStatus | null;
@@ -105,6 +117,7 @@ export interface SyncRound {
   failed: number;
   fetchedBytes: number;
   errors: string[];
+  skips?: string[];
 }
 
 export interface Upstream {
@@ -114,6 +127,7 @@ export interface Upstream {
   nextMs: number;
   last: SyncRound | null;
   running: SyncRound | null;
+  pauses: string[];
   usage: { bytes: number; manifests: number; limit: number; limitCanBeMet: boolean; partial: boolean };
 }
 
@@ -134,10 +148,17 @@ export const fetchClusterStatus = (signal: AbortSignal) =>
   requestJson<ClusterStatus>('/v2/_hansa/cluster', { signal, timeoutMs: statusTimeoutMs });
 
 export const fetchMirrors = (signal: AbortSignal) =>
-  requestJson<{ upstreams: Upstream[] }>('/v2/_hansa/mirrors', { signal });
+  requestJson<{ upstreams: Upstream[]; skips?: string[] }>('/v2/_hansa/mirrors', { signal });
 
 export const fetchCollectionStatus = (signal: AbortSignal) =>
   requestJson<CollectionStatus>('/v2/_hansa/gc', { signal });
 
 export const collectGarbage = (dryRun: boolean, signal: AbortSignal) =>
   runLongOperation<{ message: string }, string>('/v2/_hansa/admin/gc', { dryRun }, signal);
+
+const readOnlyPath = '/v2/_hansa/admin/read-only';
+
+export const fetchReadOnly = (signal: AbortSignal) =>
+  requestJson<{ readOnly: boolean; reason: string }>(readOnlyPath, { signal });
+export const startReadOnly = (reason: string) => requestJson(readOnlyPath, { method: 'PUT', body: { reason } });
+export const endReadOnly = () => requestJson(readOnlyPath, { method: 'DELETE' });

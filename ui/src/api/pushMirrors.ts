@@ -14,6 +14,8 @@ export interface PushMirror {
   url: string;
   /** Empty while no node works on the rule. */
   node: string;
+  /** Why this site sends nothing, or empty. */
+  paused: string;
   /** Why the target cannot be reached, or empty. */
   error: string;
   replicated: number;

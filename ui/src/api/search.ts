@@ -47,6 +47,7 @@ export interface Page<T> {
 
 export interface RepositorySummary {
   Name: string;
+  CacheOf: string | null;
   Description: string;
   LastUpdated: string | null;
   Size: string;
@@ -131,7 +132,8 @@ interface Paginated<T> {
 
 const signatureFields = 'SignatureInfo { Status KeyName Reason }';
 const scanFields = 'Status Count CriticalCount HighCount MediumCount LowCount UnknownCount';
-const repositoryFields = `Name Description LastUpdated Size TagCount DownloadCount StarCount Platforms { Os Arch }
+const repositoryFields = `Name CacheOf Description LastUpdated Size TagCount DownloadCount StarCount
+  Platforms { Os Arch }
   NewestImage { Tag Kind ArtifactType Description ${signatureFields} Vulnerabilities { ${scanFields} } }`;
 export const imageFields = `RepoName Tag Digest Kind ArtifactType Size DownloadCount TaggedTimestamp TaggedBy
   LastPullTimestamp ${signatureFields} Manifests { Digest Size Platform { Os Arch } } Vulnerabilities { ${scanFields} }`;
@@ -201,24 +203,25 @@ export const fetchRepository = (name: string, signal: AbortSignal) =>
     signal,
   );
 
-/** Returns null if the repository has no images. */
+/** Returns the permissions and the upstream of a cache, or null if the repository has no images. */
 export const fetchPermissions = (name: string, signal: AbortSignal) =>
-  graphql<{ Permissions: Permissions } | null>(
-    'query ($name: String!) { result: Repository(name: $name) { Permissions { Create Delete } } }',
+  graphql<{ CacheOf: string | null; Permissions: Permissions } | null>(
+    'query ($name: String!) { result: Repository(name: $name) { CacheOf Permissions { Create Delete } } }',
     { name },
     signal,
-  ).then((repository) => repository?.Permissions ?? null);
+  ).then((repository) => repository && { ...repository.Permissions, CacheOf: repository.CacheOf });
 
 export interface RepositoryFigures extends Pick<
   RepositorySummary,
-  'Name' | 'Description' | 'Size' | 'TagCount' | 'DownloadCount'
+  'Name' | 'CacheOf' | 'Description' | 'Size' | 'TagCount' | 'DownloadCount'
 > {
   UntaggedSize: string;
   LastPushTimestamp: string | null;
   LastPullTimestamp: string | null;
 }
 
-const figureFields = 'Name Description Size UntaggedSize TagCount DownloadCount LastPushTimestamp LastPullTimestamp';
+const figureFields =
+  'Name CacheOf Description Size UntaggedSize TagCount DownloadCount LastPushTimestamp LastPullTimestamp';
 
 /** Lists the repositories of a namespace that match `text`, also those with only untagged images. */
 export const searchNamespace = (namespace: string, text: string, page: PageRequest, signal: AbortSignal) =>

@@ -8,6 +8,7 @@ import { paths } from '../lib/paths';
 import { useQuery } from '../lib/query';
 import { useViewer } from '../lib/viewer';
 import { platformNames } from '../model/manifest';
+import { CacheBadge } from './CacheBadge';
 import { KindEmblem, Platforms, RepositoryName, Time } from './display';
 import { Icon, type IconName } from './Icon';
 import { ScanBadges, showsScan } from './Severity';
@@ -64,6 +65,7 @@ function RepositoryRow({ repository, mark }: { repository: RepositorySummary; ma
             <RepositoryName name={repository.Name} />
           </Link>
           {mark}
+          <CacheBadge upstream={repository.CacheOf} />
           {newest && <SignatureBadge signatures={newest.SignatureInfo} />}
         </div>
         {description && <p class="row-description">{description}</p>}

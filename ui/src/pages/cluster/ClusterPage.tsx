@@ -7,6 +7,7 @@ import { GarbageCollection } from './GarbageCollection';
 import { Members } from './Members';
 import { Mirrors } from './Mirrors';
 import { PushMirrors } from './PushMirrors';
+import { ReadOnlySwitch } from './ReadOnlySwitch';
 import { Sites } from './Sites';
 import { Storage } from './Storage';
 
@@ -18,6 +19,7 @@ const sectionsFor = (admin?: boolean): Record<string, { label: string; Content: 
   ...(admin && { 'push-mirrors': { label: 'Push mirrors', Content: PushMirrors } }),
   ...(admin && { sites: { label: 'Sites', Content: Sites } }),
   gc: { label: 'Garbage collection', Content: GarbageCollection },
+  ...(admin && { 'read-only': { label: 'Read-only', Content: ReadOnlySwitch } }),
 });
 
 export function ClusterPage({ section }: { section: string }) {

@@ -12,6 +12,7 @@ import { aliveText, isSingle, lacksSpace, nameOf, replicasOf } from '../../model
 import { clusterOnly, prefix } from '../../settings';
 import { CacheNodes } from './CacheNodes';
 import { ClusterTiles } from './ClusterTiles';
+import { Jobs } from './Jobs';
 import { MemberTable } from './MemberTable';
 import { Metadata } from './Metadata';
 import { Replication } from './Replication';
@@ -50,10 +51,11 @@ function ConnectionNotice({ poll: { receivedAt, failure } }: { poll: Poll }) {
 }
 
 function Alarms({ status }: { status: ClusterStatus }) {
-  const { degraded = [], drift = [] } = status;
-  if (degraded.length + drift.length === 0) return null;
+  const { drift = [] } = status;
+  const alarms = [...(status.degraded ?? []), ...(status.retention_waits ?? [])];
+  if (alarms.length + drift.length === 0) return null;
   const names = (ids: string[]) => ids.map((id) => nameOf(status, id)).join(', ');
-  const items = degraded.map((text) => (
+  const items = alarms.map((text) => (
     <li key={text}>
       <WithCode text={text} />
     </li>
@@ -121,6 +123,7 @@ export function Members() {
             </Card>
           )}
           <Metadata status={status} />
+          {status.jobs && <Jobs jobs={status.jobs} />}
         </div>
       )}
     </div>

@@ -1,6 +1,7 @@
 import { fetchMirrors, type SyncRound, type Upstream } from '../../api/operations';
 import { Bar, Card, Fact, Time } from '../../components/display';
 import { Async, EmptyState, Notice } from '../../components/states';
+import { WithCode } from '../../components/WithCode';
 import { counted, durationText, numberText, sizeText } from '../../lib/format';
 import { useQuery } from '../../lib/query';
 import { SectionHead } from './SectionHead';
@@ -18,6 +19,20 @@ function RoundFact({ name, round }: { name: string; round: SyncRound }) {
   );
 }
 
+const Skips = ({ skips }: { skips: string[] | undefined }) =>
+  skips ? (
+    <Notice tone="warn">
+      <strong>Skipped</strong>
+      <ul>
+        {skips.map((skip) => (
+          <li key={skip}>
+            <WithCode text={skip} />
+          </li>
+        ))}
+      </ul>
+    </Notice>
+  ) : null;
+
 function UpstreamCard({ upstream }: { upstream: Upstream }) {
   const { usage, last, running, pollIntervalMs } = upstream;
   const modes = [
@@ -29,7 +44,7 @@ function UpstreamCard({ upstream }: { upstream: Upstream }) {
     <Card title={upstream.name} aside={<span class="quiet">{modes.filter(Boolean).join(', ')}</span>}>
       <div class="card-body stack">
         <dl class="facts across">
-          <Fact name="Stored">
+          <Fact name="In caches">
             {usage.partial && 'at least '}
             {sizeText(usage.bytes)}
             {usage.limit > 0 && ` of ${sizeText(usage.limit)}`}
@@ -46,7 +61,13 @@ function UpstreamCard({ upstream }: { upstream: Upstream }) {
             </Fact>
           )}
         </dl>
+        {upstream.pauses.map((pause) => (
+          <Notice key={pause} tone="warn">
+            {pause}
+          </Notice>
+        ))}
         {!usage.limitCanBeMet && <Notice tone="warn">The content that is never evicted exceeds the size limit.</Notice>}
+        <Skips skips={(last ?? running)?.skips} />
         {round && round.failed > 0 && (
           <Notice tone="warn">
             <strong>{counted(round.failed, 'failure')} in the latest round</strong>
@@ -82,6 +103,7 @@ export function Mirrors() {
           )
         }
       </Async>
+      <Skips skips={mirrors.data?.skips} />
     </>
   );
 }

@@ -106,6 +106,7 @@ function MirrorCard({ mirror, ask }: { mirror: PushMirror; ask: Ask }) {
             {mirror.checking ? 'running' : <Time time={mirror.checkedAt * 1000 || null} otherwise="never" />}
           </Fact>
         </dl>
+        {mirror.paused && <Notice tone="warn">Paused: {mirror.paused}</Notice>}
         {mirror.error && <Notice tone="bad">The target is away: {mirror.error}</Notice>}
         {!mirror.node && <Notice tone="warn">No node works on this rule at the moment.</Notice>}
         {heldDeletes > 0 && <HeldDeletes mirror={mirror} ask={ask} />}

@@ -37,8 +37,8 @@ function Outcomes({ result, tense }: { result: RestoreResult; tense: 'planned' |
       {warned > 0 && <Notice tone="warn">The rules in force would remove {counted(warned, 'image')} again.</Notice>}
       {result.incompleteUntil && (
         <Notice tone="warn">
-          Entries up to {new Date(result.incompleteUntil).toLocaleString()} have been dropped, so earlier changes may
-          not be undone.
+          The history is complete only from {new Date(result.incompleteUntil).toLocaleString()}, so tags may have had
+          other values.
         </Notice>
       )}
       <p role="status">
@@ -152,11 +152,13 @@ export function PointInTimeDialog({
     time === undefined ? localTimeText(Date.now() - defaultAgeMs).slice(0, 16) : localTimeText(time),
   );
   const [removeNewer, setRemoveNewer] = useState(false);
+  const [allowIncomplete, setAllowIncomplete] = useState(false);
+  const options = { ...scope, removeNewer, allowIncomplete };
   const to = new Date(text);
   return (
     <RestoreDialog
       title={`Restore ${'repository' in scope ? scope.repository : scope.namespace} to a point in time`}
-      request={Number.isNaN(to.getTime()) ? undefined : { ...scope, to: to.toISOString(), removeNewer }}
+      request={Number.isNaN(to.getTime()) ? undefined : { ...options, to: to.toISOString() }}
       onClose={onClose}
     >
       <div class="form">
@@ -172,6 +174,10 @@ export function PointInTimeDialog({
         <label class="choice">
           <input type="checkbox" checked={removeNewer} onChange={() => setRemoveNewer(!removeNewer)} /> Delete the tags
           and attachments that did not exist then
+        </label>
+        <label class="choice">
+          <input type="checkbox" checked={allowIncomplete} onChange={() => setAllowIncomplete(!allowIncomplete)} /> Also
+          if the history is incomplete
         </label>
       </div>
     </RestoreDialog>

@@ -1,6 +1,7 @@
 import { Link } from 'wouter-preact';
 import type { Target } from '../../api/artifact';
 import { fetchPermissions, type Kind } from '../../api/search';
+import { CacheBadge } from '../../components/CacheBadge';
 import { DeleteTagsDialog } from '../../components/DeleteTagsDialog';
 import { DeletionDialog } from '../../components/DeletionDialog';
 import { useDialog } from '../../components/Dialog';
@@ -24,8 +25,8 @@ function Actions({
 }) {
   const { digest } = manifest;
   const may = useQuery(['permissions', repository], (signal) => fetchPermissions(repository, signal)).data;
-  // A user who only reads this repository may be able to push to another one.
-  const mayPromote = Boolean(useViewer().caller?.user) || may?.Create;
+  // A user who only reads this repository may be able to push to another one. `Create` is false in every cache.
+  const mayPromote = Boolean(useViewer().caller?.user) || (may?.CacheOf ? may.Delete : may?.Create);
   const [dialog, open] = useDialog();
   const copy = (promotes: boolean) => open(CopyDialog, { image: { repository, tag, digest }, promotes });
   const onDeleted = () => navigate(paths.repository(repository), { replace: true });
@@ -35,6 +36,7 @@ function Actions({
       : open(DeletionDialog, { scope: { repository, digest }, onDeleted });
   return (
     <>
+      <CacheBadge upstream={may?.CacheOf} />
       <div class="actions">
         {tag && (
           <>

@@ -6,6 +6,7 @@ import {
   type DescribedRepository,
 } from '../../api/namespaces';
 import { searchNamespace, type RepositoryFigures, type SortOrder } from '../../api/search';
+import { CacheBadge } from '../../components/CacheBadge';
 import { useDialog } from '../../components/Dialog';
 import { Card, RepositoryName, Table, Time } from '../../components/display';
 import { Field, FormDialog, textIn } from '../../components/Form';
@@ -67,7 +68,8 @@ function RepositoryTable({ repositories, namespace }: SectionProps & { repositor
         <th scope="row">
           <Link to={paths.repository(Name)}>
             <RepositoryName name={Name} />
-          </Link>
+          </Link>{' '}
+          <CacheBadge upstream={figures?.CacheOf} />
           <span class="detail">{partsOfDescription(Description).summary}</span>
         </th>
         <td class="number wide-only">{figures ? numberText(figures.TagCount) : '–'}</td>

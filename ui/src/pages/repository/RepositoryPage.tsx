@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import { Link, Redirect } from 'wouter-preact';
 import { fetchDescription, fetchNamespace, namespaceOf, type Namespace } from '../../api/namespaces';
 import { fetchRepository, fetchTags, type ImageSummary, type Repository } from '../../api/search';
+import { CacheBadge } from '../../components/CacheBadge';
 import { DeletionDialog } from '../../components/DeletionDialog';
 import { Card, Fact, KindEmblem, Platforms, RepositoryName, Time } from '../../components/display';
 import { Markdown } from '../../components/Markdown';
@@ -40,6 +41,12 @@ function About({ repository, namespace }: { repository: Repository; namespace?: 
         {namespace && (
           <Fact name="Namespace">
             <Link to={paths.namespace(namespace.name)}>{namespace.name}</Link>
+          </Fact>
+        )}
+        {repository.CacheOf && (
+          <Fact name="Upstream">
+            {repository.CacheOf}
+            <span class="detail">A cache takes no pushes and has no history. To keep an image, promote it.</span>
           </Fact>
         )}
         <Fact name="Updated">
@@ -107,6 +114,7 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
           </h1>
           {description && <p class="subtitle">{description}</p>}
         </div>
+        <CacheBadge upstream={repository.CacheOf} />
         {namespace && <VisibilityBadge visibility={namespace.visibility} />}
         <Marks repository={repository} />
       </div>
