@@ -221,6 +221,15 @@ class SharedMirror(ht.TestCase):
         """Returns an entry of `registries` that mirrors the proxy on demand."""
         return {'urls': [self.proxy.url], 'onDemand': True, 'maxRetries': 1, 'retryDelay': '10ms'} | settings
 
+    def hosting_entry(self, **settings):
+        """Returns an entry that fetches into the test's repository on demand, and polls it so that it is hosted."""
+        return self.entry(pollInterval='24h', content=[{'prefix': self.repository}], **settings)
+
+    def configure_hosting(self, **settings):
+        """Applies hosting_entry(), and waits for its round. Later images of the upstream arrive only on demand."""
+        self.mirror.configure(self.hosting_entry(**settings))
+        self.mirror.wait(lambda: self.metric('hansa_sync_last_round_timestamp_seconds') > 0, 'the round has ended')
+
     def downloads(self, digest):
         return sum(map(is_download(digest), self.proxy.requests))
 

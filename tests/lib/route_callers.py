@@ -46,6 +46,7 @@ ROWS = [
     Row('GET', H + '/untagged', READERS, query='repository=team/app'),
     Row('GET', H + '/tags', READERS, query='repository=team/app&names=v1'),
     Row('POST', H + '/copies', WRITERS, body={'repository': 'team/app', 'reference': 'v1', 'tag': 'v2', 'dryRun': True}),
+    Row('POST', H + '/push-order', OWNERS, body={'repository': 'team/app'}),
     Row('POST', H + '/deletions', OWNERS, body={'repository': 'team/app', 'dryRun': True}),
     Row('POST', H + '/restores', WRITERS, body={'repository': 'team/app', 'tag': 'absent', 'dryRun': True}),
     Row('POST', H + '/purges', OWNERS | ADMIN_OR_KEY, body={'repository': 'team/app', 'all': True, 'dryRun': True}),
@@ -87,10 +88,13 @@ ROWS = [
     *(Row('POST', f'{H}/admin/push-mirrors/{path}', ADMIN_OR_KEY) for path in (
         'compare', 'check', 'resolve', 'confirm-deletes', 'reset')),
     *(Row('POST', path, ADMIN_OR_KEY) for path in ('/v2/_zot/ext/cosign', '/v2/_zot/ext/notation', H + '/space/prune')),
+    Row('GET PUT DELETE', H + '/admin/read-only', ADMIN_OR_KEY),
     Row('GET POST', H + '/admin/signing-keys', ADMIN_OR_KEY),
     *(Row('GET', f'{H}/admin/{path}', ADMINISTRATOR) for path in ('routes', 'scans', 'suspended')),
     *(Row('POST', f'{H}/admin/{path}', ADMINISTRATOR) for path in (
         'gc', 'gc/undo', 'scrub', 'sync', 'scans/retry', 'scans/update', 'trust-keys', 'users', 'user-imports')),
+    *(Row('GET', f'{H}/admin/sync/{path}', ADMIN_OR_KEY) for path in ('kinds', 'caches')),
+    Row('POST', H + '/admin/sync/kinds', ADMINISTRATOR),
     Row('PATCH DELETE', H + '/admin/users/{user}', ADMINISTRATOR),
     Row('DELETE', H + '/admin/names', ADMINISTRATOR),
     Row('GET DELETE', H + '/admin/cache-credentials', ADMINISTRATOR),

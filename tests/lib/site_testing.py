@@ -10,6 +10,7 @@ import push_mirror_testing as pm
 import store_proxy
 
 SITES = '/v2/_hansa/sites'
+ALLOW_DIFFERENT = '--allow-different-settings'
 SECONDS, REVOCATION_SECONDS = 60, 5
 USERS, WEB, APP = '/v2/_hansa/admin/users', nt.NAMESPACES + '/web', 'web/app'
 ANN, EVE = nt.password_of('ann'), nt.password_of('eve')
@@ -93,8 +94,8 @@ def settle(*sites):
         command(site, 'wait', '--timeout', f'{SECONDS}s')
 
 
-def pair(primary, standby):
-    command(standby, 'join', invite(primary, standby.name), '--url', standby.url)
+def pair(primary, standby, *options):
+    command(standby, 'join', invite(primary, standby.name), '--url', standby.url, *options)
     settle(standby)
 
 

@@ -72,6 +72,16 @@ class LogInBucket(bt.TestCase):
         self.first.stop()
         self.assert_new_node_has_all_tags()
 
+    @pytest.mark.nightly  # tests/system/recovery/views_test.py covers the list in CI.
+    def test_node_lists_the_changes_that_a_restore_has_discarded(self):
+        self.first.stop(signal.SIGKILL)
+        self.delete(self.items('entry')[8:9])
+        restored = self.restore_elsewhere('--discard-newer', '--credentials', 'keep')
+        self.assertEqual(restored.returncode, 0, restored.stderr)
+        self.first.start()
+        [report] = self.first.root.rglob('lost-changes-1.txt')
+        self.assertIn(f'lost  tag/app:v{TAGS - 1} was sha256:', report.read_text())
+
     def test_read_only_node_saves_its_view_for_the_restore_that_it_names(self):
         def loses_its_end():
             """If the node appends an entry meanwhile, the log has an end again, and the node repairs it."""

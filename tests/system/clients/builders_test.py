@@ -6,6 +6,8 @@ import subprocess
 import pytest
 
 import hansa_testing as ht
+import kind_testing
+import mirror_testing
 import recorded_pushes as rp
 import site_testing as st
 
@@ -102,7 +104,34 @@ class Builders(ht.TestCase):
             self.assertIn('CACHED', log)
             self.assertEqual((result / 'second').read_text(), 'second\n')
 
-    def test_docker_pushes_and_pulls_what_it_has_built(self):
+    def check_refusal_by_cache(self, push):
+        """`push` takes the name of an image, and fails with the client's output."""
+        rule = {'urls': [f'http://{self.registry.name}'], 'onDemand': True}
+        mirror = self.server('mirror', config=mirror_testing.sync_config(rule))
+        theirs = kind_testing.push(self.registry, 'base')
+        kind_testing.pull(mirror, 'base')
+        with self.assertRaisesRegex(AssertionError, 'base is a cache') as refusal:
+            push(f'{mirror.name}/base:v1')
+        self.assertNotIn('retrying', str(refusal.exception).lower())
+        kind_testing.hansa(mirror, *kind_testing.advised(str(refusal.exception), 'sync set-kind'), '--confirm')
+        push(f'{mirror.name}/base:v1')
+        self.assertNotEqual(kind_testing.pull(mirror, 'base'), theirs)
+
+    def test_buildkit_shows_the_refusal_by_a_cache_and_its_remedy_works(self):
+        build = self.buildkit('builder')
+        self.check_refusal_by_cache(lambda image: build(f'--output=type=image,push=true,name={image}'))
+
+    def test_docker_shows_the_refusal_by_a_cache_and_its_remedy_works(self):
+        client = self.docker()
+
+        def push(image):
+            ht.run(*client, 'build', '--tag', image, self.context)
+            ht.run(*client, 'push', image)
+
+        self.check_refusal_by_cache(push)
+
+    def docker(self):
+        """Starts an empty dockerd, and returns the start of its client's command."""
         home = self.directory / 'docker'
         home.mkdir()
         (home / 'daemon.json').write_text('{}')
@@ -111,6 +140,10 @@ class Builders(ht.TestCase):
         self.start_daemon([DOCKER / 'sbin/dockerd', host, '--config-file', home / 'daemon.json', '--data-root', home / 'data',
                            '--exec-root', home / 'run', '--pidfile', home / 'pid', '--storage-driver=vfs', '--iptables=false',
                            '--ip-forward=false', '--bridge=none', '--userland-proxy=false'], [*client, 'version'])
+        return client
+
+    def test_docker_pushes_and_pulls_what_it_has_built(self):
+        client = self.docker()
         ht.run(*client, 'build', '--tag', self.image, self.context)
         push = self.recorded('docker-push', ht.run, *client, 'push', self.image)
         ht.run(*client, 'rmi', self.image)

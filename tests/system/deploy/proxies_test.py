@@ -208,7 +208,7 @@ class Proxies(ct.TestCase):
             for client in clients:
                 client.stopping.set()
                 client.join()
-        self.assertEqual([client.error for client in clients], [None, None], self.proxy.log())
+        self.assertFalse([client.error for client in clients if client.error], self.proxy.log())
         self.assertTrue(all(client.done for client in clients))
 
     def check_audit_log(self):

@@ -70,7 +70,7 @@ class Routes(ht.TestCase):
         self.assertEqual({(route['method'], route['path']) for route in served if route['needs'] == 'local'}, LOCAL_ROUTES)
         callers = self.callers(server)
         nt.push(self.url, REPOSITORY, credential=callers['writer'])
-        self.walk(callers, except_below=(rc.TEAM, rc.H + '/apply', rc.H + '/purges'))
+        self.walk(callers, except_below=(rc.TEAM, rc.H + '/apply', rc.H + '/purges', rc.H + '/push-order'))
         # The same rights now come from roles, and the file's pattern no longer counts.
         team = {'name': 'team', 'members': [{'user': user, 'role': user} for user in ('reader', 'writer', 'owner')],
                 'robots': [{'name': 'ci', 'role': 'writer'}]}

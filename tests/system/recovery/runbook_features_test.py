@@ -94,7 +94,7 @@ class Extensions(ct.SharedCluster):
         self.crash_and_start(config)
         later, client = upstream.push_image('base', 'v2', seed=2, user='ann'), ct.Node(self.node.url)
         with self.alerts.resolved('HansaUpstreamFailing'):
-            self.await_output('hansa sync status', '401')
+            self.await_output('hansa sync status', 'has refused the configured login')
             self.assertEqual(pm.value(client, 'base', 'v1'), stored)
             pm.write_credentials(file, url, 'ann', 'secret')
             self.hansa('hansa sync run')

@@ -4,7 +4,8 @@ A single node refuses the operations of a cluster. They succeed in members.py an
 """
 from command_rows import Row
 
-LOAD = [r'"history":\{.*"step_seconds":\d+\}', r'\d+%',
+JOBS = r'"jobs":\[.*?"\}\]'
+LOAD = [JOBS, r'"history":\{.*"step_seconds":\d+\}', r'\d+%',
         r'"(disk_available|requests|sent|received|applied|lag|revision)":\d+']
 
 
@@ -18,7 +19,11 @@ ROWS = [
     Row('gc --dry-run', shows='nothing was removed'),
     Row('gc --undo --repository app', shows='restored 0 manifests'),
     Row('scrub --rate "1.5 GiB"', shows='0 corrupt'),
+    Row('read-only on --reason moving', shows='read-only is on: moving'),
+    Row('read-only status', shows='read-only is'),
+    Row('read-only off', shows='read-only is off'),
     Row('cluster status', shows='healthy: single node', varies=LOAD),
+    Row('cluster status --jobs', shows='gc-clock', varies=[*LOAD, r'(?m) (idle|running) .*$']),
     Row('cluster raise-format', shows='already has format'),
     Row('cluster checkpoint', shows='only to nodes on a bucket', code=1),
     *(Row(f'cluster {words}', shows='not part of a cluster', code=1)

@@ -20,5 +20,6 @@ ROWS = [
     Row('images promote {name}:1 prod/{name}', shows='promoted 1 manifest'),
     Row('images delete {name}:1 --confirm', code=1, shows='several tags'),
     Row('images delete prod/{name}:1 --confirm', shows='deleted 1 manifest'),
+    Row('repositories order {name}', shows='no tag has a guessed time'),
     Row('repositories delete {name} --confirm', shows='cannot be undone'),
 ]

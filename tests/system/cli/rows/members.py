@@ -85,7 +85,8 @@ SITE = ClusterSite
 MARKS = [pytest.mark.nightly]
 ROWS = [
     Row('cluster may-stop {member}', before=stoppable_member),
-    Row('cluster status', shows='3 members', varies=[r'"history":\{.*?"step_seconds":\d+\}', r'\d+(\.\d+)?( [KMGT]?i?B)?']),
+    Row('cluster status', shows='3 members',
+        varies=[r'"jobs":\[.*?"\}\]', r'"history":\{.*?"step_seconds":\d+\}', r'\d+(\.\d+)?( [KMGT]?i?B)?']),
     Row('client-config podman', shows='[[registry.mirror]]'),
     Row('cluster clear-alarm', shows='cleared the alarm'),
     Row('cluster raise-format', shows='already has format'),

@@ -39,7 +39,7 @@ def all_features(logins, upstream, sink):
     ht.merge(config, {
         'http': {'auth': logins,
                  'accessControl': {'repositories': {'**': rights}, 'adminPolicy': {'users': ['admin'], 'actions': ht.ALL_ACTIONS}}},
-        'storage': {'maxRepos': 11, 'maxRepoBytes': 1_000_000, 'retention': {'policies': [
+        'storage': {'maxRepos': 14, 'maxRepoBytes': 1_000_000, 'retention': {'policies': [
             {'repositories': ['synced/**'], 'deleteReferrers': True, 'keepTags': [{'mostRecentlyPushedCount': 2}]},
             {'repositories': ['dev/**', 'prod/**'], 'deleteReferrers': True, 'keepTags': [{'mostRecentlyPushedCount': 5}]}]}},
         'extensions': {

@@ -165,15 +165,15 @@ class Cache(Case):
         with self.outage():
             self.assertEqual(mt.pull(self.url, 'app', digest), digest)
 
-    def test_mirrored_content_does_not_use_the_quotas_of_writers(self):
+    def test_cached_content_does_not_use_the_quotas_of_writers(self):
         self.start({'onDemand': True}, {'storage': {'maxRepos': 2, 'maxRepoBytes': 5000}})
         for name in ('a', 'b', 'c'):
             self.upstream.push_image(name, 'v1', layer_size=5000)
             mt.pull(self.url, name, 'v1')
             ht.wait_for(lambda: self.tags(name), SECONDS, 'the copy')
         self.mirror.push_image('own', 'v1', 2)
-        self.mirror.push_image('a', 'patched', 3)
-        self.assertEqual(pt.put(self.mirror, 'b', 'third', pt.stage(self.mirror, 'b', b'layer')).status, 413)
+        self.mirror.push_image('second', 'v1', 3)
+        self.assertEqual(pt.put(self.mirror, 'third', 'v1', pt.stage(self.mirror, 'third', b'layer')).status, 413)
 
     def test_the_right_to_read_is_needed_for_the_mapped_name(self):
         self.upstream.push_image('app', 'v1')

@@ -228,7 +228,8 @@ class OneNode(OnOneNode):
         self.node.config['extensions']['history']['keepContentFor'] = '0s'
         self.node.start()
         dev.set_tags('team/web', last, ['more'])
-        ht.wait_for(lambda: 'incompleteUntil' in admin.call('restores', namespace='team', to=before, dryRun=True), SECONDS,
+        preview = {'namespace': 'team', 'to': before, 'dryRun': True, 'allowIncomplete': True}
+        ht.wait_for(lambda: 'incompleteUntil' in admin.call('restores', **preview), SECONDS,
                     'the shorter time has ended the hold')
 
     def test_retention_is_in_the_history_and_the_audit_log(self):

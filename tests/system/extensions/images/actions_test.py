@@ -339,7 +339,7 @@ class OtherSettings(ht.TestCase):
         server = self.server(config=mt.sync_config({'urls': [link.url], 'onDemand': True}))
         with (concurrent.futures.ThreadPoolExecutor(8) as pool,
               link.failing(store_proxy.only(lambda request: '/manifests/' in request.path, store_proxy.hang))):
-            bodies = [json.dumps({'repository': f'app{i}', 'reference': '1', 'tag': '2'}) for i in range(8)]
+            bodies = [json.dumps({'repository': f'app{i}', 'reference': '1', 'toRepository': 'own'}) for i in range(8)]
             copies = [pool.submit(server.request, 'POST', COPIES, body) for body in bodies]
             ht.wait_for(lambda: len({one.path for one in link.requests if '/manifests/' in one.path}) == 8, 60, 'the pulls')
             self.assertEqual(server.request('POST', '/v2/_hansa/restores', '{}').status, 400)

@@ -18,7 +18,6 @@ import upstreams
 EVERYONE = {'anonymousPolicy': ht.ALL_ACTIONS}
 OPEN = {'http': {'accessControl': {'repositories': {'**': EVERYONE}, 'metrics': {'anonymousPolicy': ['read']}}}}
 LAYER_SIZE = 900_000  # Spans several chunks, and is below the size from which a cluster redirects.
-EVERY_NAME = [{'prefix': '**'}]  # Unlike no rule at all, it covers a repository that has only pushed images.
 
 
 def try_to_get(url, path):
@@ -107,17 +106,17 @@ class OnDemand:
         self.assertEqual(mt.pull(self.three.url, self.repository, 'v1'), moved)
 
     def test_a_pushed_tag_is_never_replaced(self):
+        self.configure_hosting()
         self.origin.push_image(self.repository, 'v1')
-        self.mirror.configure(self.entry())
         mt.pull(self.one.url, self.repository, 'v1')
         pushed, _ = self.two.push_image(self.repository, 'v1', seed=2)
         self.origin.push_image(self.repository, 'v1', seed=3)
         self.assertEqual(mt.pull(self.three.url, self.repository, 'v1'), pushed)
 
     def test_the_tag_list_has_local_and_upstream_tags_in_pages(self):
+        self.configure_hosting()
         for tag in 'ace':
             self.origin.push_image(self.repository, tag)
-        self.mirror.configure(self.entry(content=EVERY_NAME))
         for tag in 'bc':
             self.one.push_image(self.repository, tag, seed=2)
         tags = lambda query: json.loads(mt.content(self.two.url, f'/v2/{self.repository}/tags/list{query}'))['tags']  # noqa: E731
@@ -275,9 +274,9 @@ class BadInput:
             self.two.expect(404, 'GET', self.blob_path(ht.sha256(secret)))
 
     def test_a_push_cannot_rely_on_a_blob_that_has_not_arrived(self):
+        self.configure_hosting()
         digest, blobs = self.origin.push_image(self.repository, 'v1', layers=1)
         layer = blobs[1]
-        self.mirror.configure(self.entry())
         headers = {'Content-Type': ht.OCI_MANIFEST}
         with self.proxy.failing(store_proxy.only(mt.is_download(layer), mt.respond(503))):
             manifest = mt.content(self.one.url, self.manifest_path('v1'))
@@ -342,9 +341,9 @@ class BadInput:
         self.assertRegex(''.join(file.read_text() for file in self.mirror.log_files), f'127.0.0.1:{port}.*allowedHosts')
 
     def test_two_registries_that_mirror_each_other_do_not_loop(self):
-        other = self.server('other', config=mt.sync_config({'urls': [self.three.url], 'onDemand': True, 'content': EVERY_NAME}))
+        other = self.server('other', config=mt.sync_config(self.hosting_entry(urls=[self.three.url])))
         self.proxy = self.new_proxy(other)
-        self.mirror.configure(self.entry(content=EVERY_NAME))
+        self.configure_hosting()
         url, unknown = f'http://{other.name}', 'sha256:' + hashlib.sha256(b'unknown').hexdigest()
         here, _ = self.one.push_image(self.repository, 'here')
         there = other.push_image(self.repository, 'there')
@@ -395,8 +394,9 @@ class Background:
     def test_the_size_limit_evicts_mirrored_images_but_not_pushed_ones(self):
         tags = ['a', 'b', 'c']
         images = [self.origin.push_image(self.repository, tag, layers=1, layer_size=100_000)[0] for tag in tags]
-        self.mirror.configure(self.entry(content=EVERY_NAME))
-        pushed, _ = self.one.push_image(self.repository, 'pushed', layers=1, layer_size=300_000)
+        self.mirror.configure(self.entry())
+        hosted = f'{self.repository}/hosted'
+        pushed, _ = self.one.push_image(hosted, 'pushed', layers=1, layer_size=300_000)
         for tag in tags:
             mt.pull(self.one.url, self.repository, tag)
             self.wait_complete(tag)
@@ -404,7 +404,7 @@ class Background:
         self.mirror.wait(lambda: self.metric('hansa_mirror_evicted_manifests_total') > 0, 'an image is evicted')
         with self.proxy.failing(store_proxy.disconnect):
             self.assertEqual([mt.get(self.two.url, self.manifest_path(tag)).status for tag in tags], [503, 200, 200])
-            self.assertEqual(mt.pull(self.two.url, self.repository, 'pushed'), pushed)
+            self.assertEqual(mt.pull(self.two.url, hosted, 'pushed'), pushed)
         self.mirror.wait(lambda: mt.get(self.two.url, self.manifest_path('a')).status == 200, 'the upstream is used again')
         self.assertEqual(mt.pull(self.two.url, self.repository, 'a'), images[0])
 
@@ -436,7 +436,7 @@ class Reload:
         file = self.directory / 'credentials.json'
         self.mirror.configure(self.entry(urls=[f'http://{secured.name}']),
                               credentialsFile=upstreams.write_credentials(file, secured.name, password='expired-password'))
-        self.one.expect((404, 503), 'GET', self.manifest_path('v1'))
+        self.one.expect(503, 'GET', self.manifest_path('v1'))
         upstreams.write_credentials(file, secured.name)
         self.mirror.wait(lambda: mt.get(self.one.url, self.manifest_path('v1')).status == 200, 'the password is used')
         self.assertEqual(mt.pull(self.one.url, self.repository, 'v1'), digest)

@@ -22,11 +22,12 @@ class Cache(ht.TestCase):
     """`kind` is as for mt.Deployment, or 'site' for a cache node in front of one node. `mib` is the space for blobs."""
     kind, mib = 'single', 64
 
-    def start(self, config=None, **settings):
+    def start(self, config=None, polled=None, **settings):
         self.upstream = generated_upstream.Upstream(self)
         entry = {'urls': [self.upstream.url], 'onDemand': True, 'content': [{'prefix': 'hub/**'}]} | settings
         config = config or {}
-        ht.merge(config, mt.sync_config(entry))
+        polling = [entry | {'pollInterval': '1h', 'content': [{'prefix': polled}]}] if polled else []
+        ht.merge(config, mt.sync_config(*polling, entry))
         small_cache = {'storage': {'cacheSize': f'{self.mib}MiB'}}
         stack = self.enterContext(contextlib.ExitStack())
         if self.kind == 'bucket':
@@ -67,13 +68,13 @@ class Cache(ht.TestCase):
         return response
 
     def serve_four_clients(self, images, layer_mib):
-        """Pushes go on meanwhile, also to the mirrored repository."""
+        """Pushes go on meanwhile."""
         pushed = {}
 
         def work(client):
             for number in range(client, images, 4):
                 if number % (images // 16 * 4) == 0:
-                    name = (APP if len(pushed) % 2 else 'own/app'), f'pushed{number}'
+                    name = 'own/app', f'pushed{number}'
                     pushed[name], _ = self.node.push_image(*name, layers=1, layer_size=self.mib * MIB // 64)
                 self.pull_new(f'v{number}', layer_mib, number=number)
 
@@ -127,14 +128,6 @@ class OneNode(AnyDeployment, Cache):
         self.assertEqual(self.upstream.downloads[layer], 0)
         mt.pull(self.node.url, APP, 'abandoned')
 
-    def test_a_second_tag_on_the_only_cached_image_does_not_end_the_mirroring(self):
-        self.start(content=[])
-        image = self.pull_new('latest', 1)
-        self.node.expect(200, 'HEAD', f'/v2/{APP}/manifests/{image.digest}')  # It waits until the image is complete.
-        self.node.push_manifest(APP, 'approved', image.manifest)
-        self.pull_new('latest', 1)
-        self.assertEqual(mt.pull(self.node.url, APP, 'approved'), image.digest)
-
     def test_a_redirect_loop_is_a_permanent_error(self):
         self.start()
         self.assertIn(b'redirects', self.node.expect(400, 'GET', f'/v2/{APP}/manifests/redirect-loop').body)
@@ -152,28 +145,27 @@ class OneNode(AnyDeployment, Cache):
         self.pull_new('many-layers', *[6] * 16)
         self.node.push_blob('own/app', os.urandom(30 * MIB))
 
-    def test_what_a_pusher_has_confirmed_or_referenced_stays(self):
+    def test_a_cached_layer_that_a_pushed_image_has_mounted_stays(self):
         self.start()
-        base, child = self.pull_new('base', 2, 2), self.pull_new('child', 2)
-        self.node.expect(200, 'HEAD', f'/v2/{APP}/blobs/{base.layers[0]}')
-        self.node.expect(200, 'HEAD', f'/v2/{APP}/manifests/{child.digest}')
+        base = self.pull_new('base', 2, 2)
+        mount = f'/v2/own/app/blobs/uploads/?mount={base.layers[0]}&from={APP}'
+        ht.wait_for(lambda: self.node.request('POST', mount).status == 201, mt.SECONDS, 'the layer is stored')
         self.turn_over()
         self.upstream.content.clear()
         self.node.expect(404, 'GET', f'/v2/{APP}/blobs/{base.layers[1]}')
-        self.node.push_blob(APP, b'{}')
-        digest = self.node.push_manifest(APP, 'mine', ct.manifest_of(b'{}', []) | {'layers': base.manifest['layers'][:1]})
+        self.node.push_blob('own/app', b'{}')
+        self.node.push_manifest('own/app', 'mine', ct.manifest_of(b'{}', []) | {'layers': base.manifest['layers'][:1]})
         self.turn_over()
-        for kept in digest, child.digest:
-            mt.pull(self.node.url, APP, kept)
+        mt.pull(self.node.url, 'own/app', 'mine')
 
     def test_periodically_synced_images_stay(self):
-        self.start(pollInterval='1h', content=[{'prefix': APP, 'tags': {'regex': '^release$'}}])
+        self.start(polled='synced')
         image = self.upstream.image('release', 4)
         self.upstream.add('application/json', b'{"tags":["release"]}', tag='list')
-        ht.run(ht.BINARY, 'sync', 'run', f'{APP}:release', self.config_file)
+        ht.run(ht.BINARY, 'sync', 'run', 'synced:release', self.config_file)
         self.upstream.content.clear()
         self.turn_over()
-        self.assertEqual(mt.pull(self.node.url, APP, 'release'), image.digest)
+        self.assertEqual(mt.pull(self.node.url, 'synced', 'release'), image.digest)
 
     def test_pulls_go_on_when_another_program_fills_the_disk(self):
         self.start()

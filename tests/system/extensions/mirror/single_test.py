@@ -69,7 +69,7 @@ class ForwardedRanges(mt.SharedMirror):
             return handler.relay(request)
         self.mirror.configure(self.entry(**settings))
         with self.proxy.failing(store_proxy.only(mt.is_download(self.digest), fault)):
-            self.manifest = mt.content(self.one.url, self.manifest_path('v1'))
+            mt.content(self.one.url, self.manifest_path('v1'))
             try:
                 yield
             finally:
@@ -95,13 +95,9 @@ class ForwardedRanges(mt.SharedMirror):
         self.wait_complete('v1')
         self.assertEqual(self.proxy.record(lambda: self.ranged('7-9')), [])
 
-    def test_a_push_waits_for_the_blob_of_a_forwarded_head(self):
-        with self.cold(forwardRanges=True), concurrent.futures.ThreadPoolExecutor(1) as pool:
+    def test_a_head_is_answered_before_the_blob_has_arrived(self):
+        with self.cold(forwardRanges=True):
             self.assertEqual(self.one.expect(200, 'HEAD', self.path).headers['Content-Length'], str(self.SIZE))
-            push = pool.submit(self.two.push_manifest, self.repository, 'mine', self.manifest)
-            self.assertFalse(concurrent.futures.wait([push], timeout=0.5).done)
-            self.release.set()
-            push.result()
 
     def test_wrong_ranges_are_neither_stored_nor_part_of_a_whole_blob(self):
         with self.cold(mt.change_body(lambda body: bytes(len(body))), forwardRanges=True):
@@ -134,14 +130,6 @@ class ForwardedRanges(mt.SharedMirror):
             self.ranged(','.join(f'{start}-{start}' for start in range(1000, 0, -10)))
             self.assertEqual(self.ranges, [])
 
-    def test_a_pusher_is_told_to_upload_a_blob_that_the_upstream_refuses(self):
-        self.mirror.configure(self.entry(forwardRanges=True))
-        with self.proxy.failing(store_proxy.only(mt.is_download(self.digest), store_proxy.error(403, 'denied'))):
-            manifest = mt.content(self.one.url, self.manifest_path('v1'))
-            self.one.request('HEAD', self.path)
-            self.one.expect(400, 'PUT', self.manifest_path('mine'), manifest, {'Content-Type': ht.OCI_MANIFEST})
-            self.one.expect(404, 'HEAD', self.path)
-
     def test_nothing_is_forwarded_by_default(self):
         with self.cold():
             threading.Timer(0.3, self.release.set).start()
@@ -171,12 +159,13 @@ class Upstream(ht.TestCase):
         limited = self.server('limited', config=mt.sync_config(entry))
         collecting = self.server('collecting', config=mt.sync_config(entry) | {'storage': {'gcDelay': '4s', 'gcInterval': '1s'}})
 
-        def status(mirror, number, method='GET'):
-            return mirror.request(method, f'/v2/app/blobs/{ht.sha256(layers[number])}').status
+        def status(mirror, number, method='GET', headers=None):
+            return mirror.request(method, f'/v2/app/blobs/{ht.sha256(layers[number])}', None, headers).status
 
         def fetch(mirror, number):
             self.assertEqual(status(mirror, number), 200)
-            ht.wait_for(lambda: status(mirror, number, 'HEAD') == 200, 30, 'the layer is stored')
+            stored_only = {'Hansa-Via': 'stored'}
+            ht.wait_for(lambda: status(mirror, number, 'HEAD', stored_only) == 200, 30, 'the layer is stored')
 
         for number, layer in enumerate(layers):
             upstream.push_blob('app', layer)
@@ -233,14 +222,15 @@ class Upstream(ht.TestCase):
         upstream.push_image('app', 'v1', seed=2)
         self.assertEqual(mt.pull(url, 'app', 'v1'), first)
 
-    def test_a_cache_that_zot_filled_is_imported_and_then_refreshed(self):
+    def test_tags_that_are_taken_over_from_zot_stay_and_polling_adds_others(self):
         upstream = self.server('upstream')
-        fresh = upstream.push_image('app', 'v1')
+        upstream.push_image('app', 'v1')
+        fresh = upstream.push_image('app', 'v2', seed=2)
         old = ht.make_layout(self.directory / 'root/app', 'v1')
         entry = {'urls': [url_of(upstream)], 'onDemand': True, 'pollInterval': '1h', 'content': [{'prefix': '**'}]}
         url = url_of(self.server('mirror', root=self.directory / 'root', config=mt.sync_config(entry)))
-        self.assertEqual(mt.pull(url, 'app', old), old)
-        self.assertEqual(mt.pull(url, 'app', 'v1'), fresh)
+        self.assertEqual(mt.pull(url, 'app', 'v1'), old)
+        self.assertEqual(mt.pull(url, 'app', 'v2'), fresh)
 
     def test_an_image_is_completed_after_a_restart(self):
         upstream = self.server('upstream')

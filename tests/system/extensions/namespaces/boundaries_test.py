@@ -113,7 +113,8 @@ class Boundaries(ht.TestCase):
                           for name, groups in (('job', ['deploy']), ('audit', [])) for issuer in issuers], ['rw', '', '', 'r'])
 
     def test_only_an_administrator_publishes_what_a_mirror_fetches(self):
-        url = self.start(mt.sync_config({'urls': [f'http://127.0.0.1:{ht.free_port()}'], 'onDemand': True}))
+        url = self.start(mt.sync_config({'urls': [f'http://127.0.0.1:{ht.free_port()}'], 'onDemand': True,
+                                         'content': [{'prefix': 'team/**'}]}))
         nt.create_namespace(url, 'team', {'fay': 'owner'}, confirm=True)
         self.assertEqual(refusal(call(url, 'PATCH', TEAM, {'visibility': 'public'}, FAY)), (403, 'visibility'))
         ok(url, 'PATCH', TEAM, {'visibility': 'public'})

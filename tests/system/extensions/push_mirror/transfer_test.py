@@ -163,48 +163,52 @@ class Upstreams(Case):
     def cache(self, tag):
         mt.pull(pm.url_of(self.east), 'lib/os', tag)
 
-    def test_a_retagged_image_arrives_with_every_platform_and_attachment_or_not_at_all(self):
+    def set_kind(self, kind):
+        ht.run(ht.BINARY, 'sync', 'set-kind', 'lib/os', kind, '--confirm', self.east.config_file)
+
+    def test_a_promoted_image_arrives_with_every_platform_and_attachment(self):
         amd64, arm64 = (push(self.upstream, 'lib/os', None) for _ in range(2))
-        nowhere = push(self.upstream, 'elsewhere', None)
-        index = pm.put(self.upstream, 'lib/os', 'v1', pt.index_of(amd64, arm64, nowhere))
-        sbom, signature = pm.attach(self.upstream, 'lib/os', arm64), push(self.upstream, 'lib/os', pm.signature_tag(index))
+        index = pm.put(self.upstream, 'lib/os', 'v1', pt.index_of(amd64, arm64))
+        sbom = pm.attach(self.upstream, 'lib/os', arm64)
+        signature = push(self.upstream, 'lib/os', pm.signature_tag(index))
         self.start(pm.url_of(self.west), self.sync(onDemand=True))
-        self.cache('v1')
-        for status, path in [(403, digest(arm64)), (503, digest(arm64)), (500, '/referrers/')]:
-            self.proxy.fault = store_proxy.only(lambda request: path in request.path, mt.respond(status))
-            pm.put(self.east, 'lib/os', 'ours', index)
-            self.assertEqual(pm.settle(self.east.config_file), {'lib/os:ours': 'failed'})
-            self.assertIn('from the upstream', self.command('status'))
-            self.command('wait', 'lib/os:ours', '--timeout', '0s', code=1)
-            self.assertIsNone(value(self.west, 'lib/os', 'ours'))
-        self.proxy.fault = None
-        self.command('check', 'west', code=None)
-        self.command('wait', 'lib/os:ours')
-        mt.pull(pm.url_of(self.west), 'lib/os', digest(arm64))
-        self.assertEqual(pm.referrers(self.west, 'lib/os', arm64), {digest(sbom)})
-        self.assertEqual(value(self.west, 'lib/os', pm.signature_tag(index)), digest(signature))
+        ht.run(ht.BINARY, 'images', 'promote', 'lib/os:v1', 'ours', self.east.config_file)
+        self.upstream.stop()
+        self.command('wait', 'ours:v1')
+        mt.pull(pm.url_of(self.west), 'ours', digest(arm64))
+        self.assertEqual(pm.referrers(self.west, 'ours', arm64), {digest(sbom)})
+        self.assertEqual(value(self.west, 'ours', pm.signature_tag(index)), digest(signature))
         self.assertEqual(self.command('compare', 'west'),
                          '3 equal, 0 different\nomitted: 1 cached from an upstream, 0 by the tag filter\n')
 
-        # The record says that it has arrived, but now it is unknown whether the third platform exists.
-        with self.proxy.failing(mt.respond(403)):
-            self.assertIn('lib/os:ours: failed to fetch its other platforms', self.command('compare', 'west', code=1))
-            self.command('wait', 'lib/os:ours', '--timeout', '0s', code=1)
-
-    def test_a_late_attachment_of_the_upstream_follows_and_an_own_image_needs_no_upstream(self):
-        layer = os.urandom(100)
-        image = push(self.upstream, 'lib/os', 'v1', layer)
-        self.start(pm.url_of(self.west), self.sync(onDemand=True))
+    def test_a_rule_follows_a_change_of_kind_and_sends_no_removal_from_a_cache(self):
+        image = push(self.upstream, 'lib/os', 'v1')
+        self.start(pm.url_of(self.west), self.sync(onDemand=True), deletes=True)
         self.cache('v1')
         self.wait_status(lambda status: status['omitted']['cached'])
-        pm.put(self.east, 'lib/os', 'ours', image)
-        self.command('wait', 'lib/os:ours')
-        sbom = pm.attach(self.upstream, 'lib/os', image)
-        self.command('wait', 'lib/os:ours')
-        self.assertEqual(pm.referrers(self.west, 'lib/os', image), {digest(sbom)})
-        with self.proxy.failing(mt.respond(403)):
-            push(self.east, 'lib/os', 'built', layer, os.urandom(100))
-            self.command('wait', 'lib/os:built')
+        self.set_kind('hosted')
+        self.command('wait', 'lib/os:v1')
+        self.set_kind('cache')
+        self.wait_status(lambda status: status['omitted']['cached'] and not status['replicated'])
+        pm.delete(self.east, 'lib/os', 'v1')
+        self.assertEqual(pm.settle(self.east.config_file), {})
+        self.assertEqual(value(self.west, 'lib/os', 'v1'), digest(image))
+
+    def test_look_ups_at_the_target_do_not_reach_its_upstream(self):
+        push(self.upstream, 'lib/os', 'v1')
+        pt.reload(self.west, self.sync(onDemand=True))
+        self.start(pm.url_of(self.west))
+        ours = push(self.east, 'lib/os', 'v1')
+        self.assertEqual(pm.settle(self.east.config_file), {})
+        self.assertEqual(value(self.west, 'lib/os', 'v1'), digest(ours))
+        self.assertEqual([request.path for request in self.proxy.requests if 'lib/os' in request.path], [])
+
+    def test_a_cache_at_the_target_is_reported(self):
+        pt.reload(self.west, self.sync(onDemand=True, content=[{'prefix': '**', 'destination': '/lib'}]))
+        self.start(pm.url_of(self.west))
+        push(self.east, 'lib/os', 'v1')
+        self.assertEqual(pm.settle(self.east.config_file), {'lib/os:v1': 'failed'})
+        self.assertIn('lib/os is a cache', self.command('status'))
 
     def test_periodic_copies_arrive_and_what_is_omitted_is_counted(self):
         image = push(self.upstream, 'lib/os', 'v1')
@@ -217,6 +221,7 @@ class Upstreams(Case):
         pm.delete(self.east, 'app', digest(draft))
         self.assertEqual(pm.status(self.east.config_file)['omitted'], {'cached': 1, 'filtered': 0})
 
+        self.set_kind('hosted')
         config = self.sync(pollInterval='1h')
         rules = [*self.east.config['extensions']['pushMirrors']['registries'], pm.rule(self.proxy.url, name='back')]
         ht.merge(config, pm.config(*rules))

@@ -65,7 +65,7 @@ class BehindBalancer(st.Sites, ct.TestCase):
 
         # The member that copies is the one that logs the outage.
         with self.cut():
-            st.await_problem(self.members[0], 'fails to follow')
+            st.await_problem(self.members[0], 'cannot replicate from east')
         copier = next(node for node in self.west.nodes if 'failed to follow the primary' in node.log.read_text())
         west = next(site for site in self.members if site.config_file != copier.config)
         self.push(east, 'b')

@@ -9,9 +9,8 @@ import site_testing as st
 
 
 class Mistakes(ht.TestCase):
-    def test_a_wrong_address_or_name_is_refused_and_other_rules_are_reported(self):
-        policy = {'extensions': {'policy': {'rules': [{'repositories': ['**'], 'immutableTags': ['^v']}]}, 'metrics': {'enable': True}}}
-        east, west, north = st.start_site(self, 'east', policy), st.start_site(self, 'west'), st.start_site(self, 'north')
+    def test_a_wrong_address_or_name_is_refused(self):
+        east, west, north = (st.start_site(self, name) for name in ('east', 'west', 'north'))
         nt.create_root(east.config_file)
 
         def other_name(site):
@@ -24,10 +23,6 @@ class Mistakes(ht.TestCase):
         self.assertIn('cannot reach the joining site', st.command(west, 'join', invitation, '--url', other_name(east), code=1))
         st.command(west, 'join', invitation, '--url', west.url)
         st.settle(west)
-        self.assertIn('policies', st.command(east, 'compare', code=1))
-        st.settle(east)
-        self.assertIn('the files of west differ in policies', st.command(east, 'status', code=1))
-        ht.wait_for(lambda: b'hansa_sites_healthy 0' in lt.request('GET', east.url + '/metrics', nt.ROOT).body, st.SECONDS, 'the gauge')
 
         invitation = st.invite(east, 'west')
         self.assertIn('sites unpair west', st.command(north, 'join', invitation, '--url', north.url, code=1))
@@ -46,7 +41,7 @@ class Mistakes(ht.TestCase):
         nt.create_root(west.config_file)
         west.push('own')
         invitation = st.invite(east, 'west')
-        self.assertIn('no complete invitation', st.command(west, 'join', invitation[:-9], '--url', west.url, code=1))
+        self.assertIn('truncated or invalid', st.command(west, 'join', invitation[:-9], '--url', west.url, code=1))
         self.assertIn('content of its own', st.command(west, 'join', invitation, '--url', west.url, code=1))
         self.assertIn('west: fenced', st.command(west, 'join', invitation, '--url', west.url, '--replace'))
         self.assertIn('own/images has the only copy', st.command(west, 'rejoin', self.directory / 'own'))
@@ -56,10 +51,6 @@ class Mistakes(ht.TestCase):
         for number in range(14):
             st.invite(east, f'site{number}')
         self.assertIn('at most 16', st.command(east, 'invite', 'another', code=1))
-        st.command(east, 'unpair', 'west')
-        st.await_problem(west, 'is not accepted')
-        st.command(west, 'unpair', 'west')
-        nt.create_root(west.config_file)
 
     def test_a_fenced_site_is_healthy_nowhere_and_leaves_only_by_force(self):
         east, west = (st.start_site(self, name, {'extensions': {'metrics': {'enable': True}}}) for name in ('east', 'west'))

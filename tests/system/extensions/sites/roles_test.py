@@ -134,7 +134,8 @@ class Roles(st.Sites, ht.TestCase):
         self.assertRegex((saved / 'changes.txt').read_text(), r'v2: .*pushed "\d{4}-\d\d-\d\dT')
         self.assertEqual(set(listed[:5]), {('revocation', item) for item in (
             'user eve', 'robot web/ci', 'namespace pay', f'tag {APP}:b', f'manifest {APP}@{deleted_here}')})
-        self.assertEqual(set(listed[5:]), {('change', 'robot pay/ci')} | {('image', item) for item in (
+        changes = {('change', 'robot pay/ci'), ('change', 'hosted name pay/app')}
+        self.assertEqual(set(listed[5:]), changes | {('image', item) for item in (
             'tag pay/app:1', f'tag {APP}:v2', f'manifest pay/app@{only}', f'manifest {APP}@{second}', f'manifest {APP}@{untagged}')})
         st.settle(west)
         st.command(west, 'compare')

@@ -227,7 +227,7 @@ class Standby(st.Sites, ht.TestCase):
             visitor.log_in(site.url, 'alice')
             return lt.session_of(visitor, site.url)
         key = lt.create_key(east.url, 'alice@example.org', session_at(east))[1]
-        st.pair(east, west)
+        st.pair(east, west, st.ALLOW_DIFFERENT)
         session = session_at(west)
         self.assertEqual(west.admits(key, session), [True, True])
         east.server.stop()

@@ -24,7 +24,7 @@ class Sites(ht.TestCase):
         create_user(east, 'ann')
         nt.create_namespace(east.url, 'web', {'ann': 'owner'})
         nt.create_robot(east.url, 'web', 'ci', 'writer')
-        st.pair(east, west)
+        st.pair(east, west, st.ALLOW_DIFFERENT)
         browse(east, 'the primary shows')
 
         east.server.stop()

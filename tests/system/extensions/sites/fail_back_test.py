@@ -1,0 +1,90 @@
+"""What a fail-back exports and imports, and what the history knows after a promotion (ADR 117)."""
+import datetime
+import signal
+
+import hansa_testing
+import namespace_testing
+import site_testing
+from site_testing import APP, EVE
+
+
+class FailBack(site_testing.Sites, hansa_testing.TestCase):
+    def lose_east(self):
+        east, west = self.sites
+        east.server.stop(signal.SIGKILL)
+        site_testing.command(west, 'promote', '--force')
+
+    def take_east_back(self):
+        """Returns the directory with the unsent images."""
+        east = self.sites[0]
+        east.server.start()
+        site_testing.await_problem(east, 'fenced')
+        self.assertNotIn('cannot tell', site_testing.command(east, 'rejoin', self.directory / 'unsent'))
+        return self.directory / 'unsent/images'
+
+    def test_unsent_builds_displace_no_newer_ones(self):
+        east, west = self.paired(retention=[{'keepTags': [{'mostRecentlyPushedCount': 3}]}])
+        with self.cut():
+            for tag in ('b1', 'b2', 'b3'):
+                east.push(tag)
+            self.lose_east()
+        for tag in ('b4', 'b5', 'b6'):
+            west.push(tag)
+        west.hansa('import', self.take_east_back())
+        west.hansa('gc')
+        self.assertLessEqual({'b4', 'b5', 'b6'}, west.tags())
+
+    def test_an_image_that_was_copied_and_then_purged_does_not_return(self):
+        east, west = self.paired(config={'storage': {'gcDelay': '4s', 'gcInterval': '1s'}})
+        secret = east.push('secret')
+        site_testing.settle(west)
+        with self.cut():
+            unsent = east.push('unsent')
+            self.lose_east()
+        west.hansa('images', 'delete', f'{APP}:secret', '--confirm')
+        west.hansa('history', 'purge', f'{APP}@{secret}')
+        tombstone = f'image-tombstone/{APP}@{secret}'
+        west.hansa('metadata', 'show', tombstone)
+        hansa_testing.wait_for(lambda: 'no record' in west.hansa('metadata', 'show', tombstone, code=None),
+                               site_testing.SECONDS, 'the collection of the tombstone')
+        west.hansa('import', self.take_east_back())
+        self.assertEqual([west.value(secret), west.value('unsent')], [None, unsent])
+
+    def test_another_team_gets_an_image_only_if_the_operator_accepts_it(self):
+        east, west = self.paired()
+        with self.cut():
+            for name in ('pay', 'robots', 'same'):
+                namespace_testing.create_namespace(east.direct, name, {'ann': 'owner'})
+            for name in ('pay', 'robots', 'same', 'taken', 'free'):
+                east.push('1', f'{name}/app')
+            self.lose_east()
+        for name, owner in {'pay': 'eve', 'robots': 'ann', 'same': 'ann', 'taken': 'eve'}.items():
+            namespace_testing.create_namespace(west.direct, name, {owner: 'owner'})
+        namespace_testing.create_robot(west.direct, 'robots', 'ci', 'reader')
+        images = self.take_east_back()
+        into_running = west.hansa('import', images, code=1)
+        west.server.stop()
+        for said in (into_running, west.hansa('import', images, code=1)):
+            for words in ('pay/app:1: .*user eve', 'robots/app:1: .*robot ci', 'taken/app:1: .*no namespace'):
+                self.assertRegex(said, words)
+            self.assertIn('; 3 problems', said)
+        west.server.start()
+        self.assertEqual(west.call('GET', '/v2/pay/app/manifests/1', None, EVE).status, 404)
+        west.hansa('import', images, '--accept-namespaces', 'pay,robots,taken')
+        self.assertEqual(west.call('GET', '/v2/pay/app/manifests/1', None, EVE).status, 200)
+
+    def test_a_restore_goes_back_only_as_far_as_the_promotion(self):
+        def restore_to_now():
+            now = datetime.datetime.now(datetime.timezone.utc).isoformat()
+            return 'history', 'restore', APP, '--to', now, '--remove-newer'
+        east, west = self.paired()
+        with self.cut():
+            east.push('old')
+            too_early = restore_to_now()
+        site_testing.command(west, 'promote')
+        covered = restore_to_now()
+        self.assertIn('complete only from', west.hansa(*too_early, code=1))
+        self.assertIn('complete only from', west.hansa(*too_early, '--allow-incomplete', '--dry-run'))
+        west.push('new')
+        west.hansa(*covered)
+        self.assertEqual(west.tags(), {'old'})

@@ -1,0 +1,92 @@
+"""Tests that only the primary site changes a third registry (docs/design/push-mirrors.md)."""
+import signal
+
+import hansa_testing
+import push_mirror_testing
+import site_testing
+import store_proxy
+from site_testing import APP
+
+
+class ThirdRegistry(site_testing.Sites, hansa_testing.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.third = self.enterContext(hansa_testing.Server(self.directory / 'third'))
+        self.path_to_third = store_proxy.Proxy(push_mirror_testing.url_of(self.third))
+        self.addCleanup(self.path_to_third.stop)
+        rule = push_mirror_testing.rule(self.path_to_third.url, name='third', deletes=True, overwrite=True,
+                                        privateNamespaces=['web'])
+        self.east, self.west = self.paired(config=push_mirror_testing.config(rule))
+        self.first = {tag: self.east.push(tag) for tag in ('stable', 'a', 'b', 'c')}
+        site_testing.settle(self.east)
+        self.settle_mirror(self.east)
+
+    def at_third(self, tag):
+        return push_mirror_testing.value(self.third, APP, tag)
+
+    def settle_mirror(self, site):
+        self.assertEqual(push_mirror_testing.settle(site.config_file), {})
+
+    def pause_at(self, site):
+        """Waits until the mirror is paused or has sent everything. Returns the reason for a pause."""
+        status = push_mirror_testing.wait_status(site.config_file, lambda now: now.get('paused') or not now['pending'])
+        return status.get('paused', '')
+
+    def lose_east(self):
+        self.east.server.stop(signal.SIGKILL)
+        site_testing.command(self.west, 'promote', '--force')
+
+    def restart_east_and_push(self):
+        self.east.server.stop()
+        self.east.server.start()
+        pushed = self.east.push('new')
+        self.assertIn('no standby has answered', self.pause_at(self.east))
+        self.assertIsNone(self.at_third('new'))
+        return pushed
+
+    def test_a_former_primary_sends_none_of_its_old_changes(self):
+        with self.cut(), self.path_to_third.failing(store_proxy.disconnect):
+            self.east.push('stable')
+            push_mirror_testing.delete(self.east.client, APP, 'a')
+            self.lose_east()
+        newest = self.west.push('stable')
+        self.settle_mirror(self.west)
+        self.east.server.start()
+        reason = self.pause_at(self.east)
+        self.assertEqual((self.at_third('stable'), self.at_third('a')), (newest, self.first['a']))
+        self.assertIn('fenced', reason)
+
+    def test_the_removals_of_a_rejoin_are_not_sent_even_after_a_switch_back(self):
+        with self.cut():
+            release = self.east.push('release')
+            self.settle_mirror(self.east)
+            self.lose_east()
+        self.east.server.start()
+        site_testing.command(self.east, 'rejoin', self.directory / 'unsent')
+        site_testing.settle(self.east)
+        self.assertIsNone(self.east.value('release'))
+        site_testing.command(self.east, 'promote')
+        moved = self.east.push('stable')
+        self.settle_mirror(self.east)
+        self.assertEqual((self.at_third('release'), self.at_third('stable')), (release, moved))
+
+    def test_a_promoted_site_does_not_roll_back_what_it_never_copied(self):
+        with self.cut():
+            newest = self.east.push('stable')
+            self.settle_mirror(self.east)
+            self.lose_east()
+        self.assertEqual(push_mirror_testing.settle(self.west.config_file), {f'{APP}:stable': 'conflict'})
+        self.assertEqual(self.at_third('stable'), newest)
+
+    def test_a_restarted_primary_sends_once_a_standby_has_answered(self):
+        with self.cut():
+            pushed = self.restart_east_and_push()
+        self.settle_mirror(self.east)
+        self.assertEqual(self.at_third('new'), pushed)
+
+    def test_a_restarted_primary_sends_on_the_word_of_its_operator(self):
+        self.west.server.stop()
+        pushed = self.restart_east_and_push()
+        site_testing.command(self.east, 'promote')
+        self.settle_mirror(self.east)
+        self.assertEqual(self.at_third('new'), pushed)
