@@ -73,8 +73,8 @@ TEST_F(SlowMembers, SlowSyncsAreAvoidedUntilTheyRecover) {
 
 TEST_F(SlowMembers, SlowMemberHandsItsTaskOver) {
   start();
-  jobs::TaskLeader slow(cluster.node(2)->metadata(), cluster.node(2)->catalog(), "job");
-  jobs::TaskLeader good(cluster.node(0)->metadata(), cluster.node(0)->catalog(), "job");
+  jobs::TaskLeader slow(cluster.node(2)->catalog(), "job");
+  jobs::TaskLeader good(cluster.node(0)->catalog(), "job");
   EXPECT_TRUE(run(world, cluster.executor(2), slow.hold_unless_slow()).value());
   cluster.disk(2).set_sync_delay(100ms);
   world.run_for(12s);

@@ -87,6 +87,10 @@ paths:
                 required: [upstreams]
                 properties:
                   upstreams: {type: array, items: {$ref: '#/components/schemas/Upstream'}}
+                  skips:
+                    type: array
+                    items: {type: string}
+                    description: What on-demand rules leave out, and which caches are no longer updated.
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/gc:
     get:
@@ -198,8 +202,59 @@ paths:
                     type: array
                     items:
                       type: object
-                      required: [method, path, needs]
-                      properties: {method: {type: string}, path: {type: string}, needs: {type: string}}
+                      required: [method, path, needs, modes]
+                      properties:
+                        method: {type: string}
+                        path: {type: string}
+                        needs: {type: string}
+                        modes:
+                          type: array
+                          description: The roles of the site in which it runs, and `read-only` if it also runs then.
+                          items: {type: string}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/read-only:
+    get:
+      operationId: getReadOnly
+      tags: [administration]
+      summary: Whether the registry is read-only.
+      responses:
+        '200':
+          description: The state of the switch.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ReadOnlySwitch'}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: startReadOnly
+      tags: [administration]
+      summary: Makes the registry read-only. After the answer, no hosted image changes on any member.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [reason]
+              additionalProperties: false
+              properties:
+                reason: {type: string, minLength: 1, maxLength: 500, description: One line that clients see.}
+      responses:
+        '200':
+          description: The state of the switch.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ReadOnlySwitch'}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: endReadOnly
+      tags: [administration]
+      summary: Lets the registry accept changes again.
+      responses:
+        '200':
+          description: The state of the switch.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ReadOnlySwitch'}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/local/join-url:
     post:
@@ -419,6 +474,93 @@ paths:
       responses:
         '200': {$ref: '#/components/responses/Stream'}
         default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/sync/kinds:
+    get:
+      operationId: explainRepositoryKind
+      tags: [administration]
+      summary: The kind of any repository name, and which upstreams would be asked for it.
+      parameters:
+        - {name: repository, in: query, required: true, schema: {type: string}, example: library/alpine}
+      responses:
+        '200':
+          description: The explanation.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [name, kind, stored, reason, rules]
+                properties:
+                  name: {type: string}
+                  kind: {type: string, enum: [hosted, cache, free]}
+                  stored: {type: boolean, description: Otherwise the kind follows from the configuration.}
+                  cacheOf: {type: string}
+                  reason: {type: string}
+                  rules:
+                    type: array
+                    items:
+                      type: object
+                      required: [index, upstream, onPull, polled, reason]
+                      properties:
+                        index: {type: integer, description: In extensions.sync.registries.}
+                        upstream: {type: string}
+                        remoteName: {type: string}
+                        onPull: {type: boolean}
+                        polled: {type: boolean}
+                        reason: {type: string}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: setRepositoryKinds
+      tags: [administration]
+      summary: Changes the kind of the repositories that match a pattern.
+      description: |
+        An item has the `name`, `from`, `to` and `losses` of one repository, and `refusal` if it cannot change. The
+        result has `dryRun` and the counts `changed`, `unchanged` and `refused`. A standby and a read-only registry
+        accept only `free` with `drop`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [pattern, kind]
+              properties:
+                pattern: {type: string}
+                kind: {type: string, enum: [hosted, cache, free]}
+                drop: {type: boolean, description: Discards the content of caches.}
+                confirm: {type: boolean, description: Without it nothing changes.}
+      responses:
+        '200': {$ref: '#/components/responses/Stream'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/sync/caches:
+    get:
+      operationId: listCaches
+      tags: [administration]
+      summary: The repositories that are caches.
+      parameters:
+        - {name: last, in: query, schema: {type: string}, description: The `next` of the previous page.}
+      responses:
+        '200':
+          description: One page, which may be empty although `next` is set.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [caches]
+                properties:
+                  next: {type: string}
+                  caches:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, cacheOf, tags, bytes]
+                      properties:
+                        name: {type: string}
+                        cacheOf: {type: string}
+                        tags: {type: integer}
+                        bytes: {type: integer}
+                        problem: {type: string, description: Why some of its content is no longer updated.}
+        default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/admin/cache-credentials:
     get:
       operationId: listCacheCredentials
@@ -518,6 +660,11 @@ paths:
       tags: [administration]
       summary: The records and the list of blobs at one revision.
       x-local: true
+      parameters:
+        - name: fromView
+          in: query
+          description: Read the node's view as it is, which needs no quorum.
+          schema: {type: boolean}
       responses:
         '200':
           description: The entries of docs/design/backup.md.
@@ -828,6 +975,7 @@ paths:
                 digest: &shortDigest {type: string, description: Its first 12 digits suffice. An ambiguous one gets 400.}
                 to: {type: string, format: date-time, description: Required without `tag` and `digest`. Changes at this time stay.}
                 removeNewer: {type: boolean, description: Deletes the tags and referrers that did not exist at that time.}
+                allowIncomplete: {type: boolean, description: 'Without it, a time before `incompleteUntil` gets 409.'}
                 dryRun: {type: boolean, description: 'Checks content, permissions, rules and quotas.'}
                 last: {type: string}
       responses:
@@ -867,7 +1015,7 @@ paths:
                   incompleteUntil:
                     type: string
                     format: date-time
-                    description: Present if entries after `to` have been dropped, in any repository.
+                    description: The time from which the history is complete, if that is after `to`.
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/purges:
     post:
@@ -990,6 +1138,38 @@ paths:
                         digest: {type: string}
                         artifactType: {type: string}
                   bytes: {type: integer}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/push-order:
+    post:
+      operationId: reviewPushOrder
+      tags: [content]
+      summary: Previews or confirms retention for the tags whose push times are guesses. For owners and administrators.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {repository: app}
+            schema:
+              type: object
+              required: [repository]
+              properties:
+                repository: {type: string}
+                confirm: {type: string, description: The `code` of a preview. It gets 409 if the preview has changed.}
+      responses:
+        '200':
+          description: What retention does with those tags once their order is confirmed.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [removed, kept, removedTags, keptTags, code, confirmed]
+                properties:
+                  removed: {type: integer}
+                  kept: {type: integer}
+                  removedTags: {type: array, items: {type: string}, description: Up to 1000.}
+                  keptTags: {type: array, items: {type: string}, description: Up to 1000.}
+                  code: {type: string}
+                  confirmed: {type: boolean}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/deletions:
     post:
@@ -1624,7 +1804,8 @@ paths:
       summary: Compares this site with its primary, or a primary with all others. It changes nothing.
       description: |
         Each item is a difference with `site`, `item` and `detail`. At a fenced site, `unsent` is `image`, `revocation` or
-        `change` for what the site never sent, and an image has `parts` and the `visibility` of its namespace.
+        `change` for what the site never sent, and an image has `parts` and the `annotations` for its export.
+        With `inDoubt`, the primary may have received that image and deleted it since.
         The result has `equal`, `count` and `errors`.
       requestBody:
         content:
@@ -1697,6 +1878,7 @@ paths:
                 url: {type: string, description: Where the other sites reach this one.}
                 authorities: {type: string, description: PEM certificates to trust for that URL.}
                 replace: {type: boolean, description: Also if this site has content. It is then fenced.}
+                allowDifferentSettings: {type: boolean, description: Also if the sites differ in access or retention.}
       responses:
         '200': {$ref: '#/components/responses/Sites'}
         default: {$ref: '#/components/responses/Error'}
@@ -1704,7 +1886,7 @@ paths:
     post:
       operationId: unpairSite
       tags: [administration]
-      summary: Ends the credential of another site, or makes this one leave.
+      summary: Removes and fences another site, or makes this one leave.
       x-local: true
       requestBody:
         required: true
@@ -1715,7 +1897,7 @@ paths:
               required: [site]
               properties:
                 site: {type: string}
-                force: {type: boolean, description: Lets a fenced or joining site leave.}
+                force: {type: boolean, description: Leaves even if this site or an unpaired one may admit revoked users.}
       responses:
         '200': {$ref: '#/components/responses/Sites'}
         default: {$ref: '#/components/responses/Error'}
@@ -1733,6 +1915,7 @@ paths:
               type: object
               properties:
                 force: {type: boolean, description: Goes on without the primary and its last changes. Only the admin socket accepts it.}
+                allowDifferentSettings: {type: boolean, description: Also if the sites differ in access or retention.}
       responses:
         '200': {$ref: '#/components/responses/Stream'}
         default: {$ref: '#/components/responses/Error'}
@@ -2000,6 +2183,7 @@ paths:
                   method:
                     type: string
                     enum: [anonymous, htpasswd, local, robot, ldap, api_key, session, bearer, workload, certificate]
+                  readOnly: {type: string, description: The reason. Present while the registry is read-only.}
                   localUser: {type: boolean, description: Present with http.auth.localUsers.}
                   primary:
                     type: object
@@ -2251,6 +2435,7 @@ components:
         name: {type: string}
         url: {type: string}
         node: {type: string, description: 'The node that has the lease of the rule, or empty.'}
+        paused: {type: string, description: 'Why this site sends nothing, or empty. Only a confirmed primary sends.'}
         error: {type: string, description: 'Why the target cannot be reached, or empty.'}
         replicated: {type: integer}
         pending: {type: integer}
@@ -2303,6 +2488,7 @@ components:
         role: *ownRole
         publicSuspended: *publicSuspended
         deletedAt: *deletedAt
+        id: {type: string, description: Differs between namespaces of the same name. Only for callers with a role.}
         may:
           type: object
           required: [pull, push, delete, describe, manage, setQuota, deleteNamespace]
@@ -2416,6 +2602,7 @@ components:
         version: {type: string, description: Of the description.}
         manifests: {type: integer, description: Only in a list.}
         bytes: {type: integer, description: Of its tagged and untagged images. Only in a list.}
+        cacheOf: {type: string, description: The upstream of a cache. Only in a list.}
     ScanResult:
       type: object
       required: [digest, state, findings]
@@ -2451,6 +2638,10 @@ components:
                 items:
                   type: object
                   properties: {name: {type: string}, path: {type: string}, installed: {type: string}, fixed: {type: string}}
+    ReadOnlySwitch:
+      type: object
+      required: [readOnly, reason]
+      properties: {readOnly: {type: boolean}, reason: {type: string}}
     CacheCredential:
       type: object
       required: [id, site, trusted, suspended, createdAt]
@@ -2501,6 +2692,8 @@ components:
         self: {type: string, description: The id of the responding node.}
         health: {type: string, enum: [healthy, degraded, down]}
         degraded: {type: array, items: {type: string}, description: The current problems.}
+        read_only: {type: string, description: The reason. Present while the registry is read-only.}
+        upstream_pauses: {type: array, items: {type: string}, description: Present while this node holds back requests to an upstream.}
         access_suspended: {type: boolean, description: Present while access that a restore has suspended awaits its review.}
         drift:
           type: array
@@ -2520,11 +2713,31 @@ components:
             replicas: {description: 'How many members store each blob: a number, or "all".'}
             write_copies: {type: integer, description: The replicas that a push needs.}
             revision: {type: integer}
+        retention_waits: {type: array, items: {type: string}, description: Present if reviewPushOrder is needed.}
         balancing: {description: The clients that are not redirected to some members.}
         metadata: {type: object, description: The state of the metadata store. Its fields depend on the store.}
         voters: {type: object, description: The state of the managed etcd.}
         bucket: {type: object, description: 'Replaces layout, voters, balancing and under_replicated_blobs on a bucket.'}
         space: {$ref: '#/components/schemas/Space'}
+        jobs:
+          type: array
+          description: The background jobs of the node that answers.
+          items:
+            type: object
+            required: [name, instance, period_seconds, led, modes, state, last_result]
+            properties:
+              name: {type: string}
+              instance: {type: string, description: 'The rule or the store if the job runs once for each, or empty.'}
+              period_seconds: {type: number, description: 'The usual pause between two rounds, or 0 if it is off.'}
+              led: {type: boolean, description: One member does the shared part of the work.}
+              modes: {type: array, items: {type: string}}
+              state: {type: string, enum: ['off', idle, running, elsewhere, stopped, waiting]}
+              last_result:
+                type: object
+                nullable: true
+                properties:
+                  age_seconds: {type: integer}
+                  error: {type: string, description: Empty after a success.}
         cache_nodes:
           type: array
           description: The running cache nodes. Absent if there is no credential for any.
@@ -2612,6 +2825,7 @@ components:
       properties:
         name: {type: string}
         onDemand: {type: boolean}
+        pauses: {type: array, items: {type: string}, description: Why this node holds back requests to the upstream.}
         pollIntervalMs: {type: integer}
         nextMs: {type: integer, description: The Unix time of the next round.}
         last: {$ref: '#/components/schemas/SyncRound'}
@@ -2640,6 +2854,7 @@ components:
         failed: {type: integer}
         fetchedBytes: {type: integer}
         retry: {type: boolean, description: The next round comes early.}
+        skips: {type: array, items: {type: string}, description: The first names that the rule may not change.}
         errors: {type: array, items: {type: string}, description: Empty unless the caller may read every repository.}
     CollectionStatus:
       type: object
