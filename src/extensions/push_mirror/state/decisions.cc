@@ -218,6 +218,13 @@ std::optional<ItemRecord> keep_expired(const Item& item) {
   return after_keeping(item);
 }
 
+std::optional<ItemRecord> inherit_item(const Item& item) {
+  if (item.state != State::pending || item.local->is_new || item.record.source_push != 0) return std::nullopt;
+  ItemRecord record = current_record(item);
+  record.unconfirmed_writes = {item.local->digest};
+  return record;
+}
+
 std::optional<ItemRecord> complete_again(const Item& item) {
   if (item.state != State::replicated) return std::nullopt;
   ItemRecord record = item.record;

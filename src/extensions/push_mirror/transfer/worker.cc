@@ -90,7 +90,25 @@ class WorkerTerm {
     wakeup_.notify();
   }
 
+  // Does nothing unless the epoch has begun with a promotion of this site. It needs no answer of the target.
+  io::Task<Result<void>> inherit_items() {
+    HANSA_CO_TRY(const auto epoch, read_rule_record(rule_));
+    HANSA_CO_TRY(
+        const catalog::Revision role_change,
+        rule_.ports.catalog.read(&catalog::Snapshot::mod_of, std::string(catalog::key_name::push_mirror_role_change)));
+    if (role_change != epoch.create) co_return {};
+    HANSA_CO_RETURN_IF_ERROR(co_await backlog_.catch_up());
+    const auto ids = backlog_.find([](const ItemId&, const auto& entry) { return entry.state == State::pending; });
+    HANSA_CO_RETURN_IF_ERROR(co_await edit_items(rule_, ids, inherit_item));
+    co_return {};
+  }
+
   io::Task<void> dispatch() {
+    const io::OnFailure on_failure{rule_.ports.log, LogLevel::warn, "failed to take over the items of a push mirror"};
+    for (Result<void> inherited; !(inherited = co_await inherit_items());) {
+      on_failure.report(inherited);
+      if (!co_await io::sleep_for(pause_after_failed_step)) co_return;
+    }
     static_cast<void>(co_await outcomes_.probe());  // It also opens a connection and learns how to log in.
     has_probed_ = true;
     static_cast<void>(co_await backlog_.catch_up());  // A scan finds the oldest push anywhere among the names.

@@ -78,6 +78,15 @@ class ThirdRegistry(site_testing.Sites, hansa_testing.TestCase):
         self.assertEqual(push_mirror_testing.settle(self.west.config_file), {f'{APP}:stable': 'conflict'})
         self.assertEqual(self.at_third('stable'), newest)
 
+    def test_a_promoted_site_sends_a_delete_from_a_time_when_the_target_was_down(self):
+        with self.path_to_third.failing(store_proxy.disconnect):
+            hansa_testing.wait_for(lambda: 'no record' not in self.west.hansa('metadata', 'show', 'push-mirror/rule/third', code=None),
+                                   site_testing.SECONDS, 'the standby has prepared the rule')
+            self.lose_east()
+            push_mirror_testing.wait_status(self.west.config_file, lambda now: now.get('error'))
+            push_mirror_testing.delete(self.west.client, APP, 'a')
+        hansa_testing.wait_for(lambda: self.at_third('a') is None, site_testing.SECONDS, 'the delete at the target')
+
     def test_a_restarted_primary_sends_once_a_standby_has_answered(self):
         with self.cut():
             pushed = self.restart_east_and_push()
