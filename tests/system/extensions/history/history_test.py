@@ -402,7 +402,9 @@ class HostileRobot(OnOneNode):
             owner.call('activity', action='repository_described')['entries']) <= 10, SECONDS, 'the surplus is dropped')
         self.assertEqual(settings(), kept)
         self.assertEqual(len(self.admin.changes(repository='quiet/a')), 1)
-        self.assertEqual(list(owner.restore(namespace='web', to=before, removeNewer=True).values()), ['removed'] * 12)
+        # The registry knows only that entries were dropped, and not whose, so the restore needs the owner's consent.
+        outcomes = owner.restore(namespace='web', to=before, removeNewer=True, allowIncomplete=True)
+        self.assertEqual(list(outcomes.values()), ['removed'] * 12)
 
     def test_later_namespace_of_the_same_name_cannot_revive_content(self):
         owner, robot = self.start_team({'gcDelay': '2s'})

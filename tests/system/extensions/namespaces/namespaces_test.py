@@ -260,7 +260,7 @@ class Commands(OneNode):
         for name in ('team', 'team/a', 'team/b'):
             nt.push(url, name)
         self.remote(fay, 'namespaces', 'describe', 'team/a', 'The first')
-        self.assertRegex(self.remote(gus, 'namespaces', 'repositories', 'team').stdout, 'team .*\nteam/a +260 B +1 +The first\nteam/b')
+        self.assertRegex(self.remote(gus, 'namespaces', 'repositories', 'team').stdout, 'team .*\nteam/a +260 B +1 +- +The first\nteam/b')
         page = ok(url, 'GET', f'{TEAM}/repositories?n=1&last=team')
         self.assertEqual(([one['name'] for one in page['repositories']], page['next']), (['team/a'], 'team/a'))
         self.assertRegex(self.remote(gus, 'namespaces', 'list').stdout, 'team +private +reader +.* of 1.0 GiB .* The team')
