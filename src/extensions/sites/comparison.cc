@@ -91,6 +91,19 @@ Result<meta::Revision> read_sent_until(catalog::Snapshot& view, const Pairing& o
   return is_same_store ? std::min(term.base.revision, sent->second.revision) : 0;
 }
 
+// See Difference::changed_there.
+Result<bool> is_changed_there(catalog::Snapshot& view, const Item& own, const Item& other, meta::Revision sent_until) {
+  const bool is_unsent = unsent_kind(own, other, sent_until) == unsent_image;
+  if (own.kind() == Shared::tag) return is_unsent && !other.value.is_null() && other.changed_in_term;
+  if (own.kind() != Shared::manifest || own.value.is_null() || !other.value.is_null()) return false;
+  if (!is_unsent) return true;
+  // A new tag pushes its manifest again, so only the first push shows whether the other site has received it.
+  HANSA_TRY(const ImageKey image, parse_image_key(own.key));
+  HANSA_TRY(const meta::Revision hosted_at, view.mod_of(catalog::key_name::repository_kind + image.repository.text()));
+  HANSA_TRY(const auto stored, view.get(own.key));
+  return std::max(stored->create, hosted_at) <= sent_until;
+}
+
 Result<Difference> read_difference(catalog::Snapshot& view, meta::Revision sent_until, const Source& source,
                                    const Item& other) {
   HANSA_TRY(const Item own, read_item(view, other.key, hash_of(other.value)));
@@ -102,13 +115,20 @@ Result<Difference> read_difference(catalog::Snapshot& view, meta::Revision sent_
   if (!user.empty()) difference.item += " of " + user;
   if (source.term.empty()) return difference;
   difference.unsent = unsent_kind(own, other, sent_until);
+  HANSA_TRY(const bool is_changed, is_changed_there(view, own, other, sent_until));
+  if (is_changed) difference.changed_there = name_in(own.key);
   if (difference.unsent == unsent_image) {
     HANSA_TRY(difference.parts, parts_of(view, own));
     HANSA_TRY(const auto home, namespaces::read_namespace_access(view, namespace_in(own.key)));
     difference.annotations = oci::home_annotations(home);
     difference.is_in_doubt = sent_until == 0;
   } else if (!difference.unsent.empty() && own.value.is_null()) {
-    difference.detail = "deleted here, or never received";
+    difference.detail = "deleted here, or never received; ignore this line unless you know of that delete";
+  } else if (own.kind() == Shared::repository_kind && other.value.is_null() && other.changed_in_term) {
+    difference.detail = fmt::format(
+        "a cache at {}, which serves an upstream's images under this name; run `hansa sync set-kind {} hosted --drop` "
+        "there",
+        site, name_in(own.key));
   } else if (!difference.unsent.empty() && other.changed_in_term) {
     difference.detail += "; " + site + " has changed it since its promotion, so that value may be the newer one";
   }

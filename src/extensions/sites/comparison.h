@@ -28,6 +28,9 @@ struct Difference {
   std::vector<std::string> parts = {};
   oci::Annotations annotations = {};  // For an unsent image, the result of oci::home_annotations().
   bool is_in_doubt = false;           // The other site may have received the unsent image, and deleted it since.
+  // A tag that the other site has moved since its promotion, or a manifest that it has received and then removed, in
+  // the form of `parts`. Otherwise empty. The import of an image with this part could undo that change.
+  std::string changed_there = {};
 };
 
 // Returns Difference::unsent. `sent_until` is a revision up to which the other site is known to have copied this
@@ -51,6 +54,7 @@ void for_fields(Is<Difference> auto& difference, auto field) {
   field.sparse("parts", difference.parts);
   field.sparse("annotations", difference.annotations);
   field.sparse("inDoubt", difference.is_in_doubt);
+  field.sparse("changedThere", difference.changed_there);
 }
 
 }  // namespace hansa::sites

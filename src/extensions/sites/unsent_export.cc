@@ -13,11 +13,45 @@
 namespace hansa::sites {
 namespace {
 
-std::string directory_for(std::string_view part) {
+constexpr std::string_view images_directory = "images";
+constexpr std::string_view conflicts_directory = "conflicts";
+
+std::string directory_for(std::string_view base, std::string_view part) {
   const auto is_layout_file = [](std::string_view name) { return name == "index.json" || name == "oci-layout"; };
   const auto clashes =
       std::ranges::count_if(strings::split(part.substr(0, part.find_first_of(":@")), '/'), is_layout_file);
-  return clashes == 0 ? "images" : fmt::format("images-{}", clashes + 1);
+  return clashes == 0 ? std::string(base) : fmt::format("{}-{}", base, clashes + 1);
+}
+
+struct ExportPlan {
+  std::string list;  // The text of changes.txt.
+  UnsentImages images;
+  std::map<std::string, UnsentImages> by_directory;
+};
+
+ExportPlan plan_export(const std::vector<Difference>& differences) {
+  std::set<std::string> changed_there;
+  for (const Difference& one : differences) changed_there.insert(one.changed_there);
+  const auto is_changed = [&](const std::string& part) { return changed_there.contains(part); };
+  ExportPlan plan;
+  for (const std::string_view kind : {unsent_revocation, unsent_change, unsent_image}) {
+    for (const Difference& one : differences) {
+      if (one.unsent != kind) continue;
+      const auto conflict = std::ranges::find_if(one.parts, is_changed);
+      const bool has_conflict = conflict != one.parts.end();
+      for (const std::string& part : one.parts) {
+        plan.images.insert(part);
+        plan.by_directory[directory_for(has_conflict ? conflicts_directory : images_directory, part)].insert(part);
+      }
+      plan.list += fmt::format("{}: {}: {}", kind, one.item, one.detail);
+      if (has_conflict) {
+        plan.list += fmt::format("; in {}, because {} has {} {}", conflicts_directory, one.site,
+                                 conflict->contains('@') ? "removed" : "moved", *conflict);
+      }
+      plan.list += '\n';
+    }
+  }
+  return plan;
 }
 
 // With these annotations, `hansa import` refuses an image that other users could read at the target.
@@ -43,26 +77,17 @@ io::Task<Result<UnsentExport>> export_unsent(exporter::ExportPorts ports, std::s
   };
   HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::disk, claim));
 
-  UnsentImages images;
-  std::string list;
-  for (const std::string_view kind : {unsent_revocation, unsent_change, unsent_image}) {
-    for (const Difference& one : differences) {
-      if (one.unsent != kind) continue;
-      images.insert(one.parts.begin(), one.parts.end());
-      list += fmt::format("{}: {}: {}\n", kind, one.item, one.detail);
-    }
-  }
+  const ExportPlan plan = plan_export(differences);
   const auto storage = backup::make_directory_storage(ports.disk, ports.random, directory);
-  HANSA_CO_RETURN_IF_ERROR(co_await backup::put_text(*storage, unsent_changes_file, std::move(list)));
+  HANSA_CO_RETURN_IF_ERROR(co_await backup::put_text(*storage, unsent_changes_file, plan.list));
 
-  std::map<std::string, UnsentImages> by_directory;
-  for (const std::string& part : images) by_directory[directory_for(part)].insert(part);
-  UnsentExport out{fingerprint_of(images)};
-  for (const auto& [below, parts] : by_directory) {
+  UnsentExport out{fingerprint_of(plan.images)};
+  for (const auto& [below, parts] : plan.by_directory) {
+    auto& written = below.starts_with(conflicts_directory) ? out.conflicts : out.directories;
     const auto selects = [&](const oci::RepositoryName& name, const std::string& reference) {
       return parts.contains(name.text() + (reference.contains(':') ? "@" : ":") + reference);
     };
-    exporter::ExportOptions options{out.directories.emplace_back(directory + "/" + below), {}, selects};
+    exporter::ExportOptions options{written.emplace_back(directory + "/" + below), {}, selects};
     options.annotations = namespace_annotations(differences);
     HANSA_CO_TRY(const auto report, co_await exporter::export_layouts(ports, std::move(options)));
     out.damaged.insert(out.damaged.end(), report.problems.begin(), report.problems.end());

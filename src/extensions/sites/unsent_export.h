@@ -15,6 +15,8 @@ struct UnsentExport {
   std::string fingerprint;  // See fingerprint_of().
   // Usually only "images". A repository such as "app/index.json" cannot lie beside "app", and is in "images-2".
   std::vector<std::string> directories = {};
+  // Like `directories`, but named "conflicts". They have the images with a part in any Difference::changed_there.
+  std::vector<std::string> conflicts = {};
   std::vector<std::string> damaged = {};  // Each names an image that the export lacks, because the site lost its data.
 };
 

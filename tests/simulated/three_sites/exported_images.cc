@@ -6,7 +6,7 @@
 namespace hansa::three_sites {
 
 Facts ExportedImages::facts() const {
-  Facts listed;
+  Facts listed = conflicts;
   for (const auto& [path, content] : files) {
     if (!path.ends_with("/index.json")) continue;
     const std::string name = path.substr(0, path.rfind('/'));

@@ -245,13 +245,18 @@ ExportedImages Site::export_unsent(std::vector<sites::Difference> differences) {
       run(sites::export_unsent({*source, backups_->disk, random_, *backups_}, directory, std::move(differences)))
           .fingerprint;
   const auto storage = backup::make_directory_storage(backups_->disk, random_, directory);
-  const std::string prefix = "images/";
-  run(storage->list(prefix, [&](std::vector<std::string> keys) -> io::Task<Result<void>> {
-    for (const std::string& key : keys) {
-      HANSA_CO_TRY(images.files[key.substr(prefix.size())], co_await backup::read_text(*storage, key, MiB));
-    }
-    co_return {};
-  }));
+  const auto read_into = [&](ExportedImages& out, const std::string& prefix) {
+    run(storage->list(prefix, [&](std::vector<std::string> keys) -> io::Task<Result<void>> {
+      for (const std::string& key : keys) {
+        HANSA_CO_TRY(out.files[key.substr(prefix.size())], co_await backup::read_text(*storage, key, MiB));
+      }
+      co_return {};
+    }));
+  };
+  ExportedImages conflicts;
+  read_into(images, "images/");
+  read_into(conflicts, "conflicts/");
+  images.conflicts = conflicts.facts();
   return images;
 }
 

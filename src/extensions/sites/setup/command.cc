@@ -178,7 +178,8 @@ Result<void> rejoin_the_sites(OfflineReport& out) {
   };
   const auto images = count(sites::unsent_image);
   const auto revocations = count(sites::unsent_revocation);
-  out.add(fmt::format("{}/{} lists what the primary never got; revocations to repeat there: {}, other changes: {}",
+  out.add(fmt::format("{}/{} lists what the primary never got; possible revocations to check and repeat there: {}, "
+                      "other changes: {}",
                       directory, sites::unsent_changes_file, revocations, count(sites::unsent_change)),
           {{"images", images}, {"revocations", revocations}, {"changes", count(sites::unsent_change)}});
   if (!exported.damaged.empty() && !out.call.has("--allow-missing")) {
@@ -195,6 +196,12 @@ Result<void> rejoin_the_sites(OfflineReport& out) {
   for (const std::string& image : exported.damaged) out.add("gave up " + image);
   for (const std::string& layouts : exported.directories) {
     out.add(layouts + " has the only copy of its images; copy it to the running primary, and run `hansa import` there");
+  }
+  for (const std::string& layouts : exported.conflicts) {
+    out.add(
+        fmt::format("{} has tags that the primary has moved since, or images that it has removed or purged; an import "
+                    "can undo those changes, so read {} first",
+                    layouts, sites::unsent_changes_file));
   }
   HANSA_TRY(const Json status, run_site_operation(out.call, "/rejoin", {{"exported", exported.fingerprint}}));
   out.add("this site is becoming a copy of " + json_string(status, "primary") + "; see `hansa sites wait`");

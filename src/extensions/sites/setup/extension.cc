@@ -73,6 +73,16 @@ std::string as_closed(const std::string& text, const std::string& reason) {
   return format_json(status);
 }
 
+// Returns the status of a primary that takes changes although it may have been replaced.
+std::string as_unconfirmed(const std::string& text) {
+  Json status = parse_json(text);
+  if (status["health"] == "healthy") status["health"] = "degraded";
+  status["degraded"].push_back(
+      "no standby has answered since this node started; if another site was promoted, stop this one, and otherwise run "
+      "`hansa sites promote` here");
+  return format_json(status);
+}
+
 class SitesExtension final : public Extension {
  public:
   explicit SitesExtension(Host& host)
@@ -111,7 +121,9 @@ class SitesExtension final : public Extension {
   io::Task<Result<std::string>> cluster_status() const {
     HANSA_CO_TRY(const std::string text, co_await inner_status_());
     const std::string reason = site_.closed_reason();
-    co_return reason.empty() ? text : as_closed(text, reason);
+    if (!reason.empty()) co_return as_closed(text, reason);
+    const auto mode = host_.node.catalog().mode().current();
+    co_return mode && mode->role == catalog::SiteRole::unconfirmed ? as_unconfirmed(text) : text;
   }
 
   io::HttpClient& http_client() {

@@ -50,6 +50,31 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
         west.hansa('import', self.take_east_back())
         self.assertEqual([west.value(secret), west.value('unsent')], [None, unsent])
 
+    def test_an_import_with_overwrite_undoes_no_change_of_the_new_primary(self):
+        east, west = self.paired()
+        secret = east.push('secret')
+        east.push('prod'), east.push('stable')
+        site_testing.settle(west)
+        with self.cut():
+            prod, older = east.push('prod'), east.push('stable')
+            east.hansa('images', 'tag', f'{APP}:secret', 'hot')
+            self.lose_east()
+        newer = west.push('stable')
+        west.ok('DELETE', f'/v2/{APP}/manifests/{secret}')
+        west.hansa('history', 'purge', f'{APP}@{secret}')
+        images = self.take_east_back()
+        west.hansa('import', images, '--overwrite')
+        self.assertEqual([*map(west.value, ('prod', 'stable', older, secret))], [prod, newer, older, None])
+        west.hansa('import', images.with_name('conflicts'), '--overwrite')
+        self.assertEqual([*map(west.value, ('stable', 'hot'))], [older, secret])
+
+    def test_a_primary_that_starts_while_it_is_cut_off_is_not_healthy(self):
+        east, _ = self.paired()
+        with self.cut():
+            self.lose_east()
+            east.server.start()
+            self.assertRegex(east.hansa('cluster', 'status', code=None), '(?s)degraded.*no standby has answered')
+
     def test_another_team_gets_an_image_only_if_the_operator_accepts_it(self):
         east, west = self.paired()
         with self.cut():

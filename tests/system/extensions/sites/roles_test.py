@@ -150,7 +150,8 @@ class Roles(st.Sites, ht.TestCase):
         assert_import_is_refused()
         ht.wait_for(lambda: 'is deleted' not in west.hansa('namespaces', 'create', 'pay', code=None), st.SECONDS,
                     'the purge has freed the name')
-        self.assertIn(f'{APP}:v2 already exists', west.hansa('import', saved / 'images', code=1))
+        west.hansa('import', saved / 'images')
+        self.assertIn(f'{APP}:v2 already exists', west.hansa('import', saved / 'conflicts', code=1))
         st.command(east, 'promote')
         self.assertEqual([east.value('1', 'pay/app'), *map(east.value, ('v2', untagged, deleted_there))], [only, rebuilt, untagged, None])
 
