@@ -70,8 +70,9 @@ TEST_P(PeriodicMirror, UnchangedTagIsNotFetchedAgainButItsNewSignatureArrives) {
   EXPECT_EQ(pull("app", tag), signature);
 }
 
-TEST_P(PeriodicMirror, MovedTagArrivesWhileMissingOnesAreStillBeingFetched) {
-  if (nodes.size() > 1) GTEST_SKIP() << "one node syncs a repository";
+class PeriodicMirrorOnOneNode : public PeriodicMirror {};
+
+TEST_P(PeriodicMirrorOnOneNode, MovedTagArrivesWhileMissingOnesAreStillBeingFetched) {
   publish(*hub, "app", {"latest"}, {"old"});
   configure({.poll_interval = 1min, .content = {{.prefix = "app"}}});
   ASSERT_EQ(finished_round().copied, 1U);
@@ -126,6 +127,8 @@ TEST_P(PeriodicMirror, EvictedImageComesBackOnDemand) {
 }
 
 INSTANTIATE_TEST_SUITE_P(, PeriodicMirror, PeriodicMirror::planes(), PeriodicMirror::name_of);
+INSTANTIATE_TEST_SUITE_P(, PeriodicMirrorOnOneNode, ::testing::Values(testing::Plane::local_disk),
+                         PeriodicMirror::name_of);
 
 }  // namespace
 }  // namespace hansa::mirror::periodic::periodic_test
