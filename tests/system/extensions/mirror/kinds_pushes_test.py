@@ -110,7 +110,8 @@ class Standbys(SignedIndex):
         self.assert_whole_without_upstream(west.server, 'kept')
 
     def test_a_tag_on_a_polled_index_reaches_the_standby_whole(self):
-        east, west = self.paired(polling(self.public, 'base', onDemand=True))
+        with self.link.failing(mirror_testing.respond(404)):  # Only a site that has polled nothing can simply join.
+            east, west = self.paired(polling(self.public, 'base', onDemand=True, urls=[self.link.url]))
         hansa(east, 'sync', 'run')
         hansa(east, 'images', 'tag', 'base:v1', 'pinned')
         site_testing.settle(east)
