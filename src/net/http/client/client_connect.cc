@@ -12,7 +12,6 @@
 #include "base/io/wait.h"
 #include "net/http/client/client_loop.h"
 #include "net/http/protocol/text.h"
-#include "net/http/transport/socket_options.h"
 
 namespace hansa::http {
 namespace {
@@ -66,7 +65,9 @@ io::Task<Result<ConnectionPtr>> connect_to(std::shared_ptr<ClientLoop> loop, std
                                            Tick deadline) {
   const int descriptor = ::socket(endpoint.address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (descriptor < 0) co_return unreachable(address, std::strerror(errno));
-  set_connection_options(descriptor);
+  const int on = 1;
+  ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  ::setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
   auto connection = std::make_unique<ClientConnection>(loop, descriptor);
   if (::connect(descriptor, reinterpret_cast<const sockaddr*>(&endpoint.address), endpoint.length) == 0) {
     co_return connection;

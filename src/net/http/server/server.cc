@@ -15,7 +15,6 @@
 #include "net/http/server/listener.h"
 #include "net/http/server/loop_state.h"
 #include "net/http/server/session.h"
-#include "net/http/transport/socket_options.h"
 
 namespace hansa::http {
 namespace {
@@ -58,9 +57,11 @@ void refuse_session(LoopState& own, Accepted accepted) {
 }
 
 void assign_connection(LoopState& own, int descriptor, const sockaddr_storage& from) {
-  set_connection_options(descriptor);
+  const int on = 1;
   const int unsent_bytes = unsent_limit(own.pacer);
+  ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof unsent_bytes);
+  ::setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
   PeerAddress peer = peer_address(from);
   const bool trusted_proxy = is_trusted_proxy(peer.address, own.server.options.trusted_proxies);
   std::string network = trusted_proxy ? std::string() : client_network(peer.address);
