@@ -359,6 +359,14 @@ std::optional<HeartbeatMonitor::Load> HeartbeatMonitor::fresh(const io::NodeId& 
   return load;
 }
 
+bool HeartbeatMonitor::is_running(const io::NodeId& id, const std::string& boot) const {
+  if (id == members_.self()) return !leaving_;
+  if (!fresh(id)) return false;
+  const MutexLock guard(mutex_);
+  const Heartbeat* last = last_heartbeat(id);
+  return last != nullptr && !last->leaving && last->boot == boot;
+}
+
 bool HeartbeatMonitor::is_congested(const io::NodeId& id) const {
   const MutexLock guard(mutex_);
   const auto known = known_.find(id);

@@ -104,6 +104,8 @@ class HeartbeatMonitor {
   // for this node is also sampled once per interval, so that all values have a similar age. In a large cluster, an
   // older response counts too, as long as the member has failed no ping since.
   std::optional<Load> fresh(const io::NodeId& id) const;
+  // Returns true if the member is fresh(), has not announced its shutdown, and is still the process `boot`.
+  bool is_running(const io::NodeId& id, const std::string& boot) const;
   // Returns true if the link of this node is full, or if that of the member was full at its last response. A late
   // answer of the member is then no sign of a fault.
   bool is_congested(const io::NodeId& id) const;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "catalog/records/key_names.h"
+#include "cluster/membership/heartbeat_monitor.h"
 
 namespace hansa::cluster {
 
@@ -102,10 +103,30 @@ MemberList Members::members() const {
   const io::PeerRecords::Map records = catalog_.peer_records().all();
   const bool commits_are_slow = catalog_.stretched(std::chrono::seconds(1)) > std::chrono::seconds(1);
   const bool a_link_is_full = std::ranges::any_of(records, [](const auto& one) { return one.second.congested; });
-  if (!commits_are_slow && !a_link_is_full) return listed;
+  const auto is_only_late = [&](const MemberState& member) {
+    if (!is_in_doubt(member)) return false;
+    return ((commits_are_slow || a_link_is_full) && records.contains(member.id)) || is_within_grace(member);
+  };
+  if (std::ranges::none_of(listed, is_only_late)) return listed;
   std::vector<MemberState> members(listed.begin(), listed.end());
-  for (MemberState& member : members) member.alive |= records.contains(member.id) && is_in_doubt(member);
+  for (MemberState& member : members) member.alive |= is_only_late(member);
   return MemberList(std::move(members));
+}
+
+bool Members::is_within_grace(const MemberState& member) const {
+  const HeartbeatMonitor* const heartbeats = heartbeats_;
+  if (heartbeats == nullptr || !heartbeats->is_running(member.id, member.record.boot)) return false;
+  const MutexLock guard(mutex_);
+  const auto lost = lease_lost_at_.find(member.id);
+  return lost != lease_lost_at_.end() && catalog_.boot_time() - lost->second < lease_renewal_grace;
+}
+
+void Members::note_lost_leases(const MemberList& fresh) const {
+  std::erase_if(lease_lost_at_, [&fresh](const auto& lost) { return fresh.find(lost.first) == nullptr; });
+  for (const MemberState& member : fresh) {
+    const MemberState* const before = member.alive ? nullptr : members_.find(member.id);
+    if (before != nullptr && before->alive) lease_lost_at_[member.id] = catalog_.boot_time();
+  }
 }
 
 MemberList Members::members_in_view() const {
@@ -114,7 +135,9 @@ MemberList Members::members_in_view() const {
   if (loaded_ && !outdated.all && outdated.members.empty()) return members_;
   auto fresh = loaded_ && !outdated.all ? load_some(members_, outdated.members) : load_all();
   loaded_ = fresh.has_value();
-  if (fresh) members_ = *std::move(fresh);
+  if (!fresh) return members_;
+  note_lost_leases(*fresh);
+  members_ = *std::move(fresh);
   return members_;
 }
 

@@ -55,6 +55,7 @@ void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, blob::BlobMaintenance&
   attach_remote_blobs();
   heartbeats_ = std::make_unique<cluster::HeartbeatMonitor>(*parts_.ports.peers, *members_, parts_.ports.clock, nullptr,
                                                             parts_.ports.cluster_clock, parts_.ports.traffic);
+  members_->set_heartbeats(*heartbeats_);
   watch_ = std::make_unique<cluster::MemberWatch>(*members_, *heartbeats_, parts_.ports.log);
   blob_counter_ =
       std::make_unique<cluster::BlobCounter>(parts_.catalog, parts_.ports.clock, [this] { return down_members(); });

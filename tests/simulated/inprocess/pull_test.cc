@@ -316,5 +316,37 @@ TEST_F(BusyClusterPull, MemberWhoseLeaseIsLateIsAliveOnlyWhileItRespondsAndALink
   EXPECT_FALSE(is_alive_with({}, {}));
 }
 
+// No member has noticed any load yet, as in the first seconds of a rollout.
+class LostLease : public ClusterPull {
+ protected:
+  void SetUp() override {
+    fixture["n1"].members->set_heartbeats(*fixture["n1"].heartbeats);
+    ASSERT_TRUE(is_alive());
+    fixture["n3"].alive.reset();
+    fixture.shared.world.run_until(
+        [&] { return fixture.shared.now().mod_of(catalog::keys::alive("n3")).value() == 0; });
+    propagate();
+  }
+  bool is_alive() { return fixture["n1"].members->members().find(io::NodeId("n3"))->alive; }
+};
+
+TEST_F(LostLease, MemberThatRespondsIsAliveUntilTheGraceEnds) {
+  EXPECT_TRUE(is_alive());
+  fixture.shared.world.run_for(cluster::lease_renewal_grace);
+  EXPECT_FALSE(is_alive());
+}
+
+TEST_F(LostLease, MemberThatIsStoppingGetsNoGrace) {
+  fixture["n3"].heartbeats->begin_shutdown();
+  propagate();
+  EXPECT_FALSE(is_alive());
+}
+
+TEST_F(LostLease, KilledMemberGetsNoGrace) {
+  fixture.stop("n3", false);
+  propagate();
+  EXPECT_FALSE(is_alive());
+}
+
 }  // namespace
 }  // namespace hansa::registry::testing::pull_test

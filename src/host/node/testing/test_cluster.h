@@ -152,7 +152,7 @@ class Member {
     dispatch = {};
     replication->serve(dispatch);
     relays->serve(dispatch);
-    heartbeats->serve(dispatch, "boot");
+    heartbeats->serve(dispatch, "boot-" + id_);
     scope = std::make_unique<io::TaskScope>(executor);
     replication->run(*scope);
     executor.post([this] { heartbeats->run(*scope); });
