@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +37,16 @@ class Owners {
   virtual Result<bool> manages(catalog::Snapshot& view, const auth::Access& who, std::string_view scope) const = 0;
 };
 
+// The other registries to which repositories are copied. The extension that sends the copies implements it.
+class Targets {
+ public:
+  virtual ~Targets() = default;
+  // Returns the URL of the repository at each target, for the answer of a purge. It must not block.
+  virtual std::vector<std::string> locations_of(const oci::RepositoryName& repository) const = 0;
+  // Records that the targets are to lose these purged manifests. It waits for no target, and may be repeated.
+  virtual io::Task<Result<void>> relay_purge(oci::RepositoryName repository, std::set<oci::Digest> manifests) = 0;
+};
+
 // The extension `history` puts a `history::Service*` into server::Host::services. It is null in a program without it.
 class Service {
  public:
@@ -60,10 +71,8 @@ class Service {
                                                        const std::string& name_space) const = 0;
   // Returns the number of entries whose holds this node has ended before their time, since it started.
   virtual std::uint64_t changes_ended_early() const = 0;
-  // Names the other registries to which a repository is copied, for the answer of a purge. Call it before the first
-  // request. The function must not block.
-  using Targets = std::function<std::vector<std::string>(const oci::RepositoryName&)>;
-  virtual void set_targets(Targets targets) = 0;
+  // Call it before the first request. `targets` must stay valid until the node has stopped.
+  virtual void set_targets(Targets& targets) = 0;
 };
 
 }  // namespace hansa::history

@@ -116,10 +116,23 @@ struct Selection {
   catalog::Revision selected_at = 0;  // The purge spares what changed after this revision.
   std::vector<std::string> entries;   // All their holds end.
   catalog::PurgeSet set;
-  std::uint64_t manifests = 0;  // Those that are no longer kept afterwards, and their bytes.
+  std::set<oci::Digest> relayed;  // See manifests_to_relay().
+  std::uint64_t manifests = 0;    // Those that are no longer kept afterwards, and their bytes.
   std::uint64_t bytes = 0;
   std::uint64_t protected_holds = 0;
 };
+
+// Returns the manifests that other registries are to lose: the purged images and their children. A target collects the
+// attachments with their image. Deleting them earlier would leave the image unsigned there.
+Result<std::set<oci::Digest>> manifests_to_relay(catalog::Snapshot& view, const oci::RepositoryName& name,
+                                                 const catalog::PurgeSet& purged) {
+  std::set<oci::Digest> manifests = purged.images;
+  for (const oci::Digest& part : purged.parts) {
+    HANSA_TRY(const auto users, catalog::History(view).users_of(part, &name, 2));  // The part itself, and an index.
+    if (users.size() > 1) manifests.insert(part);
+  }
+  return manifests;
+}
 
 Error within_minimum(const PurgeRequest& request) {
   const std::string& name = request.repository.text();
@@ -237,7 +250,9 @@ class Purge {
       sum.manifests += selection.manifests;
       sum.bytes += selection.bytes;
       sum.protected_holds += selection.protected_holds;
-      for (std::string& target : manager_.targets_of(name)) targets.insert(std::move(target));
+      if (manager_.targets() != nullptr) {
+        for (std::string& target : manager_.targets()->locations_of(name)) targets.insert(std::move(target));
+      }
       const bool all_protected = selection.manifests == 0 && selection.protected_holds > 0;
       if (!request_.dry_run && !all_protected) HANSA_CO_RETURN_IF_ERROR(co_await commit(name, std::move(selection)));
     }
@@ -275,6 +290,7 @@ class Purge {
     if (!request_.digest) return selection;
     answer_.manifests.assign(selection.set.images.begin(), selection.set.images.end());
     answer_.parts.assign(selection.set.parts.begin(), selection.set.parts.end());
+    HANSA_TRY(selection.relayed, manifests_to_relay(view, name, selection.set));
     // The remaining copies are listed before the holds end. Afterwards, garbage collection may remove the tombstones,
     // and with them the list of layers.
     HANSA_RETURN_IF_ERROR(RemainingCopies(view, caller_, request_, selection.set).add_to(answer_));
@@ -282,6 +298,9 @@ class Purge {
   }
 
   io::Task<Result<void>> commit(const oci::RepositoryName& name, Selection selection) {
+    // This goes first, because a repetition no longer finds a manifest whose purged tombstone has been collected.
+    if (manager_.targets() != nullptr)
+      HANSA_CO_RETURN_IF_ERROR(co_await manager_.targets()->relay_purge(name, std::move(selection.relayed)));
     constexpr std::size_t step = catalog::max_entries_per_commit;
     for (std::size_t at = 0; at < selection.entries.size(); at += step) {
       const auto some = std::span(selection.entries).subspan(at, std::min(step, selection.entries.size() - at));

@@ -45,6 +45,8 @@ struct Ports {
   std::string node;
   std::function<std::vector<std::string>()> peers;  // The other members that respond. Null on a single node.
   auth::Namespaces* namespaces = nullptr;           // Only a Backlog works without it.
+  // Returns true if this registry would refuse to move the tag from that digest. Null if no tag is immutable.
+  std::function<bool(const oci::RepositoryName&, const oci::Tag&, const oci::Digest&)> is_immutable = nullptr;
 };
 
 // Thread safety: immutable, and the target may be used from any executor.

@@ -3,6 +3,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "extensions/push_mirror/api/routes.h"
 #include "extensions/push_mirror/setup/commands.h"
 #include "extensions/push_mirror/setup/config.h"
+#include "extensions/push_mirror/state/commits.h"
 #include "extensions/push_mirror/write_guard.h"
 #include "host/server/extension.h"
 #include "host/server/system_ports.h"
@@ -55,10 +57,11 @@ push_mirror::Ports push_mirror_ports(Host& host) {
           host.log,
           parts.id,
           parts.cluster ? mirror::periodic::responsive_peers(*parts.cluster) : nullptr,
-          host.services.get<auth::Namespaces*>()};
+          host.services.get<auth::Namespaces*>(),
+          parts.maintenance.is_immutable};
 }
 
-class PushMirrorExtension final : public Extension {
+class PushMirrorExtension final : public Extension, private history::Targets {
  public:
   explicit PushMirrorExtension(Host& host) : host_(host) {}
 
@@ -66,7 +69,7 @@ class PushMirrorExtension final : public Extension {
     std::ranges::move(push_mirror::routes(mirrors_, host_.node.catalog(), host_.log),
                       std::back_inserter(endpoints.routes));
     endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_metrics(registry); });
-    host_.services.get<history::Service*>()->set_targets(std::bind_front(&PushMirrorExtension::locations_of, this));
+    host_.services.get<history::Service*>()->set_targets(*this);
     host_.node.components().hooks.add(guard_);
     return apply(config.extensions.get<config::PushMirrors>());
   }
@@ -109,7 +112,18 @@ class PushMirrorExtension final : public Extension {
         counters_[settings.name]);
   }
 
-  std::vector<std::string> locations_of(const oci::RepositoryName& repository) const {
+  io::Task<Result<void>> relay_purge(oci::RepositoryName repository, std::set<oci::Digest> manifests) override {
+    std::vector<push_mirror::ItemId> ids;
+    for (const oci::Digest& digest : manifests) ids.push_back({repository, digest});
+    const push_mirror::Mirrors::List mirrors = mirrors_.all();
+    for (const auto& mirror : mirrors) {
+      if (mirror->rule.settings.deletes)
+        HANSA_CO_RETURN_IF_ERROR(co_await push_mirror::edit_items(mirror->rule, ids, push_mirror::relay_purge));
+    }
+    co_return {};
+  }
+
+  std::vector<std::string> locations_of(const oci::RepositoryName& repository) const override {
     std::vector<std::string> locations;
     for (const auto& mirror : mirrors_.all()) {
       const auto destination = mirror->rule.destination(repository);

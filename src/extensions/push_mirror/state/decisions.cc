@@ -21,9 +21,17 @@ bool must_stay_at_target(const Item& item) {
   return record.from_other_site || (item.expired && item.expired->from_site);
 }
 
+// A purge takes nothing from the clients of this site, so the target too keeps the manifest until it is gone here.
+State state_after_purge(const Item& item, bool deletes) {
+  if (!deletes || item.record.keeps_target) return State::obsolete;
+  if (item.is_pullable) return State::ignored;
+  return item.record.error.empty() ? State::deleting : State::failed;
+}
+
 State state_after_deletion(const Item& item, bool deletes) {
   const ItemRecord& record = item.record;
   if (item.record_mod == 0) return State::ignored;
+  if (record.purged) return state_after_purge(item, deletes);
   if (!record.last_synced && record.unconfirmed_writes.empty()) return State::obsolete;
   // A delete that came from the target is not sent back. Whatever the target has now was pushed after that delete, even
   // if it has the same digest.
@@ -217,6 +225,15 @@ std::optional<ItemRecord> keep_target(const Item& item) {
 std::optional<ItemRecord> keep_expired(const Item& item) {
   if (item.state != State::expired) return std::nullopt;
   return after_keeping(item);
+}
+
+std::optional<ItemRecord> relay_purge(const Item& item) {
+  // A referrer is an item of its own, whose deletion is sent anyway.
+  if (item.record.epoch == 0 || item.record.location.empty() || item.subject) return std::nullopt;
+  ItemRecord record = without_problem(item.record);
+  record.last_synced = std::get<oci::Digest>(item.id.reference);
+  record.purged = true;
+  return record;
 }
 
 std::optional<ItemRecord> inherit_item(const Item& item) {

@@ -74,6 +74,7 @@ struct Item {
   bool deleted_by_target = false;      // The history says that the other site has deleted it here.
   ItemValue subject = {};              // Set for an attachment: a referrer, or one of cosign's tags.
   bool subject_exists = false;
+  bool is_pullable = false;   // Only for a digest: this registry has the manifest, with or without a subject.
   bool selected = false;      // The content rules select it, or the image to which it is attached.
   bool has_tag_above = true;  // False for an attachment that no tag keeps, which the target may collect at any time.
   ItemRecord record = {};     // Blank, except for its epoch and its location, if there is no valid one.
@@ -125,6 +126,8 @@ std::optional<ItemRecord> allow_deletion(const Item& item);
 std::optional<ItemRecord> keep_source(const Item& item);
 std::optional<ItemRecord> keep_target(const Item& item);
 std::optional<ItemRecord> keep_expired(const Item& item);
+// For a manifest that was purged here. Its delete needs no approval, because the delete removes no tag.
+std::optional<ItemRecord> relay_purge(const Item& item);
 // For a promoted site. The former primary may have sent an item that is older than the epoch, so its value counts as an
 // unconfirmed write. A later delete or push can then replace that value, even if the target is down until then.
 std::optional<ItemRecord> inherit_item(const Item& item);

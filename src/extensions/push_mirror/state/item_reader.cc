@@ -197,6 +197,7 @@ Result<void> ItemReader::read_local(Item& item) {
     const auto& digest = std::get<oci::Digest>(item.id.reference);
     HANSA_TRY(const auto stored, view_.manifest_record(repository, digest));
     HANSA_TRY(const auto subject, catalog::subject_in_copies(view_, repository, digest));
+    item.is_pullable = stored.has_value();
     item.subject = stored ? subject : item.record.subject;
     if (stored && item.subject) item.local = describe(digest, *stored);
   }

@@ -33,6 +33,7 @@ void for_fields(Is<ItemRecord> auto& record, auto field) {
   field.sparse("manifests", record.synced_manifests);
   field.sparse("seen", record.source_push);
   field.sparse("subject", record.subject);
+  field.sparse("purged", record.purged);
   field.sparse("conflict", record.conflict);
   field.sparse("theirs", record.conflicting_value);
   field.sparse("inDoubt", record.in_doubt);

@@ -16,7 +16,8 @@
 
 namespace hansa::push_mirror {
 
-// An *item* is what a rule replicates as one unit: a tag, or a referrer, whose reference is its digest.
+// An *item* is what a rule replicates as one unit: a tag, a referrer, or a purged manifest that the target is to lose.
+// The reference of the last two is their digest.
 struct ItemId {
   oci::RepositoryName repository;
   oci::Reference reference;
@@ -76,7 +77,8 @@ struct ItemRecord : catalog::RecordBase {
   bool from_other_site = false;    // The push mirror of another site brought the value to the source.
   // How many manifests of `last_synced` have arrived. If an index gets more children later, it is sent again.
   std::uint64_t synced_manifests = 0;
-  ItemValue subject;  // The subject of a referrer, which is needed after the referrer was deleted here.
+  ItemValue subject;    // The subject of a referrer, which is needed after the referrer was deleted here.
+  bool purged = false;  // The item is a manifest that was purged here. The record ends when the target lacks it.
 
   // The revision of the push that the record describes, or 0 if it describes the item's deletion. The next push or
   // deletion clears the conflict, the error, `in_doubt` and `keeps_target`.

@@ -42,6 +42,14 @@ io::Task<Result<ItemValue>> look_at_target(const Rule& rule, Sender& sender, con
   co_return at_target;
 }
 
+// A tag that is immutable here may have had another value before a fail-over or the restore of a backup. This site has
+// then accepted a push that it should have refused, and the target has the right value.
+bool may_overwrite(const Rule& rule, const Item& item, const ItemValue& at_target) {
+  if (!rule.settings.overwrite) return false;
+  if (!at_target || item.id.tag() == nullptr || !rule.ports.is_immutable) return true;
+  return !rule.ports.is_immutable(item.id.repository, *item.id.tag(), *at_target);
+}
+
 }  // namespace
 
 io::Task<Result<void>> Copier::copy(ItemId id, bool distrusts_record) {
@@ -69,7 +77,7 @@ io::Task<Result<void>> Copier::make_equal(Item& item) {
   HANSA_CO_RETURN_IF_ERROR(co_await remover_.await_deletion(item.id.repository));
   const io::MonotonicTime looked = rule_.ports.clock.monotonic();
   HANSA_CO_TRY(const ItemValue at_target, co_await look_at_target(rule_, sender_, item));
-  const Action action = decide(item, at_target, rule_.settings.overwrite);
+  const Action action = decide(item, at_target, may_overwrite(rule_, item, at_target));
   if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, at_target);
   HANSA_CO_RETURN_IF_ERROR(co_await check_may_send(rule_, item.id.repository));
   if (action == Action::write) {

@@ -13,7 +13,7 @@ constexpr std::size_t max_recorded_error_bytes = 600;
 io::Task<Result<ItemValue>> look_up_item(const Rule& rule, const Item& item) {
   HANSA_CO_TRY(const auto found, co_await rule.target->find_manifest(item.destination, item.id.reference));
   if (!found) co_return ItemValue();
-  if (item.id.tag() != nullptr) co_return ItemValue(found->digest);
+  if (item.id.tag() != nullptr || !item.subject) co_return ItemValue(found->digest);
   HANSA_CO_TRY(const auto listed, co_await rule.target->reads().list_referrers(
                                       upstream::remote::stored_in(item.destination), *item.subject));
   const auto digest_of = [](const upstream::ListedReferrer& referrer) { return referrer.descriptor.digest; };

@@ -22,6 +22,16 @@ constexpr io::Duration max_deletion_wait = std::chrono::minutes(10);
 // A list of the target's tags is used for this long, or for as long as it took to make.
 constexpr io::Duration min_lifetime_of_uses = std::chrono::seconds(1);
 
+bool is_referrer(const Item& item) {
+  return item.id.tag() == nullptr && item.subject;
+}
+
+// Returns true if the rule is still to move or delete a tag that the target had with the value `listed`, or has done so.
+bool is_about_to_change(const Item& tag, const oci::Digest& listed) {
+  if (tag.state == State::replicated) return tag.value() != listed;
+  return tag.state == State::pending || tag.state == State::held || tag.state == State::deleting;
+}
+
 bool describes_index(const oci::Descriptor& descriptor) {
   return oci::manifest_kind(descriptor.media_type).value_or(oci::ManifestKind::image) == oci::ManifestKind::index;
 }
@@ -68,11 +78,13 @@ Error still_needed(const Item& item, const oci::Digest& digest, const std::set<o
   for (const oci::Tag& tag : tags) strings::append_item(names, ", ", tag.text());
   return make_error(
       ErrorCode::referenced,
-      fmt::format("the target deletes only by digest, and other tags need this image. To remove it and give "
-                  "up those tags, delete any of them that exist here, and run `skopeo delete "
-                  "docker://TARGET/{}@{}`. Resolving with --keep target leaves it pullable at the target. "
-                  "The other tags ({}): {}",
-                  item.destination.text(), digest.text(), tags.size(), names));
+      fmt::format(
+          "{}, and other tags need this image. To remove it and give "
+          "up those tags, delete any of them that exist here, and run `skopeo delete "
+          "docker://TARGET/{}@{}`. Resolving with --keep target leaves it pullable at the target. "
+          "The other tags ({}): {}",
+          item.record.purged ? "it was purged here, but the target has it" : "the target deletes only by digest",
+          item.destination.text(), digest.text(), tags.size(), names));
 }
 
 }  // namespace
@@ -94,6 +106,8 @@ io::Task<Result<void>> Remover::remove(std::vector<ItemId> ids) {
     if (item.local || !is_due) continue;
     auto removed = co_await outcomes_.finish(item, co_await remove_one(item, uses));
     if (!removed && (removed.error().code == ErrorCode::cancelled || !outcomes_.outage().empty())) co_return removed;
+    if (removed && uses && id.tag() != nullptr && !item.subject && item.record_mod == 0)
+      std::erase_if(uses->of_manifest, [&](const auto& entry) { return entry.second.tag == *id.tag(); });
     if (first) first = std::move(removed);
   }
   co_return first;
@@ -102,6 +116,10 @@ io::Task<Result<void>> Remover::remove(std::vector<ItemId> ids) {
 io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses) {
   upstream::remote::TargetRegistry& target = *rule_.target;
   HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(rule_, item));
+  if (item.record.purged) {
+    if (at_target) HANSA_CO_RETURN_IF_ERROR(co_await remove_by_digest(item, *at_target, uses));
+    co_return co_await writer_.save(item, std::nullopt);
+  }
   const Action action = decide(item, at_target, false);
   if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, at_target);
   if (action == Action::none) co_return co_await writer_.save(item, std::nullopt);
@@ -164,13 +182,13 @@ io::Task<Result<void>> Remover::remove_by_digest(const Item& item, const oci::Di
   HANSA_CO_RETURN_IF_ERROR(co_await refresh_uses(item.destination, uses));
   // If the target hides an index, no image is deleted by its digest, because that index may list it. A referrer is
   // still deleted: an index hardly lists one that no index here needs.
-  if (uses->denial && item.id.tag() != nullptr) co_return *uses->denial;
+  if (uses->denial && !is_referrer(item)) co_return *uses->denial;
   HANSA_CO_TRY(const auto turn, co_await deletions_.take(item.id.repository.text(), max_deletion_wait));
   HANSA_CO_RETURN_IF_ERROR(check_unused(item, digest, *uses));
   auto deleted = co_await rule_.target->delete_manifest(item.destination, digest, relay_cause(item.removal),
                                                         sends_private(rule_.settings, item));
   if (!deleted) co_return std::move(deleted).error().with_context("failed to delete " + digest.text());
-  if (item.id.tag() != nullptr) co_return {};
+  if (!is_referrer(item)) co_return {};
   co_return co_await rule_.target->unlist_referrer(item.destination, *item.subject, digest);
 }
 
@@ -204,13 +222,15 @@ Result<void> Remover::check_unused(const Item& item, const oci::Digest& digest, 
     const auto [first, last] = uses.of_manifest.equal_range(digest);
     for (auto entry = first; entry != last; ++entry) {
       const auto& [tag, value] = entry->second;
-      if (item.id.tag() == nullptr && tag == oci::attachment_tag(*item.subject, ""))
-        continue;  // Its index of referrers.
+      if (is_referrer(item) && tag == oci::attachment_tag(*item.subject, "")) continue;  // Its index of referrers.
       HANSA_TRY(const Item other, reader.read({item.id.repository, tag}));
       const bool is_deleted_too = !other.local && other.record.source_push == 0 && other.record.delete_approved &&
                                   !other.record.keeps_target && value == digest &&
                                   decide(other, value, false) == Action::write;
-      if (!is_deleted_too) needing.insert(tag);
+      if (is_deleted_too) continue;
+      if (item.record.purged && is_about_to_change(other, value))
+        return make_error(ErrorCode::precondition, "the tag " + tag.text() + " must be moved or deleted first");
+      needing.insert(tag);
     }
     // A selected tag at this site prevents the delete too, because it may be on its way to the target.
     HANSA_TRY(const auto tags, reader.tags_above(item.id.repository, digest));

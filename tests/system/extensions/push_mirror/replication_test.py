@@ -348,6 +348,80 @@ class Targets(Case):
             self.assertTrue(cosign.verify(f'{self.west.name}/app:v1', legacy=legacy))
 
 
+class Purges(Case):
+    def start(self, **rule):
+        super().start(config={'extensions': {'history': {'keepContentFor': '1h'}}}, **{'deletes': True} | rule)
+        for tag in 'abc':  # Without them, the deletes would need a confirmation.
+            push(self.east, 'app', tag)
+        self.child = push(self.east, 'app', None)
+        self.leak = digest(push_mirror_testing.put(self.east, 'app', 'leak', policy_testing.index_of(self.child)))
+        self.arrive()
+
+    def purge(self, *words):
+        hansa_testing.run(
+            hansa_testing.BINARY, 'history', 'purge', *(words or [f'app@{self.leak}']), self.east.config_file
+        )
+
+    def delete(self, *references):
+        for reference in references:
+            push_mirror_testing.delete(self.east, 'app', reference)
+
+    def test_the_target_loses_the_digest_long_after_the_tag(self):
+        self.start()
+        self.delete(self.leak)
+        self.arrive()
+        self.assertEqual(value(self.west, 'app', self.leak), self.leak)
+        self.purge()
+        self.arrive()
+        self.assertIsNone(value(self.west, 'app', self.leak))
+
+    def test_a_purge_outlasts_an_outage_and_a_restart_and_follows_the_move_of_the_tag(self):
+        self.start()
+        with self.away():
+            good = digest(push(self.east, 'app', 'leak'))
+            self.delete(self.leak)
+            self.purge()
+            self.east.stop()
+        self.east.start()
+        self.assertEqual(self.settle(), {})
+        self.assertEqual([value(self.west, 'app', name) for name in ('leak', self.leak)], [good, None])
+
+    def test_a_child_goes_when_it_is_gone_here(self):
+        self.start()
+        child = digest(self.child)
+        self.delete(self.leak)
+        self.purge()
+        self.arrive()
+        self.assertEqual(value(self.west, 'app', child), child)
+        self.delete(child)
+        self.arrive()
+        self.assertIsNone(value(self.west, 'app', child))
+
+    def test_a_tag_of_the_target_keeps_the_image_and_is_named(self):
+        self.start()
+        push_mirror_testing.put(self.west, 'app', 'theirs', policy_testing.index_of(self.child))
+        self.delete(self.leak)
+        self.purge()
+        self.assertEqual(self.settle(), {f'app@{self.leak}': 'failed'})
+        self.assertRegex(self.command('status', code=1), 'purged here.*: theirs')
+        self.command('resolve', 'west', '--image', f'app@{self.leak}', '--keep', 'target')
+        self.assertEqual((self.settle(), value(self.west, 'app', 'theirs')), ({}, self.leak))
+
+    def test_a_purge_for_space_is_not_sent(self):
+        self.start()
+        self.delete(self.leak)
+        self.purge('app', '--all')
+        self.arrive()
+        self.assertEqual(value(self.west, 'app', self.leak), self.leak)
+
+    def test_a_rule_without_deletes_sends_no_purge(self):
+        self.start(deletes=False)
+        self.delete(self.leak)
+        self.purge()
+        self.arrive()
+        self.assertEqual(value(self.west, 'app', 'leak'), self.leak)
+
+
 class Selection(Case):
     def test_rules_choose_and_rename_and_a_reload_changes_them(self):
         content = [

@@ -18,7 +18,9 @@ class ThirdRegistry(site_testing.Sites, hansa_testing.TestCase):
         rule = push_mirror_testing.rule(
             self.path_to_third.url, name='third', deletes=True, overwrite=True, privateNamespaces=['web']
         )
-        self.east, self.west = self.paired(config=push_mirror_testing.config(rule))
+        config = push_mirror_testing.config(rule)
+        config['extensions']['policy'] = {'rules': [{'repositories': ['**'], 'immutableTags': ['^v[0-9]']}]}
+        self.east, self.west = self.paired(config=config)
         self.first = {tag: self.east.push(tag) for tag in ('stable', 'a', 'b', 'c')}
         site_testing.settle(self.east)
         self.settle_mirror(self.east)
@@ -86,6 +88,16 @@ class ThirdRegistry(site_testing.Sites, hansa_testing.TestCase):
             self.lose_east()
         self.assertEqual(push_mirror_testing.settle(self.west.config_file), {f'{APP}:stable': 'conflict'})
         self.assertEqual(self.at_third('stable'), newest)
+
+    def test_overwrite_spares_an_immutable_tag_that_the_promoted_site_never_copied(self):
+        self.await_rule_at_west()
+        with self.cut():
+            released, _ = self.east.push('v2'), self.east.push('edge')
+            self.settle_mirror(self.east)
+            self.lose_east()
+        _, edge = self.west.push('v2'), self.west.push('edge')
+        self.assertEqual(push_mirror_testing.settle(self.west.config_file), {f'{APP}:v2': 'conflict'})
+        self.assertEqual((self.at_third('v2'), self.at_third('edge')), (released, edge))
 
     def test_a_promoted_site_sends_a_delete_from_a_time_when_the_target_was_down(self):
         with self.path_to_third.failing(store_proxy.disconnect):
