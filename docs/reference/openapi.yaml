@@ -2190,7 +2190,9 @@ paths:
                   locations:
                     type: object
                     additionalProperties: {type: string}
-                    description: For each of `blobs` that the caller can pull, a repository with it, preferably this one.
+                    description: >-
+                      For each of `blobs` that needs no transfer, a repository with it: this one, a public one, or one
+                      in the same namespace.
                   deletedManifests:
                     type: array
                     items: {type: string}

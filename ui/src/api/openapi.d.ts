@@ -5951,7 +5951,7 @@ export interface operations {
                         deleted: {
                             [key: string]: string;
                         };
-                        /** @description For each of `blobs` that the caller can pull, a repository with it, preferably this one. */
+                        /** @description For each of `blobs` that needs no transfer, a repository with it: this one, a public one, or one in the same namespace. */
                         locations: {
                             [key: string]: string;
                         };

@@ -195,24 +195,21 @@ io::Task<ListedImages> walk_bundle(SourceTree& tree, Bundle& bundle) {
   co_return listed;
 }
 
-// The user selects a reading by importing the directory that has the host. An archive leaves no such choice.
-Result<std::string> name_of_skopeo_directory(const SourceTree& tree, const Naming& naming, Bundle& bundle) {
+// A path with several readings fails, because a guess could put the image under another team's name.
+Result<std::string> name_of_skopeo_directory(const Naming& naming) {
   const std::vector<std::string> names = names_in_path(naming.fallback);
   if (names.size() == 1 || !naming.name.empty()) return names.front();
-  if (tree.file_on_disk("").empty() || names.front() != naming.fallback) {
-    return make_error(ErrorCode::invalid, "its name may be " + strings::join(names, " or ") +
-                                              "; import the unpacked directory that directly contains its host");
-  }
-  bundle.warnings.push_back("taken for " + names[0] + "; if it is " + names[1] +
-                            ", import the directory that directly contains that host");
-  return names.front();
+  return make_error(ErrorCode::invalid,
+                    "its name may be " + strings::join(names, " or ") +
+                        "; for the last one, import the unpacked directory that directly contains its host, and "
+                        "otherwise import this image's directory alone, with --name REPOSITORY:TAG");
 }
 
 io::Task<Result<void>> add_skopeo_directory(SourceTree& tree, Bundle& bundle, std::string manifest, Naming naming) {
   LayoutFiles& files = bundle.files;
   const oci::Digest root = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(manifest));
   files.paths.emplace(root, files.directory + "manifest.json");
-  HANSA_CO_TRY(const std::string image, name_of_skopeo_directory(tree, naming, bundle));
+  HANSA_CO_TRY(const std::string image, name_of_skopeo_directory(naming));
   bundle.add_entry(root, image);
   const SourceTree::Visit visit = [&](const SourceTree::File& file) {
     const std::string name = file.path.substr(files.directory.size());

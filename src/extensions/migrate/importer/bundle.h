@@ -33,7 +33,6 @@ struct Bundle {
   Json index = Json::object();  // Has the form of index.json.
   ManifestGraph graph = {};
   std::vector<std::string> problems = {};  // Each names something that is omitted.
-  std::vector<std::string> warnings = {};
 
   void add_entry(const oci::Digest& digest, const std::string& name);  // `name` may be empty.
 };

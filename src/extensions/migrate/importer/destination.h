@@ -24,8 +24,9 @@ struct SourceBlob {
   oci::Digest digest;
   std::string file;  // The path of a file that has only this blob, or empty.
   std::function<io::Task<Result<SourceFile>>()> open;
-  // True if look_up() has shown that the repository lacks it. It is then mounted from `mount_from` or from nowhere.
-  bool is_missing = false;
+  bool is_missing = false;  // True if look_up() has shown that the repository lacks it.
+  // The only repository from which the blob may be mounted. A source can name any digest, so this is either a
+  // repository to which the same source has delivered the bytes, or one of LookupAnswer::locations.
   std::optional<oci::RepositoryName> mount_from = {};
 };
 
@@ -34,7 +35,8 @@ class Destination {
   virtual ~Destination() = default;
   // Fails with ErrorCode::denied if the repository is a cache. Any other obstacle may be left to the writes.
   virtual io::Task<Result<void>> admit(oci::RepositoryName repository) = 0;
-  // Makes the blob present in the repository, and verifies it. Returns false if the registry had its bytes already.
+  // Makes the blob present in the repository. Returns true if the source's bytes were read and verified, and false if
+  // the repository had the blob or has mounted it.
   virtual io::Task<Result<bool>> put_blob(const oci::RepositoryName& repository, const SourceBlob& blob) = 0;
   virtual std::size_t max_concurrent_blobs() const = 0;
   virtual io::Task<Result<void>> put_manifest(const oci::RepositoryName& repository, SourceManifest manifest) = 0;

@@ -35,8 +35,7 @@ class LocalDestination final : public Destination {
   io::Task<Result<bool>> put_blob(const oci::RepositoryName& repository, const SourceBlob& blob) override {
     const auto present = co_await registry_.head_blob(access_, repository, blob.digest);
     if (present) co_return false;
-    // Repositories often share layers, so try to mount an existing blob first.
-    if (blob.mount_from || !blob.is_missing) {
+    if (blob.mount_from) {
       HANSA_CO_TRY(const bool mounted,
                    co_await registry_.mount_blob(access_, repository, blob.digest, blob.mount_from));
       if (mounted) co_return false;

@@ -61,14 +61,25 @@ Result<bool> is_deleted_by_client(catalog::Snapshot& view, const oci::Repository
   return last.has_value();
 }
 
-Result<std::optional<oci::RepositoryName>> readable_location(catalog::Snapshot& view, const auth::Permissions& who,
-                                                             const oci::RepositoryName& name,
-                                                             const oci::Digest& digest) {
+Result<oci::NamespaceAccess> access_to(catalog::Snapshot& view, const ReadRules& rules,
+                                       const oci::RepositoryName& name) {
+  HANSA_TRY(auto home, namespaces::read_namespace_access(view, std::string(auth::namespace_of(name))));
+  if (!home.exists) home.visibility = configured_visibility(rules, name);
+  return home;
+}
+
+// See LookupAnswer::locations.
+Result<std::optional<oci::RepositoryName>> location_of(catalog::Snapshot& view, const auth::Permissions& who,
+                                                       const ReadRules& rules, const oci::RepositoryName& name,
+                                                       const oci::Digest& digest) {
   HANSA_TRY(const auto own, view.blob(name, digest));
   if (own) return std::optional(name);
   HANSA_TRY(const auto others, view.repositories_with_blob(digest, registry::max_mount_candidates));
   for (const oci::RepositoryName& other : others) {
-    if (registry::require(who, auth::Action::read, other)) return std::optional(other);
+    if (!registry::require(who, auth::Action::read, other)) continue;
+    HANSA_TRY(const auto home, access_to(view, rules, other));
+    if (home.visibility == "public" || (home.exists && home.name == auth::namespace_of(name)))
+      return std::optional(other);
   }
   return std::optional<oci::RepositoryName>();
 }
@@ -99,8 +110,8 @@ io::Task<Result<LookupAnswer>> answer_lookup(catalog::Catalog& catalog, const au
   HANSA_CO_RETURN_IF_ERROR(registry::require(who, auth::Action::read, repository));
   const auto query = [&](catalog::Snapshot& view) -> Result<LookupAnswer> {
     LookupAnswer answer;
-    HANSA_TRY(const auto home, namespaces::read_namespace_access(view, std::string(auth::namespace_of(repository))));
-    answer.visibility = home.exists ? home.visibility : configured_visibility(rules, repository);
+    HANSA_TRY(const auto home, access_to(view, rules, repository));
+    answer.visibility = home.visibility;
     if (lookup.tags_after) {
       HANSA_TRY(const auto page, view.tag_details(repository, *lookup.tags_after, max_lookup_items));
       for (const catalog::TagDetail& one : page) {
@@ -114,7 +125,7 @@ io::Task<Result<LookupAnswer>> answer_lookup(catalog::Catalog& catalog, const au
       if (last) answer.deleted.emplace(tag.text(), *last);
     }
     for (const oci::Digest& digest : lookup.blobs) {
-      HANSA_TRY(const auto location, readable_location(view, who, repository, digest));
+      HANSA_TRY(const auto location, location_of(view, who, rules, repository, digest));
       if (location) answer.locations.emplace(digest.text(), *location);
     }
     if (lookup.manifests.empty()) return answer;

@@ -52,7 +52,8 @@ struct LookupAnswer {
   std::string visibility;
   std::vector<PresentTag> tags;                // In byte order. A page with fewer than max_lookup_items is the last.
   std::map<std::string, oci::Digest> deleted;  // The absent tags that a client has deleted, with their last values.
-  // For each blob that the caller can pull, a repository with it. The one of the request is preferred.
+  // For each blob that needs no transfer, a repository with it: the one of the request, or one that all its readers can
+  // read too. Any other blob must come from the source, which could otherwise publish it by naming its digest.
   std::map<std::string, oci::RepositoryName> locations;
   std::vector<oci::Digest> deleted_manifests;  // Those of the request that a client has deleted or purged.
 };

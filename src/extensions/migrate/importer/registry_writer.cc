@@ -37,12 +37,15 @@ io::Task<Result<void>> RegistryWriter::import_blob(const OciLayout& layout, cons
                                                    std::size_t& added) {
   const std::string path = blob_path(layout, blob.digest);
   const auto progress = std::make_shared<BlobProgress>(ports_.progress);
-  const SourceBlob source{blob.digest, ports_.source.file_on_disk(path),
-                          [&] { return open_counted(ports_.source, path, progress); }};
+  SourceBlob source{blob.digest, ports_.source.file_on_disk(path),
+                    [&] { return open_counted(ports_.source, path, progress); }};
+  if (delivered_.contains(blob.digest)) source.mount_from = delivered_.at(blob.digest);
   auto is_new = co_await ports_.destination.put_blob(layout.repository, source);
   if (!is_new) co_return std::move(is_new).error().with_context("the blob " + ports_.source.location(path));
   progress->reach(blob.size);
-  if (*is_new) ++added;
+  if (!*is_new) co_return {};
+  ++added;
+  delivered_.insert_or_assign(blob.digest, layout.repository);
   co_return {};
 }
 

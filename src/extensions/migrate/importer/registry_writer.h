@@ -2,6 +2,7 @@
 // where the tree has each part of a layout.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "base/log.h"
@@ -45,7 +46,8 @@ class RegistryWriter : public LayoutAccess {
 
   const ImportPorts ports_;
   const bool overwrite_;
-  std::string step_;  // Names the current layout in the progress.
+  std::string step_;                                      // Names the current layout in the progress.
+  std::map<oci::Digest, oci::RepositoryName> delivered_;  // Where this source's own bytes have gone.
 };
 
 }  // namespace hansa::importer

@@ -1,5 +1,4 @@
 #include <chrono>
-#include <map>
 #include <utility>
 
 #include "base/io/http_retry.h"
@@ -88,19 +87,15 @@ class RemoteDestination final : public Destination {
     Result<remote::Reply> present = make_error(ErrorCode::not_found, "the repository lacks the blob");
     if (!blob.is_missing)
       present = co_await send_once(remote::push_request("HEAD", repository, "blobs/" + blob.digest.text()));
-    bool was_there = present.has_value();
-    if (!was_there) {
-      HANSA_CO_TRY(const SourceFile file, co_await blob.open());
-      remote::BlobUpload upload{.digest = blob.digest, .size = file.size};
-      upload.prepare = [&file](std::uint64_t) -> io::Task<Result<remote::BlobUpload::Open>> { co_return file.from; };
-      if (io::is_transient(present.error().code)) upload.mount_from = repository;  // It may have the blob after all.
-      if (stored_in_.contains(blob.digest)) upload.mount_from = stored_in_.at(blob.digest);
-      if (blob.is_missing) upload.mount_from = blob.mount_from;
-      HANSA_CO_TRY(was_there,
-                   co_await io::with_retries({}, random_, [&] { return uploader_.put(repository, upload); }));
-    }
-    stored_in_.insert_or_assign(blob.digest, repository);
-    co_return !was_there;
+    if (present) co_return false;
+    HANSA_CO_TRY(const SourceFile file, co_await blob.open());
+    remote::BlobUpload upload{.digest = blob.digest, .size = file.size};
+    upload.prepare = [&file](std::uint64_t) -> io::Task<Result<remote::BlobUpload::Open>> { co_return file.from; };
+    if (io::is_transient(present.error().code)) upload.mount_from = repository;  // It may have the blob after all.
+    if (blob.mount_from) upload.mount_from = blob.mount_from;
+    HANSA_CO_TRY(const bool was_mounted,
+                 co_await io::with_retries({}, random_, [&] { return uploader_.put(repository, upload); }));
+    co_return !was_mounted;
   }
 
   io::Task<Result<void>> put_manifest(const oci::RepositoryName& repository, SourceManifest manifest) override {
@@ -205,7 +200,6 @@ class RemoteDestination final : public Destination {
   io::Random& random_;
   const cloud::Url root_;
   remote::BlobUploader uploader_;
-  std::map<oci::Digest, oci::RepositoryName> stored_in_;  // A repository from which the blob can be mounted.
   bool is_down_ = false;  // Retries have not helped, so the remaining images do not wait again.
 };
 

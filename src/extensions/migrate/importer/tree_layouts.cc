@@ -25,7 +25,6 @@ io::Task<void> TreeLayouts::add_bundle(std::string directory, Naming naming, Imp
   auto bundle = co_await read_bundle(tree_, directory, naming, progress_);
   if (!bundle) co_return report.problems.push_back(path + ": " + bundle.error().message);
   for (const std::string& problem : bundle->problems) report.problems.push_back(path + ": " + problem);
-  for (const std::string& warning : bundle->warnings) report.warnings.push_back(path + ": " + warning);
   files_.emplace(path, std::move(bundle->files));
   bundles_.push_back({path, std::move(bundle->index), std::move(bundle->graph), std::move(naming)});
 }

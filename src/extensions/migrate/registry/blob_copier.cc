@@ -65,7 +65,7 @@ io::Task<Result<bool>> BlobCopier::place(const RepositoryPlan& plan, oci::Descri
   std::optional<io::PerClientSemaphore::Permit> first(std::move(turn));
   const bool is_planned = plan.blobs.contains(blob.digest);
   std::optional<oci::RepositoryName> location = is_planned ? plan.blobs.at(blob.digest).location : std::nullopt;
-  if (location != plan.name && locations_.contains(blob.digest)) location = locations_.at(blob.digest);
+  if (location != plan.name && delivered_.contains(blob.digest)) location = delivered_.at(blob.digest);
   if (location) first.reset();
   const bool needs_bytes = is_planned && !location;
 
@@ -88,9 +88,9 @@ io::Task<Result<bool>> BlobCopier::place(const RepositoryPlan& plan, oci::Descri
   };
   SourceBlob offered{
       .digest = blob.digest, .file = {}, .open = open_file, .is_missing = is_planned && location != plan.name};
-  if (offered.is_missing) offered.mount_from = location;
+  if (location != plan.name) offered.mount_from = location;
   HANSA_CO_TRY(const bool is_new, co_await destination_.put_blob(plan.name, offered));
-  locations_.insert_or_assign(blob.digest, plan.name);
+  if (is_new) delivered_.insert_or_assign(blob.digest, plan.name);
   co_return is_new;
 }
 

@@ -45,7 +45,7 @@ class BlobCopier {
   io::Semaphore large_transfers_{"transfers of large blobs", max_large_import_blobs};
   io::PerClientSemaphore in_work_{"uses of one blob", 1};  // By DIGEST and by NAME@DIGEST.
   std::map<std::pair<const RepositoryPlan*, oci::Digest>, Result<void>> outcomes_;
-  std::map<oci::Digest, oci::RepositoryName> locations_;  // Where this run has put a blob.
+  std::map<oci::Digest, oci::RepositoryName> delivered_;  // Where the bytes that this run has downloaded have gone.
   LruCache<std::string, const std::string> configs_{{.weight = max_kept_config_bytes}};  // By DIGEST.
   std::map<oci::Digest, oci::RepositoryName> config_origins_;
 };

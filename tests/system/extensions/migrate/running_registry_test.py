@@ -318,6 +318,37 @@ class FaultySource(Move):
         self.run_import()
 
 
+class PrivateBlobs(Move):
+    """The namespace `closed` already has a layer that an image of the source names too."""
+
+    def setUp(self):
+        super().setUp()
+        self.restart(self.new, {'http': {'auth': {'localUsers': True}}})
+        kind_testing.hansa(self.new, 'namespaces', 'create', 'closed', '--private')
+        kind_testing.hansa(self.new, 'namespaces', 'create', 'open', '--public')
+        self.secret = sha256(b'secret')
+        self.push('closed/app:1', 'secret')
+        self.run_import()
+
+    def test_a_source_that_only_claims_the_layer_cannot_publish_it(self):
+        for name in ('closed/app:2', 'closed/copy:1', 'open/app:1'):
+            self.push(name, 'secret', created='2020-01-01T00:00:00Z')
+        self.source_blob(self.secret).write_bytes(b'guess?')
+        self.assertEqual(self.failed_names(), ['open/app:1'])
+        self.new.stop()
+        self.assertEqual(self.failed_names(), ['open/app:1'])
+        self.new.start()
+        self.assertEqual(self.new.request('HEAD', f'/v2/open/app/blobs/{self.secret}').status, 404)
+
+    def test_the_layer_is_read_once_for_other_namespaces_and_not_for_its_own(self):
+        self.push('closed/copy:1', 'secret')
+        self.run_import()
+        self.assertEqual(self.blobs_read()[self.secret], 0)
+        self.push('open/a:1', 'secret'), self.push('open/b:1', 'secret')
+        self.run_import()
+        self.assertEqual(self.blobs_read()[self.secret], 1)
+
+
 class LaterRuns(Move):
     def check_only_untouched_tags_move(self, is_stopped):
         self.push('app:moved'), self.push('app:pushed'), self.push('app:deleted')

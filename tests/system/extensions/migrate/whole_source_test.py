@@ -114,11 +114,31 @@ def test_directories_above_the_host_change_no_name(registry, source, form):
     assert bundles.contents(registry) == images
 
 
-def test_a_path_with_two_possible_hosts_needs_the_directory_of_its_host(registry, source):
-    image = write_like_skopeo(source / 'images.old/gcr.io/example.com/api:1')
-    assert 'directly contains its host' in run_import(registry, packed(source), code=1)
-    assert 'taken for gcr.io/example.com/api:1' in run_import(registry, source / 'images.old')
-    assert bundles.contents(registry) == {'example.com/api:1': image}
+@in_both_forms
+def test_a_path_with_two_possible_hosts_fails_and_both_readings_have_a_way_in(registry, source, form):
+    images = {
+        'app:1': write_like_skopeo(source / 'images.old/quay.io/app:1', b'app'),
+        'example.com/api:1': write_like_skopeo(source / 'gcr.io/example.com/api:1', b'api'),
+    }
+    assert run_import(registry, form(source), code=1).count('its name may be') == 2
+    assert bundles.contents(registry) == {}
+    run_import(registry, source / 'images.old')
+    run_import(registry, source / 'gcr.io/example.com/api:1', '--name', 'example.com/api:1')
+    assert bundles.contents(registry) == images
+
+
+@pytest.mark.parametrize('is_running', [True, False], ids=['running', 'stopped'])
+def test_a_source_gets_no_blob_by_naming_its_digest(registry, source, is_running):
+    secret = registry.push_blob('closed/app', b'secret')
+    for name in ('closed/app', 'open/app'):
+        write_like_skopeo(source / f'x.io/{name}:1', b'secret')
+        (source / f'x.io/{name}:1' / secret.removeprefix('sha256:')).write_bytes(b'guess?')
+    if not is_running:
+        registry.stop()
+    run_import(registry, source, code=1)
+    if not is_running:
+        registry.start()
+    assert registry.request('HEAD', f'/v2/open/app/blobs/{secret}').status == 404
 
 
 @in_both_forms
