@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/io/http_retry.h"
+#include "base/size_text.h"
 #include "catalog/jobs/parallel.h"
 #include "extensions/migrate/registry/remote_image.h"
 #include "net/cloud/exchange.h"
@@ -148,15 +149,16 @@ io::Task<Result<RegistryPlan>> RegistryImport::survey(std::string step, PlanScop
   }
   for (const auto& [name, selected] : selection) result.repositories.push_back({name});
 
-  io::Semaphore turns("requests of the plan", source_.settings().jobs);
+  io::Semaphore turns("requests of the plan", source_.settings().concurrent_plan_requests());
   std::size_t done = 0;
+  const std::string total = format_count(selection.size(), "repository", "repositories");
   const jobs::Step plan_one = [&](std::size_t i) -> io::Task<Result<void>> {
     RepositoryPlan& one = result.repositories[i];
     const RepositorySelection& selected = selection.at(one.name);
     if (admitted_.insert(one.name).second) HANSA_CO_RETURN_IF_ERROR(co_await destination_.admit(one.name));
-    progress_.begin(fmt::format("{}: {} of {} repositories", step, done, selection.size()));
+    progress_.begin(fmt::format("{}: {} of {}", step, done, total));
     one = co_await plan_repository({source_, destination_, options_, turns}, one.name, selected, scope);
-    progress_.begin(fmt::format("{}: {} of {} repositories", step, ++done, selection.size()));
+    progress_.begin(fmt::format("{}: {} of {}", step, ++done, total));
     if (one.source_tags == 0 && selected.digests.empty() && one.problems.empty())
       result.without_tags.push_back(one.name.text());
     co_return co_await check_running();
@@ -168,7 +170,7 @@ io::Task<Result<RegistryPlan>> RegistryImport::survey(std::string step, PlanScop
 
 // Attachments follow all images, because garbage collection removes one whose subject is absent for long.
 io::Task<Result<ImportReport>> RegistryImport::transfer(const RegistryPlan& planned, std::set<ImageName>& failed) {
-  progress_.begin(fmt::format("transferring {} manifests", planned.manifests), planned.bytes);
+  progress_.begin("transferring " + format_count(planned.manifests, "manifest", "manifests"), planned.bytes);
   BlobCopier blobs(source_, destination_, progress_);
   ImportReport report;
   std::set<oci::RepositoryName> written;

@@ -134,7 +134,7 @@ class RepositoryPlanner {
       if (!done) plan_.problems.push_back(title(items[i]) + ": " + done.error().message);
       co_return {};
     };
-    co_return co_await jobs::run_parallel(items.size(), ports_.source.settings().jobs, in_turn);
+    co_return co_await jobs::run_parallel(items.size(), ports_.source.settings().concurrent_plan_requests(), in_turn);
   }
   std::string title(const oci::Tag& tag) const { return name_.text() + ":" + tag.text(); }
   std::string title(const oci::Digest& digest) const { return name_.text() + "@" + digest.text(); }

@@ -19,8 +19,8 @@ upstream::Settings client_settings_for(const SourceSettings& source) {
           .max_retries = 4,
           .retry_delay = std::chrono::milliseconds(500),
           .max_retry_delay = std::chrono::seconds(4),
-          .response_header_timeout = std::chrono::minutes(5),  // A registry on a bucket lists slowly.
-          .concurrent_requests = 2 * source.jobs,              // Background requests get half.
+          .response_header_timeout = std::chrono::minutes(5),            // A registry on a bucket lists slowly.
+          .concurrent_requests = 2 * source.concurrent_plan_requests(),  // Background requests get half.
           .requests_per_second = source.requests_per_second,
           .tls_keys = "the host, or name its certificate authority in --source-ca-file",
           .allowed_hosts_key = "--allow-host"};

@@ -28,8 +28,11 @@ struct SourceSettings {
   upstream::remote::Address address;
   io::HttpTls tls = {};
   std::vector<std::string> allowed_hosts = {};  // See cloud::OutgoingPolicy.
-  std::size_t jobs = default_import_jobs;       // Concurrent requests.
+  std::size_t jobs = default_import_jobs;       // Concurrent transfers.
   double requests_per_second = 0;               // 0 is no limit.
+
+  // A request of a plan is small, and spends nearly all its time on the round trip.
+  std::size_t concurrent_plan_requests() const { return 2 * jobs; }
 };
 
 struct RemoteManifest {
