@@ -15,6 +15,7 @@
 #include "app/job_output.h"
 #include "app/mirrors.h"
 #include "base/json.h"
+#include "base/size_text.h"
 #include "base/strings.h"
 #include "host/admin/answers.h"
 #include "host/admin/paths.h"
@@ -119,7 +120,8 @@ std::string headline(const answers::ClusterStatus& status) {
   if (!status.metadata.reachable.has_value()) return status.health + ": single node";
   const auto& members = status.members;
   const auto alive = std::ranges::count_if(members, &answers::Member::alive);
-  const std::string line = fmt::format("{}: {} of {} members are alive", status.health, alive, members.size());
+  const std::string line =
+      fmt::format("{}: {} of {} alive", status.health, alive, format_count(members.size(), "member is", "members are"));
   const auto voters = voters_of(status);
   for (const auto& voter : voters) {
     if (voter.leader) return line + "; the etcd leader is " + member_name(status, voter.node);

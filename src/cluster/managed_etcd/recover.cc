@@ -4,6 +4,7 @@
 
 #include "base/io/directory_tree.h"
 #include "base/io/wait.h"
+#include "base/size_text.h"
 #include "cluster/managed_etcd/versions.h"
 #include "cluster/managed_etcd/voter_registration.h"
 #include "net/pki/authority.h"
@@ -166,7 +167,7 @@ io::Task<Result<void>> save_state(const RecoverPorts& ports, const EtcdSettings&
   if (!is_complete) {
     ports.progress("This member's view has changes that its etcd lacks.");
     HANSA_CO_TRY(const auto count, co_await carry_over_view(source.view, *etcd.channel, etcd.prefix, ports.progress));
-    ports.progress(fmt::format("Carried over {} records from the view.", count));
+    ports.progress("Carried over " + format_count(count, "record", "records") + " from the view.");
   }
   HANSA_CO_RETURN_IF_ERROR(co_await delete_voters_and_leases(etcd));
   ports.progress("Taking a snapshot of the private etcd.");

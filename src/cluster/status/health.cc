@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/size_text.h"
 #include "base/strings.h"
 #include "catalog/placement/placement.h"
 #include "cluster/speed/speed_rule.h"
@@ -193,8 +194,8 @@ std::string content_problem(const StatusInput& input, const MemberFigures& membe
                              : "is backfilling: it does not have every blob yet";
   }
   if (member.watermark->exceptions.empty()) return {};
-  return fmt::format("lacks {} blobs that it has not been able to fetch from another member yet",
-                     member.watermark->exceptions.size());
+  return fmt::format("lacks {} that it has not been able to fetch from another member yet",
+                     format_count(member.watermark->exceptions.size(), "blob", "blobs"));
 }
 
 // Adds what waits for the operator under a number of replicas, although no count shows it.
@@ -383,9 +384,9 @@ std::vector<std::string> degraded(const StatusInput& input) {
   }
   if (const std::uint64_t count = unavailable_blobs(input); count > 0) {
     out.push_back(
-        fmt::format("pulls of {} blobs fail, because all members that store them are down; start one of these members, "
+        fmt::format("pulls of {} fail, because all members with a replica are down; start one of these members, "
                     "and do not forget them",
-                    count));
+                    format_count(count, "blob", "blobs")));
   } else if (may_have_uncounted_losses(input)) {
     out.emplace_back("pulls of some blobs may fail, because too many members are down; the blobs are being counted");
   }

@@ -1,4 +1,5 @@
 #include "cluster/status/readiness.h"
+#include "base/size_text.h"
 
 #include <fmt/core.h>
 
@@ -66,7 +67,8 @@ std::string callback_error(std::span<const PeerEvidence> peers) {
     return peer.callback == PeerEvidence::Callback::failed && peer.reaches_others;
   });
   if (failed <= succeeded) return {};
-  return fmt::format("the calls of {} members fail; check cluster.node.peer, DNS and the firewall", failed);
+  return fmt::format("the calls of {} fail; check cluster.node.peer, DNS and the firewall",
+                     format_count(static_cast<std::uint64_t>(failed), "member", "members"));
 }
 
 bool is_proof_wanted(Ability ability, const Condition& own, std::span<const PeerEvidence> peers) {

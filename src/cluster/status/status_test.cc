@@ -210,7 +210,7 @@ TEST(ClusterHealth, BlobsOfMembersThatAreDownAreCounted) {
   EXPECT_EQ(unavailable_blobs(input), 0U) << "the members have returned since the count";
   input.members[0].state.alive = input.members[1].state.alive = false;
   EXPECT_EQ(under_replicated_blobs(input), 2U);
-  EXPECT_TRUE(contains(degraded(input).at(2), "pulls of 1 blobs fail"));
+  EXPECT_TRUE(contains(degraded(input).at(2), "pulls of 1 blob fail"));
   EXPECT_EQ(json_of(describe_status(input))["members"][0]["share"], (Json{{"blobs", 2}, {"bytes", 20}}));
 }
 

@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/size_text.h"
 #include "base/strings.h"
 #include "catalog/plan/plan_namespace.h"
 #include "catalog/query/usage.h"
@@ -339,7 +340,7 @@ void add_activities(const catalog::Planning& planning, const Editor& editor, con
     catalog::add_activity(planning, entry, plan);
   }
   if (rest.empty()) return;
-  const std::string object = fmt::format("{} more changes", changes.size() - single);
+  const std::string object = format_count(changes.size() - single, "more change", "more changes");
   catalog::add_activity(planning, {editor.author, "namespace_changed", out.record.name, object, rest}, plan);
 }
 

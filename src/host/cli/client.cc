@@ -10,6 +10,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/size_text.h"
 #include "base/strings.h"
 #include "host/admin/paths.h"
 #include "host/api/token.h"
@@ -270,7 +271,8 @@ Result<Json> Client::stream(const Request& request, const std::function<void(con
     HANSA_TRY(Json line, transport_->wait(reader.next()));
     if (line.contains("result")) return std::move(line["result"]);
     if (const auto omitted = find_json_number(line, "omitted")) {
-      print_note(fmt::format("hansa: warning: {} items are omitted here, because they were read too slowly", *omitted));
+      print_note("hansa: warning: the output was read too slowly, so it omits " +
+                 format_count(*omitted, "item", "items") + " here");
     }
     on_line(line);
   }

@@ -158,8 +158,8 @@ Result<std::vector<std::string>> OfflineNode::restore_log(const std::string& che
   std::filesystem::remove_all(view_copies_directory(config_), ignored);
   if (!report) return report.error();
   return std::vector<std::string>{
-      fmt::format("Restored {} records from the checkpoint {} and {}.{}{}", report->keys, report->checkpoint,
-                  format_count(report->replayed, "later log entry", "later log entries"),
+      fmt::format("Restored {} from the checkpoint {} and {}.{}{}", format_count(report->keys, "record", "records"),
+                  report->checkpoint, format_count(report->replayed, "later log entry", "later log entries"),
                   report->discarded.empty() ? "" : " Discarded " + report->discarded + ".",
                   unlisted_log_warning(executor(), ports.commit_log)),
       "1. Start the nodes. A node that was still running stops by itself and must be started again.",

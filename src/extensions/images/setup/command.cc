@@ -8,6 +8,7 @@
 #include "base/io/asio/event_loops.h"
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
+#include "base/size_text.h"
 #include "extensions/images/answers.h"
 #include "extensions/images/deletion.h"
 #include "extensions/images/routes.h"
@@ -117,7 +118,7 @@ Result<answers::Deletion> sum_of_deletion_steps(Call& call, Json body, std::uint
       bar.show(1, fmt::format("deleted {}; deleting the blobs", format_count(done, "manifest", "manifests")));
     } else {
       bar.show(static_cast<double>(done) / static_cast<double>(expected),
-               fmt::format("deleted {} of {} manifests", done, expected));
+               fmt::format("deleted {} of {}", done, format_count(expected, "manifest", "manifests")));
     }
   }
 }

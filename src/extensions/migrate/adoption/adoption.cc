@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "base/size_text.h"
 #include "catalog/jobs/task_leader.h"
 #include "catalog/plan/plan_adoption.h"
 #include "extensions/migrate/adoption/leftovers.h"
@@ -114,8 +115,8 @@ io::Task<Result<void>> adopt_stores(const Ports& ports, std::vector<std::string>
 Result<void> show_waiting(const Ports& ports) {
   if (!ports.on_activity) return {};
   HANSA_TRY(const catalog::Totals totals, ports.catalog.read(&catalog::Snapshot::totals));
-  ports.on_activity(
-      fmt::format("waiting for another node to import zot's images ({} repositories so far)", totals.repositories));
+  ports.on_activity(fmt::format("waiting for another node to import zot's images ({} so far)",
+                                format_count(totals.repositories, "repository", "repositories")));
   return {};
 }
 
@@ -171,8 +172,9 @@ io::Task<Result<Outcome>> adopt_changes(Ports ports) {
   Totals totals;
   HANSA_CO_RETURN_IF_ERROR(co_await adopt_stores(ports, std::move(stores), task, totals));
   Outcome outcome{.lines = std::move(totals.first_problems), .complete = totals.problems == 0};
-  outcome.lines.push_back(fmt::format("imported {} repositories with {} manifests and {} tags", totals.repositories,
-                                      totals.manifests, totals.tags));
+  outcome.lines.push_back(
+      fmt::format("imported {} with {} and {}", format_count(totals.repositories, "repository", "repositories"),
+                  format_count(totals.manifests, "manifest", "manifests"), format_count(totals.tags, "tag", "tags")));
   co_return outcome;
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/io/wait.h"
+#include "base/size_text.h"
 #include "bucket/verify.h"
 #include "catalog/jobs/parallel.h"
 #include "catalog/plan/plan_adoption.h"
@@ -40,9 +41,9 @@ class Leftovers {
     jobs::Step others = [this, &keys](std::size_t i) { return delete_key(keys[i]); };
     HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(keys.size(), leftovers_in_flight, std::move(others)));
     HANSA_CO_RETURN_IF_ERROR(co_await abort_uploads());
-    outcome_.lines.push_back(fmt::format(
-        "removed {} objects of zot from {}; the remaining ones hold image content, so do not delete them yourself",
-        deleted_, work_.location("")));
+    outcome_.lines.push_back(
+        fmt::format("removed {} of zot from {}; the remaining ones hold image content, so do not delete them yourself",
+                    format_count(deleted_, "object", "objects"), work_.location("")));
     co_return {};
   }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "base/size_text.h"
 #include "catalog/jobs/parallel.h"
 #include "catalog/plan/plan_adoption.h"
 #include "extensions/migrate/layout/importer.h"
@@ -103,8 +104,8 @@ io::Task<Result<void>> adopt_repositories(const StoreWork& work, Totals& totals)
   std::size_t finished = 0;
   const auto show_progress = [&work, &names, &finished] {
     if (!work.ports.on_activity) return;
-    work.ports.on_activity(fmt::format("importing zot's images from {} ({} of {} repositories)", work.location(""),
-                                       finished, names.size()));
+    work.ports.on_activity(fmt::format("importing zot's images from {} ({} of {})", work.location(""), finished,
+                                       format_count(names.size(), "repository", "repositories")));
   };
   show_progress();
   jobs::Step step = [&](std::size_t i) -> io::Task<Result<void>> {

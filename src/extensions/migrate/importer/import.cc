@@ -16,6 +16,7 @@
 #include "base/io/asio/posix_disk.h"
 #include "base/io/asio/user_name.h"
 #include "base/io/wait.h"
+#include "base/size_text.h"
 #include "extensions/migrate/importer/survey.h"
 #include "extensions/migrate/importer/tree_layouts.h"
 #include "host/server/main_thread.h"
@@ -279,9 +280,9 @@ Result<void> import_at_start(Destination& destination, io::Executor& executor, c
   if (report.transient_problems > 0) {
     return make_error(
         ErrorCode::unavailable, Subject::file,
-        fmt::format("{}: {} manifests could not be imported because the disk is full or the cluster is unavailable; "
+        fmt::format("{}: {} could not be imported because the disk is full or the cluster is unavailable; "
                     "the log lists them. Fix the cause and start again. Imported images are kept",
-                    options.source, report.transient_problems));
+                    options.source, format_count(report.transient_problems, "manifest", "manifests")));
   }
   return write_import_marker(options.source, report);
 }

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/oci/name.h"
+#include "base/size_text.h"
 #include "extensions/migrate/importer/import.h"
 #include "store/blob/disk/blob_paths.h"
 
@@ -81,9 +82,9 @@ void Remover::remove(const fs::path& layout) {
   }
   if (kept > 0) {
     out_.kept.push_back(
-        fmt::format("{}: {} files that the registry does not have because they were deleted, are unreferenced, or are "
-                    "missing or corrupt there; run `hansa scrub` first and keep the files that it reports",
-                    (layout / "blobs").string(), kept));
+        fmt::format("{}: {} that the registry does not have (deleted, unreferenced, or missing or corrupt "
+                    "there); run `hansa scrub` first and keep the files that it reports",
+                    (layout / "blobs").string(), format_count(kept, "file", "files")));
     return;
   }
   for (const char* name : {"blobs", ".uploads", ".sync", "index.json", "oci-layout"})

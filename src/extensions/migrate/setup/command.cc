@@ -164,7 +164,8 @@ Result<void> import_users(OfflineReport& out, OfflineNode& offline, const config
   out.add(fmt::format("{} API keys and {} stars and bookmarks imported", report->api_keys, report->marks),
           {{"apiKeys", report->api_keys}, {"marks", report->marks}});
   if (report->skipped == 0) return {};
-  return make_error(ErrorCode::corrupt, fmt::format("the data of {} users is incomplete", report->skipped));
+  return make_error(ErrorCode::corrupt,
+                    "the data of " + format_count(report->skipped, "user", "users") + " is incomplete");
 }
 
 // Removes the imported layouts from every root directory, and continues after a failure in one of them.
@@ -184,8 +185,9 @@ Result<void> remove_originals(OfflineReport& out, const config::Storage& storage
       continue;
     }
     for (const auto& kept : removed->kept) out.add("kept: " + kept);
-    out.add(fmt::format("removed {} files and {} complete OCI layouts; {}/{} lists what was not imported",
-                        removed->files, removed->layouts, one.source, import_marker));
+    out.add(fmt::format(
+        "removed {} and {}; {}/{} lists what was not imported", format_count(removed->files, "file", "files"),
+        format_count(removed->layouts, "complete OCI layout", "complete OCI layouts"), one.source, import_marker));
   }
   return {};
 }
