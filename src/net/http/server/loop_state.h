@@ -94,6 +94,7 @@ class LoopState final : public LoopContext {
   io::TaskScope connections;
   std::atomic<std::size_t> open = 0;  // Admitted connections on this loop that have not ended.
   std::size_t refusals = 0;           // Rejected connections that are still being sent their error response.
+  CipherBudget handshake_budget;      // It is separate, so that a new client does not wait behind all downloads.
   bool draining = false;
   io::TimerId drain_timer = 0;  // Cancels the connections that outlast Limits::drain_timeout.
 

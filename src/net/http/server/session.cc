@@ -184,6 +184,8 @@ io::Task<void> Session::run() {
     co_return false;
   }
   for (;;) {
+    if (loop_.handshake_budget.is_spent()) co_await loop_.handshake_budget.next_round();
+    loop_.handshake_budget.spend(cipher_bytes_per_handshake_step);
     const Step step = stream.handshake();
     if (step.kind == Step::Kind::moved) break;
     if (!step.would_block()) {

@@ -17,6 +17,9 @@ inline constexpr std::uint64_t cipher_bytes_per_round = 512 * 1024;
 // Each waiting transfer is resumed in every round. The budget grows with their number, which bounds that overhead.
 inline constexpr std::uint64_t cipher_bytes_per_waiter = 4 * 1024;
 inline constexpr std::uint64_t max_unbudgeted_bytes = 16 * 1024;  // A head or a body of this size does not wait.
+// A loop has a second budget for the handshakes of its server, because a fleet opens hundreds of connections at once. A
+// step of a handshake counts as this many bytes, which take about as long as an expensive key exchange.
+inline constexpr std::uint64_t cipher_bytes_per_handshake_step = 512 * 1024;
 
 class CipherBudget {
  public:
