@@ -1076,6 +1076,7 @@ paths:
                   hiddenImages: {type: boolean, description: There are more in repositories that the caller cannot see.}
                   caches: {type: array, items: {type: string}, description: The sites with cache nodes.}
                   targets: {type: array, items: {type: string}, description: The registries that get copies.}
+                  sentToTargets: {type: boolean, description: A push mirror deletes the image at its target once it is gone here.}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/tags:
     get:

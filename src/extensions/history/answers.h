@@ -189,6 +189,7 @@ struct Purge {
   bool hidden_images = false;
   std::vector<std::string> caches = {};
   std::vector<std::string> targets = {};
+  bool sent_to_targets = false;
 };
 void for_fields(Is<Purge> auto& self, auto field) {
   field("dryRun", self.dry_run);
@@ -203,6 +204,7 @@ void for_fields(Is<Purge> auto& self, auto field) {
   field("hiddenImages", self.hidden_images);
   field("caches", self.caches);
   field("targets", self.targets);
+  field.sparse("sentToTargets", self.sent_to_targets);
 }
 
 }  // namespace hansa::answers

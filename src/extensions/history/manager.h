@@ -37,6 +37,7 @@ class Manager final : public Service {
   Result<void> admit(catalog::Snapshot& view, const oci::RepositoryName& repository, bool adds_manifest) const override;
   std::uint64_t changes_ended_early() const override { return ended_early_; }
   void set_targets(Targets& targets) override { targets_ = &targets; }
+  Targets* targets() const override { return targets_; }
   // Writes a line to `log` for each change that this node commits from now on. `log` may be null.
   void set_audit(Logger* log) { audit_ = log; }
   // Sets the log for the warnings about limits.
@@ -49,7 +50,6 @@ class Manager final : public Service {
   // Fails with ErrorCode::too_many if a restore may not make another change. A writer has the limit of a push, so that
   // no flood of changes can use up what an owner needs to undo it.
   Result<void> check_restore_limit(catalog::Snapshot& view, const oci::RepositoryName& repository, bool is_owner) const;
-  Targets* targets() const { return targets_; }  // Null in a program without push mirrors.
 
   // Ends the holds that are older than the time in force, and the oldest ones where a limit is reached or this node has
   // a shortage. Then drops the entries that keep nothing and are too old or too many. Several nodes may do so at once.

@@ -43,6 +43,9 @@ class Targets {
   virtual ~Targets() = default;
   // Returns the URL of the repository at each target, for the answer of a purge. It must not block.
   virtual std::vector<std::string> locations_of(const oci::RepositoryName& repository) const = 0;
+  virtual bool sends_purges(const oci::RepositoryName& repository) const = 0;
+  // Fails with ErrorCode::wrong_state, and names the remedy, while a target has not received a purge.
+  virtual io::Task<Result<void>> check_purges_sent() = 0;
   // Records that the targets are to lose these purged manifests. It waits for no target, and may be repeated.
   virtual io::Task<Result<void>> relay_purge(oci::RepositoryName repository, std::set<oci::Digest> manifests) = 0;
 };
@@ -73,6 +76,7 @@ class Service {
   virtual std::uint64_t changes_ended_early() const = 0;
   // Call it before the first request. `targets` must stay valid until the node has stopped.
   virtual void set_targets(Targets& targets) = 0;
+  virtual Targets* targets() const = 0;  // Null in a program without push mirrors.
 };
 
 }  // namespace hansa::history

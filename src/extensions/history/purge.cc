@@ -261,6 +261,7 @@ class Purge {
     answer_.purged_bytes = std::min(sum.bytes, kept_bytes_);  // Repositories may share layers.
     answer_.protected_changes = sum.protected_holds;
     answer_.targets.assign(targets.begin(), targets.end());
+    answer_.sent_to_targets = is_sent_to_targets();
     co_return std::move(answer_);
   }
 
@@ -283,10 +284,21 @@ class Purge {
     }
   }
 
+  bool is_sent_to_targets() const {
+    const Targets* const targets = manager_.targets();
+    return request_.digest && targets != nullptr && targets->sends_purges(request_.repository);
+  }
+
   Result<Selection> select(catalog::Snapshot& view, const oci::RepositoryName& name) {
     HANSA_TRY(const io::Duration keep_for, manager_.keep_time(view, name));
     const io::Duration minimum = caller_.admin ? io::Duration::zero() : manager_.settings().minimum_of(keep_for);
-    HANSA_TRY(Selection selection, Selector(view, name).select(request_, minimum));
+    auto selected = Selector(view, name).select(request_, minimum);
+    if (!selected && selected.error().code == ErrorCode::not_found && caller_.admin && is_sent_to_targets()) {
+      Selection only_at_targets;
+      only_at_targets.relayed.insert(*request_.digest);
+      return only_at_targets;
+    }
+    HANSA_TRY(Selection selection, std::move(selected));
     if (!request_.digest) return selection;
     answer_.manifests.assign(selection.set.images.begin(), selection.set.images.end());
     answer_.parts.assign(selection.set.parts.begin(), selection.set.parts.end());

@@ -4181,6 +4181,8 @@ export interface operations {
                         caches: string[];
                         /** @description The registries that get copies. */
                         targets: string[];
+                        /** @description A push mirror deletes the image at its target once it is gone here. */
+                        sentToTargets?: boolean;
                     };
                 };
             };

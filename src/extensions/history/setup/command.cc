@@ -1,6 +1,7 @@
 // `hansa history` shows the activity log, restores and purges.
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
@@ -182,9 +183,13 @@ Result<void> run_history_purge(Call& call) {
   const bool purged = answer.purged_manifests > 0;
   call.print(document, [&](const Json&) {
     if (purged) print_purged(answer);
+    if (answer.sent_to_targets && answer.manifests.empty()) print_line("this registry has no image with that digest");
+    if (answer.sent_to_targets)
+      print_line("push mirrors with `deletes` remove the image at their targets; see `hansa push-mirrors status`");
     if (purged || body.contains("digest")) print_remaining_copies(answer);
   });
-  if (purged) return {};
+  const bool is_pullable = std::ranges::any_of(answer.images, &answers::RemainingImage::pullable);
+  if (purged || (answer.sent_to_targets && !is_pullable)) return {};
   std::string advice = "`hansa space` shows what takes the space";
   if (body.contains("digest")) {
     advice = "if the image still has a tag, delete it and purge again";

@@ -3,18 +3,16 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "extensions/history/owners.h"
 #include "extensions/mirror/mirror.h"
 #include "extensions/mirror/periodic/periodic.h"
 #include "extensions/push_mirror/api/routes.h"
+#include "extensions/push_mirror/purge_relay.h"
 #include "extensions/push_mirror/setup/commands.h"
 #include "extensions/push_mirror/setup/config.h"
-#include "extensions/push_mirror/state/commits.h"
 #include "extensions/push_mirror/write_guard.h"
 #include "host/server/extension.h"
 #include "host/server/system_ports.h"
@@ -61,7 +59,7 @@ push_mirror::Ports push_mirror_ports(Host& host) {
           parts.maintenance.is_immutable};
 }
 
-class PushMirrorExtension final : public Extension, private history::Targets {
+class PushMirrorExtension final : public Extension {
  public:
   explicit PushMirrorExtension(Host& host) : host_(host) {}
 
@@ -69,7 +67,7 @@ class PushMirrorExtension final : public Extension, private history::Targets {
     std::ranges::move(push_mirror::routes(mirrors_, host_.node.catalog(), host_.log),
                       std::back_inserter(endpoints.routes));
     endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_metrics(registry); });
-    host_.services.get<history::Service*>()->set_targets(*this);
+    host_.services.get<history::Service*>()->set_targets(purge_relay_);
     host_.node.components().hooks.add(guard_);
     return apply(config.extensions.get<config::PushMirrors>());
   }
@@ -112,26 +110,6 @@ class PushMirrorExtension final : public Extension, private history::Targets {
         counters_[settings.name]);
   }
 
-  io::Task<Result<void>> relay_purge(oci::RepositoryName repository, std::set<oci::Digest> manifests) override {
-    std::vector<push_mirror::ItemId> ids;
-    for (const oci::Digest& digest : manifests) ids.push_back({repository, digest});
-    const push_mirror::Mirrors::List mirrors = mirrors_.all();
-    for (const auto& mirror : mirrors) {
-      if (mirror->rule.settings.deletes)
-        HANSA_CO_RETURN_IF_ERROR(co_await push_mirror::edit_items(mirror->rule, ids, push_mirror::relay_purge));
-    }
-    co_return {};
-  }
-
-  std::vector<std::string> locations_of(const oci::RepositoryName& repository) const override {
-    std::vector<std::string> locations;
-    for (const auto& mirror : mirrors_.all()) {
-      const auto destination = mirror->rule.destination(repository);
-      if (destination) locations.push_back(mirror->rule.target->location(*destination));
-    }
-    return locations;
-  }
-
   // A series cannot be removed, so those of a removed rule are 0. A new rule has none until its backlog is known.
   void export_metrics(metrics::Registry& registry) const {
     // Another site is responsible for the backlog of a standby, so it must raise no alert here.
@@ -150,6 +128,7 @@ class PushMirrorExtension final : public Extension, private history::Targets {
   mutable Mutex mutex_;
   std::map<std::string, push_mirror::Counters> counters_ HANSA_GUARDED_BY(mutex_);  // Of every rule so far.
   push_mirror::Mirrors mirrors_;
+  push_mirror::PurgeRelay purge_relay_{mirrors_};
   push_mirror::WriteGuard guard_{ports_, mirrors_};
 };
 

@@ -215,8 +215,13 @@ std::optional<ItemRecord> keep_source(const Item& item) {
   return record;
 }
 
+bool is_unsent_purge(const Item& item) {
+  return item.record.purged && (item.state == State::deleting || item.state == State::failed);
+}
+
 std::optional<ItemRecord> keep_target(const Item& item) {
-  if (item.state != State::conflict && item.state != State::held && item.state != State::failed) return std::nullopt;
+  const bool is_open = item.state == State::conflict || item.state == State::held || item.state == State::failed;
+  if (!is_open && !is_unsent_purge(item)) return std::nullopt;
   ItemRecord record = item.state == State::conflict ? accept_target_value(item) : without_problem(current_record(item));
   record.keeps_target = true;
   return record;

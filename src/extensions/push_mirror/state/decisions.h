@@ -120,6 +120,9 @@ ItemRecord after_loss(const Item& item);
 // The record of a deleted item that stays at the target.
 ItemRecord after_keeping(const Item& item);
 
+// Returns true for a manifest that was purged and is gone here, and that the target may still have.
+bool is_unsent_purge(const Item& item);
+
 // These return nullopt if the item's state has nothing to decide. A conflict is resolved only for the value of the
 // target that was shown, so a later change there is a new conflict.
 std::optional<ItemRecord> allow_deletion(const Item& item);

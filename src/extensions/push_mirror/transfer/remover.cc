@@ -26,7 +26,7 @@ bool is_referrer(const Item& item) {
   return item.id.tag() == nullptr && item.subject;
 }
 
-// Returns true if the rule is still to move or delete a tag that the target had with the value `listed`, or has done so.
+// Returns true if the rule will move or delete a tag that the target had with the value `listed`, or has done so.
 bool is_about_to_change(const Item& tag, const oci::Digest& listed) {
   if (tag.state == State::replicated) return tag.value() != listed;
   return tag.state == State::pending || tag.state == State::held || tag.state == State::deleting;

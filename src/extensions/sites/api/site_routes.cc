@@ -78,6 +78,9 @@ api::JsonAnswer post_exchange(Site& site, PullExchange& pulls, api::AdminCall& c
   if (verb == "join") {
     HANSA_CO_RETURN_IF_ERROR(co_await admit_site(site.ports(), authorization, request));
   } else if (verb == "pause" || verb == "resume" || verb == "hand_over") {
+    // The next primary has no record of what the push mirrors still have to send.
+    history::Targets* const targets = site.ports().history.targets();
+    if (verb != "resume" && targets != nullptr) HANSA_CO_RETURN_IF_ERROR(co_await targets->check_purges_sent());
     HANSA_CO_RETURN_IF_ERROR(co_await answer_switch(site.ports(), sender, verb, json_string(request, "id")));
   } else if (verb != "ping") {
     co_return make_error(ErrorCode::invalid, Subject::request, "this version does not support the requested verb");

@@ -127,6 +127,39 @@ class ThirdRegistry(site_testing.Sites, hansa_testing.TestCase):
         self.settle_mirror(self.west)
         self.assertEqual([*map(self.at_third, 'abc')], [None, pushed, self.first['c']])
 
+    def purge_replaced_stable_at_east(self):
+        self.east.push('stable')
+        push_mirror_testing.delete(self.east.client, APP, self.first['stable'])
+        self.east.hansa('history', 'purge', f'{APP}@{self.first["stable"]}')
+
+    def test_a_planned_switch_waits_for_a_purge_to_reach_the_target(self):
+        with self.path_to_third.failing(store_proxy.disconnect):
+            self.purge_replaced_stable_at_east()
+            self.assertIn('has not sent the purge', self.west.hansa('sites', 'promote', code=1))
+        self.settle_mirror(self.east)
+        site_testing.command(self.west, 'promote')
+        self.assertIsNone(self.at_third(self.first['stable']))
+
+    def test_the_advice_lets_a_planned_switch_pass_a_target_that_stays_away(self):
+        with self.path_to_third.failing(store_proxy.disconnect):
+            self.purge_replaced_stable_at_east()
+            advice = self.west.hansa('sites', 'promote', code=1).split('`')[1]
+            self.east.hansa(*advice.split()[1:])
+            site_testing.command(self.west, 'promote')
+
+    def test_a_purge_can_be_repeated_for_an_image_that_only_the_target_has(self):
+        self.await_rule_at_west()
+        with self.cut():
+            leak = self.east.push('leak')
+            self.settle_mirror(self.east)
+            self.east.push('leak')
+            self.settle_mirror(self.east)
+            self.lose_east()
+        self.assertEqual(self.at_third(leak), leak)
+        self.assertIn('has no image with that digest', self.west.hansa('history', 'purge', f'{APP}@{leak}'))
+        self.settle_mirror(self.west)
+        self.assertIsNone(self.at_third(leak))
+
     def test_a_planned_switch_sends_what_the_target_lacks(self):
         self.await_rule_at_west()
         with self.path_to_third.failing(store_proxy.disconnect):
