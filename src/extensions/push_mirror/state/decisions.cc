@@ -21,10 +21,10 @@ bool must_stay_at_target(const Item& item) {
   return record.from_other_site || (item.expired && item.expired->from_site);
 }
 
-// A purge takes nothing from the clients of this site, so the target too keeps the manifest until it is gone here.
+// A purge removes no tag, so the target keeps a manifest that is tagged here. Every other purge is due at once. If it
+// waited for garbage collection, a switch of sites in the meantime would lose it.
 State state_after_purge(const Item& item, bool deletes) {
-  if (!deletes || item.record.keeps_target) return State::obsolete;
-  if (item.is_pullable) return State::ignored;
+  if (!deletes || item.record.keeps_target || item.is_tagged) return State::obsolete;
   return item.record.error.empty() ? State::deleting : State::failed;
 }
 

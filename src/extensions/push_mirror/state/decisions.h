@@ -74,7 +74,7 @@ struct Item {
   bool deleted_by_target = false;      // The history says that the other site has deleted it here.
   ItemValue subject = {};              // Set for an attachment: a referrer, or one of cosign's tags.
   bool subject_exists = false;
-  bool is_pullable = false;   // Only for a digest: this registry has the manifest, with or without a subject.
+  bool is_tagged = false;     // Only for a purged manifest: a tag of this registry leads to it.
   bool selected = false;      // The content rules select it, or the image to which it is attached.
   bool has_tag_above = true;  // False for an attachment that no tag keeps, which the target may collect at any time.
   ItemRecord record = {};     // Blank, except for its epoch and its location, if there is no valid one.
@@ -120,7 +120,7 @@ ItemRecord after_loss(const Item& item);
 // The record of a deleted item that stays at the target.
 ItemRecord after_keeping(const Item& item);
 
-// Returns true for a manifest that was purged and is gone here, and that the target may still have.
+// Returns true for a manifest that was purged here, and that the target may still have.
 bool is_unsent_purge(const Item& item);
 
 // These return nullopt if the item's state has nothing to decide. A conflict is resolved only for the value of the

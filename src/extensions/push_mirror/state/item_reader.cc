@@ -197,7 +197,12 @@ Result<void> ItemReader::read_local(Item& item) {
     const auto& digest = std::get<oci::Digest>(item.id.reference);
     HANSA_TRY(const auto stored, view_.manifest_record(repository, digest));
     HANSA_TRY(const auto subject, catalog::subject_in_copies(view_, repository, digest));
-    item.is_pullable = stored.has_value();
+    if (stored && item.record.purged) {
+      // If the tags are too many to examine, the delete fails with that error, so that the status shows the purge.
+      const auto tags = tags_above(repository, digest);
+      if (!tags && tags.error().code != ErrorCode::too_many) return tags.error();
+      item.is_tagged = tags && !tags->empty();
+    }
     item.subject = stored ? subject : item.record.subject;
     if (stored && item.subject) item.local = describe(digest, *stored);
   }

@@ -78,8 +78,9 @@ io::Task<Result<void>> Copier::make_equal(Item& item) {
   const io::MonotonicTime looked = rule_.ports.clock.monotonic();
   HANSA_CO_TRY(const ItemValue at_target, co_await look_at_target(rule_, sender_, item));
   const Action action = decide(item, at_target, may_overwrite(rule_, item, at_target));
-  if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, at_target);
+  // This comes first, because it explains why the target lacks the item, and no decision of a conflict could send it.
   HANSA_CO_RETURN_IF_ERROR(co_await check_may_send(rule_, item.id.repository));
+  if (action == Action::report_conflict) co_return co_await outcomes_.report_conflict(item, at_target);
   if (action == Action::write) {
     HANSA_CO_RETURN_IF_ERROR(co_await write(item, at_target, looked));
   } else if (is_repeated_push(item)) {

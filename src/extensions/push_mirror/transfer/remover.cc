@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/io/http_retry.h"
 #include "base/oci/attachment.h"
 #include "base/oci/image_walk.h"
 #include "base/strings.h"
@@ -30,6 +31,12 @@ bool is_referrer(const Item& item) {
 bool is_about_to_change(const Item& tag, const oci::Digest& listed) {
   if (tag.state == State::replicated) return tag.value() != listed;
   return tag.state == State::pending || tag.state == State::held || tag.state == State::deleting;
+}
+
+// Some registries refuse to delete a child while they have its index, and the purge of that index may come later.
+bool may_succeed_after_others(const Item& item, const Result<void>& attempt) {
+  if (attempt || !item.record.purged) return false;
+  return attempt.error().code != ErrorCode::cancelled && !io::is_transient(attempt.error().code);
 }
 
 bool describes_index(const oci::Descriptor& descriptor) {
@@ -99,12 +106,19 @@ io::Task<Result<void>> Remover::remove(std::vector<ItemId> ids) {
   std::ranges::partition(ids, [](const ItemId& id) { return id.tag() != nullptr && !is_cosign_tag(*id.tag()); });
   Result<void> first;
   std::optional<Uses> uses;
-  for (const ItemId& id : ids) {
+  const std::size_t first_attempts = ids.size();
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    const ItemId id = ids[i];
     HANSA_CO_RETURN_IF_ERROR(co_await rule_.ports.catalog.barrier());
     HANSA_CO_TRY(Item item, read_item(rule_, id));
     const bool is_due = item.state == State::deleting || item.state == State::failed || item.state == State::conflict;
     if (item.local || !is_due) continue;
-    auto removed = co_await outcomes_.finish(item, co_await remove_one(item, uses));
+    auto attempt = co_await remove_one(item, uses);
+    if (i + 1 < first_attempts && may_succeed_after_others(item, attempt)) {
+      ids.push_back(id);
+      continue;
+    }
+    auto removed = co_await outcomes_.finish(item, std::move(attempt));
     if (!removed && (removed.error().code == ErrorCode::cancelled || !outcomes_.outage().empty())) co_return removed;
     if (removed && uses && id.tag() != nullptr && !item.subject && item.record_mod == 0)
       std::erase_if(uses->of_manifest, [&](const auto& entry) { return entry.second.tag == *id.tag(); });

@@ -386,25 +386,36 @@ class Purges(Case):
         self.assertEqual(self.settle(), {})
         self.assertEqual([value(self.west, 'app', name) for name in ('leak', self.leak)], [good, None])
 
-    def test_a_child_goes_when_it_is_gone_here(self):
+    def test_the_children_go_with_their_index_before_they_are_collected_here(self):
         self.start()
-        child = digest(self.child)
-        self.delete(self.leak)
+        children = [push(self.east, 'app', None) for _ in range(8)]
+        index = digest(push_mirror_testing.put(self.east, 'app', 'many', policy_testing.index_of(*children)))
+        self.arrive()
+        self.delete(index)
+        self.arrive()
+        self.purge(f'app@{index}')
+        self.assertEqual(self.settle(), {})
+        self.assertEqual({value(self.west, 'app', name) for name in (index, *map(digest, children))}, {None})
+
+    def test_an_image_that_is_still_tagged_here_stays_at_the_target(self):
+        self.start()
+        push_mirror_testing.put(self.east, 'app', 'other', policy_testing.index_of(self.child))
+        self.delete('other')
         self.purge()
-        self.arrive()
-        self.assertEqual(value(self.west, 'app', child), child)
-        self.delete(child)
-        self.arrive()
-        self.assertIsNone(value(self.west, 'app', child))
+        self.assertEqual(self.settle(), {})
+        self.assertEqual(value(self.west, 'app', 'leak'), self.leak)
+        self.assertEqual(value(self.west, 'app', digest(self.child)), digest(self.child))
 
     def test_a_tag_of_the_target_keeps_the_image_and_is_named(self):
         self.start()
         push_mirror_testing.put(self.west, 'app', 'theirs', policy_testing.index_of(self.child))
         self.delete(self.leak)
         self.purge()
-        self.assertEqual(self.settle(), {f'app@{self.leak}': 'failed'})
+        needed = [f'app@{self.leak}', f'app@{digest(self.child)}']
+        self.assertEqual(self.settle(), dict.fromkeys(needed, 'failed'))
         self.assertRegex(self.command('status', code=1), 'purged here.*: theirs')
-        self.command('resolve', 'west', '--image', f'app@{self.leak}', '--keep', 'target')
+        for manifest in needed:
+            self.command('resolve', 'west', '--image', manifest, '--keep', 'target')
         self.assertEqual((self.settle(), value(self.west, 'app', 'theirs')), ({}, self.leak))
 
     def test_a_purge_for_space_is_not_sent(self):

@@ -3,6 +3,8 @@
 import signal
 
 import hansa_testing
+import namespace_testing
+import policy_testing
 import push_mirror_testing
 import site_testing
 import store_proxy
@@ -127,6 +129,15 @@ class ThirdRegistry(site_testing.Sites, hansa_testing.TestCase):
         self.settle_mirror(self.west)
         self.assertEqual([*map(self.at_third, 'abc')], [None, pushed, self.first['c']])
 
+    def test_a_promoted_site_says_why_it_withholds_a_private_image(self):
+        self.await_rule_at_west()
+        namespace_testing.create_namespace(self.east.direct, 'secret', {'ann': 'owner'})
+        self.east.push('one', 'secret/app')
+        site_testing.settle(self.east)
+        self.lose_east()
+        self.assertEqual(push_mirror_testing.settle(self.west.config_file), {'secret/app:one': 'failed'})
+        self.assertIn('the namespace secret is not public', self.west.hansa('push-mirrors', 'status', code=1))
+
     def purge_replaced_stable_at_east(self):
         self.east.push('stable')
         push_mirror_testing.delete(self.east.client, APP, self.first['stable'])
@@ -139,6 +150,16 @@ class ThirdRegistry(site_testing.Sites, hansa_testing.TestCase):
         self.settle_mirror(self.east)
         site_testing.command(self.west, 'promote')
         self.assertIsNone(self.at_third(self.first['stable']))
+
+    def test_a_planned_switch_loses_no_purge_of_a_child_that_awaits_garbage_collection(self):
+        child = push_mirror_testing.push(self.east.client, APP, None)
+        index = push_mirror_testing.put(self.east.client, APP, 'leak', policy_testing.index_of(child))
+        self.settle_mirror(self.east)
+        push_mirror_testing.delete(self.east.client, APP, push_mirror_testing.digest(index))
+        self.east.hansa('history', 'purge', f'{APP}@{push_mirror_testing.digest(index)}')
+        self.settle_mirror(self.east)
+        site_testing.command(self.west, 'promote')
+        self.assertIsNone(self.at_third(push_mirror_testing.digest(child)))
 
     def test_the_advice_lets_a_planned_switch_pass_a_target_that_stays_away(self):
         with self.path_to_third.failing(store_proxy.disconnect):
