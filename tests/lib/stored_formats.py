@@ -125,8 +125,18 @@ def records_of_part(payload):
         yield part.take('ss888')[:2]
 
 
+def records_in_log(objects):
+    """Returns the records that the commit log of a bucket has written, as {key: JSON value}. Both are bytes."""
+    records = {}
+    for _, data in sorted(objects.items()):
+        kind, payload = read_frame(data) if data.startswith(b'HNSA') else (None, None)
+        if kind == ENTRY:
+            apply_entry(payload, records)
+    return records
+
+
 def describe_bucket(objects):
-    lines, logged, checkpoint = set(), {}, {}
+    lines, logged, checkpoint = set(), records_in_log(objects), {}
     for key, data in sorted(objects.items()):
         name = re.sub(r'\b[0-9a-f]+\b', '*', key)
         if key.endswith('.json'):
@@ -136,9 +146,7 @@ def describe_bucket(objects):
         else:
             kind, payload = read_frame(data)
             lines.add(f'{name} frame {kind}')
-            if kind == ENTRY:
-                apply_entry(payload, logged)
-            elif kind == PART:
+            if kind == PART:
                 checkpoint.update(records_of_part(payload))
             elif kind == TRIM_POINT:
                 with Fields(payload) as point:

@@ -27,6 +27,11 @@ import stored_formats
 
 SAMPLES = hansa_testing.ROOT / 'tests/data/format-1'
 SETTINGS = {'storage': {'gc': False}, 'http': {'auth': {'localUsers': True, 'apikey': True}}}
+# Nothing listens on the port of the upstream.
+UPSTREAM = {'urls': ['http://127.0.0.1:1'], 'onDemand': True, 'maxRetries': 0, 'content': [{'prefix': 'hub/**'}]}
+EXTENSIONS_WITH_VERBS = {'extensions': {'search': {'enable': True}, 'sync': {'registries': [UPSTREAM]}}}
+# Matches a verb where the sources name it as a constant, in a request or in a registration of its handler.
+PEER_VERB = re.compile(r'(?:_verb = |\.verb = |dispatch\.on\(|serve_always\(|UploadVerb::\w+: return )"([\w.]+)"')
 CONFIG = b'{"architecture":"amd64","os":"linux"}'
 LAYER = random.Random(1).randbytes(700) * 100  # It is large enough to get a file of checksums.
 IMAGE, DELETED = (json.dumps(cluster_testing.manifest_of(CONFIG, layers)).encode() for layers in ([LAYER], []))
@@ -91,12 +96,79 @@ def fill(url, config_file):
         client.expect(202, 'DELETE', f'/v2/team/app/manifests/{hansa_testing.sha256(DELETED)}')
 
 
+class Peer:
+    """Calls a node as a peer of format 1 does. A body is a string with one character for each byte."""
+
+    def __init__(self, node_id, address, secret):
+        self.node_id, self.address, self.secret, self.boot = node_id, address, secret.hex().encode(), ''
+
+    def mac(self, *parts):
+        return hmac.digest(self.secret, ''.join(f'{len(part)}:{part}' for part in parts).encode(), 'sha256').hex()
+
+    def call(self, verb, arguments, body=None):
+        """Returns the status, the result or error, and the body."""
+        fields = {
+            'Arguments': json.dumps(arguments, separators=(',', ':')),
+            'From': self.node_id,
+            'To': self.node_id,
+            'Boot': self.boot,
+            'Nonce': os.urandom(16).hex(),
+        }
+        fields['Mac'] = self.mac('hansa peer call', 'POST', verb, *fields.values(), '0' if body is None else 'chunked')
+        headers = {f'Hansa-{name}': urllib.parse.quote(value) for name, value in fields.items()}
+        with contextlib.closing(cluster_testing.Node(f'http://{self.address}', 60.0)) as client:
+            reply = client.request('POST', f'/v2/_hansa/peer/{verb}', body and iter([body.encode('latin-1')]), headers)
+        text = urllib.parse.unquote(
+            reply.headers[{200: 'Hansa-Result', 409: 'Hansa-Boot'}.get(reply.status, 'Hansa-Error')]
+        )
+        has_body = 'body' if 'Hansa-Body' in reply.headers else 'none'
+        assert reply.headers['Hansa-Mac'] == self.mac(
+            'hansa peer answer', fields['Nonce'], str(reply.status), text, has_body
+        ), text
+        if reply.status == 409 and not self.boot:
+            self.boot = text
+            return self.call(verb, arguments, body)
+        return reply.status, json.loads(text), reply.body.decode('latin-1')
+
+
+def describe_reply(verb, status, result, body):
+    """Omits the parts of a peer's reply that depend on the moment."""
+    if status != 200:
+        del result['message']
+    elif verb == 'ping':
+        result = {name: result[name] for name in ('node', 'boot', 'leaving')}
+    elif verb == 'address.probe':
+        result['errors'] = list(map(bool, result['errors']))
+    elif verb == 'view.part':
+        result['sums'] = {prefix: '*' for prefix in result['sums'] if prefix.startswith('tag')}
+    elif verb == 'view.copy':
+        body = bool(body)  # It is encrypted.
+    elif verb == 'search.copy':
+        result, body = dict.fromkeys(result), body[: len('SQLite format 3')]
+    elif verb.startswith('mirror.') and 'error' in result:
+        result['error'] = '*'
+    elif verb.startswith('log.') and body:
+        with stored_formats.Fields(body.encode('latin-1')) as fields:
+            fields.take('8s' if verb == 'log.position' else '')
+            body = sorted({f'frame {stored_formats.read_frame(entry)[0]}' for (entry,) in fields.each('s')})
+    return stored_formats.line(f'{verb} {status}', [result, body])
+
+
+def requests_in(name):
+    """Returns the lines of a file of requests, each as [verb, arguments] or [verb, arguments, body]."""
+    return [json.loads(line) for line in (SAMPLES / f'{name}-requests.jsonl').read_text().splitlines()]
+
+
 class FrozenFormat(hansa_testing.TestCase):
     maxDiff = None
 
     def check_description(self, name, lines):
         text = ''.join(f'{line}\n' for line in lines)
         self.assertEqual(sample(f'{name}.txt', text.encode).decode(), text)
+
+    def check_replies(self, name, peer):
+        replies = [describe_reply(verb, *peer.call(verb, *message)) for verb, *message in requests_in(name)]
+        self.check_description(f'{name}-replies', replies)
 
     def check_content(self, url):
         """Checks that a registry serves the result of fill(), and takes a further push."""
@@ -182,6 +254,14 @@ class OneNode(FrozenFormat):
         frozen = sample('names.txt', ''.join(f'{name}\n' for name in sorted(names)).encode).decode().splitlines()
         self.assertEqual(set(frozen) - names, set())
 
+    def test_every_peer_verb_has_a_sample(self):
+        verbs = set()
+        for source in (hansa_testing.ROOT / 'src').rglob('*.[ch]*'):
+            if not source.stem.endswith('_test') and 'testing' not in source.parts:
+                verbs.update(PEER_VERB.findall(source.read_text()))
+        sampled = {verb for name in ('peer', 'bucket-peer') for verb, *_ in requests_in(name)}
+        self.assertEqual(verbs, sampled - {'from.the.future'})
+
 
 class Bucket(FrozenFormat):
     def node(self, name, store):
@@ -203,46 +283,17 @@ class Bucket(FrozenFormat):
         self.check_content(url)
         self.assertEqual(namespace_testing.ok(url, 'GET', '/v2/team/later/tags/list')['tags'], ['v1'])
 
-
-class Peer:
-    """Calls a member as a peer of format 1 does."""
-
-    def __init__(self, node):
-        self.node, self.boot = node, ''
-        self.secret = hmac.digest(external_etcd.HASH_KEY.encode(), b'hansa cluster secret', 'sha256').hex().encode()
-
-    def mac(self, *parts):
-        return hmac.digest(self.secret, ''.join(f'{len(part)}:{part}' for part in parts).encode(), 'sha256').hex()
-
-    def call(self, verb, arguments, body=None):
-        """Returns the status, the result or error, and the body."""
-        fields = {
-            'Arguments': json.dumps(arguments),
-            'From': self.node.id,
-            'To': self.node.id,
-            'Boot': self.boot,
-            'Nonce': os.urandom(16).hex(),
-        }
-        fields['Mac'] = self.mac('hansa peer call', 'POST', verb, *fields.values(), '0' if body is None else 'chunked')
-        headers = {f'Hansa-{name}': urllib.parse.quote(value) for name, value in fields.items()}
-        with contextlib.closing(cluster_testing.Node(f'http://127.0.0.1:{self.node.ports["peer"]}', 60.0)) as client:
-            reply = client.request('POST', f'/v2/_hansa/peer/{verb}', body and iter([body.encode()]), headers)
-        text = urllib.parse.unquote(
-            reply.headers[{200: 'Hansa-Result', 409: 'Hansa-Boot'}.get(reply.status, 'Hansa-Error')]
-        )
-        has_body = 'body' if 'Hansa-Body' in reply.headers else 'none'
-        assert reply.headers['Hansa-Mac'] == self.mac(
-            'hansa peer answer', fields['Nonce'], str(reply.status), text, has_body
-        ), text
-        if reply.status == 409 and not self.boot:
-            self.boot = text
-            return self.call(verb, arguments, body)
-        return reply.status, json.loads(text), reply.body.decode()
+        records = stored_formats.records_in_log({key: copy.get(key) for key in copy.sizes()})
+        nodes = (json.loads(value) for key, value in records.items() if key.startswith(b'node/'))
+        node = next(one for one in nodes if one['addresses']['client'] == url)
+        stored_secret = json.loads(records[b'bucket-cluster'])['secret'].encode()
+        secret = hmac.digest(stored_secret, b'hansa cluster secret\n', 'sha256')
+        self.check_replies('bucket-peer', Peer(node['boot'], node['addresses']['peer'], secret))
 
 
 class Member(FrozenFormat):
-    def member(self, name, files):
-        cluster = external_etcd.ExternalEtcdCluster(self.directory / name, 1, SETTINGS)
+    def member(self, name, files, config=SETTINGS):
+        cluster = external_etcd.ExternalEtcdCluster(self.directory / name, 1, config)
         self.addCleanup(cluster.stop)
         start_etcds = cluster.restart_etcds
 
@@ -280,16 +331,9 @@ class Member(FrozenFormat):
             for name, content in files_in(node.directory).items()
             if re.search(r'/blobs/|/disk\.json$|/snap/db$|\.wal$', name)
         }
-        _, node = self.member('sample', sample_files('etcd', files))
+        _, node = self.member('sample', sample_files('etcd', files), SETTINGS | EXTENSIONS_WITH_VERBS)
         self.check_content(node.url)
+        namespace_testing.ok(node.url, 'GET', '/v2/_zot/ext/search?query={RepoListWithNewestImage{Results{Name}}}')
 
-        peer, replies = Peer(node), []
-        for request in (SAMPLES / 'peer-requests.jsonl').read_text().splitlines():
-            verb, *message = json.loads(request)
-            status, result, body = peer.call(verb, *message)
-            if verb == 'ping':  # The other fields are optional, and depend on the moment.
-                result = {name: result[name] for name in ('node', 'boot', 'leaving')}
-            if status != 200:
-                del result['message']
-            replies.append(stored_formats.line(f'{verb} {status}', [result, body]))
-        self.check_description('peer-replies', replies)
+        secret = hmac.digest(external_etcd.HASH_KEY.encode(), b'hansa cluster secret', 'sha256')
+        self.check_replies('peer', Peer(node.id, f'127.0.0.1:{node.ports["peer"]}', secret))
