@@ -17,7 +17,7 @@ import cluster_testing
 import hansa_testing
 import namespace_testing
 import progress
-from cluster_cost import cpu_seconds
+from peers import cpu_seconds
 
 ALL = 'all'  # The value of cluster.replicas with which each member stores every blob.
 POLL_SECONDS = (

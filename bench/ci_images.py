@@ -16,7 +16,6 @@ import hansa_testing
 import peers
 
 BASE_LAYERS, LAYER_BYTES = 8, 4096
-OWN_FILES = 4  # Two layers, the configuration and the manifest.
 RESPONSE_SECONDS = 120
 REVISION = 'org.opencontainers.image.revision'
 

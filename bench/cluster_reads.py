@@ -11,10 +11,11 @@ import os
 import statistics
 import threading
 import time
+import types
 
-import cluster_cost
 import cluster_testing
 import hansa_testing
+import loads
 import peers
 import summary
 
@@ -59,7 +60,8 @@ class Target:
         return time.monotonic() - began
 
     def rate(self, clients, node=0):
-        return cluster_cost.load(self.urls[node], PATH, [], seconds=SECONDS, connections=clients)[1]
+        server = types.SimpleNamespace(name=self.urls[node], url=self.urls[node], fields={}, cpu=lambda: 0)
+        return loads.wrk(server, PATH, SECONDS, connections=clients)['wall']
 
 
 @contextlib.contextmanager

@@ -16,31 +16,6 @@ SLICE = 1 * MIB
 IMAGES, LAYERS, SMALL_LAYER = 20, 10, 4096
 
 
-def create(url, count, request, seconds, connections, definitions=''):
-    """Sends `count` requests that must all create something. `request` is Lua code that returns request number `n`."""
-    with tempfile.NamedTemporaryFile('w', suffix='.lua') as script:
-        script.write(f"""{definitions}
-local n, answered = -2, 0  -- wrk calls request() once without sending it
-response = function(status)
-  if status == 200 then return end
-  if status ~= 201 then os.exit(1) end
-  answered = answered + 1
-  if answered == {count} then os.exit(0) end
-end
-request = function()
-  n = n + 1
-  if n >= {count} then return wrk.format("GET", "/v2/") end
-  {request}
-end
-""")
-        script.flush()
-        subprocess.run(
-            ['wrk', '-t1', f'-c{connections}', f'-d{seconds}s', '--timeout', '120s', '-s', script.name, url],
-            capture_output=True,
-            check=True,
-        )
-
-
 def wrk(peer, path, seconds, script=None, connections=CONNECTIONS):
     """Runs a closed loop with an optional Lua `script`. Returns CPU µs per request and requests per second."""
     command = [
@@ -171,16 +146,6 @@ def upload(peer, size, seed, chunk=None):
     wall, total = time.monotonic() - start, size * len(bodies)
     session.close()
     return {'cpu': (peer.cpu() - before) / total * 1e9, 'wall': total / wall / 1e6}
-
-
-def post_blob(session, repository, data):
-    """Pushes a blob in one request. It serves child processes, which have no Peer."""
-    path = f'/v2/{repository}/blobs/uploads/?digest={hansa_testing.sha256(data)}'
-    session.request('POST', path, data, hansa_testing.OCTETS)
-    answer = session.getresponse()
-    answer.read()
-    if answer.status != 201:
-        raise SystemExit(f'POST {path}: {answer.status}')
 
 
 def push_images(peer, seed, count=IMAGES, layers=LAYERS, size=SMALL_LAYER):

@@ -22,6 +22,12 @@ USER, PASSWORD = 'bench', 'a password'
 START_SECONDS = 30
 
 
+def cpu_seconds(pids):
+    """Returns the CPU seconds of these processes without their children, which excludes a managed etcd."""
+    # This is the id that clock_getcpuclockid() returns. The clock includes the threads that have exited.
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
+
+
 def tree(pid):
     """Returns the ids of a process and its descendants."""
     found = [pid]

@@ -17,10 +17,9 @@ import namespace_testing
 import progress
 import store_proxy
 import store_servers
-from cluster_cost import cpu_seconds
+from peers import cpu_seconds
 
 STORES = DISKS, BUCKET = 'disks', 'bucket'
-SEARCH = {'extensions': {'search': {'enable': True}}}
 
 
 def client(node):

@@ -10,7 +10,7 @@ import plot
 import report
 
 PICTURE = 'overview.svg'
-ORDER = ['footprint', 'large-push', 'rollout', 'cluster-reads', 'small-pushes']  # Other benchmarks follow these.
+ORDER = ['footprint', 'rollout', 'cluster-reads', 'small-pushes']  # Other benchmarks follow these.
 README_ROWS = {
     ('Look up a tag, 32 clients', 'zot'),
     ('Resident memory of an idle server', 'zot'),

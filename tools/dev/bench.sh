@@ -8,12 +8,9 @@ bench() {
   export HANSA_BINARY=${HANSA_BINARY:-$ROOT/build/release/hansa}
   export PYTHONPATH=$ROOT/tests/lib:$ROOT/tools
   if [ -z "${ZOT_BIN:-}" ] && [ -x "$CLIENTS/zot" ]; then export ZOT_BIN=$CLIENTS/zot; fi
-  if [ "${1:-}" = busy ]; then oha; fi
-  if [[ ${1:-} =~ ^(policy|soak)$ ]]; then conda_program trivy trivy "$TRIVY_PACKAGE"; fi
-  if [ "${1:-}" = search ] && [ -z "${ZOT_SEARCH_BIN:-}" ]; then zot && export ZOT_SEARCH_BIN=$CLIENTS/zot-search; fi
-  if [ "${1:-}" = large-push ] && [ ! -x "$CLIENTS/zb" ]; then zot && export ZOT_BIN=${ZOT_BIN:-$CLIENTS/zot}; fi
-  if [[ ${1:-} =~ ^(mirror|large-layer|auth|namespaces|scale.*|growth|cluster.*)$ ]]; then need "a cluster" etcd-server iproute2 curl; fi
-  if [[ ${1:-} =~ ^(s3|mirror|large-layer|scale|growth)$ ]]; then install_seaweedfs; fi
+  if [ "${1:-}" = soak ]; then conda_program trivy trivy "$TRIVY_PACKAGE"; fi
+  if [[ ${1:-} =~ ^(mirror|large-layer|scale.*|cluster-reads)$ ]]; then need "a cluster" etcd-server iproute2 curl; fi
+  if [[ ${1:-} =~ ^(s3|mirror|large-layer|scale)$ ]]; then install_seaweedfs; fi
   if [ "${1:-}" = large-layer ]; then need "the proxy" haproxy; fi
   if [ "${1:-}" = etcd-size ]; then
     need "etcd 3.4" etcd-server curl && need_go "etcd $ETCD_VERSION" && etcd_clients

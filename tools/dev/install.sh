@@ -53,21 +53,6 @@ own_program() { # name, directory
 
 fleet() { own_program fleet tests/tools/fleet; }
 
-oha() {
-  if [ "$(cat "$CLIENTS/oha.version" 2>/dev/null)" = "$OHA_VERSION" ]; then return; fi
-  command -v cargo >/dev/null || die "this benchmark needs oha $OHA_VERSION; put cargo (Rust 1.85 or later) on PATH to build it"
-  say "building oha $OHA_VERSION"
-  local work
-  work=$(mktemp -d)
-  # Link-time optimisation is turned off because it takes ten minutes.
-  CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_CODEGEN_UNITS=16 CARGO_TARGET_DIR=$work/target cargo install --quiet --locked \
-    --no-default-features --features rustls --root "$work" "oha@$OHA_VERSION" || die "cargo install oha failed"
-  mkdir -p "$CLIENTS"
-  mv "$work/bin/oha" "$CLIENTS/oha"
-  rm -rf "$work"
-  echo "$OHA_VERSION" >"$CLIENTS/oha.version"
-}
-
 # Builds a Go program in a temporary module, because "go install" refuses modules with replace directives, such as etcd.
 module_program() { # name, the program's package, its module, version, optional build tags
   local name=$1 package=$2 module=$3 version=$4 tags=${5:-} work

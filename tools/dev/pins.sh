@@ -43,7 +43,6 @@ FAKE_GCS_MODULE=github.com/fsouza/fake-gcs-server@v1.56.1
 VERSITYGW_MODULE=github.com/versity/versitygw/cmd/versitygw@v1.8.0  # A second S3 server, for the tests on Kubernetes.
 RUFF_VERSION=0.17.8  # From PyPI. It formats and lints the Python files.
 UI_NODE_MINIMUM=18
-OHA_VERSION=1.16.0  # An open-loop HTTP load generator.
 # Debian's etcd is 3.4, so the tests also run on a current version. Each entry is program=package.
 ETCD_VERSION=v3.6.9
 ETCD_PROGRAMS=(etcd=go.etcd.io/etcd/server/v3 etcdutl=go.etcd.io/etcd/etcdutl/v3)
