@@ -2161,6 +2161,7 @@ paths:
                 absentTags: {type: array, maxItems: 400, items: {type: string}}
                 blobs: {type: array, maxItems: 400, items: {type: string}, description: Digests.}
                 manifests: {type: array, maxItems: 400, items: {type: string}, description: Digests.}
+                purged: {type: boolean, description: Asks for the digests that were purged.}
       responses:
         '200':
           description: The repository need not exist.
@@ -2168,7 +2169,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [visibility, tags, deleted, locations, deletedManifests]
+                required: [visibility, tags, deleted, locations, deletedManifests, purged]
                 properties:
                   visibility:
                     type: string
@@ -2198,6 +2199,12 @@ paths:
                     type: array
                     items: {type: string}
                     description: Those of `manifests` that a client has deleted or purged, as far as the history knows.
+                  purged:
+                    type: array
+                    items: {type: string}
+                    description: >-
+                      If the request asks for them, the manifests and blobs that the purges in the activity log have
+                      named, unless the repository uses them again.
         default: {$ref: '#/components/responses/Error'}
 
   /v2/{name}/_hansa/push-mirrors/{reference}:

@@ -10,7 +10,9 @@
 #include "base/json_fields.h"
 #include "base/oci/image_walk.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/record_reads.h"
 #include "catalog/query/usage.h"
+#include "catalog/records/key_names.h"
 #include "registry/hooks.h"
 #include "registry/permissions.h"
 
@@ -120,6 +122,7 @@ struct Selection {
   std::uint64_t manifests = 0;    // Those that are no longer kept afterwards, and their bytes.
   std::uint64_t bytes = 0;
   std::uint64_t protected_holds = 0;
+  bool is_unknown = false;  // No manifest or tombstone here has the digest.
 };
 
 // Returns the manifests that other registries are to lose: the purged images and their children. A target collects the
@@ -293,10 +296,12 @@ class Purge {
     HANSA_TRY(const io::Duration keep_for, manager_.keep_time(view, name));
     const io::Duration minimum = caller_.admin ? io::Duration::zero() : manager_.settings().minimum_of(keep_for);
     auto selected = Selector(view, name).select(request_, minimum);
-    if (!selected && selected.error().code == ErrorCode::not_found && caller_.admin && is_sent_to_targets()) {
-      Selection only_at_targets;
-      only_at_targets.relayed.insert(*request_.digest);
-      return only_at_targets;
+    if (!selected && selected.error().code == ErrorCode::not_found && request_.digest && caller_.admin) {
+      HANSA_TRY(const bool is_paired, catalog::has_record(view, catalog::key_name::site_members));
+      Selection elsewhere;
+      elsewhere.relayed.insert(*request_.digest);
+      elsewhere.is_unknown = true;
+      if (is_sent_to_targets() || is_paired) return elsewhere;
     }
     HANSA_TRY(Selection selection, std::move(selected));
     if (!request_.digest) return selection;
@@ -333,7 +338,12 @@ class Purge {
         HANSA_CO_RETURN_IF_ERROR(co_await commit_until_empty(name, std::move(mark)));
       }
     }
-    co_return {};
+    if (!selection.is_unknown) co_return {};
+    // The entry in the activity log is all that remains of such a purge. Imports consult it.
+    catalog::Planner only_log = [this](const catalog::Planning& planning) -> Result<catalog::Plan> {
+      return logged_ ? catalog::Plan{} : catalog::Draft(planning.operation).plan();
+    };
+    co_return co_await commit_until_empty(name, std::move(only_log));
   }
 
   // The first commit of the purge also has its entry in the activity log.

@@ -19,8 +19,8 @@ inline constexpr std::size_t max_named_images = 100;
 // protects all that was named. Fails with ErrorCode::not_found if no manifest or tombstone there has the digest, and
 // like catalog::purge_set(). After an error, a repetition ends the remaining holds.
 //
-// An administrator may also purge an unknown digest if a push mirror sends the repository's purges. A lost primary may
-// have sent that image to the target and not to this site.
+// An administrator may also purge an unknown digest if this site is paired, or if a push mirror sends the repository's
+// purges. A lost primary may have sent that image to a target, or may bring it along in a fail-back.
 io::Task<Result<answers::Purge>> purge(const Manager& manager, const Caller& caller, const PurgeRequest& request);
 
 }  // namespace hansa::history

@@ -5926,6 +5926,8 @@ export interface operations {
                     blobs?: string[];
                     /** @description Digests. */
                     manifests?: string[];
+                    /** @description Asks for the digests that were purged. */
+                    purged?: boolean;
                 };
             };
         };
@@ -5959,6 +5961,8 @@ export interface operations {
                         };
                         /** @description Those of `manifests` that a client has deleted or purged, as far as the history knows. */
                         deletedManifests: string[];
+                        /** @description If the request asks for them, the manifests and blobs that the purges in the activity log have named, unless the repository uses them again. */
+                        purged: string[];
                     };
                 };
             };

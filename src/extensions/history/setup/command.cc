@@ -175,21 +175,49 @@ void print_remaining_copies(const answers::Purge& answer) {
   print_line("  backups and exports since its push, and every client or mirror that pulled it");
 }
 
+// Returns true for a manifest of the purged image that the purge has left, because it can be pulled or was spared.
+bool is_left_by_purge(const answers::Purge& answer, const answers::RemainingImage& image) {
+  if (!image.tags.empty()) return false;
+  if (!image.pullable) return image.shares == image.digest;
+  const auto has_it = [&](const auto& digests) {
+    return std::ranges::count(digests, image.digest, &oci::Digest::text);
+  };
+  return has_it(answer.manifests) + has_it(answer.parts) > 0;
+}
+
+void print_remaining_steps(const answers::Purge& answer, const std::string& repository) {
+  std::string steps;
+  for (const answers::RemainingImage& image : answer.images) {
+    if (image.repository != repository || !is_left_by_purge(answer, image)) continue;
+    if (image.pullable) steps += fmt::format("\n  hansa images delete {}@{} --confirm", repository, image.digest);
+    steps += fmt::format("\n  hansa history purge {}@{}", repository, image.digest);
+  }
+  if (steps.empty()) return;
+  print_line(
+      "THE PURGE IS NOT COMPLETE. It deletes no manifest that can be pulled, and the history may keep such a manifest\n"
+      "when it is collected. It also spares a platform that was deleted by its own digest. If these manifests have "
+      "the\n"
+      "secret, run the commands below. They destroy each manifest for good, with every deleted image that lists it." +
+      steps);
+}
+
 Result<void> run_history_purge(Call& call) {
   HANSA_RETURN_IF_ERROR(call.check_no_host("NAME"));
   const Json body = history_body(call);
   HANSA_TRY(const Json document, call.send({.method = "POST", .path = history::purges_path, .body = body}));
   HANSA_TRY(const auto answer, checked_answer<answers::Purge>(document));
   const bool purged = answer.purged_manifests > 0;
+  const bool is_unknown = body.contains("digest") && answer.manifests.empty();
   call.print(document, [&](const Json&) {
     if (purged) print_purged(answer);
-    if (answer.sent_to_targets && answer.manifests.empty()) print_line("this registry has no image with that digest");
+    if (is_unknown) print_line("this registry has no image with that digest; after the purge, an import leaves it out");
     if (answer.sent_to_targets)
       print_line("push mirrors with `deletes` remove the image at their targets; see `hansa push-mirrors status`");
     if (purged || body.contains("digest")) print_remaining_copies(answer);
+    print_remaining_steps(answer, json_string(body, "repository"));
   });
   const bool is_pullable = std::ranges::any_of(answer.images, &answers::RemainingImage::pullable);
-  if (purged || (answer.sent_to_targets && !is_pullable)) return {};
+  if (purged || is_unknown || (answer.sent_to_targets && !is_pullable)) return {};
   std::string advice = "`hansa space` shows what takes the space";
   if (body.contains("digest")) {
     advice = "if the image still has a tag, delete it and purge again";

@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <limits>
 #include <set>
 
 #include "catalog/query/history.h"
@@ -30,28 +29,31 @@ Result<std::optional<oci::Digest>> value_before_deletion(catalog::Snapshot& view
   return entry && !entry->author.method.empty() ? changes.front().from : std::nullopt;
 }
 
-// Returns the digests that purges have named. The search reads the whole log, so a new repository is spared it.
-Result<std::set<std::string>> purged_digests(catalog::Snapshot& view, const oci::RepositoryName& name) {
-  std::set<std::string> digests;
-  catalog::History log(view);
-  HANSA_TRY(const std::string changed, log.next_changed_name(name, ""));
-  if (changed.empty()) return digests;
-  const catalog::ActivityFilter purges{.repository = name.text(), .action = "purge"};
-  HANSA_TRY(const auto rows, log.entries(purges, std::numeric_limits<int>::max()));  // The log has its own limit.
-  for (const catalog::EntryRow& row : rows) {
+Result<bool> is_in_use(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
+  HANSA_TRY(const auto blob, view.blob(name, digest));
+  if (blob && !blob->manifest) return blob->referenced;
+  return view.is_manifest_retained(name, digest);
+}
+
+// See LookupAnswer::purged. The log outlasts the tombstone, and also knows the purge of a digest that was never here.
+Result<std::set<oci::Digest>> purged_digests(catalog::Snapshot& view, const oci::RepositoryName& name) {
+  std::set<oci::Digest> digests;
+  const auto examine = [&](const catalog::EntryRow& row) -> Result<bool> {
+    if (row.action != "purge" || row.scope != name.text()) return true;
     HANSA_TRY(const auto entry, catalog::find_record<catalog::ActivityRecord>(view, row.key));
-    if (entry) digests.insert(entry->object);
-  }
+    const auto digest = oci::Digest::parse(entry ? entry->object : "");
+    if (!digest) return true;  // A purge of the whole repository only frees space.
+    HANSA_TRY(const bool is_used, is_in_use(view, name, *digest));
+    if (!is_used) digests.insert(*digest);
+    return true;
+  };
+  HANSA_RETURN_IF_ERROR(catalog::History(view).visit_oldest(catalog::EntryKind::administrative, examine));
   return digests;
 }
 
-// The log outlasts the tombstone. A purged image without a tag may still wait for garbage collection.
 Result<bool> is_deleted_by_client(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
-                                  const std::set<std::string>& purged) {
-  if (purged.contains(digest.text())) {
-    HANSA_TRY(const auto tags, view.tags_of(name, digest, 1));
-    return tags.empty();
-  }
+                                  const std::set<oci::Digest>& purged) {
+  if (purged.contains(digest)) return true;  // It may still wait for garbage collection.
   HANSA_TRY(const auto present, view.manifest(name, digest));
   if (present) return false;
   HANSA_TRY(const auto gone, view.tombstone(name, digest));
@@ -94,7 +96,7 @@ ReadRules ReadRules::of(const config::Config& config) {
 }
 
 Lookup read_lookup(RequestFields& fields) {
-  Lookup lookup{.tags_after = fields.text("tagsAfter")};
+  Lookup lookup{.tags_after = fields.text("tagsAfter"), .purged = fields.flag("purged")};
   lookup.absent_tags = fields.optional<std::vector<oci::Tag>>("absentTags").value_or(lookup.absent_tags);
   lookup.blobs = fields.optional<std::vector<oci::Digest>>("blobs").value_or(lookup.blobs);
   lookup.manifests = fields.optional<std::vector<oci::Digest>>("manifests").value_or(lookup.manifests);
@@ -128,8 +130,9 @@ io::Task<Result<LookupAnswer>> answer_lookup(catalog::Catalog& catalog, const au
       HANSA_TRY(const auto location, location_of(view, who, rules, repository, digest));
       if (location) answer.locations.emplace(digest.text(), *location);
     }
-    if (lookup.manifests.empty()) return answer;
+    if (lookup.manifests.empty() && !lookup.purged) return answer;
     HANSA_TRY(const auto purged, purged_digests(view, repository));
+    if (lookup.purged) answer.purged.assign(purged.begin(), purged.end());
     for (const oci::Digest& digest : lookup.manifests) {
       HANSA_TRY(const bool is_deleted, is_deleted_by_client(view, repository, digest, purged));
       if (is_deleted) answer.deleted_manifests.push_back(digest);

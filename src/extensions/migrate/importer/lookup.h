@@ -25,12 +25,14 @@ struct Lookup {
   std::vector<oci::Tag> absent_tags = {};
   std::vector<oci::Digest> blobs = {};
   std::vector<oci::Digest> manifests = {};
+  bool purged = false;  // Asks for LookupAnswer::purged.
 };
 void for_fields(Is<Lookup> auto& lookup, auto field) {
   field.sparse("tagsAfter", lookup.tags_after);
   field.sparse("absentTags", lookup.absent_tags);
   field.sparse("blobs", lookup.blobs);
   field.sparse("manifests", lookup.manifests);
+  field.sparse("purged", lookup.purged);
 }
 
 struct PresentTag {
@@ -56,6 +58,8 @@ struct LookupAnswer {
   // read too. Any other blob must come from the source, which could otherwise publish it by naming its digest.
   std::map<std::string, oci::RepositoryName> locations;
   std::vector<oci::Digest> deleted_manifests;  // Those of the request that a client has deleted or purged.
+  // The manifests and blobs that the purges in the activity log have named, unless the repository uses them again.
+  std::vector<oci::Digest> purged;
 };
 void for_fields(Is<LookupAnswer> auto& answer, auto field) {
   field("visibility", answer.visibility);
@@ -63,6 +67,7 @@ void for_fields(Is<LookupAnswer> auto& answer, auto field) {
   field("deleted", answer.deleted);
   field("locations", answer.locations);
   field("deletedManifests", answer.deleted_manifests);
+  field("purged", answer.purged);
 }
 
 // The settings that decide who may pull outside namespaces. The default value lets anyone pull.

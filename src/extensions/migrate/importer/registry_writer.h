@@ -39,6 +39,10 @@ class RegistryWriter : public LayoutAccess {
   io::Task<Result<oci::NamespaceAccess>> namespace_of(std::string name_space) final {
     return ports_.destination.namespace_of(std::move(name_space));
   }
+  io::Task<Result<std::vector<oci::Digest>>> purged_from(oci::RepositoryName repository) final {
+    HANSA_CO_TRY(LookupAnswer answer, co_await ports_.destination.look_up(std::move(repository), {.purged = true}));
+    co_return std::move(answer.purged);
+  }
 
  private:
   virtual std::string blob_path(const OciLayout& layout, const oci::Digest& digest) const = 0;

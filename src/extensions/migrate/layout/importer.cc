@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/oci/attachment.h"
 #include "base/oci/import_tag.h"
 #include "base/strings.h"
 #include "net/upstream/guessed_time.h"
@@ -117,10 +118,55 @@ io::Task<void> Importer::check_namespaces(OciLayout layout, const LayoutIndex& i
   }
 }
 
+io::Task<std::map<oci::Digest, BundledManifest>> Importer::read_manifests(OciLayout layout, const LayoutIndex& index) {
+  std::map<oci::Digest, BundledManifest> found;
+  std::vector<std::pair<oci::Digest, std::string>> open;  // With their media types.
+  for (const auto& [digest, entry] : index.entries) {
+    open.emplace_back(digest, entry.media_type);
+    for (const oci::Tag& tag : entry.tags) {
+      const auto subject = oci::subject_of(tag.text(), digest);
+      if (subject) found[digest].subjects.push_back(*subject);
+      if (!subject) found[digest].has_own_tag = true;
+    }
+  }
+  for (std::set<oci::Digest> seen; !open.empty();) {
+    const auto [digest, media_type] = std::move(open.back());
+    open.pop_back();
+    if (!seen.insert(digest).second) continue;
+    BundledManifest& links = found[digest];
+    const auto body = co_await access_.read_manifest(layout, digest);
+    if (!body) continue;
+    const auto manifest =
+        oci::parse_manifest(media_type.empty() ? guess_media_type(*body) : media_type, as_bytes(*body));
+    if (!manifest) continue;
+    if (manifest->subject) links.subjects.push_back(manifest->subject->digest);
+    for (const oci::Descriptor& blob : manifest->blobs) links.blobs.push_back(blob.digest);
+    for (const oci::Descriptor& child : manifest->children) {
+      links.children.push_back(child.digest);
+      open.emplace_back(child.digest, child.media_type);
+    }
+  }
+  co_return found;
+}
+
+io::Task<Result<void>> Importer::check_purges(OciLayout layout, const LayoutIndex& index) {
+  if (!layout.planned) co_return {};
+  HANSA_CO_TRY(const auto purged, co_await access_.purged_from(layout.repository));
+  if (purged.empty()) co_return {};
+  const auto manifests = co_await read_manifests(layout, index);
+  for (const auto& [digest, cause] : find_purged_content(manifests, {purged.begin(), purged.end()})) {
+    const std::string reason = "it is left out, because " + cause.text() +
+                               " was purged from this repository; to have it anyway, push it with a client";
+    progress_.withheld.emplace(digest, make_error(ErrorCode::invalid, Subject::manifest, reason));
+  }
+  co_return {};
+}
+
 io::Task<Result<void>> Importer::import_layout(OciLayout layout) {
   HANSA_CO_TRY(const LayoutIndex index, co_await index_of(layout));
   for (const auto& problem : index.problems) report_.problems.push_back(layout.path + "/index.json: " + problem);
   co_await check_namespaces(layout, index);
+  HANSA_CO_RETURN_IF_ERROR(co_await check_purges(layout, index));
   const io::TaskContext& context = co_await io::current_context();
   const LayoutAccess::Entries entries = access_.in_order_of_push(index, layout);
   progress_.entries.insert(entries.begin(), entries.end());

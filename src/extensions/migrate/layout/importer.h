@@ -11,6 +11,7 @@
 
 #include "base/log.h"
 #include "extensions/migrate/layout/layout_index.h"
+#include "extensions/migrate/layout/purged_content.h"
 
 namespace hansa::importer {
 
@@ -62,7 +63,7 @@ class Importer {
     std::map<oci::Digest, ImportedManifest> manifests;
     std::set<oci::Digest> children;         // Those that an imported index lists.
     std::set<oci::Digest> skipped;          // Manifests that are absent, or whose failure has been reported.
-    std::map<oci::Digest, Error> withheld;  // Manifests whose namespace would not protect them.
+    std::map<oci::Digest, Error> withheld;  // Manifests that were purged, or that their namespace would not protect.
     bool failed = false;                    // A manifest could not be imported.
   };
 
@@ -70,8 +71,11 @@ class Importer {
   io::Task<bool> admit_all(const std::vector<OciLayout>& layouts);
   io::Task<Result<void>> import_layout(OciLayout layout);
   io::Task<Result<LayoutIndex>> index_of(OciLayout layout);
-  // Fills LayoutProgress::withheld.
+  // These two fill LayoutProgress::withheld.
   io::Task<void> check_namespaces(OciLayout layout, const LayoutIndex& index);
+  io::Task<Result<void>> check_purges(OciLayout layout, const LayoutIndex& index);
+  // Reads the entries and their children. A manifest that it cannot read has no references, and fails its import.
+  io::Task<std::map<oci::Digest, BundledManifest>> read_manifests(OciLayout layout, const LayoutIndex& index);
   // Returns true if a tag, an index or a subject of the current layout keeps the imported manifest.
   bool is_kept(const oci::Digest& digest) const;
   // Gives an import tag to each imported manifest that garbage collection would otherwise take against the user's wish.

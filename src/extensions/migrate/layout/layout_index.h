@@ -122,6 +122,10 @@ class LayoutAccess {
   // Fails if the repository takes no import. It is called for every repository before anything is written.
   virtual io::Task<Result<void>> admit(oci::RepositoryName /*repository*/) { co_return {}; }
   virtual io::Task<Result<oci::NamespaceAccess>> namespace_of(std::string name_space) = 0;
+  // Returns the digests of manifests and blobs that were purged from the repository (see LookupAnswer::purged).
+  virtual io::Task<Result<std::vector<oci::Digest>>> purged_from(oci::RepositoryName /*repository*/) {
+    co_return std::vector<oci::Digest>();
+  }
   virtual std::size_t max_tags_per_put() const = 0;
   virtual io::Task<Result<void>> put_manifest(oci::RepositoryName repository, SourceManifest manifest) = 0;
 };

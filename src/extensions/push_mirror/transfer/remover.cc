@@ -13,6 +13,7 @@
 #include "catalog/jobs/parallel.h"
 #include "catalog/query/image_parts.h"
 #include "extensions/push_mirror/privacy.h"
+#include "extensions/push_mirror/state/commits.h"
 #include "extensions/push_mirror/state/item_reader.h"
 
 namespace hansa::push_mirror {
@@ -65,6 +66,18 @@ io::Task<Result<std::set<oci::Digest>>> manifests_at_target(upstream::remote::Ta
     }
   }
   co_return found;
+}
+
+// Returns the items of those manifests that have neither a record nor a tombstone here.
+Result<std::vector<ItemId>> unknown_manifests(catalog::Snapshot& view, const oci::RepositoryName& repository,
+                                              const std::set<oci::Digest>& digests) {
+  std::vector<ItemId> unknown;
+  for (const oci::Digest& digest : digests) {
+    HANSA_TRY(const auto present, view.manifest(repository, digest));
+    HANSA_TRY(const auto deleted, view.tombstone(repository, digest));
+    if (!present && !deleted) unknown.push_back({repository, digest});
+  }
+  return unknown;
 }
 
 // Returns the subject of an attachment, and the manifests to which that is attached here, at any depth.
@@ -131,6 +144,7 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
   upstream::remote::TargetRegistry& target = *rule_.target;
   HANSA_CO_TRY(const ItemValue at_target, co_await value_at_target(rule_, item));
   if (item.record.purged) {
+    if (at_target && item.record.error.empty()) HANSA_CO_RETURN_IF_ERROR(co_await purge_unknown_children(item));
     if (at_target) HANSA_CO_RETURN_IF_ERROR(co_await remove_by_digest(item, *at_target, uses));
     co_return co_await writer_.save(item, std::nullopt);
   }
@@ -160,6 +174,18 @@ io::Task<Result<void>> Remover::remove_one(Item& item, std::optional<Uses>& uses
   }
   HANSA_CO_RETURN_IF_ERROR(co_await remove_by_digest(item, *at_target, uses));
   co_return co_await writer_.save(item, std::nullopt);
+}
+
+// The history has decided about the children that this site knows. Only the target can name the others, for example
+// those of an index that a lost primary has sent.
+io::Task<Result<void>> Remover::purge_unknown_children(const Item& item) {
+  HANSA_CO_TRY(const auto root, co_await rule_.target->find_manifest(item.destination, item.id.reference));
+  if (!root) co_return {};
+  HANSA_CO_TRY(auto children, co_await manifests_at_target(*rule_.target, item.destination, *root));
+  children.erase(root->digest);
+  HANSA_CO_TRY(const auto unknown, rule_.ports.catalog.read(unknown_manifests, item.id.repository, children));
+  HANSA_CO_RETURN_IF_ERROR(co_await edit_items(rule_, unknown, relay_purge));
+  co_return {};
 }
 
 // Returns true if a tag at the target leads to the subject of an attachment, or may do so. Fails with

@@ -38,6 +38,7 @@ class Remover {
     std::optional<Error> denial = {};  // Set if the target, maybe by a pull rule, does not show one of its indexes.
   };
   io::Task<Result<void>> remove_one(Item& item, std::optional<Uses>& uses);
+  io::Task<Result<void>> purge_unknown_children(const Item& item);
   io::Task<Result<void>> remove_by_digest(const Item& item, const oci::Digest& digest, std::optional<Uses>& uses);
   io::Task<Result<bool>> is_subject_tagged(const Item& item, std::optional<Uses>& uses);
   io::Task<Result<void>> refresh_uses(const oci::RepositoryName& destination, std::optional<Uses>& uses);

@@ -8,6 +8,7 @@ import datetime
 import email.utils
 import json
 import os
+import re
 import time
 import types
 import urllib.parse
@@ -589,6 +590,18 @@ class HostileRobot(OnOneNode):
             self.history('purge', f'web/a@{bad}', '--dry-run').stdout,
             f'blob {blob} can be pulled(.*\n)+  image web/a@{child} .kept by the history',
         )
+
+    def test_the_steps_that_a_purge_prints_remove_a_platform_for_good(self):
+        owner, robot = self.start_team()
+        pullable, spared = (robot.push_untagged('web/a', secret)[0] for secret in (b'one', b'two'))
+        index = robot.push_index('web/a', 'leak', [pullable, spared])
+        for digest in (index, spared):
+            robot.delete('web/a', digest)
+        _, steps = self.history('purge', f'web/a@{index}').stdout.split('THE PURGE IS NOT COMPLETE')
+        for step in re.findall('(?m)^  hansa (.*)', steps):
+            done = hansa_testing.run(hansa_testing.BINARY, *step.split(), self.node.config_file)
+            self.assertNotIn('NOT COMPLETE', done.stdout)
+        self.assertEqual(owner.call('untagged', repository='web/a')['images'], [])
 
     def test_purge_of_an_index_spares_the_images_that_it_only_lists(self):
         owner, robot = self.start_team()

@@ -397,6 +397,17 @@ class Purges(Case):
         self.assertEqual(self.settle(), {})
         self.assertEqual({value(self.west, 'app', name) for name in (index, *map(digest, children))}, {None})
 
+    def test_an_attachment_of_a_purged_image_goes_when_it_is_purged_itself(self):
+        self.start()
+        image = push(self.east, 'app', 'signed')
+        sbom = digest(push_mirror_testing.attach(self.east, 'app', image))
+        self.arrive()
+        for manifest in (digest(image), sbom):
+            self.delete(manifest)
+            self.purge(f'app@{manifest}')
+        self.arrive()
+        self.assertIsNone(value(self.west, 'app', sbom))
+
     def test_an_image_that_is_still_tagged_here_stays_at_the_target(self):
         self.start()
         push_mirror_testing.put(self.east, 'app', 'other', policy_testing.index_of(self.child))

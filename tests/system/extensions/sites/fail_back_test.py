@@ -54,6 +54,15 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
         west.hansa('import', self.take_east_back())
         self.assertEqual([west.value(secret), west.value('unsent')], [None, unsent])
 
+    def test_an_image_that_was_purged_before_it_ever_arrived_is_not_imported(self):
+        east, west = self.paired()
+        with self.cut():
+            secret, unsent = east.push('secret', 'web/new'), east.push('unsent', 'web/new')
+            self.lose_east()
+        west.hansa('history', 'purge', f'web/new@{secret}')
+        self.assertIn('was purged', west.hansa('import', self.take_east_back(), code=1))
+        self.assertEqual([west.value(secret, 'web/new'), west.value('unsent', 'web/new')], [None, unsent])
+
     def test_an_import_with_overwrite_undoes_no_change_of_the_new_primary(self):
         east, west = self.paired()
         secret = east.push('secret')
@@ -69,8 +78,8 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
         images = self.take_east_back()
         west.hansa('import', images, '--overwrite')
         self.assertEqual([*map(west.value, ('prod', 'stable', older, secret))], [prod, newer, older, None])
-        west.hansa('import', images.with_name('conflicts'), '--overwrite')
-        self.assertEqual([*map(west.value, ('stable', 'hot'))], [older, secret])
+        self.assertIn('was purged', west.hansa('import', images.with_name('conflicts'), '--overwrite', code=1))
+        self.assertEqual([*map(west.value, ('stable', 'hot'))], [older, None])
 
     def test_the_list_of_changes_names_the_commands_to_repeat_and_has_no_hash_of_a_secret(self):
         east, west = self.paired()

@@ -8,6 +8,7 @@ import policy_testing
 import push_mirror_testing
 import site_testing
 import store_proxy
+from push_mirror_testing import digest
 from site_testing import APP
 
 
@@ -155,11 +156,11 @@ class ThirdRegistry(site_testing.Sites, hansa_testing.TestCase):
         child = push_mirror_testing.push(self.east.client, APP, None)
         index = push_mirror_testing.put(self.east.client, APP, 'leak', policy_testing.index_of(child))
         self.settle_mirror(self.east)
-        push_mirror_testing.delete(self.east.client, APP, push_mirror_testing.digest(index))
-        self.east.hansa('history', 'purge', f'{APP}@{push_mirror_testing.digest(index)}')
+        push_mirror_testing.delete(self.east.client, APP, digest(index))
+        self.east.hansa('history', 'purge', f'{APP}@{digest(index)}')
         self.settle_mirror(self.east)
         site_testing.command(self.west, 'promote')
-        self.assertIsNone(self.at_third(push_mirror_testing.digest(child)))
+        self.assertIsNone(self.at_third(digest(child)))
 
     def test_the_advice_lets_a_planned_switch_pass_a_target_that_stays_away(self):
         with self.path_to_third.failing(store_proxy.disconnect):
@@ -180,6 +181,30 @@ class ThirdRegistry(site_testing.Sites, hansa_testing.TestCase):
         self.assertIn('has no image with that digest', self.west.hansa('history', 'purge', f'{APP}@{leak}'))
         self.settle_mirror(self.west)
         self.assertIsNone(self.at_third(leak))
+
+    def test_an_index_that_only_the_lost_primary_had_stays_purged_with_its_parts(self):
+        self.await_rule_at_west()
+        with self.cut():
+            shared, child = (push_mirror_testing.push(self.east.client, APP, None) for _ in range(2))
+            leak = push_mirror_testing.put(self.east.client, APP, 'leak', policy_testing.index_of(child, shared))
+            good = push_mirror_testing.put(self.east.client, APP, 'good', policy_testing.index_of(shared))
+            sbom = push_mirror_testing.attach(self.east.client, APP, leak)
+            signature = push_mirror_testing.push(self.east.client, APP, push_mirror_testing.signature_tag(leak))
+            self.settle_mirror(self.east)
+            self.lose_east()
+        shared, child, leak, good, sbom, signature = map(digest, (shared, child, leak, good, sbom, signature))
+        for tag in ('leak', 'good'):
+            push_mirror_testing.delete(self.third, APP, tag)
+        push_mirror_testing.delete(self.third, APP, good)
+        self.west.hansa('history', 'purge', f'{APP}@{leak}')
+        self.settle_mirror(self.west)
+        self.assertEqual([*map(self.at_third, (leak, child))], [None, None])
+
+        self.east.server.start()
+        site_testing.command(self.east, 'rejoin', self.directory / 'unsent')
+        self.assertIn(f'{leak} was purged', self.west.hansa('import', self.directory / 'unsent/images', code=1))
+        self.assertEqual({*map(self.west.value, ('leak', leak, child, sbom, signature))}, {None})
+        self.assertEqual([*map(self.west.value, ('good', shared))], [good, shared])
 
     def test_a_planned_switch_sends_what_the_target_lacks(self):
         self.await_rule_at_west()
