@@ -17,6 +17,7 @@ import shutil
 import signal
 import ssl
 import subprocess
+import sys
 import tarfile
 import tempfile
 import time
@@ -89,6 +90,22 @@ def run(*command, env=None, cwd=None, check=True, stdin=None):
     )
     if check and done.returncode != 0:
         raise AssertionError(f'{" ".join(str(w) for w in command)}\nexit {done.returncode}\n{done.stdout}{done.stderr}')
+    return done
+
+
+def run_measured(*command, check=True):
+    """Like run(). The result also has the command's peak resident memory in bytes, as `peak_bytes`.
+
+    The kernel's figure for a process includes the peak of its parent before the exec. A test worker can be large, so a
+    small process starts the command.
+    """
+    launcher = (
+        'import resource, subprocess, sys; code = subprocess.call(sys.argv[1:]); '
+        'print("", resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss, end=""); sys.exit(code)'
+    )
+    done = run(sys.executable, '-c', launcher, *command, check=check)
+    done.stdout, kibibytes = done.stdout.rsplit(' ', 1)
+    done.peak_bytes = int(kibibytes) * 1024
     return done
 
 

@@ -117,7 +117,7 @@ test('an owner finds and describes a repository, and sees what is private and im
   await button(page, 'Describe shop/web').click();
   await field(page, 'Description').fill('The pages\n\n# Releases\nDeploy **only** `prod`.<script>alert(1)</script>');
   await submit(page, 'Save');
-  await expect(page.getByRole('rowheader')).toHaveText('shop/webThe pages');
+  await expect(page.getByRole('rowheader')).toHaveText('shop/web The pages');
   await inspect(page, 'demo-namespace');
   await page.getByLabel('Filter repositories').fill('x');
   await expect(page.getByText('No repository matches')).toBeVisible();

@@ -5,12 +5,12 @@ import { button, expect, field, inspect, link, logIn, tab, test } from './fixtur
 const card = (page: Page, name: string) => page.getByRole('region', { name, exact: true });
 const tiles = (page: Page) => page.locator('.tiles');
 
-test('the primary shows the files that differ and the age of the copy', async ({ page }) => {
+test('the primary shows the settings that differ and the age of the copy', async ({ page }) => {
   await logIn(page, 'root', 'root-secret', '/cluster');
   await tab(page, 'Sites').click();
   await expect(tiles(page)).toContainText('This siteeastprimary');
   await expect(tiles(page)).toContainText('Degraded');
-  await expect(page.getByRole('main')).toContainText('the files of west differ in');
+  await expect(page.getByRole('main')).toContainText('the configurations of this site and west differ in');
   await expect(card(page, 'west')).toContainText(/standby.*Age of the copy.*Pending changes0/);
   await inspect(page, 'sites-primary');
   await link(page, 'Namespaces').click();

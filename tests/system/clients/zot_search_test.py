@@ -220,7 +220,8 @@ class SameCatalog(unittest.TestCase):
             ['GlobalSearch(query: "w")', 'GlobalSearch(query: "", requestedPage: {sortBy: UPDATE_TIME, limit: 3})'],
             'GlobalSearchResult',
         )
-        self.assert_same(calls[: len(texts)], 'GlobalSearchResult', user=None, ordered=False)
+        # Unlike zot, Hansa tells an anonymous caller no user's name.
+        self.assert_same(calls[: len(texts)], 'GlobalSearchResult', user=None, ordered=False, without='PushedBy')
 
     def test_referrers(self):
         self.assert_same(

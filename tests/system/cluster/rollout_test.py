@@ -68,7 +68,10 @@ class ManyImages(ManyImagesCase):
 
 
 @pytest.mark.nightly
+@pytest.mark.exclusive
 class StartOfKubernetesCluster(ManyImagesCase):
+    """The workers, the members and their etcds fill two cores by themselves."""
+
     MEMBERS, RATE, GROUP = 6, 100, fleet.Group(240, fleet.images(41))
 
     @isolation.isolated

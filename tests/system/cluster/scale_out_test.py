@@ -89,4 +89,5 @@ class ScaleOut(cluster_testing.TestCase):
             print(f'{members} members: {shares}')
             return ci_clusters.without_heartbeats(shares)
 
-        self.assertLessEqual(calls_per_image(9), calls_per_image(6))
+        # Batches vary a little between runs. Calls that grew with the members would rise by half.
+        self.assertLess(calls_per_image(9), 1.1 * calls_per_image(6))

@@ -7,7 +7,6 @@ import json
 import os
 import pathlib
 import random
-import resource
 import socket
 import subprocess
 
@@ -409,9 +408,10 @@ class Imports(hansa_testing.TestCase):
         """containerd's importer read files of any size. Here an index.json of 2 GiB is rejected at the size limit."""
         layout, _ = self.layout()
         os.truncate(layout / 'index.json', 2 * 1024 * 1024 * 1024)  # sparse, so it uses no disk space
-        code, text = self.run_import()
-        self.assertEqual(code, 1, text)
-        self.assertIn('index.json: larger than', text)
+        done = hansa_testing.run_measured(
+            hansa_testing.BINARY, 'import', self.directory / 'layouts', '--root', self.directory / 'root', check=False
+        )
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn('index.json: larger than', done.stdout + done.stderr)
         if not hansa_testing.is_sanitized():
-            peak = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss  # the maximum over all child processes so far
-            self.assertLess(peak, 1024 * 1024, 'peak memory in KiB')
+            self.assertLess(done.peak_bytes, 1024 * 1024 * 1024)

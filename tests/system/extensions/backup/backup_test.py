@@ -401,12 +401,9 @@ class Scale(Case):
         path.write_text(json.dumps(generation | {'checksum': checksum}))
 
     def assert_bounded(self, *words):
-        command = backup_testing.background(self, *words)
-        _, status, usage = os.wait4(command.pid, 0)
-        self.assertEqual(status, 0, command.output.read_text())
-        print(words[0], f'{usage.ru_maxrss // 1024} MiB, {usage.ru_utime:.1f} s', command.output.read_text())
-        self.assertTrue(usage.ru_maxrss * 1024 < self.MEMORY or hansa_testing.is_sanitized(), usage.ru_maxrss)
-        return command.output.read_text()
+        done = hansa_testing.run_measured(hansa_testing.BINARY, *words)
+        self.assertTrue(done.peak_bytes < self.MEMORY or hansa_testing.is_sanitized(), done.peak_bytes)
+        return done.stdout + done.stderr
 
     def test_memory_does_not_grow_with_the_tags_and_a_second_backup_adds_little(self):
         source = self.server()

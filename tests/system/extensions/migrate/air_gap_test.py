@@ -347,10 +347,8 @@ class Transfers(Case):
             archive.write(entry.tobuf())
             archive.seek(size, os.SEEK_CUR)
             archive.write(rest)
-        process = self.enterContext(subprocess.Popen([hansa_testing.BINARY, 'import', self.file, server.config_file]))
-        _, status, usage = os.wait4(process.pid, 0)
-        self.assertEqual(status, 0)
-        self.assertLess(usage.ru_maxrss * 1024, size / 8)  # The figure includes this process before the exec.
+        done = hansa_testing.run_measured(hansa_testing.BINARY, 'import', self.file, server.config_file)
+        self.assertLess(done.peak_bytes, size / 8)
 
 
 class TlsOnlyToClients(proxies.HAProxy):

@@ -342,7 +342,7 @@ class FullStandby(site_testing.Sites, cluster_testing.TestCase):
     def test_a_full_etcd_is_reported_and_still_takes_revocations(self):
         self.deployment = self.cluster('west', kind=self.kind, extra=site_testing.settings(full_etcd.SETTINGS))
         wests = [site_testing.Site('west', node.url, node.config) for node in self.deployment.nodes]
-        (east,) = self.paired(names=['east'])
+        (east,) = self.paired(names=['east'], config={'storage': full_etcd.SETTINGS['storage']})
         site_testing.pair(east, wests[0])
         session = login_testing.start_session(wests[0].url, ANN)
         self.occupy(62)
