@@ -155,7 +155,7 @@ io::Task<Result<void>> Importer::check_purges(OciLayout layout, const LayoutInde
   if (purged.empty()) co_return {};
   const auto manifests = co_await read_manifests(layout, index);
   for (const auto& [digest, cause] : find_purged_content(manifests, {purged.begin(), purged.end()})) {
-    const std::string reason = "it is left out, because " + cause.text() +
+    const std::string reason = "it is omitted, because " + cause.text() +
                                " was purged from this repository; to have it anyway, push it with a client";
     progress_.withheld.emplace(digest, make_error(ErrorCode::invalid, Subject::manifest, reason));
   }

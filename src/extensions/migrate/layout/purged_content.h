@@ -21,7 +21,7 @@ struct BundledManifest {
 // Maps each manifest to leave out to the digest in `purged` that is the reason. These are the manifests that are or
 // contain a purged digest, and their children and attachments at any depth. A child or an attachment is imported
 // anyway if a tag of another image leads to it. For example, if an index was purged, its platforms and its signature
-// are left out, but not a platform that the index of another release lists too.
+// are omitted, but not a platform that the index of another release lists too.
 std::map<oci::Digest, oci::Digest> find_purged_content(const std::map<oci::Digest, BundledManifest>& manifests,
                                                        const std::set<oci::Digest>& purged);
 
