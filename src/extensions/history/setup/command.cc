@@ -195,9 +195,9 @@ void print_remaining_steps(const answers::Purge& answer, const std::string& repo
   if (steps.empty()) return;
   print_line(
       "THE PURGE IS NOT COMPLETE. It deletes no manifest that can be pulled, and the history may keep such a manifest\n"
-      "when it is collected. It also spares a platform that was deleted by its own digest. If these manifests have "
-      "the\n"
-      "secret, run the commands below. They destroy each manifest for good, with every deleted image that lists it." +
+      "when it is collected. It also spares a platform that was deleted by its own digest. If these manifests have\n"
+      "the secret, run the commands below. They destroy each manifest for good, with every deleted image that\n"
+      "lists it." +
       steps);
 }
 
