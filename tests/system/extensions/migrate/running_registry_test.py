@@ -662,6 +662,13 @@ class SourceWithReferrersApi(Move):
         refusal = namespace_testing.call(self.url, 'POST', '/v2/app/_hansa/import-lookup', too_many, {})
         self.assertEqual(refusal.status, 400)
 
+    def test_the_destination_may_take_only_the_tokens_of_another_service(self):
+        self.push('app:1')
+        service = self.enterContext(tokens.TokenServer(self.directory, {'ann': 'secret'}))
+        self.new = self.server('tokens', config={'http': {'auth': {'bearer': service.config()}}})
+        self.store_login(self.new.name, user='ann')
+        self.assertEqual(self.report('--registry', f'http://{self.new.name}')['equalTags'], 1)
+
     def test_a_user_imports_with_own_rights_and_learns_nothing_of_other_repositories(self):
         self.push('ann/app:1'), self.push('bob/app:1')
         rights = {'${username}/**': {'defaultPolicy': hansa_testing.ALL_ACTIONS}}
