@@ -2147,6 +2147,7 @@ paths:
       operationId: lookUpForImport
       tags: [content]
       summary: Tells an import what a repository has, and changes nothing. It needs the rights to pull and to push.
+      description: A request with only `purged` does not need the right to pull.
       parameters:
         - {name: name, in: path, required: true, description: May contain slashes., example: app, schema: {type: string}}
       requestBody:

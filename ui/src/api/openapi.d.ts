@@ -1523,7 +1523,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Tells an import what a repository has, and changes nothing. It needs the rights to pull and to push. */
+        /**
+         * Tells an import what a repository has, and changes nothing. It needs the rights to pull and to push.
+         * @description A request with only `purged` does not need the right to pull.
+         */
         post: operations["lookUpForImport"];
         delete?: never;
         options?: never;

@@ -29,6 +29,11 @@ Result<std::optional<oci::Digest>> value_before_deletion(catalog::Snapshot& view
   return entry && !entry->author.method.empty() ? changes.front().from : std::nullopt;
 }
 
+bool asks_only_for_purges(const Lookup& lookup) {
+  return lookup.purged && !lookup.tags_after && lookup.absent_tags.empty() && lookup.blobs.empty() &&
+         lookup.manifests.empty();
+}
+
 Result<bool> is_in_use(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto blob, view.blob(name, digest));
   if (blob && !blob->manifest) return blob->referenced;
@@ -109,7 +114,8 @@ Lookup read_lookup(RequestFields& fields) {
 
 io::Task<Result<LookupAnswer>> answer_lookup(catalog::Catalog& catalog, const auth::Permissions& who, ReadRules rules,
                                              const oci::RepositoryName& repository, const Lookup& lookup) {
-  HANSA_CO_RETURN_IF_ERROR(registry::require(who, auth::Action::read, repository));
+  HANSA_CO_RETURN_IF_ERROR(asks_only_for_purges(lookup) ? registry::require_push(who, repository)
+                                                        : registry::require(who, auth::Action::read, repository));
   const auto query = [&](catalog::Snapshot& view) -> Result<LookupAnswer> {
     LookupAnswer answer;
     HANSA_TRY(const auto home, access_to(view, rules, repository));

@@ -81,7 +81,8 @@ struct ReadRules {
 
 // Leaves any error in `fields`.
 Lookup read_lookup(RequestFields& fields);
-// Fails like registry::require() unless `who` may pull. The references must outlive the task.
+// Fails like registry::require() unless `who` may pull. A lookup that asks only for `purged` needs the right to push
+// instead, so that a user who may only push imports no purged content either. The references must outlive the task.
 io::Task<Result<LookupAnswer>> answer_lookup(catalog::Catalog& catalog, const auth::Permissions& who, ReadRules rules,
                                              const oci::RepositoryName& repository, const Lookup& lookup);
 

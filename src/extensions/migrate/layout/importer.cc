@@ -149,24 +149,27 @@ io::Task<std::map<oci::Digest, BundledManifest>> Importer::read_manifests(OciLay
   co_return found;
 }
 
-io::Task<Result<void>> Importer::check_purges(OciLayout layout, const LayoutIndex& index) {
-  if (!layout.planned) co_return {};
-  HANSA_CO_TRY(const auto purged, co_await access_.purged_from(layout.repository));
-  if (purged.empty()) co_return {};
+io::Task<void> Importer::check_purges(OciLayout layout, const LayoutIndex& index) {
+  if (!layout.planned) co_return;
+  const auto purged = co_await access_.purged_from(layout.repository);
+  if (!purged) {  // Any image may have been purged, so each one fails with this error.
+    for (const auto& [digest, entry] : index.entries) progress_.withheld.emplace(digest, purged.error());
+    co_return;
+  }
+  if (purged->empty()) co_return;
   const auto manifests = co_await read_manifests(layout, index);
-  for (const auto& [digest, cause] : find_purged_content(manifests, {purged.begin(), purged.end()})) {
+  for (const auto& [digest, cause] : find_purged_content(manifests, {purged->begin(), purged->end()})) {
     const std::string reason = "it is omitted, because " + cause.text() +
                                " was purged from this repository; to have it anyway, push it with a client";
     progress_.withheld.emplace(digest, make_error(ErrorCode::invalid, Subject::manifest, reason));
   }
-  co_return {};
 }
 
 io::Task<Result<void>> Importer::import_layout(OciLayout layout) {
   HANSA_CO_TRY(const LayoutIndex index, co_await index_of(layout));
   for (const auto& problem : index.problems) report_.problems.push_back(layout.path + "/index.json: " + problem);
   co_await check_namespaces(layout, index);
-  HANSA_CO_RETURN_IF_ERROR(co_await check_purges(layout, index));
+  co_await check_purges(layout, index);
   const io::TaskContext& context = co_await io::current_context();
   const LayoutAccess::Entries entries = access_.in_order_of_push(index, layout);
   progress_.entries.insert(entries.begin(), entries.end());

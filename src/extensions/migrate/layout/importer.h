@@ -73,7 +73,7 @@ class Importer {
   io::Task<Result<LayoutIndex>> index_of(OciLayout layout);
   // These two fill LayoutProgress::withheld.
   io::Task<void> check_namespaces(OciLayout layout, const LayoutIndex& index);
-  io::Task<Result<void>> check_purges(OciLayout layout, const LayoutIndex& index);
+  io::Task<void> check_purges(OciLayout layout, const LayoutIndex& index);
   // Reads the entries and their children. A manifest that it cannot read has no references, and fails its import.
   io::Task<std::map<oci::Digest, BundledManifest>> read_manifests(OciLayout layout, const LayoutIndex& index);
   // Returns true if a tag, an index or a subject of the current layout keeps the imported manifest.

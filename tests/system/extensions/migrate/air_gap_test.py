@@ -15,6 +15,7 @@ import pytest
 import bundles
 import cluster_testing
 import hansa_testing
+import login_testing
 import namespace_testing
 import proxies
 import site_testing
@@ -233,6 +234,25 @@ class Refusals(Case):
         self.bundle = bundles.Bundle()
         self.bundle.image(b'new', 'x.io/app:1')
         self.assertIn('--overwrite', self.deliver(code=1))
+
+    def test_a_user_who_may_only_push_learns_of_purges_and_of_no_tag(self):
+        rights = {'repositories': {'**': {'defaultPolicy': ['create', 'update']}}}
+        config = {'http': {'accessControl': rights}, 'extensions': {'history': {'keepContentFor': '24h'}}}
+        server = self.server(users={'ann': 'ann-secret'}, config=config)
+        url, ann = f'http://{server.name}', login_testing.basic('ann', 'ann-secret')
+        self.hansa('login', url, '-u', 'ann', stdin=b'ann-secret')
+        secret = self.bundle.image(b'secret', 'x.io/app:1')
+        self.deliver()
+        self.hansa('images', 'delete', f'app@{secret["digest"]}', '--confirm', server.config_file)
+        self.hansa('history', 'purge', f'app@{secret["digest"]}', server.config_file)
+        self.assertRegex(self.deliver(code=1), 'app:1: .*was purged')
+        for more in (
+            {'tagsAfter': ''},
+            {'absentTags': ['1']},
+            *({k: [secret['digest']]} for k in ('blobs', 'manifests')),
+        ):
+            answer = namespace_testing.call(url, 'POST', '/v2/app/_hansa/import-lookup', {'purged': True} | more, ann)
+            self.assertEqual(answer.status, 403, more)
 
     def test_a_standby_names_its_primary(self):
         standby = self.server('west')
