@@ -164,15 +164,16 @@ class Logins(hansa_testing.TestCase):
         )
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             login = pool.submit(status, server, ALICE)
-            # The library of Debian 13 does not even offer that version.
+            advice = 'TLS'  # The library of Debian 13 does not even offer that version, so the handshake fails.
             with (
                 contextlib.suppress(ssl.SSLError),
                 context.wrap_socket(listener.accept()[0], server_side=True) as connection,
             ):
+                advice = 'enable TLS 1.2 or later'
                 self.assertNotIn(b'password', connection.recv(4096))
             self.assertEqual(login.result(), 503)
         server.stop()
-        self.assertRegex(server.log(), 'enable TLS 1.2 or later' if connection else 'TLS')
+        self.assertIn(advice, server.log())
 
     def test_unusable_settings_prevent_the_start(self):
         missing = str(self.directory / 'missing')
