@@ -5,8 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/oci/attachment.h"
 #include "catalog/plan/plan_kind.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/image_parts.h"
 #include "catalog/query/reachability.h"
 #include "catalog/records/push_order.h"
 

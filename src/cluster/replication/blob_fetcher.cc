@@ -223,7 +223,7 @@ BlobFetcher::BlobFetcher(const ReplicationPorts& ports, const ReplicationOptions
       small_blobs_(small_blobs),
       store_(ports, staging),
       fetcher_(store_, max_peer_read_time),
-      pass_through_(ports, options, selector),
+      pass_through_(options, selector),
       large_fetches_("fetching large blobs from peers", options.max_fetches),
       small_fetches_("fetching small blobs from peers", options.max_small_fetches),
       backfills_("backfilling blobs from peers", options.max_backfills),

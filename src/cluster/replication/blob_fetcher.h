@@ -51,8 +51,8 @@ inline constexpr std::uint64_t max_pass_through_streams = 16;
 // the limits above is reached or a peer is busy.
 class PassThroughFetcher {
  public:
-  PassThroughFetcher(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector)
-      : ports_(ports), options_(options), selector_(selector) {}
+  PassThroughFetcher(const ReplicationOptions& options, PeerSelector& selector)
+      : options_(options), selector_(selector) {}
 
   // Reads the whole blob into memory and verifies it. Any number of clients may share the reader. Fails with
   // ErrorCode::out_of_space if the blob is larger than max_uncached_size.
@@ -65,7 +65,6 @@ class PassThroughFetcher {
   io::Task<Result<std::shared_ptr<blob::PassThroughReader>>> open_at(io::NodeId source, oci::Digest digest,
                                                                      ResourceBudget::Handle reservation);
 
-  const ReplicationPorts ports_;
   const ReplicationOptions options_;
   PeerSelector& selector_;
   ResourceBudget memory_{"blobs buffered in memory while the disk is full", max_uncached_memory};
