@@ -36,10 +36,20 @@ estimate_quick_build() { # targets
   say "this first build takes about $minutes minutes here ($cpu_minutes CPU minutes), or less with a filled compiler cache"
 }
 
+# Removes the precompiled headers that are older than an installed header, because clang refuses to use them. ninja
+# misses the upgrade of a package, whose files keep the modification times that they have in the package.
+remove_outdated_headers() { # preset
+  local header
+  for header in "build/$1"/CMakeFiles/*/*.pch; do
+    if [ -e "$header" ] && [ -n "$(find /usr/include -cnewer "$header" -print -quit)" ]; then rm "$header"; fi
+  done
+}
+
 build() { # preset, targets
   local preset=$1
   shift
   configure "$preset"
+  remove_outdated_headers "$preset"
   # Without targets, everything is built. The simulator and the fuzz targets do not contain the web UI.
   if [[ " ${*:-hansa} " == *" hansa "* ]]; then need_node; fi
   say "building $preset"
