@@ -92,19 +92,20 @@ Result<std::vector<oci::Digest>> subjects_above(catalog::Snapshot& view, const I
   return found;
 }
 
+// `digest` is the manifest to delete first: the image, or an index that lists it.
 // The tags come last, because a long error is cut. The host is not named, because the owners of a namespace see this.
 Error still_needed(const Item& item, const oci::Digest& digest, const std::set<oci::Tag>& tags) {
   std::string names;
   for (const oci::Tag& tag : tags) strings::append_item(names, ", ", tag.text());
-  return make_error(
-      ErrorCode::referenced,
-      fmt::format(
-          "{}, and other tags need this image. To remove it and give "
-          "up those tags, delete any of them that exist here, and run `skopeo delete "
-          "docker://TARGET/{}@{}`. Resolving with --keep target leaves it pullable at the target. "
-          "The other tags ({}): {}",
-          item.record.purged ? "it was purged here, but the target has it" : "the target deletes only by digest",
-          item.destination.text(), digest.text(), tags.size(), names));
+  return make_error(ErrorCode::referenced,
+                    fmt::format("{}, and other tags need this image. To remove it and give "
+                                "up those tags, delete any of them that exist here, and run `skopeo delete "
+                                "docker://TARGET/{}@{}` and `hansa push-mirrors check`. Resolving with --keep target "
+                                "leaves it pullable at the target. "
+                                "The other tags ({}): {}",
+                                item.record.purged ? "it was purged here, but the target has it"
+                                                   : "the target deletes only by digest",
+                                item.destination.text(), digest.text(), tags.size(), names));
 }
 
 }  // namespace
@@ -259,6 +260,7 @@ Result<void> Remover::check_unused(const Item& item, const oci::Digest& digest, 
   return rule_.ports.catalog.read([&](catalog::Snapshot& view) -> Result<void> {
     ItemReader reader(view, rule_);
     std::set<oci::Tag> needing;
+    oci::Digest first_to_delete = digest;
     const auto [first, last] = uses.of_manifest.equal_range(digest);
     for (auto entry = first; entry != last; ++entry) {
       const auto& [tag, value] = entry->second;
@@ -271,6 +273,7 @@ Result<void> Remover::check_unused(const Item& item, const oci::Digest& digest, 
       if (item.record.purged && is_about_to_change(other, value))
         return make_error(ErrorCode::precondition, "the tag " + tag.text() + " must be moved or deleted first");
       needing.insert(tag);
+      if (value != digest) first_to_delete = value;  // Some registries keep a child while they have its index.
     }
     // A selected tag at this site prevents the delete too, because it may be on its way to the target.
     HANSA_TRY(const auto tags, reader.tags_above(item.id.repository, digest));
@@ -278,7 +281,7 @@ Result<void> Remover::check_unused(const Item& item, const oci::Digest& digest, 
       HANSA_TRY(const Item other, reader.read({item.id.repository, tag}));
       if (other.selected) needing.insert(tag);
     }
-    if (!needing.empty()) return still_needed(item, digest, needing);
+    if (!needing.empty()) return still_needed(item, first_to_delete, needing);
     return {};
   });
 }

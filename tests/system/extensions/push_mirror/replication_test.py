@@ -159,8 +159,26 @@ class Targets(Case):
         self.command('resolve', 'west', '--image', 'app:theirs', '--keep', 'target')
         self.assertNotIn('app:theirs', self.settle())
 
-    def test_the_advice_removes_an_image_that_other_tags_hold_at_the_target(self):
+    def delete_at_target_as_advised(self):
         skopeo = shutil.which('skopeo') or hansa_testing.missing_tool('skopeo is not installed')
+        advice = re.search('`skopeo (.*?)`', self.command('status', code=1))[1]
+        hansa_testing.run(
+            skopeo, *advice.replace('TARGET', f'127.0.0.1:{self.west.port}').split(), '--tls-verify=false'
+        )
+
+    def test_the_advice_removes_a_purged_image_that_an_index_holds_at_a_hansa(self):
+        self.start(deletes=True)
+        secret, _ = (push(self.east, 'app', tag) for tag in ('secret', 'other'))
+        self.arrive()
+        push_mirror_testing.put(self.west, 'app', 'index', policy_testing.index_of(secret))
+        push_mirror_testing.delete(self.east, 'app', digest(secret))
+        hansa_testing.run(hansa_testing.BINARY, 'history', 'purge', f'app@{digest(secret)}', self.east.config_file)
+        self.assertEqual(self.settle(), {f'app@{digest(secret)}': 'failed'})
+        self.delete_at_target_as_advised()
+        self.assertEqual(self.check(), {})
+        self.assertIsNone(value(self.west, 'app', digest(secret)))
+
+    def test_the_advice_removes_an_image_that_other_tags_hold_at_the_target(self):
         self.start_kind('distribution', deletes=True)
         secret, _ = (push(self.east, 'app', tag) for tag in ('secret', 'other'))
         self.arrive()
@@ -168,10 +186,10 @@ class Targets(Case):
             push_mirror_testing.put(self.west, 'app', tag, manifest)
         push_mirror_testing.delete(self.east, 'app', 'secret')
         self.assertEqual(self.settle(), {'app:secret': 'failed'})
-        advice = self.command('status', code=1)
-        self.assertRegex(advice, '--keep target leaves it pullable.*: alias, index')
-        words = re.search('`skopeo (.*?)`', advice)[1].replace('TARGET', f'127.0.0.1:{self.west.port}').split()
-        hansa_testing.run(skopeo, *words, '--tls-verify=false')
+        self.assertRegex(self.command('status', code=1), '--keep target leaves it pullable.*: alias, index')
+        self.delete_at_target_as_advised()  # The index.
+        self.assertEqual(self.check(), {'app:secret': 'failed'})
+        self.delete_at_target_as_advised()
         self.assertEqual(self.check(), {})
         for reference in ('secret', 'alias', push_mirror_testing.digest(secret)):
             self.assertIsNone(value(self.west, 'app', reference))
