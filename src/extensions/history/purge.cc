@@ -13,6 +13,7 @@
 #include "catalog/query/record_reads.h"
 #include "catalog/query/usage.h"
 #include "catalog/records/key_names.h"
+#include "extensions/history/logged_purges.h"
 #include "registry/hooks.h"
 #include "registry/permissions.h"
 
@@ -339,7 +340,7 @@ class Purge {
       }
     }
     if (!selection.is_unknown) co_return {};
-    // The entry in the activity log is all that remains of such a purge. Imports consult it.
+    // The entry in the activity log is all that remains of such a purge. See logged_purges().
     catalog::Planner only_log = [this](const catalog::Planning& planning) -> Result<catalog::Plan> {
       return logged_ ? catalog::Plan{} : catalog::Draft(planning.operation).plan();
     };
@@ -349,7 +350,7 @@ class Purge {
   // The first commit of the purge also has its entry in the activity log.
   io::Task<Result<void>> commit_until_empty(const oci::RepositoryName& name, catalog::Planner step) {
     const catalog::Activity activity{.author = registry::author_of(caller_.access.identity(), caller_.access.client()),
-                                     .action = "purge",
+                                     .action = std::string(purge_action),
                                      .scope = request_.repository.text(),
                                      .object = request_.digest ? request_.digest->text() : "all",
                                      .detail = request_.is_namespace ? "the whole namespace" : ""};

@@ -113,7 +113,8 @@ Result<meta::Revision> read_sent_until(catalog::Snapshot& view, const Pairing& o
 // See Difference::changed_there.
 Result<bool> is_changed_there(catalog::Snapshot& view, const Item& own, const Item& other, meta::Revision sent_until) {
   const bool is_unsent = unsent_kind(own, other, sent_until) == unsent_image;
-  if (own.kind() == Shared::tag) return is_unsent && !other.value.is_null() && other.changed_in_term;
+  if (own.kind() == Shared::tag)
+    return is_unsent && (other.value.is_null() ? other.deleted_in_term : other.changed_in_term);
   if (own.kind() != Shared::manifest || own.value.is_null() || !other.value.is_null()) return false;
   if (!is_unsent) return true;
   // A new tag pushes its manifest again, so only the first push shows whether the other site has received it.

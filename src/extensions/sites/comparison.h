@@ -28,8 +28,8 @@ struct Difference {
   std::vector<std::string> parts = {};
   oci::Annotations annotations = {};  // For an unsent image, the result of oci::home_annotations().
   bool is_in_doubt = false;           // The other site may have received the unsent image, and deleted it since.
-  // A tag that the other site has moved since its promotion, or a manifest that it has received and then removed, in
-  // the form of `parts`. Otherwise empty. The import of an image with this part could undo that change.
+  // A tag that the other site has moved or deleted since its promotion, or a manifest that it has received and then
+  // removed, in the form of `parts`. Otherwise empty. The import of an image with this part could undo that change.
   std::string changed_there = {};
   // For an unsent image, Term::forced_ms or 0. The exported image counts as pushed before that time, regardless of
   // this site's clock.

@@ -48,7 +48,7 @@ ExportPlan plan_export(const std::vector<Difference>& differences) {
       plan.list += fmt::format("{}: {}: {}", kind, one.item, one.detail);
       if (has_conflict) {
         plan.list += fmt::format("; in {}, because {} has {} {}", conflicts_directory, one.site,
-                                 conflict->contains('@') ? "removed" : "moved", *conflict);
+                                 conflict->contains('@') ? "removed" : "moved or deleted", *conflict);
       }
       plan.list += '\n';
     }

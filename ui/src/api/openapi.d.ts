@@ -1276,7 +1276,7 @@ export interface paths {
          * @description Each item is a difference with `site`, `item` and `detail`. At a fenced site, `unsent` is `image`, `revocation` or
          *     `change` for what the site never sent, and an image has `parts` and the `annotations` for its export.
          *     With `inDoubt`, the primary may have received that image and deleted it since. `changedThere` names a tag that
-         *     the primary has moved since its promotion, or a manifest that it has received and removed.
+         *     the primary has moved or deleted since its promotion, or a manifest that it has received and removed.
          *     The export dates an image before `pushedBeforeMs`, the time of the forced promotion.
          *     The result has `equal`, `count` and `errors`.
          */

@@ -213,6 +213,11 @@ Result<void> run_history_purge(Call& call) {
     if (is_unknown) print_line("this registry has no image with that digest; after the purge, an import leaves it out");
     if (answer.sent_to_targets)
       print_line("push mirrors with `deletes` remove the image at their targets; see `hansa push-mirrors status`");
+    if (answer.sent_to_targets && is_unknown) {
+      print_line(
+          "if the digest is that of a layer, the targets keep its images; find them with `hansa push-mirrors "
+          "compare`, and purge their digests");
+    }
     if (purged || body.contains("digest")) print_remaining_copies(answer);
     print_remaining_steps(answer, json_string(body, "repository"));
   });

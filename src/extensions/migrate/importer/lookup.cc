@@ -5,6 +5,7 @@
 #include <set>
 
 #include "catalog/query/history.h"
+#include "extensions/history/logged_purges.h"
 #include "extensions/namespaces/readers.h"
 #include "registry/permissions.h"
 #include "registry/registry.h"
@@ -40,19 +41,14 @@ Result<bool> is_in_use(catalog::Snapshot& view, const oci::RepositoryName& name,
   return view.is_manifest_retained(name, digest);
 }
 
-// See LookupAnswer::purged. The log outlasts the tombstone, and also knows the purge of a digest that was never here.
+// See LookupAnswer::purged.
 Result<std::set<oci::Digest>> purged_digests(catalog::Snapshot& view, const oci::RepositoryName& name) {
+  HANSA_TRY(const auto logged, history::logged_purges(view, name));
   std::set<oci::Digest> digests;
-  const auto examine = [&](const catalog::EntryRow& row) -> Result<bool> {
-    if (row.action != "purge" || row.scope != name.text()) return true;
-    HANSA_TRY(const auto entry, catalog::find_record<catalog::ActivityRecord>(view, row.key));
-    const auto digest = oci::Digest::parse(entry ? entry->object : "");
-    if (!digest) return true;  // A purge of the whole repository only frees space.
-    HANSA_TRY(const bool is_used, is_in_use(view, name, *digest));
-    if (!is_used) digests.insert(*digest);
-    return true;
-  };
-  HANSA_RETURN_IF_ERROR(catalog::History(view).visit_oldest(catalog::EntryKind::administrative, examine));
+  for (const oci::Digest& digest : logged) {
+    HANSA_TRY(const bool is_used, is_in_use(view, name, digest));
+    if (!is_used) digests.insert(digest);
+  }
   return digests;
 }
 

@@ -70,7 +70,7 @@ api::JsonAnswer post_exchange(Site& site, PullExchange& pulls, api::AdminCall& c
   const std::string sender = site.links().sender_of(authorization);
   if (sender.empty() && verb != "join") co_return unknown_site();
   if (verb == "pulls") co_return co_await pulls.answer(request);
-  if (verb == "changes" || verb == "differences" || verb == "gone") {
+  if (verb == "changes" || verb == "differences" || verb == "gone" || verb == "purged") {
     HANSA_CO_TRY(Question question, parse_message<Question>(request));
     HANSA_CO_TRY(const Page page, co_await answer_question(site.ports(), sender, verb, std::move(question)));
     co_return json_of(page);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/mutant.h"
+#include "catalog/plan/plan_activity.h"
 #include "catalog/plan/plan_history.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/plan/plan_retention.h"
@@ -12,6 +13,7 @@
 #include "catalog/query/reachability.h"
 #include "catalog/query/repository_kind.h"
 #include "catalog/records/key_names.h"
+#include "extensions/history/logged_purges.h"
 #include "extensions/sites/copy/access.h"
 #include "extensions/sites/state/grants.h"
 
@@ -50,6 +52,12 @@ Result<catalog::Plan> plan_removal(const Change& change, const catalog::Planning
   if (item.cause != catalog::cause::retention) return catalog::plan_delete_tag(planning, image.repository, image.tag);
   HANSA_TRY(const meta::Revision mod, planning.view.mod_of(item.key));
   return catalog::plan_expire(planning, image.repository, {{image.tag, mod}});
+}
+
+Result<catalog::Plan> plan_log_entry(const catalog::Activity& activity, const catalog::Planning& planning) {
+  catalog::Plan plan = catalog::Draft(planning.operation).plan();
+  add_activity(planning, activity, plan);
+  return plan;
 }
 
 // Returns the hosted blobs that clients can read although no manifest has them.
@@ -151,8 +159,27 @@ io::Task<Result<void>> Removals::purge(const Change& stamp) {
     HANSA_CO_TRY(const bool changed, co_await writer_.submit({&stamp, 1}, plan));
     if (!changed) rest = rest.subspan(some.size());
   }
+  HANSA_CO_RETURN_IF_ERROR(co_await log_purges(name, stamp));
   HANSA_CO_RETURN_IF_ERROR(co_await writer_.submit({&stamp, 1}, std::bind_front(plan_removal, stamp)));
   co_return {};
+}
+
+io::Task<Result<void>> Removals::log_purges(const oci::RepositoryName& name, const Change& stamp) {
+  const auto read = [&](catalog::Snapshot& view) { return history::logged_purges(view, name); };
+  HANSA_CO_TRY(const auto own, co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, read));
+  for (Question question{.repository = name.text()};;) {
+    HANSA_CO_TRY(const Page page, co_await primary_.ask("purged", question));
+    for (const oci::Digest& digest : page.digests) {
+      if (own.contains(digest)) continue;
+      const catalog::Activity purge{.author = {.via = writer_.term.primary},
+                                    .action = std::string(history::purge_action),
+                                    .scope = name.text(),
+                                    .object = digest.text()};
+      HANSA_CO_RETURN_IF_ERROR(co_await writer_.submit({&stamp, 1}, std::bind_front(plan_log_entry, purge)));
+    }
+    if (page.digests.size() < items_per_page) co_return {};
+    question.digests = {page.digests.back()};
+  }
 }
 
 io::Task<Result<void>> Removals::end_namespace(const Change& change) {

@@ -7,6 +7,7 @@
 #include "base/io/wait.h"
 #include "catalog/query/history.h"
 #include "catalog/records/kind_record.h"
+#include "extensions/history/logged_purges.h"
 #include "extensions/namespaces/records.h"
 
 namespace hansa::sites {
@@ -99,6 +100,15 @@ Result<Page> read_gone(catalog::Snapshot& view, const Question& question) {
   return page;
 }
 
+Result<Page> read_purged(catalog::Snapshot& view, const Question& question) {
+  HANSA_TRY(const auto name, oci::RepositoryName::parse(question.repository));
+  HANSA_TRY(const auto purged, history::logged_purges(view, name));
+  Page page;
+  auto next = question.digests.empty() ? purged.begin() : purged.upper_bound(question.digests.back());
+  while (next != purged.end() && page.digests.size() < items_per_page) page.digests.push_back(*next++);
+  return page;
+}
+
 }  // namespace
 
 io::Task<Result<Page>> answer_question(const Ports& ports, std::string site, std::string verb, Question question) {
@@ -108,9 +118,10 @@ io::Task<Result<Page>> answer_question(const Ports& ports, std::string site, std
   const auto read = [&]() -> Result<Page> {
     if (verb == "changes") return read_changes(ports, question);
     if (verb == "gone") return ports.catalog.read(read_gone, question);
+    if (verb == "purged") return ports.catalog.read(read_purged, question);
     return ports.catalog.read(read_differences, question, own.self.promoted_at);
   };
-  HANSA_CO_TRY(Page page, co_await io::blocking(io::Pool::metadata, read));
+  HANSA_CO_TRY(Page page, co_await io::blocking(verb == "purged" ? io::Pool::query : io::Pool::metadata, read));
   page.switch_id = own.self.switch_id;
   if (!question.received || (page.items.empty() && !page.needs_scan)) co_return page;
   HANSA_CO_TRY(const auto group, ports.catalog.read(catalog::find_or_default<Group>, group_key));

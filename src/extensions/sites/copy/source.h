@@ -19,7 +19,7 @@ namespace hansa::sites {
 inline constexpr std::size_t items_per_page = 500;
 inline constexpr std::size_t max_page_bytes = 1 * MiB;  // Of the values in a page of a scan. The last may exceed it.
 
-// One of three questions, each with its own fields.
+// One of four questions, each with its own fields.
 struct Question {
   std::string term = {};                       // If it is set, only the primary of this term may answer.
   std::optional<std::uint64_t> received = {};  // Set by a standby that will store the answer. See Serials.
@@ -31,6 +31,7 @@ struct Question {
   std::string until = {};
   std::map<std::string, std::string> hashes = {};
   // "gone": which of these does the repository's history (Shared::purge) or the repository itself no longer have?
+  // "purged": which digests above these were purged from the repository? See history::logged_purges().
   std::string repository = {};
   std::vector<oci::Digest> digests = {};
 };
@@ -45,7 +46,8 @@ struct Page {
   bool is_complete = false;
   std::string switch_id = {};
   std::string until = {};  // For "differences": the last key that the page covers, or empty for the end of the kind.
-  std::vector<oci::Digest> digests = {};  // For "gone".
+  // For "gone" and "purged". The answer to "purged" is sorted, and the last one has fewer than items_per_page.
+  std::vector<oci::Digest> digests = {};
 };
 
 // Answers a request of `site`. If the request names a term, fails with ErrorCode::wrong_state unless this site is the

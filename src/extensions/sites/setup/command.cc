@@ -204,10 +204,10 @@ Result<void> rejoin_the_sites(OfflineReport& out) {
     out.add(layouts + " has the only copy of its images; copy it to the running primary, and run `hansa import` there");
   }
   for (const std::string& layouts : exported.conflicts) {
-    out.add(
-        fmt::format("{} has tags that the primary has moved since, or images that it has removed or purged; an import "
-                    "can undo those changes, so read {} first",
-                    layouts, sites::unsent_changes_file));
+    out.add(fmt::format(
+        "{} has tags that the primary has moved or deleted, or images that it has removed or purged; an import "
+        "can undo those changes, so read {} first",
+        layouts, sites::unsent_changes_file));
   }
   HANSA_TRY(const Json status, run_site_operation(out.call, "/rejoin", {{"exported", exported.fingerprint}}));
   out.add("this site is becoming a copy of " + read_answer<answers::SiteStatus>(status).primary +

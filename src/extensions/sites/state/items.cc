@@ -53,11 +53,11 @@ Json manifest_value(const catalog::ManifestRecord& record) {
 }
 
 // Returns an empty entry if the activity log has none. `name` is a catalog::ChangeRow::name.
-Result<catalog::ActivityRecord> last_entry(catalog::Snapshot& view, const ImageKey& image, const std::string& name) {
+Result<catalog::Stored<catalog::ActivityRecord>> last_entry(catalog::Snapshot& view, const ImageKey& image,
+                                                            const std::string& name) {
   HANSA_TRY(const auto rows, catalog::History(view).changes_of(image.repository, name, 1));
-  if (rows.empty()) return catalog::ActivityRecord{};
-  HANSA_TRY(auto entry, catalog::find_or_default<catalog::ActivityRecord>(view, rows.front().key));
-  return std::move(entry.record);
+  if (rows.empty()) return catalog::Stored<catalog::ActivityRecord>{};
+  return catalog::find_or_default<catalog::ActivityRecord>(view, rows.front().key);
 }
 
 Result<bool> tag_has_had(catalog::Snapshot& view, const ImageKey& image, const std::string& hash) {
@@ -74,11 +74,15 @@ Result<bool> tag_has_had(catalog::Snapshot& view, const ImageKey& image, const s
   return false;
 }
 
-Result<void> describe_tag(catalog::Snapshot& view, const ImageKey& image, const std::string& other, Item& item) {
-  HANSA_TRY(const auto entry, last_entry(view, image, image.tag.text()));
+Result<void> describe_tag(catalog::Snapshot& view, const ImageKey& image, const std::string& other,
+                          meta::Revision promoted_at, Item& item) {
+  HANSA_TRY(const auto last, last_entry(view, image, image.tag.text()));
+  const catalog::ActivityRecord& entry = last.record;
   if (!entry.changes.empty() && entry.changes.front().to.has_value() != item.value.is_null()) {
     item.cause = entry.action;
     item.author = entry.author;
+    item.deleted_in_term = entry.action == catalog::cause::deletion && !entry.changes.front().deletes_manifest &&
+                           last.create > promoted_at;
   }
   HANSA_TRY(item.had_other, other.empty() ? false : tag_has_had(view, image, other));
   if (item.value.is_null()) return {};
@@ -91,8 +95,9 @@ Result<void> describe_tag(catalog::Snapshot& view, const ImageKey& image, const 
 }
 
 Result<void> describe_manifest(catalog::Snapshot& view, const ImageKey& image, const std::string& other, Item& item) {
-  HANSA_TRY(const auto entry,
+  HANSA_TRY(const auto last,
             last_entry(view, image, std::string(catalog::deleted_manifest_mark) + image.digest.text()));
+  const catalog::ActivityRecord& entry = last.record;
   if (!entry.changes.empty() && entry.changes.front().deletes_manifest == item.value.is_null()) {
     item.cause = entry.action;
     item.author = entry.author;
@@ -219,7 +224,8 @@ Result<Item> read_item(catalog::Snapshot& view, const std::string& key, const st
   item.changed_in_term = item.mod > promoted_at;
   if (item.kind() != Shared::tag && item.kind() != Shared::manifest) return item;
   HANSA_TRY(const ImageKey image, parse_image_key(key));
-  HANSA_RETURN_IF_ERROR((item.kind() == Shared::tag ? describe_tag : describe_manifest)(view, image, other, item));
+  HANSA_RETURN_IF_ERROR(item.kind() == Shared::tag ? describe_tag(view, image, other, promoted_at, item)
+                                                   : describe_manifest(view, image, other, item));
   // The images of a cache become items when it becomes a hosted repository.
   HANSA_TRY(const meta::Revision hosted_at, view.mod_of(catalog::key_name::repository_kind + image.repository.text()));
   item.written_at = std::max(item.written_at, hosted_at);

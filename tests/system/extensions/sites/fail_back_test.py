@@ -63,6 +63,46 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
         self.assertIn('was purged', west.hansa('import', self.take_east_back(), code=1))
         self.assertEqual([west.value(secret, 'web/new'), west.value('unsent', 'web/new')], [None, unsent])
 
+    def test_an_import_after_the_switch_back_omits_what_the_other_site_has_purged(self):
+        east, west = self.paired()
+        with self.cut():
+            early, late, unsent = (east.push(tag) for tag in ('early', 'late', 'unsent'))
+            self.lose_east()
+        west.hansa('history', 'purge', f'{APP}@{early}')
+        images = self.take_east_back()
+        site_testing.settle(east)
+        west.hansa('history', 'purge', f'{APP}@{late}')
+        site_testing.command(east, 'promote')
+        self.assertIn('; 2 problems', east.hansa('import', images, code=1))
+        self.assertEqual([*map(east.value, (early, late, 'unsent'))], [None, None, unsent])
+        self.assertEqual(
+            east.hansa('history', 'log', '--repository', APP).count('purge'), 2, 'each purge is logged once'
+        )
+
+    def test_a_standby_learns_more_purges_than_one_answer_holds(self):
+        east, west = self.paired()
+        secrets = [hansa_testing.sha256(b'%d' % number) for number in range(501)]
+        with self.cut():
+            for secret in secrets:
+                east.ok('POST', '/v2/_hansa/purges', {'repository': APP, 'digest': secret})
+        site_testing.command(west, 'promote')
+        answer = west.ok('POST', f'/v2/{APP}/_hansa/import-lookup', {'purged': True})
+        self.assertCountEqual(answer['purged'], secrets)
+
+    def test_an_import_does_not_bring_back_a_tag_that_the_new_primary_has_deleted(self):
+        east, west = self.paired()
+        east.push('dropped'), east.push('reused')
+        east.ok('DELETE', f'/v2/{APP}/manifests/reused')
+        site_testing.settle(west)
+        with self.cut():
+            moved, reused = east.push('dropped'), east.push('reused')
+            self.lose_east()
+        west.ok('DELETE', f'/v2/{APP}/manifests/dropped')
+        images = self.take_east_back()
+        west.hansa('import', images)
+        self.assertEqual([*map(west.value, ('dropped', moved, 'reused'))], [None, moved, reused])
+        self.assertIn(f'has moved or deleted {APP}:dropped', images.with_name('changes.txt').read_text())
+
     def test_an_import_with_overwrite_undoes_no_change_of_the_new_primary(self):
         east, west = self.paired()
         secret = east.push('secret')
