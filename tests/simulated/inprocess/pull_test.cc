@@ -7,6 +7,8 @@
 namespace hansa::registry::testing::pull_test {
 namespace {
 
+using namespace std::chrono_literals;
+
 const std::string layer(3'000'000, 'l');
 
 BlobPull redirectable() {

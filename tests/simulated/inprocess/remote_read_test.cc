@@ -10,6 +10,8 @@
 namespace hansa::registry::testing::remote_read_test {
 namespace {
 
+using namespace std::chrono_literals;
+
 constexpr std::uint64_t remote_layer_size = 3'000'000;
 
 class RemoteRead : public ::testing::Test {
