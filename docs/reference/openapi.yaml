@@ -1840,6 +1840,7 @@ paths:
         `change` for what the site never sent, and an image has `parts` and the `annotations` for its export.
         With `inDoubt`, the primary may have received that image and deleted it since. `changedThere` names a tag that
         the primary has moved or deleted since its promotion, or a manifest that it has received and removed.
+        `purgedCopies` maps the manifests that share content with an image that the primary has purged to that image.
         The export dates an image before `pushedBeforeMs`, the time of the forced promotion.
         The result has `equal`, `count` and `errors`.
       requestBody:
@@ -3134,6 +3135,7 @@ components:
         annotations: {type: object, additionalProperties: {type: string}}
         inDoubt: {type: boolean}
         changedThere: {type: string}
+        purgedCopies: {type: object, additionalProperties: {type: string}}
         pushedBeforeMs: {type: integer}
     SiteComparison:
       type: object

@@ -12,6 +12,7 @@
 #include "extensions/history/requests.h"
 #include "extensions/namespaces/readers.h"
 #include "extensions/sites/answers.h"
+#include "extensions/sites/purged_copies.h"
 #include "extensions/sites/state/grants.h"
 
 namespace hansa::sites {
@@ -166,6 +167,15 @@ Result<Difference> read_difference(catalog::Snapshot& view, const Self& self, me
   return difference;
 }
 
+// Returns Difference::purged_copies for the other site's announcement of a purge.
+io::Task<Result<std::map<std::string, std::string>>> copies_of_purges(Source& other, const Item& stamp,
+                                                                      const std::set<std::string>& only_here) {
+  HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(repository_in(stamp.key)));
+  HANSA_CO_TRY(const auto purged, co_await other.ask_purged(name));
+  const auto find = [&](catalog::Snapshot& view) { return find_purged_copies(view, name, purged, only_here); };
+  co_return co_await other.link.ports->catalog.read(catalog::Freshness::local, io::Pool::query, find);
+}
+
 }  // namespace
 
 std::string_view unsent_kind(const Item& own, const Item& other, meta::Revision sent_until) {
@@ -187,6 +197,7 @@ std::string_view unsent_kind(const Item& own, const Item& other, meta::Revision 
 
 io::Task<Result<void>> compare_with(const Pairing& own, Source other, api::Progress* progress,
                                     std::function<void(Difference)> found) {
+  std::set<std::string> only_here;  // Manifests. A scan compares them before the purges.
   for (Scan scan; !scan.done();) {
     HANSA_CO_TRY(const auto items, co_await scan.next(other));
     std::vector<Difference> differences;
@@ -198,6 +209,12 @@ io::Task<Result<void>> compare_with(const Pairing& own, Source other, api::Progr
       return {};
     };
     HANSA_CO_RETURN_IF_ERROR(co_await other.link.ports->catalog.read(catalog::Freshness::local, io::Pool::query, read));
+    for (std::size_t i = 0; i < items.size() && !other.term.empty(); ++i) {
+      const Item& item = items[i];
+      if (item.kind() == Shared::manifest && item.value.is_null()) only_here.insert(name_in(item.key));
+      if (item.kind() != Shared::purge || item.value.is_null()) continue;
+      HANSA_CO_TRY(differences[i].purged_copies, co_await copies_of_purges(other, item, only_here));
+    }
     for (Difference& difference : differences) found(std::move(difference));
     if (progress != nullptr)
       progress->update(json_of(answers::SiteProgress{.text = fmt::format("compared {} with {}",

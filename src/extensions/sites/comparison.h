@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -31,6 +32,8 @@ struct Difference {
   // A tag that the other site has moved or deleted since its promotion, or a manifest that it has received and then
   // removed, in the form of `parts`. Otherwise empty. The import of an image with this part could undo that change.
   std::string changed_there = {};
+  // For the other site's purges in a repository, the result of find_purged_copies().
+  std::map<std::string, std::string> purged_copies = {};
   // For an unsent image, Term::forced_ms or 0. The exported image counts as pushed before that time, regardless of
   // this site's clock.
   std::int64_t pushed_before_ms = 0;
@@ -60,6 +63,7 @@ void for_fields(Is<Difference> auto& difference, auto field) {
   field.sparse("annotations", difference.annotations);
   field.sparse("inDoubt", difference.is_in_doubt);
   field.sparse("changedThere", difference.changed_there);
+  field.sparse("purgedCopies", difference.purged_copies);
   field.sparse("pushedBeforeMs", difference.pushed_before_ms);
 }
 

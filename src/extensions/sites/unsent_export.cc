@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::string_view images_directory = "images";
 constexpr std::string_view conflicts_directory = "conflicts";
+constexpr std::string_view quarantine_directory = "quarantine";
 
 std::string directory_for(std::string_view base, std::string_view part) {
   const auto is_layout_file = [](std::string_view name) { return name == "index.json" || name == "oci-layout"; };
@@ -30,26 +31,52 @@ struct ExportPlan {
   std::int64_t pushed_before_ms = 0;
 };
 
-ExportPlan plan_export(const std::vector<Difference>& differences) {
+// What the other site has done that an import must not undo.
+struct Hazards {
   std::set<std::string> changed_there;
-  for (const Difference& one : differences) changed_there.insert(one.changed_there);
-  const auto is_changed = [&](const std::string& part) { return changed_there.contains(part); };
+  std::map<std::string, std::string> purged_copies;
+};
+
+struct Placement {
+  std::string_view directory = images_directory;
+  std::string reason = {};  // For changes.txt. It is empty for `images_directory`.
+};
+
+Placement place(const Difference& image, const Hazards& hazards) {
+  Placement placement;
+  const auto is_copy = [&](const std::string& part) { return hazards.purged_copies.contains(part); };
+  if (const auto copy = std::ranges::find_if(image.parts, is_copy); copy != image.parts.end()) {
+    placement = {quarantine_directory,
+                 fmt::format("it has content of {}, which {} has purged", hazards.purged_copies.at(*copy), image.site)};
+  }
+  const auto is_changed = [&](const std::string& part) { return hazards.changed_there.contains(part); };
+  if (const auto conflict = std::ranges::find_if(image.parts, is_changed); conflict != image.parts.end()) {
+    placement.directory = conflicts_directory;
+    strings::append_item(
+        placement.reason, ", and ",
+        fmt::format("{} has {} {}", image.site, conflict->contains('@') ? "removed" : "moved or deleted", *conflict));
+  }
+  return placement;
+}
+
+ExportPlan plan_export(const std::vector<Difference>& differences) {
+  Hazards hazards;
+  for (const Difference& one : differences) {
+    hazards.changed_there.insert(one.changed_there);
+    hazards.purged_copies.insert(one.purged_copies.begin(), one.purged_copies.end());
+  }
   ExportPlan plan;
   for (const std::string_view kind : {unsent_revocation, unsent_change, unsent_image}) {
     for (const Difference& one : differences) {
       if (one.unsent != kind) continue;
       plan.pushed_before_ms = std::max(plan.pushed_before_ms, one.pushed_before_ms);
-      const auto conflict = std::ranges::find_if(one.parts, is_changed);
-      const bool has_conflict = conflict != one.parts.end();
+      const auto [directory, reason] = place(one, hazards);
       for (const std::string& part : one.parts) {
         plan.images.insert(part);
-        plan.by_directory[directory_for(has_conflict ? conflicts_directory : images_directory, part)].insert(part);
+        plan.by_directory[directory_for(directory, part)].insert(part);
       }
       plan.list += fmt::format("{}: {}: {}", kind, one.item, one.detail);
-      if (has_conflict) {
-        plan.list += fmt::format("; in {}, because {} has {} {}", conflicts_directory, one.site,
-                                 conflict->contains('@') ? "removed" : "moved or deleted", *conflict);
-      }
+      if (!reason.empty()) plan.list += fmt::format("; in {}, because {}", directory, reason);
       plan.list += '\n';
     }
   }
@@ -86,7 +113,9 @@ io::Task<Result<UnsentExport>> export_unsent(exporter::ExportPorts ports, std::s
 
   UnsentExport out{fingerprint_of(plan.images)};
   for (const auto& [below, parts] : plan.by_directory) {
-    auto& written = below.starts_with(conflicts_directory) ? out.conflicts : out.directories;
+    auto& written = below.starts_with(conflicts_directory)    ? out.conflicts
+                    : below.starts_with(quarantine_directory) ? out.quarantine
+                                                              : out.directories;
     const auto selects = [&](const oci::RepositoryName& name, const std::string& reference) {
       return parts.contains(name.text() + (reference.contains(':') ? "@" : ":") + reference);
     };

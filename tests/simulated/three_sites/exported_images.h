@@ -21,7 +21,7 @@ struct ExportedImages final : importer::SourceTree {
   io::Task<Result<importer::SourceFile>> open(std::string path) override;
 
   std::string fingerprint;
-  Facts conflicts;                           // What unsent/conflicts lists. It is saved, but not imported.
+  Facts conflicts;                           // Of the conflicts and the quarantine, which nobody imports.
   std::map<std::string, std::string> files;  // The content of each path.
 };
 

@@ -254,10 +254,12 @@ ExportedImages Site::export_unsent(std::vector<sites::Difference> differences) {
       co_return {};
     }));
   };
-  ExportedImages conflicts;
   read_into(images, "images/");
-  read_into(conflicts, "conflicts/");
-  images.conflicts = conflicts.facts();
+  for (const char* prefix : {"conflicts/", "quarantine/"}) {
+    ExportedImages withheld;
+    read_into(withheld, prefix);
+    images.conflicts.merge(withheld.facts());
+  }
   return images;
 }
 

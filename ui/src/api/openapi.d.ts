@@ -1277,6 +1277,7 @@ export interface paths {
          *     `change` for what the site never sent, and an image has `parts` and the `annotations` for its export.
          *     With `inDoubt`, the primary may have received that image and deleted it since. `changedThere` names a tag that
          *     the primary has moved or deleted since its promotion, or a manifest that it has received and removed.
+         *     `purgedCopies` maps the manifests that share content with an image that the primary has purged to that image.
          *     The export dates an image before `pushedBeforeMs`, the time of the forced promotion.
          *     The result has `equal`, `count` and `errors`.
          */
@@ -2383,6 +2384,9 @@ export interface components {
             };
             inDoubt?: boolean;
             changedThere?: string;
+            purgedCopies?: {
+                [key: string]: string;
+            };
             pushedBeforeMs?: number;
         };
         /** @description The result of compareSites. */

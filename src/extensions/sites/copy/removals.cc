@@ -167,19 +167,16 @@ io::Task<Result<void>> Removals::purge(const Change& stamp) {
 io::Task<Result<void>> Removals::log_purges(const oci::RepositoryName& name, const Change& stamp) {
   const auto read = [&](catalog::Snapshot& view) { return history::logged_purges(view, name); };
   HANSA_CO_TRY(const auto own, co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, read));
-  for (Question question{.repository = name.text()};;) {
-    HANSA_CO_TRY(const Page page, co_await primary_.ask("purged", question));
-    for (const oci::Digest& digest : page.digests) {
-      if (own.contains(digest)) continue;
-      const catalog::Activity purge{.author = {.via = writer_.term.primary},
-                                    .action = std::string(history::purge_action),
-                                    .scope = name.text(),
-                                    .object = digest.text()};
-      HANSA_CO_RETURN_IF_ERROR(co_await writer_.submit({&stamp, 1}, std::bind_front(plan_log_entry, purge)));
-    }
-    if (page.digests.size() < items_per_page) co_return {};
-    question.digests = {page.digests.back()};
+  HANSA_CO_TRY(const auto purged, co_await primary_.ask_purged(name));
+  for (const oci::Digest& digest : purged) {
+    if (own.contains(digest)) continue;
+    const catalog::Activity purge{.author = {.via = writer_.term.primary},
+                                  .action = std::string(history::purge_action),
+                                  .scope = name.text(),
+                                  .object = digest.text()};
+    HANSA_CO_RETURN_IF_ERROR(co_await writer_.submit({&stamp, 1}, std::bind_front(plan_log_entry, purge)));
   }
+  co_return {};
 }
 
 io::Task<Result<void>> Removals::end_namespace(const Change& change) {

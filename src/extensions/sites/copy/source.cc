@@ -147,6 +147,16 @@ io::Task<Result<Page>> Source::ask(const char* verb, Question question) {
   co_return page;
 }
 
+io::Task<Result<std::set<oci::Digest>>> Source::ask_purged(oci::RepositoryName name) {
+  std::set<oci::Digest> purged;
+  for (Question question{.repository = name.text()};;) {
+    HANSA_CO_TRY(const Page page, co_await ask("purged", question));
+    purged.insert(page.digests.begin(), page.digests.end());
+    if (page.digests.size() < items_per_page) co_return purged;
+    question.digests = {page.digests.back()};
+  }
+}
+
 io::Task<Result<std::vector<Item>>> Scan::next(Source& source) {
   Question question{.kind = kind_, .after = after_};
   const auto read = [&question](catalog::Snapshot& view) -> Result<void> {

@@ -7,6 +7,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -62,6 +63,8 @@ struct Source {
   std::optional<std::uint64_t> received = {};
 
   io::Task<Result<Page>> ask(const char* verb, Question question);
+  // Returns all pages of the answer to "purged".
+  io::Task<Result<std::set<oci::Digest>>> ask_purged(oci::RepositoryName name);
 };
 
 // Compares all items of this site with those of a source, beginning with access.

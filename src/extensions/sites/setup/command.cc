@@ -209,6 +209,12 @@ Result<void> rejoin_the_sites(OfflineReport& out) {
         "can undo those changes, so read {} first",
         layouts, sites::unsent_changes_file));
   }
+  for (const std::string& layouts : exported.quarantine) {
+    out.add(
+        fmt::format("{} has the only copy of images that share content with a purged image; {} names them; import the "
+                    "directory if they lack the secret, and otherwise purge their digests at the primary",
+                    layouts, sites::unsent_changes_file));
+  }
   HANSA_TRY(const Json status, run_site_operation(out.call, "/rejoin", {{"exported", exported.fingerprint}}));
   out.add("this site is becoming a copy of " + read_answer<answers::SiteStatus>(status).primary +
           "; see `hansa sites wait`");

@@ -81,8 +81,7 @@ Result<void> describe_tag(catalog::Snapshot& view, const ImageKey& image, const 
   if (!entry.changes.empty() && entry.changes.front().to.has_value() != item.value.is_null()) {
     item.cause = entry.action;
     item.author = entry.author;
-    item.deleted_in_term = entry.action == catalog::cause::deletion && !entry.changes.front().deletes_manifest &&
-                           last.create > promoted_at;
+    item.deleted_in_term = entry.action == catalog::cause::deletion && last.create > promoted_at;
   }
   HANSA_TRY(item.had_other, other.empty() ? false : tag_has_had(view, image, other));
   if (item.value.is_null()) return {};

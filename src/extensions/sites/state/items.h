@@ -44,7 +44,7 @@ struct Item {
   std::string cause = {};         // Of the last change (catalog::cause), or empty if that is unknown.
   catalog::Author author = {};
   bool had_other = false;  // The site once had the value that the other site has now, and has replaced or removed it.
-  bool deleted_in_term = false;  // A client has deleted the tag, and not its image, since this site's last promotion.
+  bool deleted_in_term = false;  // A client has deleted the tag or its image since this site's last promotion.
 
   Shared kind() const { return kind_of(key); }
 };

@@ -5,6 +5,7 @@ import signal
 
 import hansa_testing
 import namespace_testing
+import push_mirror_testing
 import site_testing
 from site_testing import APP, EVE
 
@@ -91,17 +92,66 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
 
     def test_an_import_does_not_bring_back_a_tag_that_the_new_primary_has_deleted(self):
         east, west = self.paired()
-        east.push('dropped'), east.push('reused')
+        places = [('by-tag', APP), ('by-digest', APP), ('by-command', APP), ('with-repository', 'web/old')]
+        first = {tag: east.push(tag, repository) for tag, repository in [*places, ('reused', APP)]}
         east.ok('DELETE', f'/v2/{APP}/manifests/reused')
         site_testing.settle(west)
         with self.cut():
-            moved, reused = east.push('dropped'), east.push('reused')
+            second = {tag: east.push(tag, repository) for tag, repository in [*places, ('reused', APP)]}
             self.lose_east()
-        west.ok('DELETE', f'/v2/{APP}/manifests/dropped')
+        for reference in ('by-tag', first['by-digest']):
+            west.ok('DELETE', f'/v2/{APP}/manifests/{reference}')
+        west.hansa('images', 'delete', f'{APP}:by-command', '--confirm')
+        west.hansa('repositories', 'delete', 'web/old', '--confirm')
         images = self.take_east_back()
         west.hansa('import', images)
-        self.assertEqual([*map(west.value, ('dropped', moved, 'reused'))], [None, moved, reused])
-        self.assertIn(f'has moved or deleted {APP}:dropped', images.with_name('changes.txt').read_text())
+        for tag, repository in places:
+            self.assertEqual([west.value(tag, repository), west.value(second[tag], repository)], [None, second[tag]])
+            self.assertIn(f'has moved or deleted {repository}:{tag}', images.with_name('changes.txt').read_text())
+        self.assertEqual(west.value('reused'), second['reused'])
+
+    def check_quarantine(self, purged_digest_of):
+        east, west = self.paired()
+        base, secret = b'base', b'secret'
+        push_mirror_testing.push(east.client, APP, 'older', base, b'older')
+        leak = push_mirror_testing.push(east.client, APP, 'leak', base, secret)
+        site_testing.settle(west)
+        with self.cut():
+            east.hansa('images', 'promote', f'{APP}:leak', 'web/live:leak')
+            push_mirror_testing.push(east.client, 'web/live', 'derived', base, secret, b'more')
+            push_mirror_testing.push(east.client, 'web/live', 'clean', base, b'clean')
+            self.lose_east()
+        west.hansa('images', 'delete', f'{APP}:leak', '--confirm')
+        west.hansa('history', 'purge', f'{APP}@{purged_digest_of(leak)}')
+        images = self.take_east_back()
+
+        def imported():
+            return [tag for tag in ('leak', 'derived', 'clean') if west.value(tag, 'web/live')]
+
+        west.hansa('import', images)
+        self.assertEqual(imported(), ['clean'])
+        self.assertEqual(west.call('HEAD', f'/v2/web/live/blobs/{hansa_testing.sha256(secret)}').status, 404)
+        self.assertRegex(images.with_name('changes.txt').read_text(), f'web/live:derived: .*in quarantine.* of {APP}@')
+        west.hansa('import', images.with_name('quarantine'))
+        self.assertEqual(imported(), ['leak', 'derived', 'clean'])
+
+    def test_a_purge_at_the_new_primary_ends_what_the_former_one_keeps_of_an_unsent_image(self):
+        east, west = self.paired()
+        with self.cut():
+            secret, _ = east.push('secret', 'web/live'), east.push('harmless', 'web/other')
+            self.lose_east()
+        self.take_east_back()
+        west.hansa('history', 'purge', f'web/live@{secret}')
+        site_testing.command(east, 'promote')
+        east.hansa('history', 'restore', 'web/other:harmless')
+        east.hansa('history', 'restore', 'web/live:secret', code=1)
+        self.assertIsNone(east.value(secret, 'web/live'))
+
+    def test_unsent_images_with_content_of_a_purged_image_go_into_quarantine(self):
+        self.check_quarantine(push_mirror_testing.digest)
+
+    def test_unsent_images_with_a_purged_layer_go_into_quarantine(self):
+        self.check_quarantine(lambda _: hansa_testing.sha256(b'secret'))
 
     def test_an_import_with_overwrite_undoes_no_change_of_the_new_primary(self):
         east, west = self.paired()

@@ -1,0 +1,61 @@
+#include "extensions/sites/purged_copies.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "catalog/query/history.h"
+#include "extensions/history/logged_purges.h"
+#include "extensions/history/traced_content.h"
+
+namespace hansa::sites {
+namespace {
+
+std::string part_name(const oci::RepositoryName& repository, const oci::Digest& digest) {
+  return repository.text() + "@" + digest.text();
+}
+
+// Returns the present manifests of all repositories that are or reference `digest`, except those of `purged_parts`.
+Result<std::vector<std::string>> other_users(catalog::Snapshot& view, const oci::Digest& digest,
+                                             const std::set<std::string>& purged_parts) {
+  HANSA_TRY(const auto users, catalog::History(view).users_of(digest, nullptr, max_users_of_purged_content));
+  std::vector<std::string> others;
+  for (const catalog::ParentName& user : users) {
+    HANSA_TRY(const auto present, view.manifest(user.repository, user.digest));
+    const std::string part = part_name(user.repository, user.digest);
+    if (present && !purged_parts.contains(part)) others.push_back(part);
+  }
+  return others;
+}
+
+}  // namespace
+
+Result<std::map<std::string, std::string>> find_purged_copies(catalog::Snapshot& view, const oci::RepositoryName& name,
+                                                              const std::set<oci::Digest>& purged,
+                                                              const std::set<std::string>& only_here) {
+  // 1. List the content of each purge that is new to this site.
+  HANSA_TRY(const auto known, history::logged_purges(view, name));
+  std::map<oci::Digest, history::TracedContent> contents;
+  std::set<std::string> purged_parts;
+  for (const oci::Digest& root : purged) {
+    if (known.contains(root)) continue;
+    HANSA_TRY(contents[root], history::content_below(view, name, root));
+    for (const oci::Digest& digest : contents[root].digests) purged_parts.insert(part_name(name, digest));
+  }
+  // 2. Find the other manifests with that content.
+  const auto is_only_here = [&](const std::string& part) { return only_here.contains(part); };
+  std::map<std::string, std::string> copies;
+  for (const auto& [root, content] : contents) {
+    for (const oci::Digest& digest : content.digests) {
+      HANSA_TRY(const auto child, view.manifest(name, digest));
+      if (digest != root && child) continue;  // Its blobs find its copies, and another index may list it rightly.
+      HANSA_TRY(const auto users, other_users(view, digest, purged_parts));
+      if (digest != root && !std::ranges::all_of(users, is_only_here)) continue;
+      for (const std::string& user : users) {
+        if (is_only_here(user)) copies.emplace(user, part_name(name, root));
+      }
+    }
+  }
+  return copies;
+}
+
+}  // namespace hansa::sites

@@ -1,0 +1,34 @@
+// Finds the images of a fenced site that may hold a secret which the new primary has purged.
+//
+// A purge concerns one repository, and names the other images with the same content so that the operator can delete
+// them. The primary could not name the images that it never received, and an import would publish the secret again.
+//
+// Thread safety: the function keeps no state. The errors and the thread rule of catalog::Snapshot apply.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <set>
+#include <string>
+
+#include "catalog/query/snapshot.h"
+
+namespace hansa::sites {
+
+inline constexpr std::size_t max_users_of_purged_content = 100'000;  // The manifests that are examined for one digest.
+
+// Manifests are named as REPOSITORY@DIGEST. `only_here` has the manifests that the primary lacks, and `purged` has the
+// digests that the primary has purged from the repository `name`. Returns a map from a manifest to the purge whose
+// content the manifest has. Such a manifest
+//   * is or references a purged digest, in any repository, or
+//   * has a blob of a purged image, and no other image that both sites still have uses that blob.
+// For example, a copy of the purged image and an image that was built on it are returned, but not an image that only
+// shares a base layer with it and with the primary's other images.
+//
+// There are two exceptions. The purged image and its children in `name` are not returned, because an import omits
+// them. A purge that this site has logged is ignored, because it has named the copies here.
+Result<std::map<std::string, std::string>> find_purged_copies(catalog::Snapshot& view, const oci::RepositoryName& name,
+                                                              const std::set<oci::Digest>& purged,
+                                                              const std::set<std::string>& only_here);
+
+}  // namespace hansa::sites
