@@ -18,7 +18,7 @@ struct UnsentExport {
   std::vector<std::string> directories = {};
   // Like `directories`, but named "conflicts". They have the images with a part in any Difference::changed_there.
   std::vector<std::string> conflicts = {};
-  // Like `directories`, but named "quarantine". They have the other images with a part in any Difference::purged_copies.
+  // Like `directories`, but named "quarantine". They have the other images with a part in Difference::purged_copies.
   std::vector<std::string> quarantine = {};
   std::vector<std::string> damaged = {};  // Each names an image that the export lacks, because the site lost its data.
 };

@@ -21,7 +21,7 @@ struct ExportedImages final : importer::SourceTree {
   io::Task<Result<importer::SourceFile>> open(std::string path) override;
 
   std::string fingerprint;
-  Facts conflicts;                           // Of the conflicts and the quarantine, which nobody imports.
+  Facts conflicts;                           // Of the conflicts and the quarantine, which are not imported.
   std::map<std::string, std::string> files;  // The content of each path.
 };
 
