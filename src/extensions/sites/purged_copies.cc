@@ -1,9 +1,11 @@
 #include "extensions/sites/purged_copies.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "catalog/query/history.h"
+#include "catalog/query/image_parts.h"
 #include "extensions/history/logged_purges.h"
 #include "extensions/history/traced_content.h"
 
@@ -15,16 +17,31 @@ std::string part_name(const oci::RepositoryName& repository, const oci::Digest& 
 }
 
 // Returns the present manifests of all repositories that are or reference `digest`, except those of `purged_parts`.
-Result<std::vector<std::string>> other_users(catalog::Snapshot& view, const oci::Digest& digest,
-                                             const std::set<std::string>& purged_parts) {
+Result<std::vector<catalog::ParentName>> other_users(catalog::Snapshot& view, const oci::Digest& digest,
+                                                     const std::set<std::string>& purged_parts) {
   HANSA_TRY(const auto users, catalog::History(view).users_of(digest, nullptr, max_users_of_purged_content));
-  std::vector<std::string> others;
+  std::vector<catalog::ParentName> others;
   for (const catalog::ParentName& user : users) {
     HANSA_TRY(const auto present, view.manifest(user.repository, user.digest));
-    const std::string part = part_name(user.repository, user.digest);
-    if (present && !purged_parts.contains(part)) others.push_back(part);
+    if (present && !purged_parts.contains(part_name(user.repository, user.digest))) others.push_back(user);
   }
   return others;
+}
+
+// Adds `image` and its attachments at any depth to `copies`, as far as they are in `only_here`.
+Result<void> add_with_attachments(catalog::Snapshot& view, const catalog::ParentName& image, const std::string& purge,
+                                  const std::set<std::string>& only_here, std::map<std::string, std::string>& copies) {
+  for (std::vector open{image.digest}; !open.empty();) {
+    const oci::Digest digest = std::move(open.back());
+    open.pop_back();
+    const std::string part = part_name(image.repository, digest);
+    if (!only_here.contains(part) || !copies.emplace(part, purge).second) continue;
+    const auto attachments = catalog::attachments_of(view, image.repository, digest);
+    if (!attachments && attachments.error().code == ErrorCode::too_many) continue;  // A pusher must not block a rejoin.
+    if (!attachments) return attachments.error();
+    for (const catalog::AttachedManifest& attachment : *attachments) open.push_back(attachment.digest);
+  }
+  return {};
 }
 
 }  // namespace
@@ -42,7 +59,9 @@ Result<std::map<std::string, std::string>> find_purged_copies(catalog::Snapshot&
     for (const oci::Digest& digest : contents[root].digests) purged_parts.insert(part_name(name, digest));
   }
   // 2. Find the other manifests with that content.
-  const auto is_only_here = [&](const std::string& part) { return only_here.contains(part); };
+  const auto is_only_here = [&](const catalog::ParentName& user) {
+    return only_here.contains(part_name(user.repository, user.digest));
+  };
   std::map<std::string, std::string> copies;
   for (const auto& [root, content] : contents) {
     for (const oci::Digest& digest : content.digests) {
@@ -50,9 +69,8 @@ Result<std::map<std::string, std::string>> find_purged_copies(catalog::Snapshot&
       if (digest != root && child) continue;  // Its blobs find its copies, and another index may list it rightly.
       HANSA_TRY(const auto users, other_users(view, digest, purged_parts));
       if (digest != root && !std::ranges::all_of(users, is_only_here)) continue;
-      for (const std::string& user : users) {
-        if (is_only_here(user)) copies.emplace(user, part_name(name, root));
-      }
+      for (const catalog::ParentName& user : users)
+        HANSA_RETURN_IF_ERROR(add_with_attachments(view, user, part_name(name, root), only_here, copies));
     }
   }
   return copies;

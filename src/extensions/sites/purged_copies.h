@@ -20,8 +20,9 @@ inline constexpr std::size_t max_users_of_purged_content = 100'000;  // The mani
 // Manifests are named as REPOSITORY@DIGEST. `only_here` has the manifests that the primary lacks, and `purged` has the
 // digests that the primary has purged from the repository `name`. Returns a map from a manifest to the purge whose
 // content the manifest has. Such a manifest
-//   * is or references a purged digest, in any repository, or
-//   * has a blob of a purged image, and no other image that both sites still have uses that blob.
+//   * is or references a purged digest, in any repository,
+//   * has a blob of a purged image, and no other image that both sites still have uses that blob, or
+//   * is attached to such a manifest, unless that one has more than catalog::max_attachments.
 // For example, a copy of the purged image and an image that was built on it are returned, but not an image that only
 // shares a base layer with it and with the primary's other images.
 //

@@ -115,6 +115,7 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
         base, secret = b'base', b'secret'
         push_mirror_testing.push(east.client, APP, 'older', base, b'older')
         leak = push_mirror_testing.push(east.client, APP, 'leak', base, secret)
+        provenance = push_mirror_testing.digest(push_mirror_testing.attach(east.client, APP, leak))
         site_testing.settle(west)
         with self.cut():
             east.hansa('images', 'promote', f'{APP}:leak', 'web/live:leak')
@@ -126,14 +127,14 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
         images = self.take_east_back()
 
         def imported():
-            return [tag for tag in ('leak', 'derived', 'clean') if west.value(tag, 'web/live')]
+            return [name for name in ('leak', provenance, 'derived', 'clean') if west.value(name, 'web/live')]
 
         west.hansa('import', images)
         self.assertEqual(imported(), ['clean'])
         self.assertEqual(west.call('HEAD', f'/v2/web/live/blobs/{hansa_testing.sha256(secret)}').status, 404)
         self.assertRegex(images.with_name('changes.txt').read_text(), f'web/live:derived: .*in quarantine.* of {APP}@')
         west.hansa('import', images.with_name('quarantine'))
-        self.assertEqual(imported(), ['leak', 'derived', 'clean'])
+        self.assertEqual(imported(), ['leak', provenance, 'derived', 'clean'])
 
     def test_a_purge_at_the_new_primary_ends_what_the_former_one_keeps_of_an_unsent_image(self):
         east, west = self.paired()
