@@ -947,7 +947,8 @@ class TwoSites(hansa_testing.TestCase):
             push_mirror_testing.delete(self.east, 'app', 'brief')
         with cut:
             self.assertEqual(push_mirror_testing.settle(self.servers['west'].config_file), {'app:brief': 'conflict'})
-        self.assertEqual(self.settle(), [{}, {}])
+        # East's delete may have failed during the cut, and counts as settled until east tries it again.
+        hansa_testing.wait_for(lambda: self.settle() == [{}, {}], 60, 'the delete has reached west')
         self.assertEqual([value(site, 'app', 'brief') for site in (self.east, self.west)], [None, None])
 
     def test_a_delete_does_not_come_back_to_a_tag_that_was_pushed_again(self):
