@@ -31,6 +31,15 @@ bool absence_proves(KeyKind kind) {
   }
 }
 
+// Returns true if a commit that expects `key` to be absent can no longer apply once the key exists. Besides the keys
+// above, these are the keys that concurrent first pushes race to create. A repository's kind is deleted only together
+// with a write of its delete guard, which the push compares too. The conflict key of a quota is deleted only with its
+// namespace, after all images of that namespace.
+bool presence_lasts(std::string_view key) {
+  const KeyKind kind = split_key(key).kind;
+  return absence_proves(kind) || kind == KeyKind::repository_kind || key.starts_with(key_name::quota);
+}
+
 // Returns true if one of the commit's compares has failed permanently, so that it cannot apply however late it arrives.
 // A revision never recurs, but a tag can be created and then deleted again.
 Result<bool> can_never_apply(Snapshot& now, const meta::Commit& commit) {
@@ -39,7 +48,7 @@ Result<bool> can_never_apply(Snapshot& now, const meta::Commit& commit) {
     Revision current = 0;
     if (record) current = compare.field == meta::Compare::Field::mod ? record->mod : record->create;
     if (current == compare.equals) continue;
-    if (compare.equals != 0 || absence_proves(split_key(compare.key).kind)) return true;
+    if (compare.equals != 0 || presence_lasts(compare.key)) return true;
   }
   return false;
 }

@@ -197,6 +197,26 @@ TEST(Submit, LostCommitThatNowConflictsIsReplanned) {
   EXPECT_EQ(fixture.now().tag(name("app"), tag("v")).value()->manifest.digest, digest("n"));
 }
 
+// The first manifests of a repository race for its kind, and those under a quota for the quota's conflict key. On a
+// slow store, the response that reports the conflict may arrive too late.
+TEST(Submit, LostConflictOverAKeyThatTheFirstPushCreatesIsReplanned) {
+  for (const std::string& key : {keys::repository_kind(name("new")), key_name::quota + std::string("repositories")}) {
+    FaultyFixture fixture;
+    fixture.link("new", "layer");
+    const bool is_quota = key.starts_with(key_name::quota);
+    fixture.faulty_store.acts = {FaultyStore::Act::lose_answer};
+    fixture.faulty_store.interleaved = {{"other", {}, {{key, is_quota ? "{}" : encode(KindRecord{}), 0}}, {}}};
+    const Planner push = fixture.putting("new", "n", image({"layer"}), {"v"});
+    const auto done = fixture.run([&](const Planning& planning) -> Result<Plan> {
+      HANSA_TRY(Plan plan, push(planning));
+      if (is_quota) HANSA_RETURN_IF_ERROR(compare_unchanged(planning.view, key, *plan.commit));
+      return plan;
+    });
+    EXPECT_TRUE(done) << key << ": " << describe(done.error());
+    EXPECT_TRUE(fixture.now().tag(name("new"), tag("v")).value()) << key;
+  }
+}
+
 // Another client created the same tag first. If that tag were deleted, the delayed first submission could still apply,
 // so the push must not be reported as rejected.
 TEST(Submit, LostCommitThatMayStillApplyIsAmbiguous) {
