@@ -6,7 +6,6 @@
 // Thread safety: the function keeps no state. The errors and the thread rule of catalog::Snapshot apply.
 #pragma once
 
-#include <cstddef>
 #include <map>
 #include <set>
 #include <string>
@@ -14,8 +13,6 @@
 #include "catalog/query/snapshot.h"
 
 namespace hansa::sites {
-
-inline constexpr std::size_t max_users_of_purged_content = 100'000;  // The manifests that are examined for one digest.
 
 // Manifests are named as REPOSITORY@DIGEST. `only_here` has the manifests that the primary lacks, and `purged` has the
 // digests that the primary has purged from the repository `name`. Returns a map from a manifest to the purge whose

@@ -109,7 +109,11 @@ Result<void> guard_changes(const catalog::Planning& planning, const catalog::Mod
   const SharedWrites writes = shared_writes_of(plan);
   if (writes.records.empty() && writes.stamp.empty() && !writes.changes_namespace) return {};
   HANSA_TRY(const bool is_paired, catalog::has_record(planning.view, group_key));
-  if (!is_paired) return {};
+  if (!is_paired) {
+    // A standby that joins later must learn the purge too, or an import of an older export there would undo it.
+    if (!plan.purges.empty()) put_field(commit, writes.stamp, "id", commit.operation);
+    return {};
+  }
 
   HANSA_RETURN_IF_ERROR(catalog::compare_unchanged(planning.view, self_key, commit));
   HANSA_TRY(const catalog::Mode mode, source.in(planning.view));

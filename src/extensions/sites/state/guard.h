@@ -11,7 +11,7 @@ Result<catalog::Mode> read_role(catalog::Snapshot& view);
 
 // A catalog::SiteGuard. At a paired site that takes no writes, it calls catalog::refuse_plan() if the plan changes
 // an item (items.h). At a primary it makes such a commit depend on the role, so that none applies after a switch has
-// stopped the writes, and it notes purges and deleted blobs for the standbys.
+// stopped the writes, and it notes purges and deleted blobs for the standbys. An unpaired site notes only purges.
 Result<void> guard_changes(const catalog::Planning& planning, const catalog::ModeSource& source, catalog::Plan& plan);
 
 }  // namespace hansa::sites

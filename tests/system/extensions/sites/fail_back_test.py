@@ -80,6 +80,19 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
             east.hansa('history', 'log', '--repository', APP).count('purge'), 2, 'each purge is logged once'
         )
 
+    def test_a_standby_learns_the_purges_from_before_the_pairing(self):
+        (east,) = self.paired(names=['east'])
+        secret, kept = east.push('secret'), east.push('kept')
+        export = self.directory / 'export'
+        east.hansa('export', export)
+        east.hansa('images', 'delete', f'{APP}@{secret}', '--confirm')
+        east.hansa('history', 'purge', f'{APP}@{secret}')
+        west = site_testing.start_site(self, 'west', None)
+        site_testing.pair(east, west)
+        site_testing.command(west, 'promote')
+        self.assertIn('was purged', west.hansa('import', export, code=1))
+        self.assertEqual([west.value(secret), west.value('kept')], [None, kept])
+
     def test_a_standby_learns_more_purges_than_one_answer_holds(self):
         east, west = self.paired()
         secrets = [hansa_testing.sha256(b'%d' % number) for number in range(501)]
