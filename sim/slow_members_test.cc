@@ -112,6 +112,48 @@ TEST_F(SlowMembers, SecondPeerIsAskedBeforeTheMemberIsNoticed) {
   EXPECT_LT(longest, 500ms);
 }
 
+// containerd waits 30 s for a header, but the deadline of a barrier stretches up to two minutes.
+TEST_F(SlowMembers, PullDoesNotOutwaitItsClientWhileBarriersAreVeryLate) {
+  cluster.etcd().version = "3.4.23";  // Its barriers pass through the Raft log, and take as long as a commit.
+  start();
+  longest_push(100);
+  const auto push = [&](registry::Registry& to) {
+    return to.put_manifest(client(), app,
+                           {.reference = *oci::parse_reference("v1"),
+                            .tags = {},
+                            .media_type = std::string(oci::media_type::image_index),
+                            .body = R"({"schemaVersion":2,"manifests":[]})",
+                            .if_match = {}});
+  };
+  ASSERT_TRUE(run(world, clients, cluster.call<Result<registry::ManifestPushed>>(0, push)).value());
+  for (const io::Duration commit_time : {4s, 10s, 18s}) {
+    cluster.etcd().commit_time = commit_time;
+    world.run_for(1min);
+  }
+  const auto head_blob = [&](const std::string& blob) {
+    const auto head = [&](registry::Registry& from) { return from.head_blob(client(), app, sha256(blob)); };
+    return run(world, clients, cluster.call<Result<registry::BlobHead>>(0, head)).value();
+  };
+  const auto head_tag = [&](const char* tag) {
+    const auto head = [&](registry::Registry& from) {
+      return from.head_manifest(client(), app, *oci::parse_reference(tag));
+    };
+    return run(world, clients, cluster.call<Result<registry::ManifestHead>>(0, head)).value();
+  };
+
+  const io::Duration began = world.now();
+  EXPECT_TRUE(head_blob(content).value().stale);
+  EXPECT_TRUE(head_tag("v1").value().stale);
+  EXPECT_LT(world.now() - began, 20s) << "one request may read twice: its credential, and then the content";
+  // A stale view cannot show that content is absent, so these requests wait for the barrier.
+  EXPECT_EQ(head_blob("absent").error().code, ErrorCode::not_found);
+  EXPECT_EQ(head_tag("absent").error().code, ErrorCode::not_found);
+
+  cluster.etcd().commit_time = {};
+  world.run_for(1min);
+  EXPECT_FALSE(head_blob(content).value().stale);
+}
+
 TEST_F(SlowMembers, NoMemberIsSlowIfAllAreOrAfterAPause) {
   start();
   cluster.executor(2).pause(20s);

@@ -3,7 +3,8 @@
 // A snapshot is normally taken after a barrier or under a read lease, so it contains every commit that was acknowledged
 // before the request arrived (H9). While the metadata store is unreachable, a cluster member may read its local
 // view instead, for a limited time (P6, H10). Such a stale view may be used to serve an object, but never to report
-// that an object does not exist. See docs/design/metadata.md.
+// that an object does not exist. The same holds if the store is so slow that Catalog::begin_read() gives up, but a read
+// that the stale view cannot answer then waits for the barrier after all. See docs/design/metadata.md.
 //
 // Thread safety: all methods may be called concurrently. The catalog must outlive the reader.
 #pragma once
@@ -54,11 +55,13 @@ class ConsistentReader {
     }
     std::optional<std::invoke_result_t<Query&, ReadView&>> result;
     catalog::Revision revision = 0;  // Stays 0 for a stale view, which promises no order.
-    {
-      HANSA_CO_TRY(ReadView view, view_after(begun, freshness));
-      if (!view.outage) revision = view.snapshot.revision();
-      result.emplace(query(view));
+    if (auto view = view_after(begun, freshness)) {
+      if (!view->outage) revision = view->snapshot.revision();
+      result.emplace(query(*view));
+    } else {
+      result.emplace(std::move(view).error());
     }
+    if (!*result && is_late(begun, freshness)) co_return co_await read(scope, ReadMode::barrier_or_stale, query);
     if (!catalog_.is_stable(scope, revision)) HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable(scope, revision));
     co_return *std::move(result);
   }
@@ -70,6 +73,11 @@ class ConsistentReader {
 
   // Returns true if the metadata store is remote and `error` means that it is unreachable.
   bool is_outage(const Error& error) const;
+
+  // Returns true if Catalog::begin_read() has given up on a barrier that may still pass.
+  static bool is_late(const Result<meta::BarrierResult>& begun, ReadMode freshness) {
+    return freshness == ReadMode::lease && !begun && begun.error().code == ErrorCode::timeout;
+  }
 
   // Returns the local view without a barrier, or fails with `outage` if the view is too old. Requires
   // is_outage(outage).

@@ -103,7 +103,12 @@ io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Acc
   {
     auto fresh = begun ? deps_.catalog.snapshot() : Result<catalog::Snapshot>(begun.error());
     if (!fresh && !deps_.reader.is_outage(fresh.error())) co_return std::move(fresh).error();
-    if (!fresh) co_return co_await find_during_outage(repository, reference, std::move(fresh).error());
+    if (!fresh) {
+      auto found = co_await find_during_outage(repository, reference, std::move(fresh).error());
+      const bool has_answer = found || !deps_.reader.is_outage(found.error());
+      if (has_answer || !ConsistentReader::is_late(begun, freshness)) co_return found;
+      co_return co_await find(std::move(who), repository, reference, ReadMode::barrier_or_stale);
+    }
     ReadView view{.snapshot = *std::move(fresh), .outage = std::nullopt};
     revision = view.snapshot.revision();
     state = require_manifest(view, repository, reference);

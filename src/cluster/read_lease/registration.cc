@@ -24,6 +24,7 @@ constexpr io::Duration revocation_memory = std::chrono::minutes(10);  // After t
 }  // namespace
 
 io::Task<Result<meta::BarrierResult>> Registration::begin_read(std::string_view scope) {
+  if (!takes_leases()) co_return co_await deadline_.wait(ports_.catalog.barrier());
   bool leased = has_lease();
   // A write that raises the floor from now on is concurrent with this read, which therefore need not see it. Under many
   // writes, the view would never catch up with the latest floor.
@@ -35,7 +36,7 @@ io::Task<Result<meta::BarrierResult>> Registration::begin_read(std::string_view 
   const Revision applied = tracker_.applied().value();
   if (!leased || applied == 0) {
     count_unleased_read();
-    co_return co_await renew();
+    co_return co_await deadline_.wait(renew());
   }
   leased_reads_.fetch_add(1, std::memory_order_relaxed);
   co_return meta::BarrierResult{.revision = applied, .round = catalog::leased_round | tracker_.stamp(scope)};

@@ -13,6 +13,7 @@
 #include "catalog/catalog.h"
 #include "cluster/read_lease/lease.h"
 #include "cluster/read_lease/ledger.h"
+#include "cluster/read_lease/read_deadline.h"
 #include "cluster/read_lease/settings.h"
 #include "cluster/read_lease/tracker.h"
 
@@ -24,7 +25,7 @@ class Registration {
       : ports_(ports), settings_(settings), tracker_(tracker) {}
 
   bool takes_leases() const { return settings_.span > io::Duration::zero() && ports_.members != nullptr; }
-  // See Catalog::begin_read(). Requires takes_leases().
+  // See Catalog::begin_read(). Fails with ErrorCode::timeout if it needs a barrier that is very late (ReadDeadline).
   io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope);
   void confirm(Revision revision) { lease_.raise_floor(revision); }
   bool has_lease() const { return lease_.remaining(ports_.clock.boot()) > io::Duration::zero(); }
@@ -50,6 +51,7 @@ class Registration {
   const Settings& settings_;
   Tracker& tracker_;
   Lease lease_;
+  ReadDeadline deadline_{ports_.clock};
   std::atomic<bool> stopping_ = false;
   std::atomic<std::uint64_t> leased_reads_ = 0;
   std::atomic<std::uint64_t> unleased_reads_ = 0;

@@ -61,7 +61,7 @@ class ConnectedService final : public Service, private catalog::ReadLeases {
 
  private:
   io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) override {
-    return registration_.takes_leases() ? registration_.begin_read(scope) : ports_.catalog.barrier();
+    return registration_.begin_read(scope);
   }
   bool is_stable(std::string_view scope, Revision revision) const override {
     return mutant(Mutant::reader_skips_stability) || tracker_.is_stable(scope, revision);
