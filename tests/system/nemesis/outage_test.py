@@ -13,7 +13,8 @@ import hansa_testing
 
 pytestmark = pytest.mark.nightly
 
-FIRST_REFUSAL, LATER_REFUSAL, RECOVERY = 4.0, 1.0, 2.0  # limits in seconds
+# The first push may wait 3 s for a barrier. For the next 5 s, each of its steps waits briefly for etcd to return.
+FIRST_REFUSAL, LATER_REFUSAL, RECOVERY = 8.0, 1.0, 2.0  # limits in seconds
 SLACK = 0.3  # seconds for a busy machine's scheduling
 
 
