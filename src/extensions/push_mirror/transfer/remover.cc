@@ -94,18 +94,19 @@ Result<std::vector<oci::Digest>> subjects_above(catalog::Snapshot& view, const I
 
 // `digest` is the manifest to delete first: the image, or an index that lists it.
 // The tags come last, because a long error is cut. The host is not named, because the owners of a namespace see this.
-Error still_needed(const Item& item, const oci::Digest& digest, const std::set<oci::Tag>& tags) {
+Error still_needed(const Rule& rule, const Item& item, const oci::Digest& digest, const std::set<oci::Tag>& tags) {
   std::string names;
   for (const oci::Tag& tag : tags) strings::append_item(names, ", ", tag.text());
-  return make_error(ErrorCode::referenced,
-                    fmt::format("{}, and other tags need this image. To remove it and give "
-                                "up those tags, delete any of them that exist here, and run `skopeo delete "
-                                "docker://TARGET/{}@{}` and `hansa push-mirrors check`. Resolving with --keep target "
-                                "leaves it pullable at the target. "
-                                "The other tags ({}): {}",
-                                item.record.purged ? "it was purged here, but the target has it"
-                                                   : "the target deletes only by digest",
-                                item.destination.text(), digest.text(), tags.size(), names));
+  return make_error(
+      ErrorCode::referenced,
+      fmt::format(
+          "{}, and other tags need this image. To remove it and give "
+          "up those tags, delete any of them that exist here, and run `skopeo delete "
+          "docker://TARGET/{}@{}` and `hansa push-mirrors check {}`. Resolving with --keep target "
+          "leaves it pullable at the target. "
+          "The other tags ({}): {}",
+          item.record.purged ? "it was purged here, but the target has it" : "the target deletes only by digest",
+          item.destination.text(), digest.text(), rule.name, tags.size(), names));
 }
 
 }  // namespace
@@ -281,7 +282,7 @@ Result<void> Remover::check_unused(const Item& item, const oci::Digest& digest, 
       HANSA_TRY(const Item other, reader.read({item.id.repository, tag}));
       if (other.selected) needing.insert(tag);
     }
-    if (!needing.empty()) return still_needed(item, first_to_delete, needing);
+    if (!needing.empty()) return still_needed(rule_, item, first_to_delete, needing);
     return {};
   });
 }
