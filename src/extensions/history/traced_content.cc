@@ -5,6 +5,7 @@
 
 #include "base/oci/image_walk.h"
 #include "base/oci/manifest.h"
+#include "catalog/query/history.h"
 
 namespace hansa::history {
 namespace {
@@ -35,6 +36,12 @@ Result<TracedContent> content_below(catalog::Snapshot& view, const oci::Reposito
     if (!references || walk.is_partial()) content.is_partial = true;
   }
   return content;
+}
+
+Result<bool> is_kept(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
+  HANSA_TRY(const auto holds, catalog::History(view).changes_keeping(name, digest, 1));
+  HANSA_TRY(const auto deleted, view.tombstone(name, digest));
+  return !holds.empty() || (deleted && deleted->record.state != catalog::TombstoneState::purged);
 }
 
 }  // namespace hansa::history

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <limits>
 #include <vector>
 
 #include "catalog/query/snapshot.h"
@@ -11,6 +13,9 @@
 namespace hansa::history {
 
 inline constexpr std::size_t max_traced_digests = 1000;
+// The limit for catalog::History::users_of() where a manifest that the search missed could publish a secret again. Only
+// the size of the registry then bounds the search.
+inline constexpr std::size_t all_users = std::numeric_limits<std::int64_t>::max();
 
 struct TracedContent {
   std::vector<oci::Digest> digests;
@@ -20,5 +25,8 @@ struct TracedContent {
 // Returns `root` and, for a manifest or a tombstone, its children and blobs at any depth. Omits the empty configuration
 // and empty layers.
 Result<TracedContent> content_below(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& root);
+
+// Returns true if the history keeps the manifest: as an earlier value of a tag, or as a tombstone that is not purged.
+Result<bool> is_kept(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);
 
 }  // namespace hansa::history

@@ -1,8 +1,6 @@
 #include "extensions/sites/purged_copies.h"
 
 #include <algorithm>
-#include <cstdint>
-#include <limits>
 #include <utility>
 #include <vector>
 
@@ -14,9 +12,6 @@
 namespace hansa::sites {
 namespace {
 
-// A manifest that the search missed would publish the secret again, so only the size of the registry bounds the search.
-constexpr std::size_t all_users = std::numeric_limits<std::int64_t>::max();
-
 std::string part_name(const oci::RepositoryName& repository, const oci::Digest& digest) {
   return repository.text() + "@" + digest.text();
 }
@@ -24,7 +19,7 @@ std::string part_name(const oci::RepositoryName& repository, const oci::Digest& 
 // Returns the present manifests of all repositories that are or reference `digest`, except those of `purged_parts`.
 Result<std::vector<catalog::ParentName>> other_users(catalog::Snapshot& view, const oci::Digest& digest,
                                                      const std::set<std::string>& purged_parts) {
-  HANSA_TRY(const auto users, catalog::History(view).users_of(digest, nullptr, all_users));
+  HANSA_TRY(const auto users, catalog::History(view).users_of(digest, nullptr, history::all_users));
   std::vector<catalog::ParentName> others;
   for (const catalog::ParentName& user : users) {
     HANSA_TRY(const auto present, view.manifest(user.repository, user.digest));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <utility>
 
 #include "base/mutant.h"
@@ -14,6 +15,7 @@
 #include "catalog/query/repository_kind.h"
 #include "catalog/records/key_names.h"
 #include "extensions/history/logged_purges.h"
+#include "extensions/history/traced_content.h"
 #include "extensions/sites/copy/access.h"
 #include "extensions/sites/state/grants.h"
 
@@ -97,6 +99,28 @@ Result<std::set<oci::Digest>> restorable_manifests(const oci::RepositoryName& na
   return digests;
 }
 
+using ManifestsByRepository = std::map<oci::RepositoryName, std::set<oci::Digest>>;
+
+// Returns the manifests of other repositories that the history keeps, and that share content with one of the digests
+// that were `purged` from the repository `name`.
+Result<ManifestsByRepository> restorable_copies(catalog::Snapshot& view, const oci::RepositoryName& name,
+                                                const std::set<oci::Digest>& purged) {
+  std::set<oci::Digest> content;
+  for (const oci::Digest& root : purged) {
+    HANSA_TRY(const auto below, history::content_below(view, name, root));
+    content.insert(below.digests.begin(), below.digests.end());
+  }
+  ManifestsByRepository copies;
+  for (const oci::Digest& digest : content) {
+    HANSA_TRY(const auto users, catalog::History(view).users_of(digest, nullptr, history::all_users));
+    for (const catalog::ParentName& user : users) {
+      HANSA_TRY(const bool is_kept, history::is_kept(view, user.repository, user.digest));
+      if (is_kept && user.repository != name) copies[user.repository].insert(user.digest);
+    }
+  }
+  return copies;
+}
+
 }  // namespace
 
 io::Task<std::vector<Result<void>>> Removals::remove(std::span<const Change> changes) {
@@ -148,33 +172,47 @@ io::Task<Result<void>> Removals::delete_blobs(std::string repository) {
 }
 
 io::Task<Result<void>> Removals::purge(const Change& stamp) {
+  // 1. Find the purges that this site has not logged yet.
   HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(repository_in(stamp.item->key)));
+  HANSA_CO_TRY(auto purged, co_await primary_.ask_purged(name));
+  const auto read_log = [&](catalog::Snapshot& view) { return history::logged_purges(view, name); };
+  HANSA_CO_TRY(const auto logged, co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, read_log));
+  std::erase_if(purged, [&](const oci::Digest& digest) { return logged.contains(digest); });
+
+  // 2. Purge the copies of that content that only this site's history keeps. The primary could not name them.
+  const auto find_copies = [&](catalog::Snapshot& view) { return restorable_copies(view, name, purged); };
+  HANSA_CO_TRY(auto copies, co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, find_copies));
+  for (auto& [repository, digests] : copies) {
+    HANSA_CO_RETURN_IF_ERROR(co_await purge_if_gone(repository, std::move(digests), stamp));
+    HANSA_CO_RETURN_IF_ERROR(co_await delete_blobs(repository.text()));
+  }
+
+  // 3. Purge what the primary's history no longer keeps in the repository itself.
   HANSA_CO_TRY(auto kept, co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query,
                                                        std::bind_front(restorable_manifests, name)));
-  HANSA_CO_TRY(const auto gone, co_await ask_gone(Shared::purge, name, std::move(kept)));
+  HANSA_CO_RETURN_IF_ERROR(co_await purge_if_gone(name, std::move(kept), stamp));
+
+  // 4. Log the purges, so that an import after a switch of sites omits the same content. Then store the stamp.
+  for (const oci::Digest& digest : purged) {
+    const catalog::Activity purge{.author = {.via = writer_.term.primary},
+                                  .action = std::string(history::purge_action),
+                                  .scope = name.text(),
+                                  .object = digest.text()};
+    HANSA_CO_RETURN_IF_ERROR(co_await writer_.submit({&stamp, 1}, std::bind_front(plan_log_entry, purge)));
+  }
+  HANSA_CO_RETURN_IF_ERROR(co_await writer_.submit({&stamp, 1}, std::bind_front(plan_removal, stamp)));
+  co_return {};
+}
+
+io::Task<Result<void>> Removals::purge_if_gone(const oci::RepositoryName& name, std::set<oci::Digest> manifests,
+                                               const Change& stamp) {
+  HANSA_CO_TRY(const auto gone, co_await ask_gone(Shared::purge, name, std::move(manifests)));
   for (std::span rest(gone); !rest.empty();) {
     const auto some = rest.first(std::min(rest.size(), catalog::max_entries_per_commit));
     const catalog::PurgeSet set{{some.begin(), some.end()}, {}, {}};
     const auto plan = [&](const catalog::Planning& planning) { return catalog::plan_purge(planning, name, &set); };
     HANSA_CO_TRY(const bool changed, co_await writer_.submit({&stamp, 1}, plan));
     if (!changed) rest = rest.subspan(some.size());
-  }
-  HANSA_CO_RETURN_IF_ERROR(co_await log_purges(name, stamp));
-  HANSA_CO_RETURN_IF_ERROR(co_await writer_.submit({&stamp, 1}, std::bind_front(plan_removal, stamp)));
-  co_return {};
-}
-
-io::Task<Result<void>> Removals::log_purges(const oci::RepositoryName& name, const Change& stamp) {
-  const auto read = [&](catalog::Snapshot& view) { return history::logged_purges(view, name); };
-  HANSA_CO_TRY(const auto own, co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, read));
-  HANSA_CO_TRY(const auto purged, co_await primary_.ask_purged(name));
-  for (const oci::Digest& digest : purged) {
-    if (own.contains(digest)) continue;
-    const catalog::Activity purge{.author = {.via = writer_.term.primary},
-                                  .action = std::string(history::purge_action),
-                                  .scope = name.text(),
-                                  .object = digest.text()};
-    HANSA_CO_RETURN_IF_ERROR(co_await writer_.submit({&stamp, 1}, std::bind_front(plan_log_entry, purge)));
   }
   co_return {};
 }

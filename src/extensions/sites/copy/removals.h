@@ -18,8 +18,9 @@ class Removals {
   // Stores the removals of one repository, and deletes the blobs that the primary has not kept. Returns the outcome of
   // each change.
   io::Task<std::vector<Result<void>>> remove(std::span<const Change> changes);
-  // Purges the manifests that the primary's history no longer keeps from this site's history of the repository, and
-  // logs the primary's purges. Then stores `stamp`, the record by which the primary announced the purge.
+  // Purges the manifests that the primary's history does not keep from this site's history: all those of the stamp's
+  // repository, and those of other repositories that share content with a purged digest. Then logs the primary's
+  // purges, and stores `stamp`, the record by which the primary announced the purge.
   io::Task<Result<void>> purge(const Change& stamp);
   // If the change removes or replaces a namespace, deletes the namespace's history and the unreferenced blobs that the
   // primary no longer has, so that a later owner of the name cannot read them.
@@ -27,9 +28,9 @@ class Removals {
 
  private:
   io::Task<Result<void>> delete_blobs(std::string repository);
-  // Adds an entry to the activity log for each purged digest that only the primary's log has. An import after a switch
-  // of sites then omits the same content.
-  io::Task<Result<void>> log_purges(const oci::RepositoryName& name, const Change& stamp);
+  // Purges those of `manifests` that the primary's history does not keep.
+  io::Task<Result<void>> purge_if_gone(const oci::RepositoryName& name, std::set<oci::Digest> manifests,
+                                       const Change& stamp);
   // Returns those of `digests` that the primary no longer has.
   io::Task<Result<std::vector<oci::Digest>>> ask_gone(Shared kind, const oci::RepositoryName& name,
                                                       std::set<oci::Digest> digests);

@@ -8,6 +8,7 @@
 #include "catalog/query/history.h"
 #include "catalog/records/kind_record.h"
 #include "extensions/history/logged_purges.h"
+#include "extensions/history/traced_content.h"
 #include "extensions/namespaces/records.h"
 
 namespace hansa::sites {
@@ -83,18 +84,12 @@ Result<Page> read_differences(catalog::Snapshot& view, Question question, meta::
   return page;
 }
 
-Result<bool> history_has(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
-  HANSA_TRY(const auto holds, catalog::History(view).changes_keeping(name, digest, 1));
-  HANSA_TRY(const auto deleted, view.tombstone(name, digest));
-  return !holds.empty() || (deleted && deleted->record.state != catalog::TombstoneState::purged);
-}
-
 Result<Page> read_gone(catalog::Snapshot& view, const Question& question) {
   HANSA_TRY(const auto name, oci::RepositoryName::parse(question.repository));
   Page page;
   for (const oci::Digest& digest : question.digests) {
-    HANSA_TRY(const bool has,
-              question.kind == Shared::purge ? history_has(view, name, digest) : view.satisfies_push(name, digest));
+    HANSA_TRY(const bool has, question.kind == Shared::purge ? history::is_kept(view, name, digest)
+                                                             : view.satisfies_push(name, digest));
     if (!has) page.digests.push_back(digest);
   }
   return page;

@@ -161,6 +161,40 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
         east.hansa('history', 'restore', 'web/live:secret', code=1)
         self.assertIsNone(east.value(secret, 'web/live'))
 
+    def check_copies_that_only_the_former_primary_keeps(self, purges_before_rejoin):
+        east, west = self.paired()
+        leak = push_mirror_testing.digest(push_mirror_testing.push(east.client, APP, 'leak', b'base', b'secret'))
+        push_mirror_testing.push(east.client, 'web/shared', 'old', b'base', b'old')
+        site_testing.settle(west)
+        east.hansa('images', 'delete', 'web/shared:old', '--confirm')
+        site_testing.settle(west)
+        with self.cut():
+            east.hansa('images', 'promote', f'{APP}:leak', 'web/copy:leak')
+            push_mirror_testing.push(east.client, 'web/derived', 'leak', b'base', b'secret', b'more')
+            east.push('harmless', 'web/copy')
+            for image in ('web/copy:leak', 'web/derived:leak', 'web/copy:harmless'):
+                east.hansa('images', 'delete', image, '--confirm')
+            self.lose_east()
+        if not purges_before_rejoin:
+            self.take_east_back()
+        west.hansa('images', 'delete', f'{APP}:leak', '--confirm')
+        west.hansa('history', 'purge', f'{APP}@{leak}')
+        if purges_before_rejoin:
+            self.take_east_back()
+        site_testing.command(east, 'promote')
+
+        for repository in ('web/copy', 'web/derived'):
+            east.hansa('history', 'restore', f'{repository}:leak', code=1)
+            self.assertEqual(east.call('HEAD', f'/v2/{repository}/blobs/{hansa_testing.sha256(b"secret")}').status, 404)
+        east.hansa('history', 'restore', 'web/shared:old')  # The history of both sites keeps it.
+        east.hansa('history', 'restore', 'web/copy:harmless')  # It shares nothing with the purged image.
+
+    def test_a_purge_before_the_rejoin_ends_the_deleted_copies_that_only_the_former_primary_keeps(self):
+        self.check_copies_that_only_the_former_primary_keeps(purges_before_rejoin=True)
+
+    def test_a_purge_after_the_rejoin_ends_the_deleted_copies_that_only_the_former_primary_keeps(self):
+        self.check_copies_that_only_the_former_primary_keeps(purges_before_rejoin=False)
+
     def test_unsent_images_with_content_of_a_purged_image_go_into_quarantine(self):
         self.check_quarantine(push_mirror_testing.digest)
 
