@@ -106,7 +106,7 @@ Error still_needed(const Rule& rule, const Item& item, const oci::Digest& digest
           "leaves it pullable at the target. "
           "The other tags ({}): {}",
           item.record.purged ? "it was purged here, but the target has it" : "the target deletes only by digest",
-          item.destination.text(), digest.text(), rule.name, tags.size(), names));
+          item.destination.text(), digest.text(), rule.settings.name, tags.size(), names));
 }
 
 }  // namespace
