@@ -176,16 +176,29 @@ io::Task<Result<std::map<std::string, std::string>>> copies_of_purges(Source& ot
   co_return co_await other.link.ports->catalog.read(catalog::Freshness::local, io::Pool::query, find);
 }
 
+// Returns true if the other site has received this site's value, and has then replaced or removed it. That it once had
+// the value is not enough, because a restore, an undo or an import brings an earlier value back with its push time.
+// For example, a tag goes from A to B at both sites, and is then restored to A only here.
+bool was_sent_and_replaced(const Item& own, const Item& other, meta::Revision sent_until) {
+  if (other.lost_other_in_term) return true;
+  // Before its promotion, a direct successor has only copied this site, so this site has brought the value back.
+  if (sent_until != 0) return false;
+  namespace cause = catalog::cause;
+  return other.had_other && own.cause != cause::restore && own.cause != cause::undo && own.cause != cause::import;
+}
+
 }  // namespace
 
 std::string_view unsent_kind(const Item& own, const Item& other, meta::Revision sent_until) {
   const Shared kind = own.kind();
   if (kind == Shared::tag || kind == Shared::manifest) {
-    if (own.value.is_null()) return own.had_other && own.cause == catalog::cause::deletion ? unsent_revocation : "";
+    const bool is_by_user = own.cause == catalog::cause::deletion || own.cause == catalog::cause::restore;
+    if (own.value.is_null()) return own.had_other && is_by_user ? unsent_revocation : "";
     if (own.written_at <= sent_until) return {};
     const bool has_arrived =
         !other.value.is_null() && json_string(own.value, "digest") == json_string(other.value, "digest");
-    return has_arrived || other.had_other || mutant(Mutant::rejoin_without_export) ? "" : unsent_image;
+    const bool is_sent = has_arrived || was_sent_and_replaced(own, other, sent_until);
+    return is_sent || mutant(Mutant::rejoin_without_export) ? "" : unsent_image;
   }
   const bool is_stamp = kind == Shared::revocation || kind == Shared::purge || kind == Shared::blob_deletion;
   const bool is_change_of_other = own.value.is_null()

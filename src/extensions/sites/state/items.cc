@@ -60,18 +60,20 @@ Result<catalog::Stored<catalog::ActivityRecord>> last_entry(catalog::Snapshot& v
   return catalog::find_or_default<catalog::ActivityRecord>(view, rows.front().key);
 }
 
-Result<bool> tag_has_had(catalog::Snapshot& view, const ImageKey& image, const std::string& hash) {
+// Returns the revision at which the tag last lost the value with this hash, or 0 if the history shows no such loss.
+Result<meta::Revision> tag_lost_at(catalog::Snapshot& view, const ImageKey& image, const std::string& hash) {
   HANSA_TRY(const auto rows,
             catalog::History(view).changes_of(image.repository, image.tag.text(), max_examined_changes));
   for (const catalog::ChangeRow& row : rows) {
     HANSA_TRY(const auto entry, catalog::find_or_default<catalog::ActivityRecord>(view, row.key));
     for (const catalog::TagChange& change : entry.record.changes) {
       for (std::size_t i = 0; change.from && i < std::min(change.tags.size(), change.push_times.size()); ++i) {
-        if (change.tags[i] == image.tag && hash_of(tag_value(*change.from, change.push_times[i])) == hash) return true;
+        if (change.tags[i] == image.tag && hash_of(tag_value(*change.from, change.push_times[i])) == hash)
+          return entry.create;
       }
     }
   }
-  return false;
+  return meta::Revision{0};
 }
 
 Result<void> describe_tag(catalog::Snapshot& view, const ImageKey& image, const std::string& other,
@@ -83,7 +85,9 @@ Result<void> describe_tag(catalog::Snapshot& view, const ImageKey& image, const 
     item.author = entry.author;
     item.deleted_in_term = entry.action == catalog::cause::deletion && last.create > promoted_at;
   }
-  HANSA_TRY(item.had_other, other.empty() ? false : tag_has_had(view, image, other));
+  HANSA_TRY(const meta::Revision lost_at, other.empty() ? meta::Revision{0} : tag_lost_at(view, image, other));
+  item.had_other = lost_at != 0;
+  item.lost_other_in_term = lost_at > promoted_at;
   if (item.value.is_null()) return {};
   HANSA_TRY(const auto stored, catalog::find_or_default<catalog::TagRecord>(view, item.key));
   if (item.cause.empty()) item.author.user = stored.record.pushed_by;
@@ -93,7 +97,8 @@ Result<void> describe_tag(catalog::Snapshot& view, const ImageKey& image, const 
   return {};
 }
 
-Result<void> describe_manifest(catalog::Snapshot& view, const ImageKey& image, const std::string& other, Item& item) {
+Result<void> describe_manifest(catalog::Snapshot& view, const ImageKey& image, const std::string& other,
+                               meta::Revision promoted_at, Item& item) {
   HANSA_TRY(const auto last,
             last_entry(view, image, std::string(catalog::deleted_manifest_mark) + image.digest.text()));
   const catalog::ActivityRecord& entry = last.record;
@@ -107,6 +112,7 @@ Result<void> describe_manifest(catalog::Snapshot& view, const ImageKey& image, c
     if (deleted->record.swept) item.cause = catalog::cause::retention;
     item.order.revision = deleted->record.deleted_at(deleted->mod);
     item.had_other = hash_of(manifest_value(deleted->record.manifest)) == other;
+    item.lost_other_in_term = item.had_other && item.order.revision > promoted_at;
     return {};
   }
   HANSA_TRY(auto stored, catalog::find_or_default<catalog::ManifestRecord>(view, item.key));
@@ -224,7 +230,7 @@ Result<Item> read_item(catalog::Snapshot& view, const std::string& key, const st
   if (item.kind() != Shared::tag && item.kind() != Shared::manifest) return item;
   HANSA_TRY(const ImageKey image, parse_image_key(key));
   HANSA_RETURN_IF_ERROR(item.kind() == Shared::tag ? describe_tag(view, image, other, promoted_at, item)
-                                                   : describe_manifest(view, image, other, item));
+                                                   : describe_manifest(view, image, other, promoted_at, item));
   // The images of a cache become items when it becomes a hosted repository.
   HANSA_TRY(const meta::Revision hosted_at, view.mod_of(catalog::key_name::repository_kind + image.repository.text()));
   item.written_at = std::max(item.written_at, hosted_at);

@@ -44,7 +44,8 @@ struct Item {
   std::string cause = {};         // Of the last change (catalog::cause), or empty if that is unknown.
   catalog::Author author = {};
   bool had_other = false;  // The site once had the value that the other site has now, and has replaced or removed it.
-  bool deleted_in_term = false;  // A client has deleted the tag or its image since this site's last promotion.
+  bool lost_other_in_term = false;  // It has last done so since its last promotion.
+  bool deleted_in_term = false;     // A client has deleted the tag or its image since this site's last promotion.
 
   Shared kind() const { return kind_of(key); }
 };
@@ -82,6 +83,7 @@ void for_fields(Is<Item> auto& item, auto field) {
   field.sparse("relayed", item.author.relayed);
   field.sparse("via", item.author.via);
   field.sparse("hadOther", item.had_other);
+  field.sparse("lostOtherInTerm", item.lost_other_in_term);
   field.sparse("deletedInTerm", item.deleted_in_term);
 }
 

@@ -123,6 +123,32 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
             self.assertIn(f'has moved or deleted {repository}:{tag}', images.with_name('changes.txt').read_text())
         self.assertEqual(west.value('reused'), second['reused'])
 
+    def test_restores_that_were_never_sent_are_exported_although_the_standby_once_had_their_values(self):
+        east, west = self.paired()
+        good = {tag: east.push(tag) for tag in ('rolled-back', 'untagged', 'deleted')}
+        site_testing.settle(west)
+        east.push('rolled-back')
+        east.ok('DELETE', f'/v2/{APP}/manifests/untagged')
+        east.hansa('images', 'delete', f'{APP}@{good["deleted"]}', '--confirm')
+        site_testing.settle(west)
+        with self.cut():
+            for tag in good:
+                east.hansa('history', 'restore', f'{APP}:{tag}')
+            self.lose_east()
+        west.hansa('import', self.take_east_back(), '--overwrite')
+        self.assertEqual({tag: west.value(tag) for tag in good}, good)
+
+    def test_a_tag_that_an_unsent_restore_has_removed_is_listed(self):
+        east, west = self.paired()
+        east.push('old')
+        before = datetime.datetime.now(datetime.UTC).isoformat()
+        east.push('bad')
+        site_testing.settle(west)
+        with self.cut():
+            east.hansa('history', 'restore', APP, '--to', before, '--remove-newer')
+            self.lose_east()
+        self.assertIn(f'tag {APP}:bad: deleted here', self.take_east_back().with_name('changes.txt').read_text())
+
     def check_quarantine(self, purged_digest_of):
         east, west = self.paired()
         base, secret = b'base', b'secret'
