@@ -167,13 +167,23 @@ Result<Difference> read_difference(catalog::Snapshot& view, const Self& self, me
   return difference;
 }
 
-// Returns Difference::purged_copies for the other site's announcement of a purge.
+// Returns Difference::purged_copies for a repository whose purges differ between the sites.
 io::Task<Result<std::map<std::string, std::string>>> copies_of_purges(Source& other, const Item& stamp,
                                                                       const std::set<std::string>& only_here) {
   HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(repository_in(stamp.key)));
   HANSA_CO_TRY(const auto purged, co_await other.ask_purged(name));
   const auto find = [&](catalog::Snapshot& view) { return find_purged_copies(view, name, purged, only_here); };
   co_return co_await other.link.ports->catalog.read(catalog::Freshness::local, io::Pool::query, find);
+}
+
+// No export has a deleted manifest, and the new primary's push mirrors may never have heard of it.
+Difference deleted_copy(const std::string& site, const std::string& manifest, const std::string& purge) {
+  return {.site = site,
+          .item = "manifest " + manifest,
+          .detail = fmt::format("deleted here, with content of the purged {}; a push mirror may have sent it to its "
+                                "target, so run `hansa history purge {}` at {} if it has the secret",
+                                purge, manifest, site),
+          .unsent = std::string(unsent_revocation)};
 }
 
 // Returns true if the other site has received this site's value, and has then replaced or removed it. That it once had
@@ -225,8 +235,11 @@ io::Task<Result<void>> compare_with(const Pairing& own, Source other, api::Progr
     for (std::size_t i = 0; i < items.size() && !other.term.empty(); ++i) {
       const Item& item = items[i];
       if (item.kind() == Shared::manifest && item.value.is_null()) only_here.insert(name_in(item.key));
-      if (item.kind() != Shared::purge || item.value.is_null()) continue;
+      if (item.kind() != Shared::purge) continue;
       HANSA_CO_TRY(differences[i].purged_copies, co_await copies_of_purges(other, item, only_here));
+      for (const auto& [copy, purge] : differences[i].purged_copies) {
+        if (!only_here.contains(copy)) found(deleted_copy(other.link.site.name, copy, purge));
+      }
     }
     for (Difference& difference : differences) found(std::move(difference));
     if (progress != nullptr)

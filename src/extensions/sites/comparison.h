@@ -32,7 +32,7 @@ struct Difference {
   // A tag that the other site has moved or deleted since its promotion, or a manifest that it has received and then
   // removed, in the form of `parts`. Otherwise empty. The import of an image with this part could undo that change.
   std::string changed_there = {};
-  // For the other site's purges in a repository, the result of find_purged_copies().
+  // For the purges in a repository, the result of find_purged_copies().
   std::map<std::string, std::string> purged_copies = {};
   // For an unsent image, Term::forced_ms or 0. The exported image counts as pushed before that time, regardless of
   // this site's clock.
@@ -41,7 +41,7 @@ struct Difference {
 
 // Returns Difference::unsent. `sent_until` is a revision up to which the other site is known to have copied this
 // one, or 0. A tag or manifest written after that revision counts as sent only if the other site has the same digest,
-// or once had the same value.
+// or has replaced or removed the same value.
 std::string_view unsent_kind(const Item& own, const Item& other, meta::Revision sent_until);
 
 // Passes each difference to `found`. `progress` may be null.

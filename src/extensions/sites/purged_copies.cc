@@ -16,14 +16,22 @@ std::string part_name(const oci::RepositoryName& repository, const oci::Digest& 
   return repository.text() + "@" + digest.text();
 }
 
-// Returns the present manifests of all repositories that are or reference `digest`, except those of `purged_parts`.
-Result<std::vector<catalog::ParentName>> other_users(catalog::Snapshot& view, const oci::Digest& digest,
-                                                     const std::set<std::string>& purged_parts) {
+struct Users {
+  std::vector<catalog::ParentName> present;
+  std::vector<catalog::ParentName> deleted;  // Without the purged ones.
+};
+
+// Returns the manifests of all repositories that are or reference `digest`, except those of `purged_parts`.
+Result<Users> other_users(catalog::Snapshot& view, const oci::Digest& digest,
+                          const std::set<std::string>& purged_parts) {
   HANSA_TRY(const auto users, catalog::History(view).users_of(digest, nullptr, history::all_users));
-  std::vector<catalog::ParentName> others;
+  Users others;
   for (const catalog::ParentName& user : users) {
+    if (purged_parts.contains(part_name(user.repository, user.digest))) continue;
     HANSA_TRY(const auto present, view.manifest(user.repository, user.digest));
-    if (present && !purged_parts.contains(part_name(user.repository, user.digest))) others.push_back(user);
+    HANSA_TRY(const bool is_deleted, present ? false : history::is_kept(view, user.repository, user.digest));
+    if (present) others.present.push_back(user);
+    if (is_deleted) others.deleted.push_back(user);
   }
   return others;
 }
@@ -49,12 +57,12 @@ Result<void> add_with_attachments(catalog::Snapshot& view, const catalog::Parent
 Result<std::map<std::string, std::string>> find_purged_copies(catalog::Snapshot& view, const oci::RepositoryName& name,
                                                               const std::set<oci::Digest>& purged,
                                                               const std::set<std::string>& only_here) {
-  // 1. List the content of each purge that is new to this site.
-  HANSA_TRY(const auto known, history::logged_purges(view, name));
+  // 1. List the content of each purge.
+  HANSA_TRY(auto roots, history::logged_purges(view, name));
+  roots.insert(purged.begin(), purged.end());
   std::map<oci::Digest, history::TracedContent> contents;
   std::set<std::string> purged_parts;
-  for (const oci::Digest& root : purged) {
-    if (known.contains(root)) continue;
+  for (const oci::Digest& root : roots) {
     HANSA_TRY(contents[root], history::content_below(view, name, root));
     for (const oci::Digest& digest : contents[root].digests) purged_parts.insert(part_name(name, digest));
   }
@@ -68,9 +76,11 @@ Result<std::map<std::string, std::string>> find_purged_copies(catalog::Snapshot&
       HANSA_TRY(const auto child, view.manifest(name, digest));
       if (digest != root && child) continue;  // Its blobs find its copies, and another index may list it rightly.
       HANSA_TRY(const auto users, other_users(view, digest, purged_parts));
-      if (digest != root && !std::ranges::all_of(users, is_only_here)) continue;
-      for (const catalog::ParentName& user : users)
+      if (digest != root && !std::ranges::all_of(users.present, is_only_here)) continue;
+      for (const catalog::ParentName& user : users.present)
         HANSA_RETURN_IF_ERROR(add_with_attachments(view, user, part_name(name, root), only_here, copies));
+      for (const catalog::ParentName& user : users.deleted)
+        copies.emplace(part_name(user.repository, user.digest), part_name(name, root));
     }
   }
   return copies;

@@ -47,7 +47,7 @@ Placement place(const Difference& image, const Hazards& hazards) {
   const auto is_copy = [&](const std::string& part) { return hazards.purged_copies.contains(part); };
   if (const auto copy = std::ranges::find_if(image.parts, is_copy); copy != image.parts.end()) {
     placement = {quarantine_directory,
-                 fmt::format("it has content of {}, which {} has purged", hazards.purged_copies.at(*copy), image.site)};
+                 fmt::format("it has content of {}, which was purged", hazards.purged_copies.at(*copy))};
   }
   const auto is_changed = [&](const std::string& part) { return hazards.changed_there.contains(part); };
   if (const auto conflict = std::ranges::find_if(image.parts, is_changed); conflict != image.parts.end()) {

@@ -187,6 +187,32 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
         east.hansa('history', 'restore', 'web/live:secret', code=1)
         self.assertIsNone(east.value(secret, 'web/live'))
 
+    def check_quarantine_after_a_purge_at_the_former_primary(self, is_repeated):
+        east, west = self.paired()
+        leak = push_mirror_testing.digest(push_mirror_testing.push(east.client, APP, 'leak', b'secret'))
+        site_testing.settle(west)
+
+        def purge(site):
+            site.hansa('images', 'delete', f'{APP}:leak', '--confirm')
+            site.hansa('history', 'purge', f'{APP}@{leak}')
+
+        with self.cut():
+            push_mirror_testing.push(east.client, 'web/live', 'earlier', b'secret', b'earlier')
+            purge(east)
+            push_mirror_testing.push(east.client, 'web/live', 'later', b'secret', b'later')
+            east.push('clean', 'web/live')
+            self.lose_east()
+        if is_repeated:
+            purge(west)
+        west.hansa('import', self.take_east_back())
+        self.assertEqual([tag for tag in ('earlier', 'later', 'clean') if west.value(tag, 'web/live')], ['clean'])
+
+    def test_images_with_content_that_both_sites_have_purged_go_into_quarantine(self):
+        self.check_quarantine_after_a_purge_at_the_former_primary(is_repeated=True)
+
+    def test_images_with_content_that_only_the_former_primary_has_purged_go_into_quarantine(self):
+        self.check_quarantine_after_a_purge_at_the_former_primary(is_repeated=False)
+
     def check_copies_that_only_the_former_primary_keeps(self, purges_before_rejoin):
         east, west = self.paired()
         leak = push_mirror_testing.digest(push_mirror_testing.push(east.client, APP, 'leak', b'base', b'secret'))
@@ -206,7 +232,9 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
         west.hansa('images', 'delete', f'{APP}:leak', '--confirm')
         west.hansa('history', 'purge', f'{APP}@{leak}')
         if purges_before_rejoin:
-            self.take_east_back()
+            listed = self.take_east_back().with_name('changes.txt').read_text()
+            self.assertRegex(listed, f'revocation: manifest web/copy@{leak}: .*push mirror.*purge')
+            self.assertRegex(listed, 'revocation: manifest web/derived@')
         site_testing.command(east, 'promote')
 
         for repository in ('web/copy', 'web/derived'):
