@@ -130,9 +130,12 @@ TEST_F(SlowMembers, PullDoesNotOutwaitItsClientWhileBarriersAreVeryLate) {
     cluster.etcd().commit_time = commit_time;
     world.run_for(1min);
   }
-  const auto head_blob = [&](const std::string& blob) {
-    const auto head = [&](registry::Registry& from) { return from.head_blob(client(), app, sha256(blob)); };
-    return run(world, clients, cluster.call<Result<registry::BlobHead>>(0, head)).value();
+  const auto get_blob = [&](const std::string& blob) {
+    const auto get = [&](registry::Registry& from) -> io::Task<Result<registry::BlobHead>> {
+      HANSA_CO_TRY(const auto opened, co_await from.get_blob(client(), app, sha256(blob)));
+      co_return opened.head;
+    };
+    return run(world, clients, cluster.call<Result<registry::BlobHead>>(0, get)).value();
   };
   const auto head_tag = [&](const char* tag) {
     const auto head = [&](registry::Registry& from) {
@@ -141,17 +144,24 @@ TEST_F(SlowMembers, PullDoesNotOutwaitItsClientWhileBarriersAreVeryLate) {
     return run(world, clients, cluster.call<Result<registry::ManifestHead>>(0, head)).value();
   };
 
-  const io::Duration began = world.now();
-  EXPECT_TRUE(head_blob(content).value().stale);
+  io::Duration began = world.now();
+  EXPECT_TRUE(get_blob(content).value().stale);
+  EXPECT_TRUE(get_blob(content).value().stale);
+  EXPECT_LT(world.now() - began, 7s) << "one request may read twice: its credential, and then the content";
+  world.run_for(10s);
+  began = world.now();
   EXPECT_TRUE(head_tag("v1").value().stale);
-  EXPECT_LT(world.now() - began, 20s) << "one request may read twice: its credential, and then the content";
+  EXPECT_GT(world.now() - began, 9s);
+  EXPECT_LT(world.now() - began, 13s);
+  const auto list = [&](registry::Registry& from) { return from.list_tags(client(), app, {}); };
+  EXPECT_FALSE(run(world, clients, cluster.call<Result<registry::NameList>>(0, list)).value().value().stale);
   // A stale view cannot show that content is absent, so these requests wait for the barrier.
-  EXPECT_EQ(head_blob("absent").error().code, ErrorCode::not_found);
+  EXPECT_EQ(get_blob("absent").error().code, ErrorCode::not_found);
   EXPECT_EQ(head_tag("absent").error().code, ErrorCode::not_found);
 
   cluster.etcd().commit_time = {};
   world.run_for(1min);
-  EXPECT_FALSE(head_blob(content).value().stale);
+  EXPECT_FALSE(get_blob(content).value().stale);
 }
 
 TEST_F(SlowMembers, NoMemberIsSlowIfAllAreOrAfterAPause) {

@@ -46,7 +46,7 @@ io::Task<Result<FoundBlob>> find_blob(ConsistentReader& reader, const auth::Acce
     HANSA_RETURN_IF_ERROR(catalog::CoveredLinks(view.snapshot).require_known_absence(repository, digest));
     return found;
   };
-  return reader.read(repository.text(), ReadMode::lease, query, who.options.barrier);
+  return reader.read(repository.text(), ReadMode::lease_or_late, query, who.options.barrier);
 }
 
 // A renewal depends on the GC clock, of which a lease may hide `ticks_per_lease` ticks. So the lease is enough only

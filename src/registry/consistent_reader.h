@@ -3,8 +3,7 @@
 // A snapshot is normally taken after a barrier or under a read lease, so it contains every commit that was acknowledged
 // before the request arrived (H9). While the metadata store is unreachable, a cluster member may read its local
 // view instead, for a limited time (P6, H10). Such a stale view may be used to serve an object, but never to report
-// that an object does not exist. The same holds if the store is so slow that Catalog::begin_read() gives up, but a read
-// that the stale view cannot answer then waits for the barrier after all. See docs/design/metadata.md.
+// that an object does not exist. See docs/design/metadata.md.
 //
 // Thread safety: all methods may be called concurrently. The catalog must outlive the reader.
 #pragma once
@@ -28,11 +27,19 @@ struct ReadView {
   bool leased = false;          // A read lease took the place of the barrier, so the snapshot may lack recent ticks.
 };
 
+// How much longer the read of a tag or a credential waits for a late barrier (ConsistentReader::is_late()) before it
+// uses the stale view, which could name another image or miss a revocation. containerd waits 30 s for the answer, and
+// in a rollout a proxy and lost packets may take half of that time.
+inline constexpr io::Duration further_barrier_wait = std::chrono::seconds(5);
+
 // What a read requires before it takes a snapshot.
 enum class ReadMode : std::uint8_t {
   barrier,
   barrier_or_stale,  // During an outage, the read uses ConsistentReader::stale_view().
   lease,             // Like barrier_or_stale, but a read lease replaces the barrier. The scope must be a repository.
+  // Like `lease`, but also uses the stale view if the barrier is only late (is_late()) and the query succeeds there.
+  // It is for the pull of a digest, where a stale view can miss nothing but a delete.
+  lease_or_late,
 };
 
 class ConsistentReader {
@@ -51,7 +58,9 @@ class ConsistentReader {
     if (passed) {
       begun = meta::BarrierResult{.revision = passed->revision, .round = passed->round};
     } else {
-      begun = co_await (freshness == ReadMode::lease ? catalog_.begin_read(scope) : catalog_.barrier());
+      const bool uses_lease = freshness == ReadMode::lease || freshness == ReadMode::lease_or_late;
+      begun = co_await (uses_lease ? catalog_.begin_read(scope) : catalog_.barrier());
+      if (freshness == ReadMode::lease && is_late(begun)) begun = co_await catalog_.barrier();
     }
     std::optional<std::invoke_result_t<Query&, ReadView&>> result;
     catalog::Revision revision = 0;  // Stays 0 for a stale view, which promises no order.
@@ -61,7 +70,8 @@ class ConsistentReader {
     } else {
       result.emplace(std::move(view).error());
     }
-    if (!*result && is_late(begun, freshness)) co_return co_await read(scope, ReadMode::barrier_or_stale, query);
+    if (!*result && freshness == ReadMode::lease_or_late && is_late(begun))
+      co_return co_await read(scope, ReadMode::barrier_or_stale, query);
     if (!catalog_.is_stable(scope, revision)) HANSA_CO_RETURN_IF_ERROR(co_await catalog_.await_stable(scope, revision));
     co_return *std::move(result);
   }
@@ -75,8 +85,8 @@ class ConsistentReader {
   bool is_outage(const Error& error) const;
 
   // Returns true if Catalog::begin_read() has given up on a barrier that may still pass.
-  static bool is_late(const Result<meta::BarrierResult>& begun, ReadMode freshness) {
-    return freshness == ReadMode::lease && !begun && begun.error().code == ErrorCode::timeout;
+  static bool is_late(const Result<meta::BarrierResult>& begun) {
+    return !begun && begun.error().code == ErrorCode::timeout;
   }
 
   // Returns the local view without a barrier, or fails with `outage` if the view is too old. Requires

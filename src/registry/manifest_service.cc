@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/io/wait.h"
 #include "registry/lost_parts.h"
 #include "registry/permissions.h"
 
@@ -95,6 +96,8 @@ io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Acc
     begun =
         co_await (freshness == ReadMode::lease ? deps_.catalog.begin_read(repository.text()) : deps_.catalog.barrier());
   }
+  if (freshness == ReadMode::lease && ConsistentReader::is_late(begun) && std::holds_alternative<oci::Tag>(reference))
+    begun = co_await io::with_deadline(further_barrier_wait, deps_.catalog.barrier());
   if (begun) {
     if (auto cached = lookups_.find(*begun, repository, reference)) co_return FoundManifest{.state = std::move(cached)};
   }
@@ -106,7 +109,7 @@ io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Acc
     if (!fresh) {
       auto found = co_await find_during_outage(repository, reference, std::move(fresh).error());
       const bool has_answer = found || !deps_.reader.is_outage(found.error());
-      if (has_answer || !ConsistentReader::is_late(begun, freshness)) co_return found;
+      if (has_answer || freshness != ReadMode::lease || !ConsistentReader::is_late(begun)) co_return found;
       co_return co_await find(std::move(who), repository, reference, ReadMode::barrier_or_stale);
     }
     ReadView view{.snapshot = *std::move(fresh), .outage = std::nullopt};

@@ -5,6 +5,7 @@
 #include "base/json.h"
 #include "catalog/records/key_names.h"
 #include "cluster/membership/scaling.h"
+#include "registry/consistent_reader.h"
 
 namespace hansa::registry {
 namespace {
@@ -34,6 +35,10 @@ io::Task<Result<ReadPoint>> RecordReader::begin(const std::string& key, std::str
     }
   }
   HANSA_CO_TRY(ReadPoint point, co_await begin_unlimited(key));
+  if (point.outage && point.outage->code == ErrorCode::timeout) {  // The barrier is only late.
+    if (const auto passed = co_await io::with_deadline(further_barrier_wait, catalog_.barrier()))
+      point = {.barrier = {.revision = passed->revision, .round = passed->round}};
+  }
   point.slot = std::move(slot);
   co_return point;
 }

@@ -1,6 +1,7 @@
 // ReadDeadline limits how long a read without a lease waits for its barrier. The barrier's own deadline stretches up to
-// two minutes on a slow store, but containerd waits only 30 s for a header. After the limit, the caller may answer from
-// the stale view (P6). See "Outages" in docs/design/metadata.md. Private to this module.
+// two minutes on a slow store, but containerd waits only 30 s for a header. After the limit, the caller decides
+// whether to go on waiting or to answer from the stale view (P6).
+// See "Outages" in docs/design/metadata.md. Private to this module.
 //
 // Thread safety: wait() may be called from any executor. The clock must outlive the object.
 #pragma once
@@ -15,8 +16,8 @@
 
 namespace hansa::read_lease {
 
-// A blob may need another 10 s before its header is sent.
-inline constexpr io::Duration max_read_wait = std::chrono::seconds(15);
+// A blob may need another 10 s before its header is sent, and a proxy may need as long to connect and to repeat.
+inline constexpr io::Duration max_read_wait = std::chrono::seconds(5);
 // A request may read several times, such as a credential and then a tag. After one read has waited in vain, the reads
 // that begin within `short_waits_span` wait only briefly, so that the waits of one request do not add up.
 inline constexpr io::Duration short_read_wait = std::chrono::seconds(1);
