@@ -117,12 +117,13 @@ TEST_F(SlowMembers, PullDoesNotOutwaitItsClientWhileBarriersAreVeryLate) {
   cluster.etcd().version = "3.4.23";  // Its barriers pass through the Raft log, and take as long as a commit.
   start();
   longest_push(100);
+  const std::string index = R"({"schemaVersion":2,"manifests":[]})";
   const auto push = [&](registry::Registry& to) {
     return to.put_manifest(client(), app,
                            {.reference = *oci::parse_reference("v1"),
                             .tags = {},
                             .media_type = std::string(oci::media_type::image_index),
-                            .body = R"({"schemaVersion":2,"manifests":[]})",
+                            .body = index,
                             .if_match = {}});
   };
   ASSERT_TRUE(run(world, clients, cluster.call<Result<registry::ManifestPushed>>(0, push)).value());
@@ -137,27 +138,24 @@ TEST_F(SlowMembers, PullDoesNotOutwaitItsClientWhileBarriersAreVeryLate) {
     };
     return run(world, clients, cluster.call<Result<registry::BlobHead>>(0, get)).value();
   };
-  const auto head_tag = [&](const char* tag) {
-    const auto head = [&](registry::Registry& from) {
-      return from.head_manifest(client(), app, *oci::parse_reference(tag));
+  const auto get_manifest = [&](const std::string& reference) {
+    const auto get = [&](registry::Registry& from) {
+      return from.get_manifest(client(), app, *oci::parse_reference(reference));
     };
-    return run(world, clients, cluster.call<Result<registry::ManifestHead>>(0, head)).value();
+    return run(world, clients, cluster.call<Result<registry::ManifestContent>>(0, get)).value();
   };
 
-  io::Duration began = world.now();
+  const io::Duration began = world.now();
   EXPECT_TRUE(get_blob(content).value().stale);
   EXPECT_TRUE(get_blob(content).value().stale);
   EXPECT_LT(world.now() - began, 7s) << "one request may read twice: its credential, and then the content";
-  world.run_for(10s);
-  began = world.now();
-  EXPECT_TRUE(head_tag("v1").value().stale);
-  EXPECT_GT(world.now() - began, 9s);
-  EXPECT_LT(world.now() - began, 13s);
+  EXPECT_TRUE(get_manifest(sha256(index).text()).value().head.stale);
+  EXPECT_FALSE(get_manifest("v1").value().head.stale);
   const auto list = [&](registry::Registry& from) { return from.list_tags(client(), app, {}); };
   EXPECT_FALSE(run(world, clients, cluster.call<Result<registry::NameList>>(0, list)).value().value().stale);
   // A stale view cannot show that content is absent, so these requests wait for the barrier.
   EXPECT_EQ(get_blob("absent").error().code, ErrorCode::not_found);
-  EXPECT_EQ(head_tag("absent").error().code, ErrorCode::not_found);
+  EXPECT_EQ(get_manifest(sha256("absent").text()).error().code, ErrorCode::not_found);
 
   cluster.etcd().commit_time = {};
   world.run_for(1min);

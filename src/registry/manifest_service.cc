@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/io/wait.h"
 #include "registry/lost_parts.h"
 #include "registry/permissions.h"
 
@@ -96,8 +95,9 @@ io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Acc
     begun =
         co_await (freshness == ReadMode::lease ? deps_.catalog.begin_read(repository.text()) : deps_.catalog.barrier());
   }
+  // A stale tag could deploy the wrong image (P3), which is worse than a pull that the client repeats.
   if (freshness == ReadMode::lease && ConsistentReader::is_late(begun) && std::holds_alternative<oci::Tag>(reference))
-    begun = co_await io::with_deadline(further_barrier_wait, deps_.catalog.barrier());
+    begun = co_await deps_.catalog.barrier();
   if (begun) {
     if (auto cached = lookups_.find(*begun, repository, reference)) co_return FoundManifest{.state = std::move(cached)};
   }
