@@ -95,7 +95,7 @@ function(hansa_add_simulation name labels)
     return()
   endif()
   add_test(NAME "sim: ${name}" COMMAND hansa_sim ${ARGN})
-  set_tests_properties("sim: ${name}" PROPERTIES TIMEOUT 1800 LABELS "${labels}" COST 100)  # Long tests start first.
+  set_tests_properties("sim: ${name}" PROPERTIES TIMEOUT 3600 LABELS "${labels}" COST 100)  # Long tests start first.
 endfunction()
 
 hansa_add_simulation("regression seeds" fast --list ${CMAKE_SOURCE_DIR}/sim/regressions.txt)

@@ -117,6 +117,7 @@ def pytest_configure(config):
     # OpenSSL 3.0 would parse the system's whole bundle in each process. It still finds these authorities in their
     # directory.
     os.environ['SSL_CERT_FILE'] = os.devnull
+    os.environ.setdefault('GOGC', '400')  # The many short-lived Go programs then spend less time on collections.
     lock = socket.socket(socket.AF_UNIX)
     config.add_cleanup(lock.close)
     number = reserve_worker_number(lock)

@@ -7,6 +7,8 @@ PYTEST_WORKERS=${HANSA_PYTEST_WORKERS:-$((JOBS * 2 + 1))}
 INTEGRATION_CTESTS='/(v36|Current|CurrentEtcd|SeaweedFS|dynalite|azure|gcs)( |$)|S3Server|LogStoreOnServers|TableLogTest'
 INTEGRATION_CTESTS+='|^sim: ([0-9]|traffic)|PowerCutBetweenAnyTwo|NoBitFlip'
 INTEGRATION_CTESTS+='|^year: |^inprocess: Cluster|ThousandConcurrentBarriers|RootMayNotWrite'
+# The C++ tests that run on virtual time, so that a lack of CPU time cannot fail them.
+VIRTUAL_TIME_CTESTS='^sim: ([0-9]|traffic)|^year: '
 PYTEST_NO_TESTS=5  # The exit status of pytest when it selected no test.
 
 # Starts the S3, DynamoDB, Azure and GCS servers of the tests in the background, once. They stop when their standard
@@ -52,16 +54,38 @@ run_pytest() {
   HANSA_BINARY=$ROOT/build/$preset/hansa HANSA_CLIENTS=$CLIENTS tools/sanitized /usr/bin/python3 -m pytest "$@"
 }
 
-# Runs the C++ and Python tests of a tier, and reports the failures of both.
-run_tier() { # preset, basic or integration, options of pytest
-  local preset=$1 tier=$2 select=-E failed=0 log=build/$1/ctest-$2.log
-  shift 2
-  if [ "$tier" = integration ]; then select=-R && await_store_servers; fi
-  run_ctest "$preset" $select "$INTEGRATION_CTESTS" | tee "$log" || failed=1
-  if [ "$tier" = basic ] && grep -F '(Skipped)' "$log"; then failed=1; fi
+# Runs the C++ and Python tests of the basic tier, and reports the failures of both.
+run_basic_tier() { # preset, options of pytest
+  local preset=$1 failed=0 log=build/$1/ctest-basic.log
+  shift
+  run_ctest "$preset" -E "$INTEGRATION_CTESTS" | tee "$log" || failed=1
+  if grep -F '(Skipped)' "$log"; then failed=1; fi
   say "the C++ tests ended after $SECONDS s"
-  run_pytest "$preset" -n "$PYTEST_WORKERS" --tier "$tier" "$@" || return 1
+  run_pytest "$preset" -n "$PYTEST_WORKERS" --tier basic "$@" || return 1
   [ $failed -eq 0 ] || die "C++ tests failed or were skipped; see $log"
+}
+
+# Runs a command at the lowest priority. Linux divides CPU time between sessions first (autogroup), so the command gets
+# a session of its own with that priority. The command ends with this shell.
+at_lowest_priority() {
+  # shellcheck disable=SC2016  # The inner shell expands the arguments.
+  exec setsid nice -n 19 setpriv --pdeathsig TERM sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec "$@"' sh "$@"
+}
+
+# The same for the integration tier. The simulations use the CPU time in which the Python tests wait.
+run_integration_tier() { # preset
+  local preset=$1 failed=0 status=0 log=build/$1/ctest-integration.log simulations_log=build/$1/ctest-simulations.log
+  await_store_servers
+  run_ctest "$preset" -R "$INTEGRATION_CTESTS" -E "$VIRTUAL_TIME_CTESTS" | tee "$log" || failed=1
+  say "the C++ tests ended after $SECONDS s, except for the simulations"
+  at_lowest_priority ctest --test-dir "build/$preset" --output-on-failure -j "$JOBS" -R "$VIRTUAL_TIME_CTESTS" \
+    --no-tests=error >"$simulations_log" 2>&1 &
+  local simulations=$!
+  run_pytest "$preset" -n "$PYTEST_WORKERS" --tier integration || status=1
+  wait $simulations || failed=1
+  tee -a "$log" <"$simulations_log"
+  [ $failed -eq 0 ] || die "C++ tests failed; see $log"
+  return $status
 }
 
 # Runs the tests of both tiers, or only those whose name contains a pattern.
@@ -114,8 +138,9 @@ run_tests() {
   build $preset
   case ${pattern:+pattern}$tier in
     pattern*) run_suites $preset "$pattern" ;;
-    fast) run_tier $preset basic -m fast ;;
-    *) run_tier $preset $tier ;;
+    fast) run_basic_tier $preset -m fast ;;
+    basic) run_basic_tier $preset ;;
+    integration) run_integration_tier $preset ;;
   esac
 }
 

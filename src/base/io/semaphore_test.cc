@@ -81,7 +81,7 @@ TEST_F(SemaphoreTest, WaiterInTurnFailsIfTheQueueIsStuck) {
 TEST_F(SemaphoreTest, WaiterInTurnFailsAtOnceIfTheQueueIsFull) {
   TaskScope scope(executor);
   for (std::size_t i = 0; i < 2 + max_queue_length + 1; ++i) scope.spawn("work", work_in_turn(0, 10, true));
-  world.run_for(1min);
+  world.run_for(1ms);
   EXPECT_EQ(refused, (std::vector<std::pair<int, ErrorCode>>{{0, ErrorCode::too_many}}));
   sim::run(world, executor, scope.close());
 }
