@@ -27,11 +27,6 @@ struct ReadView {
   bool leased = false;          // A read lease took the place of the barrier, so the snapshot may lack recent ticks.
 };
 
-// How much longer the read of a stored credential waits for a late barrier (ConsistentReader::is_late()) before it
-// uses the stale view, which could miss a revocation. containerd waits 30 s for the answer, and
-// in a rollout a proxy and lost packets may take half of that time.
-inline constexpr io::Duration further_barrier_wait = std::chrono::seconds(5);
-
 // What a read requires before it takes a snapshot.
 enum class ReadMode : std::uint8_t {
   barrier,

@@ -35,10 +35,6 @@ io::Task<Result<ReadPoint>> RecordReader::begin(const std::string& key, std::str
     }
   }
   HANSA_CO_TRY(ReadPoint point, co_await begin_unlimited(key));
-  if (point.outage && point.outage->code == ErrorCode::timeout) {  // The barrier is only late.
-    if (const auto passed = co_await io::with_deadline(further_barrier_wait, catalog_.barrier()))
-      point = {.barrier = {.revision = passed->revision, .round = passed->round}};
-  }
   point.slot = std::move(slot);
   co_return point;
 }
@@ -46,6 +42,8 @@ io::Task<Result<ReadPoint>> RecordReader::begin(const std::string& key, std::str
 io::Task<Result<ReadPoint>> RecordReader::begin_unlimited(const std::string& key) {
   ReadPoint point;
   auto passed = co_await catalog_.begin_read(key);
+  // A stale view could miss a revocation, and a store that is only slow would still accept that client's writes.
+  if (ConsistentReader::is_late(passed)) passed = co_await catalog_.barrier();
   if (passed) {
     point.barrier = {.revision = passed->revision, .round = passed->round};
     point.leased = catalog::is_leased(*passed);
