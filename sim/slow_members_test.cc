@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "catalog/jobs/task_leader.h"
+#include "registry/record_reader.h"
 #include "sim/sim_cluster.h"
 #include "sim/workloads/fault_loop.h"
 #include "sim/workloads/image.h"
@@ -41,6 +42,13 @@ class SlowMembers : public ::testing::Test {
       longest = std::max(longest, world.now() - began);
     }
     return longest;
+  }
+  // Lets each commit take 18 s. The steps give the deadlines time to stretch, so that no outage begins.
+  void slow_down_commits() {
+    for (const io::Duration commit_time : {4s, 10s, 18s}) {
+      cluster.etcd().commit_time = commit_time;
+      world.run_for(1min);
+    }
   }
   void expect_avoided(io::Resource resource) {
     world.run_for(12s);
@@ -127,10 +135,7 @@ TEST_F(SlowMembers, PullDoesNotOutwaitItsClientWhileBarriersAreVeryLate) {
                             .if_match = {}});
   };
   ASSERT_TRUE(run(world, clients, cluster.call<Result<registry::ManifestPushed>>(0, push)).value());
-  for (const io::Duration commit_time : {4s, 10s, 18s}) {
-    cluster.etcd().commit_time = commit_time;
-    world.run_for(1min);
-  }
+  slow_down_commits();
   const auto get_blob = [&](const std::string& blob) {
     const auto get = [&](registry::Registry& from) -> io::Task<Result<registry::BlobHead>> {
       HANSA_CO_TRY(const auto opened, co_await from.get_blob(client(), app, sha256(blob)));
@@ -160,6 +165,19 @@ TEST_F(SlowMembers, PullDoesNotOutwaitItsClientWhileBarriersAreVeryLate) {
   cluster.etcd().commit_time = {};
   world.run_for(1min);
   EXPECT_FALSE(get_blob(content).value().stale);
+}
+
+TEST_F(SlowMembers, CredentialIsNeverReadFromTheStaleViewBecauseBarriersAreLate) {
+  cluster.etcd().version = "3.4.23";
+  start();
+  slow_down_commits();
+  registry::RecordReader reader(cluster.node(0)->catalog(), registry::ClusterPorts{.max_staleness = 1h});
+  const std::string key = "any credential";
+
+  const io::Duration began = world.now();
+  const registry::ReadPoint point = run(world, cluster.executor(0), reader.begin(key, "")).value();
+  EXPECT_TRUE(point.passed());
+  EXPECT_GE(world.now() - began, 18s);
 }
 
 TEST_F(SlowMembers, NoMemberIsSlowIfAllAreOrAfterAPause) {
