@@ -137,6 +137,8 @@ class Certificates:
                 '-subj',
                 '/CN=test CA',
                 '-addext',
+                'basicConstraints=critical,CA:TRUE',
+                '-addext',
                 'keyUsage=keyCertSign,cRLSign',
             )  # Python 3.13 requires it of an authority.
         self.issue(directory, name, ca_key)

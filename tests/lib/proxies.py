@@ -72,12 +72,13 @@ class Proxy:
         )
         if not program:
             hansa_testing.missing_tool(f'{self.program} is not installed; ./dev test --nightly=proxies installs it')
+        tls_settings = {name: value for name, value in os.environ.items() if name == 'OPENSSL_CONF'}
         with open(self.directory / 'log', 'ab') as log:
             self.process = subprocess.Popen(
                 [program, *self.configure()],
                 stdout=log,
                 stderr=log,
-                env={'HOME': str(self.directory)},
+                env={'HOME': str(self.directory)} | tls_settings,
                 start_new_session=True,
             )
         hansa_testing.wait_for(self.is_listening, hansa_testing.START_SECONDS, f'{self.program} listens')

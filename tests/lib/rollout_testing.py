@@ -17,6 +17,7 @@ import ssl
 import statistics
 import threading
 import time
+import unittest.mock
 
 import cluster
 import cluster_testing
@@ -118,6 +119,15 @@ class SwitchedNetwork(net_cluster.Network):
         self.shape(net_cluster.namespace(number), f'n{number}', rate)
 
 
+def default_tls_settings():
+    """Returns a context in which new processes use OpenSSL's own defaults, so that all hosts run the same rollout.
+
+    A host's openssl.cnf may prefer the curve P-384. In OpenSSL 3.0, that key exchange costs about 25 times as much as
+    X25519, and the handshakes of a fleet then take more of two cores than its downloads.
+    """
+    return unittest.mock.patch.dict(os.environ, OPENSSL_CONF=os.devnull)
+
+
 @contextlib.contextmanager
 def switched_network(nodes):
     """Yields a SwitchedNetwork, in which this thread is a client. Other mount namespaces do not see its names."""
@@ -130,6 +140,7 @@ def switched_network(nodes):
         for directory in ('/run/netns', '/etc/netns'):
             os.makedirs(directory, exist_ok=True)
             mount('-t', 'tmpfs', 'tmpfs', directory)
+        stack.enter_context(default_tls_settings())
         network = stack.enter_context(SwitchedNetwork(nodes))
         hosts = pathlib.Path('/etc/netns', net_cluster.CLIENT, 'hosts')
         hosts.write_text(f'{hosts.read_text()}127.0.0.1 {BALANCER_NAME}\n')

@@ -18,6 +18,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -122,6 +123,9 @@ func (w *worker) fetch(ctx context.Context, from remotes.Fetcher, blob ocispec.D
 			time.Sleep(seconds(float64(count) / w.readRate))
 			w.reading.Unlock()
 		}
+		// Real workers have processors of their own. Here, each download with a full socket would run for 10 ms, and with
+		// hundreds of them a worker would time out on a header that has long been in its socket.
+		runtime.Gosched()
 	}
 	switch {
 	case err != io.EOF:

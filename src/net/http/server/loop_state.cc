@@ -166,7 +166,8 @@ void LoopState::on_tick() {
   // link, and each short deadline that closes a connection between members adds a handshake to the load.
   const io::MonotonicTime now = server.clock->monotonic();
   const io::MonotonicTime previous = std::exchange(last_tick_, sessions_.empty() ? io::MonotonicTime() : now);
-  is_short_of_cpu_ = server.options.tls && previous != io::MonotonicTime() && now - previous > late_tick_interval;
+  const bool is_late = previous != io::MonotonicTime() && now - previous > late_tick_interval;
+  is_short_of_cpu_ = server.options.tls && (is_late || cipher_budget.waiters() >= io::min_responses_on_full_link);
   report_backlog();
   if (!limits.abandoned_timeout) return;
   // As above, a cancelled task resumes through a posted handler.

@@ -47,7 +47,7 @@ class BusyLoop : public ::testing::Test {
 };
 
 TEST_F(BusyLoop, OtherWorkWaitsForAFewBudgetsAtMost) {
-  EXPECT_LE(most_per_round, 3 * (cipher_bytes_per_round + sent.size() * cipher_bytes_per_waiter));
+  EXPECT_LE(most_per_round, 3 * cipher_bytes_per_round);
 }
 
 TEST_F(BusyLoop, TransfersGetSimilarShares) {
