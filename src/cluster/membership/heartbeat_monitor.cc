@@ -373,4 +373,10 @@ bool HeartbeatMonitor::is_congested(const io::NodeId& id) const {
   return known != known_.end() && is_congested(known->second);
 }
 
+bool HeartbeatMonitor::is_any_link_full() const {
+  if (own_backlog().is_link_full()) return true;
+  const MutexLock guard(mutex_);
+  return std::ranges::any_of(known_, [](const auto& one) { return one.second.report.backlog.is_link_full(); });
+}
+
 }  // namespace hansa::cluster

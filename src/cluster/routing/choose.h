@@ -19,7 +19,7 @@ namespace hansa::cluster {
 
 // Smaller blobs and ranges are served locally, because a redirect costs a round trip and often a new connection.
 inline constexpr std::uint64_t min_redirect_size = 1024 * 1024;  // bytes
-// The same for a node whose link is full, where the wait for the link costs more than a redirect.
+// The same while the link of a member is full, when the wait for a link costs more than a redirect.
 inline constexpr std::uint64_t min_redirect_size_when_full = 64 * 1024;  // bytes
 // Each bucket of this size is hashed separately, so that the ranges of one large blob spread over the members.
 inline constexpr std::uint64_t range_bucket = 16ULL * 1024 * 1024;  // bytes

@@ -101,9 +101,10 @@ std::vector<Source> RedirectSelector::find_sources(const MemberList& members, co
 Result<std::vector<Source>> RedirectSelector::candidates(catalog::Snapshot& view, const Wanted& wanted) {
   const std::vector<Source> serve_locally;
 
-  // 1. A redirect costs a round trip, so it needs 1 MiB to pay off, or 64 KiB if the link of this node is full.
+  // 1. A redirect costs a round trip, so it needs 1 MiB to pay off, or 64 KiB if the link of any member is full.
+  //    This node's own link is not enough: its redirects empty that link, and it would then take all requests again.
   if (!ever_redirects(route_) || wanted.bytes < min_redirect_size_when_full) return serve_locally;
-  if (wanted.bytes < min_redirect_size && !heartbeats_.is_congested(members_.self())) return serve_locally;
+  if (wanted.bytes < min_redirect_size && !heartbeats_.is_any_link_full()) return serve_locally;
   const auto members = members_.members();
   if (members.size() < 2) return serve_locally;
 

@@ -271,6 +271,19 @@ TEST_F(BusyClusterPull, SmallBlobsAreRedirectedToo) {
   EXPECT_EQ(pulls(10, part)[""], 10);
 }
 
+TEST_F(BusyClusterPull, SmallBlobsAreRedirectedUntilNoLinkIsFull) {
+  BlobPull part = redirectable();
+  part.length = cluster::min_redirect_size_when_full;
+  fixture["n1"].set_backlog(1000 * layer.size(), false);
+  fixture["n2"].set_backlog(2000 * layer.size(), true);
+  fixture.shared.world.run_for(1s);
+  EXPECT_EQ(pulls(10, part)[third], 10);
+
+  fixture["n2"].set_backlog(0, false);
+  fixture.shared.world.run_for(1s);
+  EXPECT_EQ(pulls(10, part)[""], 10);
+}
+
 TEST_F(BusyClusterPull, LateProbesNeitherEndRedirectsNorBlameTheUrl) {
   delay_messages();
   EXPECT_EQ(last_redirect_to("", 1min), 0s) << "n1 served a blob itself";

@@ -23,7 +23,9 @@ class RolloutCase(cluster_testing.TestCase):
 class ThroughOneMember(RolloutCase):
     """All layers are below 1 MiB, so an idle member would serve them itself."""
 
-    MEMBERS, RATE = 3, 40
+    # Members share small layers only while a link is full. At a higher rate, other tests would leave the workers too
+    # little processor time to keep a link full.
+    MEMBERS, RATE = 3, 15
     MAX_EXCESS = 1.4  # The most that a member may send, as a multiple of an even share.
 
     def check(self, stack, config):
