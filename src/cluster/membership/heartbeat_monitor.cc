@@ -375,8 +375,14 @@ bool HeartbeatMonitor::is_congested(const io::NodeId& id) const {
 
 bool HeartbeatMonitor::is_any_link_full() const {
   if (own_backlog().is_link_full()) return true;
-  const MutexLock guard(mutex_);
-  return std::ranges::any_of(known_, [](const auto& one) { return one.second.report.backlog.is_link_full(); });
+  std::vector<io::NodeId> full;
+  {
+    const MutexLock guard(mutex_);
+    for (const auto& [id, peer] : known_) {
+      if (peer.report.backlog.is_link_full()) full.push_back(id);
+    }
+  }
+  return std::ranges::any_of(full, [this](const io::NodeId& id) { return fresh(id).has_value(); });
 }
 
 }  // namespace hansa::cluster

@@ -109,7 +109,8 @@ class HeartbeatMonitor {
   // Returns true if the link of this node is full, or if that of the member was full at its last response. A late
   // answer of the member is then no sign of a fault.
   bool is_congested(const io::NodeId& id) const;
-  // Returns true if any member is_congested(), as during a rollout.
+  // Returns true if the link of this node or of a fresh() member is full, as during a rollout. The last report of a
+  // member that has stopped does not count.
   bool is_any_link_full() const;
   // States that a request depends on the member. A large cluster then prefers it in every round for follow_duration.
   void follow(const io::NodeId& id) const;

@@ -102,7 +102,8 @@ MemberList Members::members() const {
   if (std::ranges::none_of(listed, is_in_doubt)) return listed;
   const io::PeerRecords::Map records = catalog_.peer_records().all();
   const bool commits_are_slow = catalog_.stretched(std::chrono::seconds(1)) > std::chrono::seconds(1);
-  const bool a_link_is_full = std::ranges::any_of(records, [](const auto& one) { return one.second.congested; });
+  const HeartbeatMonitor* const heartbeats = heartbeats_;
+  const bool a_link_is_full = heartbeats != nullptr && heartbeats->is_any_link_full();
   const auto is_only_late = [&](const MemberState& member) {
     if (!is_in_doubt(member)) return false;
     return ((commits_are_slow || a_link_is_full) && records.contains(member.id)) || is_within_grace(member);

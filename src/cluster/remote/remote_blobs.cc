@@ -32,7 +32,7 @@ class RemoteBlobs::Origin final : public blob::BlobOrigin {
     const std::uint64_t size = reader->size();
     auto needs_stripes = [&owner = owner_, digest = digest_, size] {
       return owner.whole_demand_.add(digest, 0, size, owner.ports_.cache.clock.monotonic()) >= pulls_per_extra_copy &&
-             owner.ports_.selector.any_link_is_full();
+             owner.ports_.heartbeats.is_any_link_full();
     };
     co_return blob::Transfer{.size = size,
                              .body = std::make_shared<CopySource>(owner_.replicas_, digest_, std::move(reader),

@@ -16,6 +16,7 @@
 #include "base/io/scope.h"
 #include "base/io/semaphore.h"
 #include "base/lru.h"
+#include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/remote/extra_copy_settings.h"
 #include "cluster/remote/replica_reader.h"
 #include "cluster/routing/redirect_selector.h"
@@ -37,6 +38,7 @@ class RemoteBlobs {
   using Opened = Result<std::shared_ptr<blob::BlobReader>>;
   struct Ports {
     const Membership& members;
+    const HeartbeatMonitor& heartbeats;
     PeerSelector& selector;
     blob::CachePorts cache;
   };

@@ -66,10 +66,6 @@ class PeerSelector {
   void note_slow(const io::NodeId& id, std::optional<io::Duration> time = std::nullopt);
   // Returns true if the peer has such a note, is avoided, or cannot store a replica.
   bool is_slow(const io::NodeId& id) const;
-  bool any_link_is_full() const {
-    return std::ranges::any_of(ports_.catalog.peer_records().all(),
-                               [](const auto& one) { return one.second.congested; });
-  }
   // See PeerRecords::with_syncs().
   io::Duration with_syncs(const io::NodeId& id, io::Duration base) const {
     return ports_.catalog.peer_records().with_syncs(id, base);

@@ -52,10 +52,10 @@ void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, blob::BlobMaintenance&
                                          .log = parts_.ports.log};
   replication_ = std::make_unique<cluster::BlobReplication>(shared, options);
   replication_->run(scope);
-  attach_remote_blobs();
   heartbeats_ = std::make_unique<cluster::HeartbeatMonitor>(*parts_.ports.peers, *members_, parts_.ports.clock, nullptr,
                                                             parts_.ports.cluster_clock, parts_.ports.traffic);
   members_->set_heartbeats(*heartbeats_);
+  attach_remote_blobs();
   watch_ = std::make_unique<cluster::MemberWatch>(*members_, *heartbeats_, parts_.ports.log);
   blob_counter_ =
       std::make_unique<cluster::BlobCounter>(parts_.catalog, parts_.ports.clock, [this] { return down_members(); });
@@ -116,6 +116,7 @@ void ClusterRuntime::attach_remote_blobs() {
   const std::uint64_t min_free = cluster::effective_min_free(space, parts_.options.cluster->min_free_space);
   remote_blobs_ = std::make_unique<cluster::RemoteBlobs>(
       cluster::RemoteBlobs::Ports{.members = *members_,
+                                  .heartbeats = *heartbeats_,
                                   .selector = replication_->selector(),
                                   .cache = {ports.disk, ports.clock, ports.random, ports.log}},
       // No repository of an imported layout can have this name.

@@ -128,8 +128,8 @@ class ClusterRuntime {
   std::unique_ptr<cluster::Members> members_;
   std::unique_ptr<cluster::MemberDriver> driver_;
   std::unique_ptr<cluster::BlobReplication> replication_;
-  std::unique_ptr<cluster::RemoteBlobs> remote_blobs_;
   std::unique_ptr<cluster::HeartbeatMonitor> heartbeats_;
+  std::unique_ptr<cluster::RemoteBlobs> remote_blobs_;
   std::unique_ptr<cluster::MemberWatch> watch_;
   std::unique_ptr<cluster::BlobCounter> blob_counter_;
   std::unique_ptr<cluster::Relays> relays_;

@@ -284,6 +284,17 @@ TEST_F(BusyClusterPull, SmallBlobsAreRedirectedUntilNoLinkIsFull) {
   EXPECT_EQ(pulls(10, part)[""], 10);
 }
 
+TEST_F(BusyClusterPull, TheFullLinkOfAMemberThatFrozeStopsCounting) {
+  fixture["n1"].set_backlog(0, false);
+  fixture["n2"].set_backlog(layer.size(), true);
+  fixture.shared.world.run_for(1s);
+  ASSERT_TRUE(fixture["n1"].heartbeats->is_any_link_full());
+
+  fixture["n2"].executor.pause(20s);
+  fixture.shared.world.run_for(10s);
+  EXPECT_FALSE(fixture["n1"].heartbeats->is_any_link_full());
+}
+
 TEST_F(BusyClusterPull, LateProbesNeitherEndRedirectsNorBlameTheUrl) {
   delay_messages();
   EXPECT_EQ(last_redirect_to("", 1min), 0s) << "n1 served a blob itself";
@@ -318,17 +329,21 @@ TEST_F(BusyClusterPull, WrongIdAndShutdownStillEndRedirects) {
 }
 
 TEST_F(BusyClusterPull, MemberWhoseLeaseIsLateIsAliveOnlyWhileItRespondsAndALinkIsFull) {
+  fixture["n1"].members->set_heartbeats(*fixture["n1"].heartbeats);
   fixture["n3"].alive.reset();
   fixture.shared.world.run_until([&] { return fixture.shared.now().mod_of(catalog::keys::alive("n3")).value() == 0; });
   propagate();
-  const auto is_alive_with = [this](io::PeerRecord own, io::PeerRecord other) {
-    const io::NodeId self("n1");
-    fixture["n1"].catalog->peer_records().replace(self, {{self, own}, {io::NodeId("n3"), other}});
+  fixture.shared.world.run_for(cluster::lease_renewal_grace);
+  const auto is_alive_with = [this](io::PeerRecord record) {
+    fixture["n1"].catalog->peer_records().replace(io::NodeId("n1"), {{io::NodeId("n3"), record}});
     return fixture["n1"].members->members().find(io::NodeId("n3"))->alive;
   };
-  EXPECT_TRUE(is_alive_with({.congested = true}, {}));
-  EXPECT_FALSE(is_alive_with({.congested = true}, {.silent = true}));
-  EXPECT_FALSE(is_alive_with({}, {}));
+  EXPECT_TRUE(is_alive_with({}));
+  EXPECT_FALSE(is_alive_with({.silent = true}));
+
+  fixture["n1"].set_backlog(0, false);
+  propagate();
+  EXPECT_FALSE(is_alive_with({}));
 }
 
 // No member has noticed any load yet, as in the first seconds of a rollout.

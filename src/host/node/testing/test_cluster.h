@@ -136,8 +136,10 @@ class Member {
     redirects = std::make_unique<cluster::RedirectSelector>(*members, *heartbeats, *client_urls, clock,
                                                             cluster::Route::redirect, extra_copies.max_bytes);
     remote = std::make_unique<cluster::RemoteBlobs>(
-        cluster::RemoteBlobs::Ports{
-            .members = *members, .selector = replication->selector(), .cache = {disk, clock, random, log}},
+        cluster::RemoteBlobs::Ports{.members = *members,
+                                    .heartbeats = *heartbeats,
+                                    .selector = replication->selector(),
+                                    .cache = {disk, clock, random, log}},
         cluster::RemoteBlobs::Options{.directory = "/data/_copies", .copies = extra_copies});
     plane = std::make_unique<ReplicatedDisks>(ReplicatedDisks::Dependencies{.catalog = *catalog,
                                                                             .blobs = *blobs,
