@@ -1,7 +1,7 @@
 """Prints a benchmark's table and, with --write, replaces its section in docs/benchmarks.md.
 
-The published figures are from one build, so the first --write with another build removes the earlier ones. A section
-stays if it names the commit that it measured, or if it measures only etcd.
+The published figures are from one build, so the first --write with another build removes the earlier ones. Only the
+method and the section that measures etcd alone stay.
 """
 
 import argparse
@@ -20,8 +20,7 @@ DOCS = hansa_testing.ROOT / 'docs'
 PAGE, RESULTS, README = DOCS / 'benchmarks.md', DOCS / 'benchmarks.json', hansa_testing.ROOT / 'README.md'
 OVERVIEW, METHOD = '## Overview', '## How the results were measured'
 CHARTS = ('overview.svg', 'one-node.svg', 'rollout.svg', 'scale.svg', 'scale-out.svg')
-# Matches the section about etcd, or a sentence such as "These figures are from the release build of commit 726a5538".
-INDEPENDENT_SECTION = re.compile(r'\A## etcd |\bbuild\s+of\s[^|]*?commit\s+[0-9a-f]{8}\b')
+INDEPENDENT_OF_THE_BUILD = (METHOD, '## etcd ')
 README_TABLE = r'(<!-- {} -->\n)(?:\|.*\n)*'
 
 
@@ -31,12 +30,11 @@ def forget_other_builds():
         return
     RESULTS.write_text(json.dumps({'build': build, 'overview': {}}, indent=1) + '\n')
     title, *sections = re.split(r'^(?=## )', PAGE.read_text(), flags=re.MULTILINE)
-    kept = ''.join(section for section in sections if section.startswith(METHOD) or INDEPENDENT_SECTION.search(section))
+    kept = ''.join(section for section in sections if section.startswith(INDEPENDENT_OF_THE_BUILD))
     PAGE.write_text(f'{title}{OVERVIEW}\n\n{kept}')
     README.write_text(re.sub(README_TABLE.format(r'\./dev bench .*'), r'\1', README.read_text()))
     for chart in CHARTS:
-        if chart not in kept:
-            (DOCS / chart).unlink(missing_ok=True)
+        (DOCS / chart).unlink(missing_ok=True)
 
 
 def write_readme(table, command):
