@@ -164,6 +164,7 @@ TEST_F(RemoteRead, RedirectsGoToReplicasUntilTheBlobIsHot) {
 }
 
 TEST_F(RemoteRead, HotBlobIsCopiedOnceOverSeveralConnectionsOnAFullLink) {
+  entry.set_backlog(remote_layer_size, true);
   entry.catalog->peer_records().replace(io::NodeId("n1"), {{io::NodeId(stored_on[0]), {.congested = true}}});
   fixture.network.set_rate(io::NodeId("n1"), 500'000);
   std::vector<std::shared_ptr<blob::BlobReader>> readers;
