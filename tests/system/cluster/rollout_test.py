@@ -45,6 +45,20 @@ class ThroughOneMember(RolloutCase):
         self.check(stack, rollout_testing.pacing(self.RATE))
 
 
+class OneImageWithTwoReplicas(RolloutCase):
+    """The members without a replica copy each layer in stripes while their own clients wait for the layer."""
+
+    MEMBERS, RATE = 4, 15
+
+    @isolation.isolated
+    def test_every_worker_gets_the_image(self, stack):
+        images = fleet.images(layers=[1_500_000])
+        cluster = rollout_testing.Cluster(stack, self.directory, self.MEMBERS, {'cluster': {'replicas': 2}})
+        cluster.push(images)
+        result = cluster.roll_out([fleet.Group(48, images)], self.RATE, spread=True)
+        self.assertEqual(result.errors, {}, cluster.log())
+
+
 class ManyImagesCase(RolloutCase):
     """With two replicas and no redirects, the members must fetch many layers from each other over their full links."""
 
