@@ -6,7 +6,8 @@
 //  - what the rules remove has gone, and what a team deletes has gone at once,
 //  - a slow push has all its parts, and BuildKit's attestations have gone with their index,
 //  - no request was refused, since the teams stay within their quotas,
-//  - covered links and the records of emptied repositories have gone, so the records of each kind level off, and
+//  - covered links and the records of emptied repositories have gone, so the records of each kind level off,
+//  - each name that was ever pushed to has one record that keeps it hosted, and only these accumulate (ADR 0114), and
 //  - the disk has no more than the images of the last weeks, so the stored bytes level off.
 //
 // Without HANSA_FULL, the test runs five weeks with fewer old images.
@@ -417,12 +418,15 @@ class Year : public ::testing::Test {
     // The total omits the links that mark the blobs of a deleted repository as gone.
     EXPECT_EQ(view.totals().value().links, 0U) << "manifests have covered these links since the morning";
     EXPECT_EQ(records_today("pushing/"), 0U) << "all pushes have ended in the morning";
+    std::set<std::string> names;
     std::set<std::string> repositories;
     for (const Image& one : model_.images()) {
+      names.insert(one.repository);
       if (may_be_stored(one, day - empty_repository_days)) repositories.insert(one.repository);
     }
     for (const char* kind : {"repository/", "push-guard/", "stats/"})
       EXPECT_LE(records_today(kind), repositories.size()) << kind;
+    EXPECT_EQ(records_today("kind/"), names.size()) << "a hosted name stays hosted when it is empty";
   }
 
   std::uint64_t bytes_in(const std::string& directory) {
@@ -457,6 +461,7 @@ TEST_F(Year, TeamsKeepWhatTheyUseAndAreNeverRefused) {
   EXPECT_LE(peak(days * 3 / 4, days), peak(days / 4, days / 2) * 102 / 100) << "the stored bytes do not level off";
   // The second quarter still has the activity of the first day. Steady growth would add a third to the last one.
   for (const auto& [kind, counts] : records) {
+    if (kind == "kind/") continue;  // It grows with the names of the branches; check_records() has its exact number.
     const auto last_quarter = counts.begin() + days * 3 / 4;
     const std::uint64_t before = *std::max_element(counts.begin() + days / 2, last_quarter);
     EXPECT_LE(*std::max_element(last_quarter, counts.end()), before * 103 / 100 + teams.size())
