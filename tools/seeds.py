@@ -14,7 +14,7 @@ import typing
 from parallel import add, workers
 
 PROGRAM = pathlib.Path(__file__).resolve().parent.parent / 'build' / 'quick' / 'hansa_sim'
-LIMITS = PROGRAM.parents[2] / 'docs' / 'design' / 'limits.md'
+SCALABILITY_PAGE = PROGRAM.parents[2] / 'docs' / 'design' / 'scalability.md'
 MAX_BATCH = 100  # Seeds per process.
 SUMMARY = re.compile(
     r'^(\d+) seeds from \d+: (\d+) failed; (\d+) virtual minutes, (\d+) events, (\d+) acknowledged \w+, '
@@ -79,15 +79,15 @@ def run(command, seeds):
 
 
 def run_scale(arguments):
-    """Runs hansa_sim --scale. With --write, its tables replace those that follow the command's name in LIMITS."""
+    """Runs hansa_sim --scale. With --write, its tables replace those after the command's name in SCALABILITY_PAGE."""
     preload_tcmalloc()
     others = [one for one in arguments if one not in ('--scale', '--write')]
     done = subprocess.run([PROGRAM, '--scale', *others], stdout=subprocess.PIPE, text=True)
     print(done.stdout, end='')
     if '--write' in arguments and done.returncode == 0:
         start = f'<!-- ./dev sim --scale {"--bucket " if "--bucket" in others else ""}--write -->\n'
-        before, rest = LIMITS.read_text().split(start)
-        LIMITS.write_text(before + start + done.stdout + rest[rest.index('<!-- end -->') :])
+        before, rest = SCALABILITY_PAGE.read_text().split(start)
+        SCALABILITY_PAGE.write_text(before + start + done.stdout + rest[rest.index('<!-- end -->') :])
     return done.returncode
 
 
