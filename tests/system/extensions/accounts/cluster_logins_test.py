@@ -109,12 +109,14 @@ class Logins:
     def commits(self):
         return self.metric('hansa_metadata_commits_total')
 
+    def start_password_session(self, url):
+        return openid_provider.Visitor().request('GET', f'{url}/v2/', None, ADMIN | openid_provider.UI).status
+
     def recover(self):
+        """Waits until every node stores sessions. After an outage, a node can read a moment before it can commit."""
+
         def accepts_logins():
-            return all(
-                openid_provider.Visitor().request('GET', f'{url}/zot/auth/login?provider=oidc').status == 302
-                for url in [*self.cluster.urls, self.url]
-            )
+            return all(self.start_password_session(url) == 200 for url in [*self.cluster.urls, self.url])
 
         self.cluster.wait(accepts_logins, 120, 'every node accepts logins again', pause=0.2)
 
@@ -191,9 +193,7 @@ class Logins:
             self.assertEqual(self.statuses(session) + self.statuses(key), [200] * 6)
             for url in (f'{node}/zot/auth/login?provider=oidc', callback.replace(self.url, node)):
                 self.assertEqual(self.visitor.request('GET', url).status, 503, url)
-            self.assertEqual(
-                openid_provider.Visitor().request('GET', f'{node}/v2/', None, ADMIN | openid_provider.UI).status, 503
-            )
+            self.assertEqual(self.start_password_session(node), 503)
         self.recover()
         # The refused callback has not spent its code, so the browser or the balancer can repeat it.
         self.assertEqual(self.visitor.request('GET', callback).status, 201, self.cluster.log())
