@@ -44,12 +44,17 @@ class RunnerTest : public ::testing::Test {
   }
   catalog::JobStatus row(std::size_t index = 0) { return catalog->jobs().instances_of(job.name).at(index); }
   bool has_leader() { return fixture.now().mod_of("task/push-mirror/a").value() != 0; }
+  Result<std::unique_ptr<meta::sqlite::ReadTransaction>> read_view() {
+    if (view_fails_after_election && has_leader()) return make_error(ErrorCode::unavailable, "the view is loading");
+    return fixture.store->read();
+  }
 
+  bool view_fails_after_election = false;
   catalog::testing::Fixture fixture;
   catalog::testing::UnreliableStore store{*fixture.store};
   std::unique_ptr<catalog::Catalog> catalog =
       catalog::Catalog::open(
-          store, [this] { return fixture.store->read(); }, fixture.view, fixture.clock, fixture.random, fixture.log)
+          store, [this] { return read_view(); }, fixture.view, fixture.clock, fixture.random, fixture.log)
           .value();
   io::TaskScope scope{fixture.executor};
   unsigned rounds = 0;
@@ -79,6 +84,17 @@ TEST_F(RunnerTest, OnlyOneRunnerLeads) {
   start(1h, lead_for_a_day);
   EXPECT_EQ(row(0).state, JobState::running);
   EXPECT_EQ(row(1).state, JobState::elsewhere);
+}
+
+// A record whose lease is renewed although nobody leads would stop the job on all members.
+TEST_F(RunnerTest, AnElectionThatFailsAfterItsCommitLeavesTheTaskFree) {
+  view_fails_after_election = true;
+  start(10s, lead_for_a_day);
+  ASSERT_EQ(row().last_result.value().error, "the view is loading");
+  EXPECT_FALSE(has_leader());
+  view_fails_after_election = false;
+  fixture.world.run_for(11s);
+  EXPECT_EQ(row().state, JobState::running);
 }
 
 TEST_F(RunnerTest, ARoundIsRepeatedWhenAnOutageEnds) {

@@ -39,11 +39,11 @@ io::Task<Result<std::optional<catalog::TaskLeadership>>> TaskLeader::hold() {
   if (is_slow && is_taken()) {
     co_return std::optional<catalog::TaskLeadership>{};
   }
-  HANSA_CO_TRY(lease_, co_await catalog_.lease(lease_ttl));
-  auto acquired = co_await catalog_.submit(plan_acquire(key_, lease_->id()));
+  // This object keeps the lease only together with the leadership. Every other return ends the lease, and with it a
+  // record that may have been committed. Otherwise the task would stay taken although no node leads it.
+  HANSA_CO_TRY(auto lease, co_await catalog_.lease(lease_ttl));
+  auto acquired = co_await catalog_.submit(plan_acquire(key_, lease->id()));
   if (!acquired) {
-    lease_.reset();
-    // If the outcome is unknown, ending the lease ensures that the record does not persist.
     const bool not_leader = acquired.error().code == ErrorCode::exists || acquired.error().code == ErrorCode::ambiguous;
     if (not_leader) co_return std::optional<catalog::TaskLeadership>{};
     co_return acquired.error();
@@ -51,6 +51,7 @@ io::Task<Result<std::optional<catalog::TaskLeadership>>> TaskLeader::hold() {
   HANSA_CO_TRY(const auto record, catalog_.read(&catalog::Snapshot::get, key_));
   // If the view lags and does not show the record yet, its create revision is that of the commit.
   const bool visible = record != nullptr && catalog::written_by(record->value, acquired->operation);
+  lease_ = std::move(lease);
   held_ = catalog::TaskLeadership{.key = key_, .create = visible ? record->create : acquired->revision};
   co_return held_;
 }
