@@ -86,7 +86,7 @@ TEST_F(RunnerTest, OnlyOneRunnerLeads) {
   EXPECT_EQ(row(1).state, JobState::elsewhere);
 }
 
-// A record whose lease is renewed although nobody leads would stop the job on all members.
+// A record whose lease is renewed although no node leads would stop the job on all members.
 TEST_F(RunnerTest, AnElectionThatFailsAfterItsCommitLeavesTheTaskFree) {
   view_fails_after_election = true;
   start(10s, lead_for_a_day);
