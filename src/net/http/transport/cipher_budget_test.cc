@@ -32,6 +32,7 @@ class BusyLoop : public ::testing::Test {
     for (int round = 0; round < 1000; ++round) {
       co_await io::yield();
       most_per_round = std::max(most_per_round, std::exchange(in_this_round, 0));
+      most_waiters = std::max(most_waiters, budget.waiters());
     }
     done = true;
   }
@@ -43,6 +44,7 @@ class BusyLoop : public ::testing::Test {
   std::array<std::uint64_t, 100> sent = {};
   std::uint64_t in_this_round = 0;
   std::uint64_t most_per_round = 0;
+  std::size_t most_waiters = 0;
   bool done = false;
 };
 
@@ -52,6 +54,12 @@ TEST_F(BusyLoop, OtherWorkWaitsForAFewBudgetsAtMost) {
 
 TEST_F(BusyLoop, TransfersGetSimilarShares) {
   EXPECT_GE(2 * std::ranges::min(sent), std::ranges::max(sent));
+}
+
+// The server takes a long queue as a sign that it is short of processor time.
+TEST_F(BusyLoop, TransfersCountAsWaitersOnlyWhileTheyWait) {
+  EXPECT_EQ(most_waiters, sent.size());
+  EXPECT_EQ(budget.waiters(), 0);
 }
 
 }  // namespace
