@@ -1,9 +1,12 @@
 """Load generators. Most return {'cpu': the server's CPU time per unit of work, 'wall': the client's measurement}."""
 
 import json
+import os
+import pathlib
 import random
 import re
 import subprocess
+import sys
 import tempfile
 import time
 
@@ -14,6 +17,8 @@ CONNECTIONS = 32
 PUSH_BYTES = 100 * MIB
 SLICE = 1 * MIB
 IMAGES, LAYERS, SMALL_LAYER = 20, 10, 4096
+MAX_STOLEN_SHARE = 0.01  # The share of a latency measurement for which the hypervisor may withhold a processor.
+MAX_LATENCY_ATTEMPTS = 8
 
 
 def wrk(peer, path, seconds, script=None, connections=CONNECTIONS):
@@ -45,8 +50,36 @@ def wrk(peer, path, seconds, script=None, connections=CONNECTIONS):
     return {'cpu': cpu / count * 1e6, 'wall': count / seconds}
 
 
+def stolen_seconds():
+    """Returns the time since the boot for which the hypervisor withheld a processor: `steal` in proc_stat(5)."""
+    return int(pathlib.Path('/proc/stat').read_text().split()[8]) / os.sysconf('SC_CLK_TCK')
+
+
 def latencies(url, connections, seconds):
-    """Runs manifest GETs in a closed loop. Returns the median and p99 in milliseconds, and requests per second."""
+    """Runs manifest GETs in a closed loop. Returns the median and p99 in milliseconds, and requests per second.
+
+    A measurement is repeated if the hypervisor paused the machine. wrk also counts the requests that it would have sent
+    during a pause, so pauses of more than 1 % of the time decide the p99, whatever the server does. If every
+    attempt is paused, the function prints a warning and returns the attempt with the shortest pauses.
+    """
+    attempts = []
+    for _ in range(MAX_LATENCY_ATTEMPTS):
+        before = stolen_seconds()
+        result = latencies_of_one_run(url, connections, seconds)
+        stolen = stolen_seconds() - before
+        if stolen <= MAX_STOLEN_SHARE * seconds:
+            return result
+        attempts.append((stolen, result))
+    stolen, result = min(attempts, key=lambda attempt: attempt[0])
+    print(
+        f'warning: the hypervisor paused this machine for {stolen:.2f} s or more in each of {len(attempts)} '
+        f'measurements, so the p99 of {result[1]:.2f} ms may be too high; use a machine with dedicated processors',
+        file=sys.stderr,
+    )
+    return result
+
+
+def latencies_of_one_run(url, connections, seconds):
     done = subprocess.run(
         [
             'wrk',
