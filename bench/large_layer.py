@@ -195,16 +195,6 @@ def pull(port, size, offset=0):
     return first, pause
 
 
-def wait_until_stored(mirror, size):
-    """Waits for the commit of the layer. A plain HEAD would not show the commit: a repository without a manifest answers
-    404 for a mirrored blob, because the caller may be about to push."""
-    only_stored = {'Hansa-Via': 'stored'}
-    stored = cluster_testing.tool.wait_until(
-        lambda: mirror.request('HEAD', path_of(size), headers=only_stored).status == 200, STORE_SECONDS, 0.5
-    )
-    assert stored, 'the mirror has not stored the layer'
-
-
 def measure(row, size):
     kind, is_mirror, figures = row.removeprefix('mirror-'), row.startswith('mirror-'), Figures()
     copies = {'single': 1, 'disks': 3, 'bucket': 3 if size < CACHE_SIZE else 1}[kind]
@@ -223,7 +213,11 @@ def measure(row, size):
         watch_memory(stack, nodes, figures)
         if is_mirror:
             figures.first_byte, figures.pause = pull(port, size)
-            wait_until_stored(nodes.clients()[0], size)
+            client = nodes.clients()[0]
+            stored = cluster_testing.tool.wait_until(
+                lambda: mirror_testing.has_stored(client, path_of(size)), STORE_SECONDS, 0.5
+            )
+            assert stored, 'the mirror has not stored the layer'
         else:
             figures.to_201 = push(port, size)
         figures.tail = max(pull(port, size, size - TAIL)[0] for _ in nodes.urls)

@@ -263,10 +263,9 @@ def peak_mebibytes(directory, kind, mebibytes):
         mirror = mirror_testing.Deployment(stack, directory / 'mirror', kind, on_demand(f'http://{upstream.name}'))
         mirror_testing.content(mirror.urls[0], '/v2/large/manifests/v1')
         mirror_testing.together(lambda url: download(url, f'/v2/large/blobs/{digest}', digest), mirror.urls)
-        # A HEAD succeeds only once the blob is stored, which includes its upload to a bucket.
-        mirror.wait(
-            lambda: mirror.clients()[0].request('HEAD', f'/v2/large/blobs/{digest}').status == 200, 'the blob is stored'
-        )
+        # The peak must include the upload to a bucket, which can end after the pulls.
+        client = mirror.clients()[0]
+        mirror.wait(lambda: mirror_testing.has_stored(client, f'/v2/large/blobs/{digest}'), 'the blob is stored')
         pids = [node.pid for node in mirror.cluster.nodes] if mirror.cluster else [mirror.server.process.pid]
         return round(max(hansa_testing.resident(pid, 'VmHWM') for pid in pids) / bucket_testing.MIB)
 

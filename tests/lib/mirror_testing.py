@@ -132,6 +132,12 @@ def pull(url, repository, reference, query=''):
     return hansa_testing.sha256(body)
 
 
+def has_stored(node, path):
+    """Returns whether a mirror has committed the blob at `path`. A plain HEAD does not show that: a cache answers 200
+    before the download, and a repository without a manifest answers 404 after it, in case the caller pushes."""
+    return node.request('HEAD', path, headers={'Hansa-Via': 'stored'}).status == 200
+
+
 def together(function, arguments):
     """Calls `function` for all arguments at the same time, and returns the results."""
     with concurrent.futures.ThreadPoolExecutor(len(arguments)) as pool:
