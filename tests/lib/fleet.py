@@ -17,6 +17,7 @@ PROGRAM = hansa_testing.CLIENTS / 'fleet'
 TYPICAL_LAYERS = (3_600_000, 1_000, 20_000, 4_200_000, 300_000, 1_500_000, 2_000, 700_000)  # bytes
 TAG = 'v1'
 TIMEOUT_SECONDS = 600
+UNFINISHED = 'unfinished at the time limit'  # the error of a pull that the timeout has ended
 CONCURRENT_PUSHES = 4
 
 
@@ -30,10 +31,13 @@ class Image:
     def scaled(self, scale):
         return Image(self.repository, tuple(max(16, round(size * scale)) for size in self.layers))
 
+    def contents(self):
+        source = random.Random(self.repository)
+        return [source.randbytes(size) for size in self.layers]
+
     def push(self, client):
         """Pushes the image with a cluster_testing.Node, and returns the digests of its layers."""
-        source = random.Random(self.repository)
-        layers = [source.randbytes(size) for size in self.layers]
+        layers = self.contents()
         digests = [client.push_blob(self.repository, layer) for layer in layers]
         config = json.dumps(
             {'architecture': 'amd64', 'os': 'linux', 'rootfs': {'type': 'layers', 'diff_ids': digests}}
@@ -57,6 +61,7 @@ class Group:
     read_rate: float = 0  # bytes per second of each worker; 0 means no limit
     delay: float = 0
     shared_address: bool = False
+    piece_size: int = 0  # containerd's concurrent_layer_fetch_buffer; 0 means one request for each layer
 
 
 def images_of(groups):
@@ -91,24 +96,40 @@ def push(new_images, connect):
         return [digest for digests in pool.map(push_one, new_images) for digest in digests]
 
 
-def pull(groups, hosts, subnet='127.78.0.0/16', tls=None, check_digests=True, on_start=None):
+def pull(
+    groups,
+    hosts,
+    subnet='127.78.0.0/16',
+    tls=None,
+    check_digests=True,
+    on_start=None,
+    namespaces=(),
+    timeout=TIMEOUT_SECONDS,
+):
     """Runs the workers, which take `hosts` in turn and have addresses in `subnet`.
 
     Returns {group, started, finished, bytes, error} for each worker, with times in seconds since the fleet's start.
-    `on_start` receives the id of the fleet's process before the first pull.
+    `on_start` receives the id of the fleet's process before the first pull. With `namespaces`, which has the file of a
+    network namespace for each host, a worker connects from there and has no address of its own.
     """
     addresses = map(str, ipaddress.ip_network(subnet).hosts())
+
+    def sources_of(group):
+        return [next(addresses) for _ in range(1 if group.shared_address else group.workers)]
+
     plan = {
         'ca': str(tls.ca) if tls else '',
         'skip_digests': not check_digests,
-        'timeout': TIMEOUT_SECONDS,
+        'timeout': timeout,
         'groups': [
             {
                 'name': group.name,
                 'workers': group.workers,
                 'hosts': hosts,
                 'images': [f'{image.repository}:{TAG}' for image in group.images],
-                'sources': [next(addresses) for _ in range(1 if group.shared_address else group.workers)],
+                'sources': [] if namespaces else sources_of(group),
+                'namespaces': namespaces,
+                'piece_size': group.piece_size,
                 'read_rate': group.read_rate,
                 'delay': group.delay,
             }

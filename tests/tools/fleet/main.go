@@ -27,14 +27,18 @@ import (
 
 	"github.com/containerd/containerd/v2/core/remotes"
 	"github.com/containerd/containerd/v2/core/remotes/docker"
+	"github.com/containerd/containerd/v2/core/transfer"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+	"golang.org/x/sys/unix"
 )
 
 const (
 	concurrentLayers = 3 // The default of containerd's max_concurrent_downloads.
 	startWindow      = time.Second
 	bufferSize       = 64 << 10
+	unfinished       = "unfinished at the time limit"
 )
 
 type plan struct {
@@ -44,15 +48,17 @@ type plan struct {
 	Timeout     float64 `json:"timeout"`      // Seconds after which all unfinished pulls fail, or 0.
 }
 
-// The workers of a group take its hosts, images and source addresses in turn.
+// The workers of a group take its hosts, images, source addresses and network namespaces in turn.
 type group struct {
-	Name     string       `json:"name"`
-	Workers  int          `json:"workers"`
-	Hosts    []string     `json:"hosts"`
-	Images   []string     `json:"images"` // REPOSITORY:TAG
-	Sources  []netip.Addr `json:"sources"`
-	ReadRate float64      `json:"read_rate"` // Bytes per second of each worker, or 0 for no limit.
-	Delay    float64      `json:"delay"`     // Seconds before the first worker starts.
+	Name       string       `json:"name"`
+	Workers    int          `json:"workers"`
+	Hosts      []string     `json:"hosts"`
+	Images     []string     `json:"images"` // REPOSITORY:TAG
+	Sources    []netip.Addr `json:"sources"`
+	ReadRate   float64      `json:"read_rate"`  // Bytes per second of each worker, or 0 for no limit.
+	Delay      float64      `json:"delay"`      // Seconds before the first worker starts.
+	Namespaces []string     `json:"namespaces"` // Files such as /run/netns/NAME. Without them, that of the fleet.
+	PieceSize  int          `json:"piece_size"` // containerd's concurrent_layer_fetch_buffer, or 0 for whole layers.
 }
 
 // Times are seconds since the start of the fleet.
@@ -66,6 +72,8 @@ type result struct {
 
 type worker struct {
 	source      netip.Addr
+	namespace   string
+	pieceSize   int
 	authorities *x509.CertPool
 	skipDigests bool
 	readRate    float64
@@ -76,6 +84,22 @@ type worker struct {
 var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
 func seconds(count float64) time.Duration { return time.Duration(count * float64(time.Second)) }
+
+// Connects from the network namespace that the file names. A socket stays in the namespace of the thread that created
+// it. The host must have only one address, because the dialer would try further ones on other threads.
+func dialFrom(ctx context.Context, namespace string, dialer *net.Dialer, network, address string) (net.Conn, error) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	own, err := os.Open("/proc/thread-self/ns/net")
+	check(err)
+	defer own.Close()
+	other, err := os.Open(namespace)
+	check(err)
+	defer other.Close()
+	check(unix.Setns(int(other.Fd()), unix.CLONE_NEWNET))
+	defer func() { check(unix.Setns(int(own.Fd()), unix.CLONE_NEWNET)) }()
+	return dialer.DialContext(ctx, network, address)
+}
 
 // Returns containerd's transport, with the same dialer bound to the worker's address.
 func (w *worker) transport() *http.Transport {
@@ -91,6 +115,11 @@ func (w *worker) transport() *http.Transport {
 	}
 	transport := docker.DefaultHTTPTransport(&tls.Config{RootCAs: w.authorities})
 	transport.DialContext = dialer.DialContext
+	if w.namespace != "" {
+		transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+			return dialFrom(ctx, w.namespace, &dialer, network, address)
+		}
+	}
 	transport.Proxy = nil
 	return transport
 }
@@ -146,6 +175,13 @@ func (w *worker) pull(ctx context.Context, reference string) error {
 		docker.WithClient(client),
 		docker.WithAuthorizer(docker.NewDockerAuthorizer(docker.WithAuthClient(client))),
 		docker.WithPlainHTTP(func(string) (bool, error) { return w.authorities == nil, nil }))})
+	if w.pieceSize > 0 {
+		// As in containerd's transfer service, the pieces of all layers share one limit.
+		resolver.(remotes.ResolverWithOptions).SetOptions(
+			transfer.WithConcurrentLayerFetchBuffer(w.pieceSize),
+			transfer.WithMaxConcurrentDownloads(concurrentLayers),
+			transfer.WithDownloadLimiter(semaphore.NewWeighted(concurrentLayers)))
+	}
 	name, descriptor, err := resolver.Resolve(ctx, reference)
 	if err != nil {
 		return err
@@ -185,6 +221,10 @@ func run(fleet plan, authorities *x509.CertPool) []*result {
 	for _, group := range fleet.Groups {
 		for number := range group.Workers {
 			puller := &worker{authorities: authorities, skipDigests: fleet.SkipDigests, readRate: group.ReadRate}
+			puller.pieceSize = group.PieceSize
+			if len(group.Namespaces) > 0 {
+				puller.namespace = group.Namespaces[number%len(group.Namespaces)]
+			}
 			if len(group.Sources) > 0 {
 				puller.source = group.Sources[number%len(group.Sources)]
 			}
@@ -195,7 +235,9 @@ func run(fleet plan, authorities *x509.CertPool) []*result {
 			running.Go(func() {
 				time.Sleep(time.Until(start))
 				outcome.Started = time.Since(began).Seconds()
-				if err := puller.pull(ctx, reference); err != nil {
+				if err := puller.pull(ctx, reference); err != nil && ctx.Err() != nil {
+					outcome.Error = unfinished
+				} else if err != nil {
 					outcome.Error = err.Error()
 				}
 				outcome.Finished, outcome.Bytes = time.Since(began).Seconds(), puller.received.Load()
