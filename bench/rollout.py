@@ -22,7 +22,6 @@ import cluster
 import fleet
 import hansa_testing
 import isolation
-import net_cluster
 import plot
 import proxies
 import report
@@ -103,17 +102,6 @@ ROWS = {
 }
 
 
-class RemoteBucket(store_servers.S3):
-    """SeaweedFS at the address of the second node."""
-
-    def __init__(self, directory):
-        super().__init__(directory, cluster.free_ports(self.port_count))
-        self.url = f'http://{net_cluster.address(2)}:{self.ports[0]}'
-
-    def arguments(self):
-        return [word.replace('127.0.0.1', net_cluster.address(2)) for word in super().arguments()]
-
-
 def start_single(stack, directory, program, config, ready_path='/readyz'):
     """Starts a registry at SINGLE_HOST."""
     server = hansa_testing.Server(directory, port=5000, config=config, program=program)
@@ -139,16 +127,7 @@ def measure_zot(stack, directory, row):
 
 def measure_bucket(stack, directory, row, program):
     network = stack.enter_context(rollout_testing.switched_network(2))
-    bucket = RemoteBucket(directory / 'bucket')
-    stack.callback(bucket.stop)
-    with rollout_testing.on_machine(2):
-        bucket.start()
-    bucket.wait_ready()
-    os.environ.update(store_servers.AWS_CREDENTIALS)
-    config = {
-        'storage': {'storageDriver': store_servers.s3_driver(bucket.url, '/registry')},
-        'cluster': {'stopDelay': '0s'},
-    }
+    config = rollout_testing.start_bucket(stack, directory / 'bucket', 2)
     writer = start_single(stack, directory / 'writer', program, config)
     push_to_single(row)
     writer.stop()

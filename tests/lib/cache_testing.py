@@ -1,6 +1,7 @@
 """Fixtures for tests of cache nodes."""
 
 import base64
+import functools
 import json
 
 import hansa_testing
@@ -10,12 +11,10 @@ SECONDS = 60
 METRICS = {'extensions': {'metrics': {'enable': True}}}
 
 
-def create(config_file, site, *options):
+def create(config_file, site, *options, program=hansa_testing.BINARY):
     """Creates a credential on the store node with this configuration. Returns its fields, which include `join`."""
     return json.loads(
-        hansa_testing.run(
-            hansa_testing.BINARY, 'cache', 'create', '--json', '--site', site, *options, config_file
-        ).stdout
+        hansa_testing.run(program, 'cache', 'create', '--json', '--site', site, *options, config_file).stdout
     )
 
 
@@ -69,6 +68,21 @@ class CacheNode(hansa_testing.Server):
 
     def has(self, digest):
         return any(file.name.endswith(digest.removeprefix('sha256:')) for file in self.files())
+
+
+def ranked(nodes, digest):
+    """Returns the nodes in the order of src/base/rendezvous.h for a blob. The first one is its owner."""
+
+    def score(key, candidate):
+        x = key ^ candidate
+        x = (x ^ x >> 30) * 0xBF58476D1CE4E5B9 % 2**64
+        x = (x ^ x >> 27) * 0x94D049BB133111EB % 2**64
+        return x ^ x >> 31
+
+    def seed(name):
+        return functools.reduce(score, name.encode(), len(name))
+
+    return sorted(nodes, key=lambda node: score(seed(digest), seed(node.url)), reverse=True)
 
 
 def await_site(nodes):

@@ -27,6 +27,7 @@ import hansa_testing
 import isolation
 import net_cluster
 import proxies
+import store_servers
 
 WORKER_SUBNET = '10.78.0.0/16'
 BALANCER_NAME = 'registry.hansa.test'  # ctr 1.6 does not use TLS for localhost.
@@ -44,9 +45,13 @@ def require():
         hansa_testing.missing_tool(reason)
 
 
+def namespace_file(number):
+    return f'/run/netns/{net_cluster.namespace(number)}'
+
+
 def on_machine(number):
     """Returns a context in which new sockets and processes belong to the namespace of a node."""
-    return containers.network_namespace(f'/run/netns/{net_cluster.namespace(number)}')
+    return containers.network_namespace(namespace_file(number))
 
 
 def cpu_seconds(pid):
@@ -147,6 +152,32 @@ def switched_network(nodes):
         mount('--bind', hosts, '/etc/hosts')
         stack.enter_context(containers.client_namespace())
         yield network
+
+
+class RemoteBucket(store_servers.S3):
+    """SeaweedFS at the address of a machine."""
+
+    def __init__(self, directory, number):
+        super().__init__(directory, cluster.free_ports(self.port_count))
+        self.address = net_cluster.address(number)
+        self.url = f'http://{self.address}:{self.ports[0]}'
+
+    def arguments(self):
+        return [word.replace('127.0.0.1', self.address) for word in super().arguments()]
+
+
+def start_bucket(stack, directory, number):
+    """Starts a bucket on a machine, and returns the configuration of a node that uses it."""
+    bucket = RemoteBucket(directory, number)
+    stack.callback(bucket.stop)
+    with on_machine(number):
+        bucket.start()
+    bucket.wait_ready()
+    os.environ.update(store_servers.AWS_CREDENTIALS)
+    return {
+        'storage': {'storageDriver': store_servers.s3_driver(bucket.url, '/registry')},
+        'cluster': {'stopDelay': '0s'},
+    }
 
 
 class Client(cluster_testing.Node):
@@ -344,14 +375,15 @@ class Cluster(cluster_testing.TestCluster):
     """Running members in a SwitchedNetwork, which the ExitStack `stack` stops.
 
     With `balancer`, which is proxies.HAProxy or NetworkBalancer, the clients know only that. `program` selects another
-    binary. If HANSA_ROLLOUT_LOGS names a directory, the logs are copied there at the end.
+    binary. The network has `spare` machines after those of the members. If HANSA_ROLLOUT_LOGS names a directory, the
+    logs are copied there at the end.
     """
 
-    def __init__(self, stack, directory, members, config=None, balancer=None, tls=False, program=None):
+    def __init__(self, stack, directory, members, config=None, balancer=None, tls=False, program=None, spare=0):
         super().__init__(directory, members)
         self.tool = net_cluster.NetCluster(directory / 'cluster')
         self.tool.program, self.tls, self.extra = program, None, {'http': {}, 'cluster': {}}
-        self.network = stack.enter_context(switched_network(members))
+        self.network = stack.enter_context(switched_network(members + spare))
         port = hansa_testing.free_port()
         self.balancer_host = f'{BALANCER_NAME}:{port}' if balancer else None
         if tls:
