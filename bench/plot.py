@@ -221,3 +221,51 @@ def rates_by_members(file, lines):
             f'<text x="{right + 14}" y="{TOP + 10 + 20 * index}" fill="{colour}">&#9679; {html.escape(name)}</text>',
         ]
     pathlib.Path(file).write_text('\n'.join([*out, '</svg>', '']))
+
+
+def times_by_machines(file, title, lines):
+    """Draws times against the number of machines, which is on a logarithmic scale.
+
+    `lines` is {one of up to two names: {machines: (time, its label)}}. An infinite time is drawn above the scale."""
+    colours, width, height, top, right = ('#b03030', '#2f6f9f')[-len(lines) :], 900, 400, 110, 830
+    sizes = sorted({machines for points in lines.values() for machines in points})
+    times = [time for points in lines.values() for time, _ in points.values() if math.isfinite(time)]
+    step = math.ceil(max(times, default=1) / 4)
+
+    def x(machines):
+        return round(LEFT + 40 + math.log(machines) / (math.log(sizes[-1]) or 1) * (right - LEFT - 80))
+
+    def y(time):
+        return round(height - BOTTOM - time / (4 * step) * (height - BOTTOM - top)) if math.isfinite(time) else top - 30
+
+    legend = ' &#160; '.join(
+        f'<tspan fill="{colour}">&#9679; {html.escape(name)}</tspan>' for colour, name in zip(colours, lines)
+    )
+    out = [
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" font-family="sans-serif" '
+        'font-size="12" role="img" fill="#222">',
+        f'<title>{title}</title><rect width="{width}" height="{height}" fill="#fff"/>',
+        f'<text x="{LEFT}" y="22" font-size="14">{title}</text><text x="{LEFT}" y="46" font-size="14">{legend}</text>',
+        f'<text transform="translate(20 {y(2 * step)}) rotate(-90)" text-anchor="middle">'
+        "Multiples of one link's time</text>",
+        f'<text x="{(LEFT + right) // 2}" y="{height - 8}" text-anchor="middle">Machines</text>',
+        *(f'<text x="{x(machines)}" y="{y(0) + 18}" text-anchor="middle">{machines}</text>' for machines in sizes),
+        *(
+            f'<path d="M{LEFT} {y(time)}H{right}" stroke="#ddd"/>'
+            f'<text x="{LEFT - 6}" y="{y(time) + 4}" text-anchor="end">{time}</text>'
+            for time in range(0, 5 * step, step)
+        ),
+    ]
+    for colour, points in zip(colours, lines.values()):
+        finished = ' '.join(f'{x(machines)},{y(time)}' for machines, (time, _) in points.items() if math.isfinite(time))
+        out.append(f'<polyline points="{finished}" fill="none" stroke="{colour}" stroke-width="2"/>')
+        for machines, (time, label) in points.items():
+            # Where the lines meet, the label of the last one is below its point.
+            shift = 14 if colour == colours[-1] and len(lines) > 1 else -9
+            out.append(
+                f'<circle cx="{x(machines)}" cy="{y(time)}" r="3.5" stroke="{colour}" '
+                f'fill="{colour if math.isfinite(time) else "#fff"}"/>'
+                f'<text x="{x(machines)}" y="{y(time) + shift}" text-anchor="middle" font-size="11" '
+                f'fill="{colour}">{label}</text>'
+            )
+    pathlib.Path(file).write_text('\n'.join([*out, '</svg>', '']))

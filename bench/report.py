@@ -1,7 +1,7 @@
 """Prints a benchmark's table and, with --write, replaces its section in docs/benchmarks.md.
 
 The published figures are from one build, so the first --write with another build removes the earlier ones. Only the
-method and the section that measures etcd alone stay.
+method, the section that measures etcd alone and the section on one large layer, which is written separately, stay.
 """
 
 import argparse
@@ -20,7 +20,7 @@ DOCS = hansa_testing.ROOT / 'docs'
 PAGE, RESULTS, README = DOCS / 'benchmarks.md', DOCS / 'benchmarks.json', hansa_testing.ROOT / 'README.md'
 OVERVIEW, METHOD = '## Overview', '## How the results were measured'
 CHARTS = ('overview.svg', 'one-node.svg', 'rollout.svg', 'scale.svg', 'scale-out.svg')
-INDEPENDENT_OF_THE_BUILD = (METHOD, '## etcd ')
+INDEPENDENT_OF_THE_BUILD = (METHOD, '## etcd ', '## One large layer for many machines')
 README_TABLE = r'(<!-- {} -->\n)(?:\|.*\n)*'
 
 
@@ -47,6 +47,11 @@ def write_readme(table, command):
 
 def write(text, heading):
     forget_other_builds()
+    replace_section(text, heading)
+
+
+def replace_section(text, heading):
+    """Replaces or appends one section, and keeps the others, whichever build they are from."""
     whole = PAGE.read_text()
     start = whole.find(heading)
     if start < 0:

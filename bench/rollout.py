@@ -3,6 +3,9 @@
 
 The systems are `baseline` (the build of --baseline), `hansa`, `paced` (with http.limits.bandwidth at the rate of the
 link) and one `zot`. Each row has its own selection of them, which --systems replaces.
+
+In the rows `chains`, each machine pulls a large image through its own node. `chains-whole`, `chains-pieces` and
+`chains-series` select some of them.
 """
 
 import argparse
@@ -25,6 +28,7 @@ import isolation
 import plot
 import proxies
 import report
+import rollout_chains
 import rollout_cpu
 import rollout_testing
 import store_servers
@@ -100,6 +104,7 @@ ROWS = {
         [Group(5, images(layers=[130_000_000], name='model'), 'model'), Group(20, images(scale=0.3), 'image', delay=2)],
     ),
 }
+ALL_ROWS = [*ROWS, 'cpu', *rollout_chains.SELECTIONS['chains']]
 
 
 def start_single(stack, directory, program, config, ready_path='/readyz'):
@@ -146,11 +151,17 @@ def measure_bucket(stack, directory, row, program):
     return result
 
 
+def program_of(system, options):
+    return options.baseline if system == 'baseline' else hansa_testing.BINARY
+
+
 def measure(stack, directory, name, system, options):
-    row = ROWS[name].scaled(options.scale)
-    program = options.baseline if system == 'baseline' else hansa_testing.BINARY
+    program = program_of(system, options)
     if options.logs:
         stack.callback(rollout_testing.keep_logs, directory, options.logs / f'{name}-{system}')
+    if name in rollout_chains.ROWS:
+        return rollout_chains.measure(stack, directory, name, program, options.scale)
+    row = ROWS[name].scaled(options.scale)
     if system == 'zot':
         return measure_zot(stack, directory, row)
     if name == 'bucket':
@@ -162,11 +173,11 @@ def measure(stack, directory, name, system, options):
 
 
 def systems_of(name, options):
-    wanted = options.systems or (WITH_BASELINE if name == 'cpu' else ROWS[name].systems)
+    wanted = options.systems or (ROWS[name].systems if name in ROWS else WITH_BASELINE)
     possible = {
         'baseline': options.baseline,
         'hansa': True,
-        'paced': name != 'bucket',
+        'paced': name not in ('bucket', *rollout_chains.SELECTIONS['chains']),
         'zot': name == PLOTTED_ROW and 'ZOT_BIN' in os.environ,
     }
     return [system for system in wanted if possible[system]]
@@ -285,6 +296,21 @@ def draw(file, stored):
     plot.shares_done(file, '200 workers pull 10 MB each through one of five members, with links of 100 Mbit/s', lines)
 
 
+def has_rollouts(stored):
+    return bool(stored['rows']) or 'cpu' in stored
+
+
+def has_chains(stored):
+    return 'chains' in stored or rollout_chains.LONE in stored
+
+
+def write_chains(stored):
+    labels = labels_of(stored)
+    report.replace_section(rollout_chains.section(stored, labels), rollout_chains.HEADING)
+    if rollout_chains.series(stored, labels):
+        rollout_chains.draw(report.DOCS / rollout_chains.PICTURE, stored, labels)
+
+
 def write(stored):
     report.write(section(stored), HEADING)
     results = results_of(stored, PLOTTED_ROW)
@@ -326,6 +352,15 @@ def run(names, options, stored):
             print(*rollout_cpu.table(stored['cpu'], labels_of(stored)), sep='\n', flush=True)
             save()
             continue
+        if name == rollout_chains.LONE and systems:
+            programs = {system: program_of(system, options) for system in systems}
+            with tempfile.TemporaryDirectory(prefix='hansa-bench-') as directory:
+                stored[name] = rollout_chains.measure_lone(
+                    pathlib.Path(directory), programs, options.rounds, options.scale
+                )
+            print(*rollout_chains.lone_table(stored[name], labels_of(stored)), sep='\n', flush=True)
+            save()
+            continue
         for system in systems:
             began = time.monotonic()
             try:
@@ -335,20 +370,27 @@ def run(names, options, stored):
                 print(f'rollout: failed to measure {name} with {system}: {error}', file=sys.stderr)
                 complete = False
                 continue
-            show(f'{name}, {system} ({time.monotonic() - began:.0f} s with its setup)', result)
-            stored['rows'].setdefault(name, {})[system] = dataclasses.asdict(result)
+            title = f'{name}, {system} ({time.monotonic() - began:.0f} s with its setup)'
+            if name in ROWS:
+                show(title, result)
+            else:
+                rollout_chains.show(name, title, result)
+            rows = stored.setdefault('rows' if name in ROWS else 'chains', {})
+            rows.setdefault(name, {})[system] = dataclasses.asdict(result)
             save()
     return complete
 
 
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('rows', nargs='*', metavar='ROW', help=f'{", ".join(ROWS)} or cpu; default: all')
+    parser.add_argument('rows', nargs='*', metavar='ROW', help=f'{", ".join(ALL_ROWS)}; default: all')
     parser.add_argument('--systems', type=lambda text: text.split(','), default=[], help=','.join(SYSTEMS))
     parser.add_argument('--baseline', type=os.path.abspath, help='an earlier binary; ./dev also accepts a commit')
     parser.add_argument('--baseline-name', default='the baseline', help='its name in the table and the chart')
     parser.add_argument('--scale', type=float, default=1.0, help='multiply the sizes of all layers, for a quick trial')
-    parser.add_argument('--rounds', type=int, default=rollout_cpu.ROUNDS, help='repetitions in the row cpu')
+    parser.add_argument(
+        '--rounds', type=int, default=rollout_cpu.ROUNDS, help='repetitions in the rows cpu and chains-lone'
+    )
     parser.add_argument('--logs', type=pathlib.Path, help='keep the logs of the servers in this directory')
     parser.add_argument('--json', type=pathlib.Path, help='save the results in this file after each measurement')
     parser.add_argument(
@@ -359,9 +401,11 @@ def parse_options():
         help='start from the results of --json, and measure only the named rows; can be repeated',
     )
     parser.add_argument('--plot', type=pathlib.Path, help='draw the chart into this file')
-    parser.add_argument('--write', action='store_true', help='update the tables and the chart in docs/')
+    parser.add_argument('--plot-chains', type=pathlib.Path, help='draw the chart of chains-series into this file')
+    parser.add_argument('--write', action='store_true', help='update the sections in docs/ that have results')
     options = parser.parse_args()
-    if unknown := set(options.rows) - {*ROWS, 'cpu'} | set(options.systems) - set(SYSTEMS):
+    options.rows = [name for word in options.rows for name in rollout_chains.SELECTIONS.get(word, [word])]
+    if unknown := set(options.rows) - set(ALL_ROWS) | set(options.systems) - set(SYSTEMS):
         parser.error(f'unknown row or system: {", ".join(sorted(unknown))}')
     if 'baseline' in options.systems and not options.baseline:
         parser.error('the system baseline needs --baseline')
@@ -376,17 +420,24 @@ def main():
         hansa_testing.merge(stored, json.loads(file.read_text()))
     if options.baseline:
         stored['baseline'] = options.baseline_name
-    names = options.rows or ([] if options.load else [*ROWS, 'cpu'])
+    names = options.rows or ([] if options.load else ALL_ROWS)
     if names and (reason := isolation.enter_namespaces()):
         sys.exit(f'rollout: {reason}; run it as root')
     complete = run(names, options, stored)
-    print(f'\n{section(stored)}')
+    if has_rollouts(stored):
+        print(f'\n{section(stored)}')
+    if has_chains(stored):
+        print(f'\n{rollout_chains.section(stored, labels_of(stored))}')
     if not complete:
         sys.exit('rollout: some measurements failed; repeat their rows with --load')
     if options.plot:
         draw(options.plot, stored)
-    if options.write:
+    if options.plot_chains:
+        rollout_chains.draw(options.plot_chains, stored, labels_of(stored))
+    if options.write and has_rollouts(stored):
         write(stored)
+    if options.write and has_chains(stored):
+        write_chains(stored)
 
 
 if __name__ == '__main__':
