@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/io/every.h"
 #include "base/io/wait.h"
 #include "base/metrics/download_metrics.h"
 #include "base/version.h"
@@ -14,6 +15,8 @@ namespace hansa::cache {
 namespace {
 
 constexpr io::Duration farewell_timeout = std::chrono::seconds(2);
+// The kubelet looks for a short disk every 10 seconds, and the cache must have given way by then.
+constexpr io::Duration free_disk_interval = std::chrono::seconds(1);
 
 http::Response plain_response(int status, std::string_view type, std::string text) {
   http::Response response;
@@ -60,6 +63,7 @@ io::Task<Result<void>> CacheNode::start() {
   if (!joined && joined.error().code == ErrorCode::unauthenticated) co_return joined;
   scope_.spawn("heartbeats", heartbeats_.keep_beating());
   scope_.spawn("probe the store nodes", heartbeats_.keep_probing());
+  scope_.spawn("keep the disk free", io::every(free_disk_interval, [this] { return disk_.free_disk(); }));
   co_return {};
 }
 

@@ -126,6 +126,11 @@ Result<cache::CacheNode::Options> CacheApplication::node_options(cache::JoinUrl 
   blob::CacheOptions limits;
   limits.max_bytes = config_.storage.cache_size;
   limits.verify_every = config_.storage.verify_every;
+  if (const config::FreeSpace& wanted = settings_.min_free_space; wanted != config::FreeSpace{}) {
+    HANSA_TRY(const io::DiskSpace space, disk_->space(config_.storage.root));
+    limits.reserved_bytes = wanted.bytes + space.total * wanted.percent / 100;
+    limits.min_free_bytes = 0;
+  }
   return cache::CacheNode::Options{.join = std::move(join),
                                    .self = std::move(self),
                                    .peer_name = settings_.peer_name,

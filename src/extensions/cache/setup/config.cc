@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "extensions/cache/join_url.h"
+#include "host/config/units.h"
 
 namespace hansa::config {
 namespace {
@@ -29,6 +30,17 @@ void refuse_store_keys(const Keys& file) {
   allow_only(file.at("extensions"), {"metrics"});
 }
 
+FreeSpace to_free_space(const Setting& key) {
+  const std::string text = key.text();
+  if (!text.ends_with('%')) {
+    return {.bytes = ToBytes{"must be a size such as 10GiB, a share of the disk such as 20%, or 0"}(key)};
+  }
+  const auto percent = parse_integer(std::string_view(text).substr(0, text.size() - 1));
+  if (percent && *percent >= 0 && *percent < 100) return {.percent = static_cast<std::uint64_t>(*percent)};
+  key.error("must be a whole share of the disk from 0% to 99%, not \"" + text + "\"");
+  return {};
+}
+
 CacheNode read_cache_node(const Keys& in, bool tls) {
   CacheNode out;
   const Setting join_key =
@@ -50,6 +62,10 @@ CacheNode read_cache_node(const Keys& in, bool tls) {
           "CA file for verifying the store nodes and the other cache nodes (PEM); default: the system's authorities")
       .unused_if(!tls && join && !join->servers.front().tls,
                  "without http.tls while cache.join names store nodes without TLS; remove it");
+  in.bind(
+      out.min_free_space, "minFreeSpace", "0",
+      "Free space that the cache leaves on its disk, such as 50GiB or 20%; 0 means 1GiB, or a quarter of a small disk",
+      to_free_space);
   in.bind(out.discover_stores, "discoverStores", "true",
           "Also use the members of the cluster that the join URL does not name, if they can be reached");
   in.bind(out.stop_delay, "stopDelay", "5s", "How long a cache node keeps serving after SIGTERM while /readyz fails",
