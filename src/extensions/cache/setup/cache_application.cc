@@ -61,7 +61,7 @@ Result<void> CacheApplication::start() {
   config_report_.log_warnings(config_);
   HANSA_TRY(cache::JoinUrl join, cache::parse_join_url(settings_.join));
   tls_to_stores_ = join.servers.front().tls;
-  watch_->add({config_.file, settings_.cacert});
+  watch_->add({config_.file, settings_.cacert, settings_.peer_cacert});
   watch_->add(config_.referenced_files);
   if (const auto& tls = config_.http.tls) watch_->add({tls->certificate, tls->key, tls->client_ca});
   HANSA_RETURN_IF_ERROR(lock_directory());
@@ -89,9 +89,8 @@ Result<void> CacheApplication::lock_directory() {
 }
 
 Result<void> CacheApplication::open_clients() {
-  const auto open = [this](bool tls, io::Duration connect_timeout) {
+  const auto open = [this](bool tls, const std::string& ca, io::Duration connect_timeout) {
     using Trust = http::ClientTls::Trust;
-    const std::string& ca = settings_.cacert;
     http::ClientOptions options;
     if (tls) options.tls = http::ClientTls{ca, {}, {}, ca.empty() ? Trust::system : Trust::ca_file};
     options.pacer = pacer_.get();
@@ -102,8 +101,9 @@ Result<void> CacheApplication::open_clients() {
     options.limits.max_idle = idle_connections;
     return http::Client::make(loops_, std::move(options));
   };
-  HANSA_TRY(to_stores_, open(tls_to_stores_, store_connect_timeout));
-  HANSA_TRY(to_peers_, open(config_.http.tls.has_value(), site_connect_timeout));
+  HANSA_TRY(to_stores_, open(tls_to_stores_, settings_.cacert, store_connect_timeout));
+  const std::string& peer_ca = settings_.peer_cacert.empty() ? settings_.cacert : settings_.peer_cacert;
+  HANSA_TRY(to_peers_, open(config_.http.tls.has_value(), peer_ca, site_connect_timeout));
   return {};
 }
 

@@ -62,6 +62,8 @@ CacheNode read_cache_node(const Keys& in, bool tls) {
           "CA file for verifying the store nodes and the other cache nodes (PEM); default: the system's authorities")
       .unused_if(!tls && join && !join->servers.front().tls,
                  "without http.tls while cache.join names store nodes without TLS; remove it");
+  in.bind(out.peer_cacert, "peerCacert", "", "CA file for verifying only the other cache nodes; default: cache.cacert")
+      .unused_if(!tls, "without http.tls, because the cache nodes then use plain HTTP; remove it");
   in.bind(
       out.min_free_space, "minFreeSpace", "0",
       "Free space that the cache leaves on its disk, such as 50GiB or 20%; 0 means 1GiB, or a quarter of a small disk",

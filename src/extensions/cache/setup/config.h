@@ -20,6 +20,7 @@ struct CacheNode {
   std::string join;          // A valid join URL, or empty if the command line must supply it.
   std::string url;           // A valid URL, or empty if the node finds its own address.
   std::string cacert;        // A path, or empty for the system's authorities.
+  std::string peer_cacert;   // A path, or empty for the same authorities as `cacert`.
   std::string peer_name;     // Empty means the host of each node's URL.
   FreeSpace min_free_space;  // Zero means the default of blob::CacheOptions.
   bool discover_stores = true;

@@ -53,3 +53,16 @@ class FreeSpace(Case):
             file.write_text(json.dumps({'role': 'cache', 'cache': {'minFreeSpace': text}}))
             refusal = hansa_testing.run(hansa_testing.BINARY, 'verify', file, check=False)
             self.assertRegex(refusal.stdout + refusal.stderr, 'cache.minFreeSpace.*share of the disk')
+
+
+class PeerAuthority(Case):
+    def test_the_nodes_have_another_authority_than_the_registry(self):
+        of_store, of_site = (hansa_testing.Certificates(self.directory / name) for name in ('one', 'two'))
+        self.store = self.server(tls=of_store)
+        self.credential = cache_testing.create(self.store.config_file, 'here', '--url', f'https://{self.store.name}')
+        config = {'cache': {'cacert': str(of_store.ca), 'peerCacert': str(of_site.ca), 'peerName': 'localhost'}}
+        nodes, path = [self.start_node(name, config, tls=of_site) for name in 'ab'], self.push(MIB)
+        cache_testing.await_site(nodes)
+        for node in nodes:
+            self.pull(node, path)
+        self.assertEqual(sum(node.metric('fetched_bytes_total{source="peer"}') for node in nodes), MIB)
