@@ -302,8 +302,9 @@ class Api {
                                       .through_proxy = http::shows_sign_of_proxy(request)};
       }
       if (route.need == Need::read || route.need == Need::read_or_ticket) {
-        call.access.options.mirror = {.registry = std::string(request.query.get("ns").value_or("")),
-                                      .via = std::string(request.headers.get("Hansa-Via").value_or(""))};
+        call.access.options.mirror = {
+            .registry = std::string(services_.options.external_urls->foreign_registry(request)),
+            .via = std::string(request.headers.get("Hansa-Via").value_or(""))};
       }
     }
 

@@ -74,6 +74,19 @@ bool ExternalUrls::has_other_than(std::string_view host) const {
   return std::ranges::any_of(urls_, [host](const std::string& url) { return !url_has_host(url, host); });
 }
 
+std::string_view ExternalUrls::foreign_registry(const http::Request& request) const {
+  const std::string_view named = request.query.get("ns").value_or("");
+  if (named.empty()) return {};
+  const auto is_named = [named](const std::string& url) { return url_has_host(url, named); };
+  const auto field_is_named = [&](std::string_view field) {
+    return is_named("https://" + std::string(request.headers.get(field).value_or("")));
+  };
+  const MutexLock lock(mutex_);
+  const bool is_own = urls_.empty() ? field_is_named("Host") || field_is_named(store_host_header)
+                                    : std::ranges::any_of(urls_, is_named);
+  return is_own ? std::string_view() : named;
+}
+
 bool url_has_host(std::string_view url, std::string_view host) {
   return http::same_name(without_default_port(authority_of(url), url), without_default_port(host, url));
 }

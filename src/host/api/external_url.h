@@ -14,6 +14,9 @@
 
 namespace hansa::api {
 
+// In a request that a cache node has forwarded, this is the Host field with which the cache node reached this server.
+inline constexpr std::string_view store_host_header = "Hansa-Store-Host";
+
 // What a request reveals about the URL that its client has used.
 enum class HostMatch : std::uint8_t {
   exact,     // It has the scheme and the host of the chosen URL, in the same spelling.
@@ -40,6 +43,10 @@ class ExternalUrls {
   bool has_origin(std::string_view origin) const;
   // Returns true if a listed URL has another host or port than `host`, the value of a Host field.
   bool has_other_than(std::string_view host) const;
+  // Returns the registry that containerd's `?ns=` names, or an empty string if the parameter is absent or names this
+  // registry. containerd also sends it to a cache node or a member that stands in for this registry. The names of this
+  // registry are the hosts of the listed URLs. Without any, they are those in Host and in store_host_header.
+  std::string_view foreign_registry(const http::Request& request) const;
 
  private:
   mutable Mutex mutex_;

@@ -114,7 +114,7 @@ Result<void> Gateway::add_grant(const http::Request& request, const Credential& 
               .size = size,
               .expires = static_cast<std::uint64_t>(expires.time_since_epoch().count())};
   if (request.query.get("ticket").value_or("").empty()) {  // The API ignores the hints of a client with a ticket.
-    grant.registry = request.query.get("ns").value_or("");
+    HANSA_TRY(grant.registry, http::percent_decode(field_of(decision, distribution::blob_registry_header)));
     grant.via = field_of(request.headers, "Hansa-Via");
   }
   response.headers.add(std::string(grant_header), sign_grant(grant, options_.secret.current));

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "host/api/external_url.h"
 #include "host/api/token.h"
 #include "net/http/protocol/text.h"
 
@@ -38,6 +39,7 @@ http::Headers headers_of_client(const http::Headers& received, const Client& cli
   for (std::size_t i = 1; i < relay.forwarded_for.size(); ++i) chain += ", " + relay.forwarded_for[i];
   headers.add(std::string(forwarded_for), std::move(chain));
   if (client.secure) headers.add(std::string(forwarded_proto), "https");
+  headers.set(api::store_host_header, std::string(received.get("Host").value_or("")));
   headers.set("Host", client.host);
   headers.set("X-Forwarded-Host", client.host);  // A proxy before the store nodes has written its own name there.
   return headers;

@@ -47,6 +47,7 @@ bool ends_at_this_node(std::string_view name) {
                           grant_header,
                           distribution::blob_header,
                           distribution::blob_size_header,
+                          distribution::blob_registry_header,
                           distribution::blob_repository_header});
 }
 

@@ -23,6 +23,8 @@ inline constexpr std::string_view blob_inline = "inline";  // Asks for the conte
 inline constexpr std::string_view blob_check = "check";
 inline constexpr std::string_view blob_size_header = "Hansa-Blob-Size";
 inline constexpr std::string_view blob_repository_header = "Hansa-Blob-Repository";
+// The auth::MirrorHints::registry that the decision has used, percent-encoded. Absent if that is empty.
+inline constexpr std::string_view blob_registry_header = "Hansa-Blob-Registry";
 inline constexpr std::string_view blob_stored = "stored";
 // An upstream claims to have the blob, but its bytes are not verified yet. The client must get only those bytes, and
 // not a copy that came from another repository.

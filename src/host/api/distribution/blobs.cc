@@ -7,6 +7,7 @@
 #include "host/api/distribution/handlers.h"
 #include "host/api/external_url.h"
 #include "net/http/pacing/pacer.h"
+#include "net/http/protocol/text.h"
 #include "net/http/server/client_network.h"
 #include "registry/ticket.h"
 
@@ -96,6 +97,9 @@ http::Response decision(http::Response response, const Call& call, const registr
   response.headers.add(std::string(blob_header), std::string(content.reader ? blob_arriving : blob_stored));
   response.headers.add(std::string(blob_size_header), std::to_string(content.head.size));
   response.headers.add(std::string(blob_repository_header), call.repository.text());
+  if (const std::string& registry = call.access.options.mirror.registry; !registry.empty()) {
+    response.headers.add(std::string(blob_registry_header), http::percent_encode(registry, ""));
+  }
   return response;
 }
 

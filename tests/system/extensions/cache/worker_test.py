@@ -6,6 +6,7 @@ import shutil
 
 import cache_testing
 import hansa_testing
+import mirror_testing
 import small_disks
 from cache_testing import MIB
 
@@ -66,3 +67,34 @@ class PeerAuthority(Case):
         for node in nodes:
             self.pull(node, path)
         self.assertEqual(sum(node.metric('fetched_bytes_total{source="peer"}') for node in nodes), MIB)
+
+
+class OwnName(Case):
+    """The upstream stands for quay.io alone, so a request for any other registry is not passed to it."""
+
+    def start_mirror(self, **config):
+        self.upstream = self.server('upstream')
+        entry = {'urls': [f'http://{self.upstream.name}'], 'onDemand': True, 'namespaces': ['quay.io']}
+        entry['content'] = [{'prefix': '**'}]
+        extensions = cache_testing.METRICS['extensions'] | mirror_testing.sync_config(entry)['extensions']
+        self.start_store({'extensions': extensions} | config)
+        self.node = self.start_node()
+
+    def check(self, mirrored, refused):
+        for server in (self.store, self.node):
+            for name in (*mirrored, *refused):
+                with self.subTest(server=server.directory.name, name=name):
+                    path = f'/v2/app/blobs/{self.upstream.push_blob("app", os.urandom(MIB))}?ns={name}'
+                    if name in refused:
+                        self.assertEqual(server.request('GET', path).status, 404)
+                    else:
+                        self.assertNotIn('Hansa-Blob-Registry', self.pull(server, path).headers)
+        self.assertEqual(self.node.metric('reads_total{result="bypass"}'), 0, 'a grant has not worked')
+
+    def test_ns_is_ignored_if_it_is_a_listed_host(self):
+        self.start_mirror(http={'externalUrl': [f'https://{NAME}', 'http://old.example:5000/prefix']})
+        self.check([NAME, 'Registry.Example:443', 'old.example:5000', 'quay.io'], ['old.example', 'other.example'])
+
+    def test_without_a_list_ns_is_ignored_if_it_is_the_host_that_was_reached(self):
+        self.start_mirror()
+        self.check([f'127.0.0.1:{self.store.port}', 'quay.io'], [NAME])
