@@ -112,6 +112,7 @@ Result<void> CacheApplication::listen() {
   HANSA_TRY(options.inherited_socket, activated_socket(config_.http.port, log_));
   options.traffic = &traffic_;
   options.pacer = pacer_.get();
+  options.paces_local_clients = false;
   http::Handler handler = [this](http::Request& request) { return startup_.handle(request); };
   HANSA_TRY(server_, http::listen(loops_, std::move(options), std::move(handler), log_));
   return {};

@@ -27,7 +27,15 @@ void Flow::begin(const Transfer& transfer, const std::string& client, std::uint6
   if (is_small && transfer.priority == Priority::download) body_->priority = Priority::interactive;
 }
 
+void Flow::begin_local(std::uint64_t head, std::uint64_t length) {
+  head_ = head;
+  length_ = length;
+  written_ = 0;
+  local_ = true;
+}
+
 void Flow::end() {
+  local_ = false;
   keep_tokens(0);
   body_.reset();
   length_ = exempt_ = 0;
@@ -44,7 +52,7 @@ io::Task<bool> Flow::wait_for_tokens(std::uint64_t wanted) {
 
 void Flow::wrote(std::uint64_t bytes) {
   written_ += bytes;
-  if (pacer_ == nullptr || bytes == 0) return;
+  if (pacer_ == nullptr || local_ || bytes == 0) return;
   if (tokens_ > 0) {
     tokens_ -= bytes;
     return;

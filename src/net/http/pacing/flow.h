@@ -25,6 +25,8 @@ class Flow {
   // Begins a message whose body follows a head of `head` bytes. `length` is that of the body, or 0 if it is unknown.
   // The heads of downloads, and the first max_small_body bytes of transfers to peers, are counted but never wait.
   void begin(const Transfer& transfer, const std::string& client, std::uint64_t head, std::uint64_t length);
+  // Begins a message that does not cross the link, and is therefore neither delayed nor counted by the pacer.
+  void begin_local(std::uint64_t head, std::uint64_t length);
   void end();
 
   // Returns how many of `wanted` bytes may be written now.
@@ -51,6 +53,7 @@ class Flow {
   std::uint64_t head_ = 0;
   std::uint64_t length_ = 0;
   std::uint64_t written_ = 0;
+  bool local_ = false;
   bool waits_ = false;
   bool in_turn_ = false;
 };

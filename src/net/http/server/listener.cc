@@ -129,6 +129,15 @@ PeerAddress peer_address(const sockaddr_storage& from) {
   return {text.data(), ntohs(v6.sin6_port)};
 }
 
+// The kernel gives a connection to one of its own addresses that same address as the source, except in 127.0.0.0/8.
+bool is_local_peer(int descriptor, const std::string& peer) {
+  if (peer.starts_with("127.")) return true;
+  sockaddr_storage own{};
+  socklen_t length = sizeof own;
+  return ::getsockname(descriptor, reinterpret_cast<sockaddr*>(&own), &length) == 0 &&
+         peer_address(own).address == peer;
+}
+
 std::optional<PeerAddress> listening_address(int descriptor) {
   if (socket_option(descriptor, SO_TYPE) != SOCK_STREAM || socket_option(descriptor, SO_ACCEPTCONN) != 1) {
     return std::nullopt;

@@ -31,6 +31,9 @@ struct PeerAddress {
 };
 PeerAddress peer_address(const sockaddr_storage& from);
 
+// Returns true if the peer of the connection `descriptor`, whose address is `peer`, is on this machine.
+bool is_local_peer(int descriptor, const std::string& peer);
+
 // Returns the address on which `descriptor` listens, or nullopt if it is not a listening TCP socket.
 std::optional<PeerAddress> listening_address(int descriptor);
 

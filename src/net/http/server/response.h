@@ -16,6 +16,7 @@ struct ResponseContext {
   bool close = false;                   // The connection closes after the response.
   bool tls = false;                     // Set by send_response(). Such responses have Strict-Transport-Security.
   const std::string* client = nullptr;  // The client's address, for pacing. Null if no request was read.
+  bool local = false;                   // The response is exempt from pacing (ServerOptions::paces_local_clients).
 };
 
 // Describes how a response body is framed.

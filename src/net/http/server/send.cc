@@ -189,9 +189,11 @@ io::Task<Result<bool>> prepare_first(const Response& response, const BodyPlan& p
 void begin_flow(Flow& flow, const Response& response, const BodyPlan& plan, const ResponseContext& facts,
                 std::size_t head) {
   // A message without a body counts as a small one.
+  if (!plan.send && facts.local) return flow.begin_local(head, 0);
   if (!plan.send || facts.client == nullptr) return flow.begin({.priority = Priority::peer}, {}, head, 0);
   const auto* stream = std::get_if<StreamBody>(&response.body);
   const std::uint64_t length = plan.length.value_or(stream != nullptr ? stream->source->declared_size() : 0);
+  if (facts.local) return flow.begin_local(head, length);
   flow.begin(response.transfer, *facts.client, head, length);
 }
 

@@ -69,6 +69,9 @@ struct ServerOptions {
   Limits limits;
   io::Traffic* traffic = nullptr;  // Optional counter of body bytes and downloads. Must outlive the server.
   Pacer* pacer = nullptr;          // If null, nothing is paced.
+  // If false, the pacer neither delays nor counts the responses to a client on this machine, unless the request shows a
+  // sign of a proxy.
+  bool paces_local_clients = true;
   // A listening TCP or Unix socket that replaces `address` and `port`. The server duplicates it and leaves it open.
   std::optional<int> inherited_socket = std::nullopt;
   // The proxies whose X-Forwarded-For names the client. The connection of such a proxy counts against the limits of a

@@ -8,6 +8,7 @@
 
 #include "base/io/wait.h"
 #include "net/http/server/client_network.h"
+#include "net/http/server/listener.h"
 #include "net/http/transport/send_queue.h"
 
 namespace hansa::http {
@@ -103,7 +104,9 @@ Session::Session(LoopState& loop, Accepted accepted)
       peer_{.client = std::move(accepted.client), .client_port = accepted.port, .tls = false, .certificate = {}},
       network_(std::move(accepted.network)),
       admission_(accepted.admission),
-      trusted_proxy_(accepted.trusted_proxy) {
+      trusted_proxy_(accepted.trusted_proxy),
+      local_(loop.pacer != nullptr && !loop.server.options.paces_local_clients &&
+             is_local_peer(accepted.descriptor, peer_.client)) {
   entry_ = loop_.enter_session(*this);
 }
 
@@ -196,7 +199,7 @@ io::Task<void> Session::run() {
     const Wake wake = co_await channel_.wait(step, deadline);
     if (wake != Wake::ready) co_return false;
   }
-  if (loop_.pacer != nullptr) loop_.pacer->count(tls_handshake_bytes);
+  if (loop_.pacer != nullptr && !local_) loop_.pacer->count(tls_handshake_bytes);
   peer_.tls = true;
   peer_.tls_version = stream.tls_version();
   peer_.certificate = stream.client_certificate();
@@ -381,10 +384,12 @@ io::Task<bool> Session::deliver(const Request& request, Response& response, Resp
   // 4. Send the response with send_response() in send.cc, and report its end to the access log.
   const std::size_t limit = channel_.limits().drain_body;
   const bool keep = head->keep_alive && !response.close && !loop_.draining && body.worth_draining(limit);
-  const ResponseContext facts{.head = request.method == Method::head,
-                              .http10 = head->http10,
-                              .close = !keep,
-                              .client = &request.connection.client};
+  const ResponseContext facts{
+      .head = request.method == Method::head,
+      .http10 = head->http10,
+      .close = !keep,
+      .client = &request.connection.client,
+      .local = local_ && response.transfer.priority != Priority::peer && !shows_sign_of_proxy(request)};
   const bool closes = !keep || plan_body(response, facts).until_close;
   if (!co_await deliver(request, response, facts)) co_return false;
   ++answered_;

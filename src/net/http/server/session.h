@@ -95,6 +95,7 @@ class Session {
   End end_ = End::close;
   Admission admission_;
   const bool trusted_proxy_;
+  const bool local_;  // The TCP peer is on this machine, and the server does not pace such clients.
   bool idle_ = false;
   // The priority of the response that is being sent, or that the kernel may still be sending.
   std::optional<Priority> sending_;

@@ -1,8 +1,11 @@
 """Tests what a cache node needs to run on every worker."""
 
+import http.client
 import json
 import os
 import shutil
+import socket
+import time
 
 import cache_testing
 import hansa_testing
@@ -98,3 +101,39 @@ class OwnName(Case):
     def test_without_a_list_ns_is_ignored_if_it_is_the_host_that_was_reached(self):
         self.start_mirror()
         self.check([f'127.0.0.1:{self.store.port}', 'quay.io'], [NAME])
+
+
+class LocalClients(Case):
+    RATE = 1_000_000  # Bytes per second.
+    SLOW = {'http': {'address': '0.0.0.0', 'limits': {'bandwidth': '1MB/s'}}}
+
+    def seconds_to_pull(self, server, path, **request):
+        began = time.monotonic()
+        self.pull(server, path, **request)
+        return time.monotonic() - began
+
+    def test_a_cache_node_paces_a_local_client_only_with_a_sign_of_a_proxy(self):
+        self.start_store()
+        node = self.start_node(config=self.SLOW)
+        # Each of the first two pulls would take a minute if it were paced.
+        path = self.push(60 * self.RATE)
+        self.assertLess(self.seconds_to_pull(node, path), 30)
+        self.assertLess(self.seconds_to_pull(node, path), 30)
+        seconds = self.seconds_to_pull(node, self.push(2 * self.RATE), headers={'Via': '1.1 proxy'})
+        self.assertTrue(1.5 < seconds < 30, seconds)
+
+    def test_a_client_is_local_if_it_has_the_address_at_which_it_reaches_the_node(self):
+        with socket.socket(type=socket.SOCK_DGRAM) as probe:
+            if probe.connect_ex(('192.0.2.1', 1)) != 0:
+                self.skipTest('this machine has no default route')
+            address = probe.getsockname()[0]
+        self.start_store()
+        node = self.start_node(config=self.SLOW)
+        node.connect = lambda **_: http.client.HTTPConnection(address, node.port)
+        self.assertLess(self.seconds_to_pull(node, self.push(60 * self.RATE)), 30)
+        node.connect = lambda **_: http.client.HTTPConnection('127.0.0.1', node.port, source_address=(address, 0))
+        self.assertGreater(self.seconds_to_pull(node, self.push(2 * self.RATE)), 1.5)
+
+    def test_a_store_node_paces_a_local_client(self):
+        self.start_store(self.SLOW)
+        self.assertGreater(self.seconds_to_pull(self.store, self.push(2 * self.RATE)), 1.5)
