@@ -2897,7 +2897,9 @@ components:
           description: The running cache nodes. Absent if there is no credential for any.
           items:
             type: object
-            required: [site, url, credential, version, cache_bytes, cache_limit, hits, misses]
+            required:
+              [site, url, credential, version, cache_bytes, cache_limit, hits, misses, store_bytes, peer_bytes,
+               unstored_size]
             properties:
               site: {type: string}
               url: {type: string}
@@ -2907,6 +2909,11 @@ components:
               cache_limit: {type: integer}
               hits: {type: integer}
               misses: {type: integer}
+              store_bytes: {type: integer, description: Bytes of blobs from the registry since the node started.}
+              peer_bytes: {type: integer, description: Bytes of blobs from other cache nodes since the node started.}
+              unstored_size:
+                type: integer
+                description: The size of the latest blob within an hour for which the cache was too small, or 0.
         history: {$ref: '#/components/schemas/RecentTraffic'}
     MetadataStatus:
       type: object

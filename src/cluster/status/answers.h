@@ -291,6 +291,9 @@ struct CacheNode {
   std::uint64_t cache_limit = 0;
   std::uint64_t hits = 0;
   std::uint64_t misses = 0;
+  std::uint64_t store_bytes = 0;
+  std::uint64_t peer_bytes = 0;
+  std::uint64_t unstored_size = 0;
 };
 void for_fields(Is<CacheNode> auto& self, auto field) {
   field("site", self.site);
@@ -301,6 +304,9 @@ void for_fields(Is<CacheNode> auto& self, auto field) {
   field("cache_limit", self.cache_limit);
   field("hits", self.hits);
   field("misses", self.misses);
+  field("store_bytes", self.store_bytes);
+  field("peer_bytes", self.peer_bytes);
+  field("unstored_size", self.unstored_size);
 }
 
 struct ClusterStatus {

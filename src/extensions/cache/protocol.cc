@@ -41,6 +41,9 @@ void for_fields(Is<Report> auto& report, auto field) {
   field("cache_limit", report.cache_limit);
   field("hits", report.hits);
   field("misses", report.misses);
+  field("store_bytes", report.store_bytes);
+  field("peer_bytes", report.peer_bytes);
+  field("unstored_size", report.unstored_size);
 }
 
 void for_fields(Is<SiteView> auto& view, auto field) {

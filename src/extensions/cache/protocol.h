@@ -87,6 +87,11 @@ struct Report {
   std::uint64_t cache_limit = 0;
   std::uint64_t hits = 0;
   std::uint64_t misses = 0;
+  std::uint64_t store_bytes = 0;  // Of blobs that came from store nodes.
+  std::uint64_t peer_bytes = 0;   // Of blobs that came from other cache nodes.
+  // The size of the latest blob that the node has forwarded without storing it, because its cache is too small. 0 if
+  // there was none within an hour.
+  std::uint64_t unstored_size = 0;
   bool leaving = false;
   std::string site = {};  // The store node sets these two from the credential.
   std::string credential_id = {};

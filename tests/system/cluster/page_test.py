@@ -392,25 +392,30 @@ class FakeStatusPage(PageCase):
         self.assertIsNone(self.text('#alarms'))
 
     def test_page_lists_the_cache_nodes(self):
-        self.respond_with(
-            self.members(2)
-            | {
-                'cache_nodes': [
-                    {
-                        'site': 'berlin',
-                        'url': 'http://10.0.0.7:5000',
-                        'credential': '3f9c0a51d2e7',
-                        'version': '1',
-                        'cache_bytes': MIB,
-                        'cache_limit': 16 * MIB,
-                        'hits': 3,
-                        'misses': 1,
-                    }
-                ]
-            }
-        )
+        first = {
+            'site': 'berlin',
+            'url': 'http://10.0.0.7:5000',
+            'credential': '3f9c0a51d2e7',
+            'version': '1',
+            'cache_bytes': MIB,
+            'cache_limit': 16 * MIB,
+            'hits': 3,
+            'misses': 1,
+            'store_bytes': MIB,
+            'peer_bytes': MIB,
+            'unstored_size': 0,
+        }
+        second = first | {'url': 'http://10.0.0.8:5000', 'store_bytes': 0, 'peer_bytes': 2 * MIB}
+        self.respond_with(self.members(2) | {'cache_nodes': [first, second, first | {'site': 'paris'}]})
         self.open()
         self.assertRegex(self.text('#cache-nodes tbody'), r'(?s)10.0.0.7:5000.*berlin.*75 % of 4 reads')
+        self.assertRegex(self.text('#cache-sites tbody'), r'(?s)berlin\s*2\s*1.0 MiB\s*3.0 MiB \(75 %\).*paris')
+        self.assertIsNone(self.text('#small-caches'))
+
+        self.respond_with(self.members(2) | {'cache_nodes': [first, second | {'unstored_size': 20 * MIB}]})
+        self.open()
+        self.assertRegex(self.text('#small-caches'), r'1 node is too small for a blob of 20.* Raise storage.cacheSize')
+        self.assertIn('too small for 20', self.text('#cache-nodes tbody tr:nth-child(2)'))
 
     def test_markup_and_scripts_in_the_status_are_shown_as_text(self):
         status = self.members(2)

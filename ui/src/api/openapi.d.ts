@@ -2157,6 +2157,12 @@ export interface components {
                 cache_limit: number;
                 hits: number;
                 misses: number;
+                /** @description Bytes of blobs from the registry since the node started. */
+                store_bytes: number;
+                /** @description Bytes of blobs from other cache nodes since the node started. */
+                peer_bytes: number;
+                /** @description The size of the latest blob within an hour for which the cache was too small, or 0. */
+                unstored_size: number;
             }[];
             history: components["schemas"]["RecentTraffic"];
         };

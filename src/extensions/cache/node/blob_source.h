@@ -32,6 +32,8 @@ struct Counters {
   std::atomic<std::uint64_t> store_bytes = 0;
   std::atomic<std::uint64_t> peer_bytes = 0;
   std::atomic<std::uint64_t> peer_failures = 0;
+
+  std::atomic<std::uint64_t> unstored_size = 0;  // Not a total. See Report::unstored_size.
 };
 
 inline constexpr io::Duration transfer_stall_timeout = std::chrono::seconds(20);

@@ -105,7 +105,10 @@ Report CacheNode::report() const {
           .cache_bytes = disk_.index().bytes(),
           .cache_limit = options_.cache.max_bytes,
           .hits = counters_.hits,
-          .misses = counters_.misses};
+          .misses = counters_.misses,
+          .store_bytes = counters_.store_bytes,
+          .peer_bytes = counters_.peer_bytes,
+          .unstored_size = counters_.unstored_size};
 }
 
 void CacheNode::refresh_metrics() {
@@ -122,6 +125,8 @@ void CacheNode::refresh_metrics() {
   gauge("hansa_cache_node_store_nodes", "Store nodes that answered their last request", stores_.count_reachable());
   gauge("hansa_cache_node_bytes", "Disk space of the cached blobs", disk_.index().bytes());
   gauge("hansa_cache_node_limit_bytes", "The value of storage.cacheSize", options_.cache.max_bytes);
+  gauge("hansa_cache_node_unstored_blob_bytes", "Size of the latest blob within an hour that did not fit the cache",
+        counters_.unstored_size);
   total("hansa_cache_node_evictions_total", "Blobs that were removed to make space", disk_.evictions());
   total("hansa_cache_node_disk_errors_total", "Errors of the cache's disk, and corrupt files", disk_.errors());
   total("hansa_cache_node_peer_failures_total", "Failed transfers from other cache nodes", counters_.peer_failures);

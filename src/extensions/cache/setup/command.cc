@@ -1,5 +1,8 @@
 // `hansa cache` creates, lists or revokes the credentials of cache nodes.
+#include <map>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "base/version.h"
 #include "extensions/cache/join_url.h"
@@ -44,8 +47,42 @@ Result<void> revoke_cache_credential(Call& call) {
                    "revoked " + call.text("--id") + "; its cache nodes serve no further request");
 }
 
+void print_cache_sites(const std::vector<answers::CacheNode>& nodes) {
+  struct Totals {
+    std::size_t nodes = 0;
+    std::uint64_t store_bytes = 0;
+    std::uint64_t peer_bytes = 0;
+  };
+  std::map<std::string, Totals> sites;
+  for (const answers::CacheNode& node : nodes) {
+    Totals& site = sites[node.site];
+    ++site.nodes;
+    site.store_bytes += node.store_bytes;
+    site.peer_bytes += node.peer_bytes;
+  }
+  Rows rows{{"SITE", "CACHE NODES", "FROM THE REGISTRY", "FROM ITS OWN NODES"}};
+  for (const auto& [name, site] : sites) {
+    rows.push_back({name, std::to_string(site.nodes), format_size(site.store_bytes), format_size(site.peer_bytes)});
+  }
+  print_line();
+  print_line(format_rows(rows));
+}
+
+void print_small_caches(const std::vector<answers::CacheNode>& nodes) {
+  bool any = false;
+  for (const answers::CacheNode& node : nodes) {
+    if (node.unstored_size == 0) continue;
+    if (!std::exchange(any, true)) print_line();
+    print_line("The cache of " + node.url + " is too small: it could not store a blob of " +
+               format_size(node.unstored_size) + ".");
+  }
+  if (any)
+    print_line("Raise storage.cacheSize, or free space on the disk. Until then, such blobs are downloaded again.");
+}
+
 void print_cache_nodes(const answers::ClusterStatus& status) {
   if (!status.cache_nodes || status.cache_nodes->empty()) return;
+  print_cache_sites(*status.cache_nodes);
   Rows rows{{"CACHE NODE", "SITE", "CACHED", "HITS", "MISSES", "CREDENTIAL", "VERSION"}};
   for (const answers::CacheNode& node : *status.cache_nodes) {
     rows.push_back({node.url, node.site, format_size(node.cache_bytes) + " of " + format_size(node.cache_limit),
@@ -53,6 +90,7 @@ void print_cache_nodes(const answers::ClusterStatus& status) {
   }
   print_line();
   print_line(format_rows(rows));
+  print_small_caches(*status.cache_nodes);
 }
 
 int serve_cache(const config::Config& config, io::Clock& clock, server::ServerLog& log) {

@@ -11,7 +11,7 @@ import cache_testing
 import hansa_testing
 import mirror_testing
 import small_disks
-from cache_testing import MIB
+from cache_testing import MIB, SECONDS
 
 NAME = 'registry.example'
 
@@ -137,3 +137,31 @@ class LocalClients(Case):
     def test_a_store_node_paces_a_local_client(self):
         self.start_store(self.SLOW)
         self.assertGreater(self.seconds_to_pull(self.store, self.push(2 * self.RATE)), 1.5)
+
+
+class Status(Case):
+    def text(self):
+        return hansa_testing.run(hansa_testing.BINARY, 'cluster', 'status', self.store.config_file).stdout
+
+    def test_the_status_shows_what_a_site_took_from_the_registry_and_from_its_nodes(self):
+        self.start_store()
+        nodes, path = [self.start_node(name) for name in 'abc'], self.push(2 * MIB)
+        cache_testing.await_site(nodes)
+        for node in nodes:
+            self.pull(node, path)
+
+        def totals():
+            listed = cache_testing.status(self.store.config_file)['cache_nodes']
+            return [sum(node[name] for node in listed) for name in ('store_bytes', 'peer_bytes', 'unstored_size')]
+
+        hansa_testing.wait_for(lambda: totals() == [2 * MIB, 4 * MIB, 0], SECONDS, 'the nodes have reported')
+        self.assertRegex(self.text(), r'FROM THE REGISTRY +FROM ITS OWN NODES\nhere +3 +2(\.0)? MiB +4(\.0)? MiB')
+        self.assertNotIn('too small', self.text())
+        self.assertEqual(nodes[0].metric('unstored_blob_bytes'), 0)
+
+    def test_the_status_names_a_node_that_reports_a_small_cache(self):
+        self.start_store()
+        report = cache_testing.field(url='http://10.0.0.7:5000', version='1', unstored_size=30 << 30)
+        headers = {'Hansa-Cache': self.credential['join'].split('#')[1], 'Hansa-Report': report}
+        self.assertEqual(self.store.request('GET', '/v2/_hansa/cache/heartbeat', headers=headers).status, 200)
+        self.assertRegex(self.text(), r'10.0.0.7:5000 is too small.* 30(\.0)? GiB.\nRaise storage.cacheSize')
