@@ -374,11 +374,23 @@ Result<void> run_recover(Call& call) {
   return {};
 }
 
+Result<std::vector<std::string>> registry_addresses(Call& call) {
+  if (call.has("--server")) {
+    HANSA_TRY(std::string server, parse_mirror_url("--server", call.text("--server")));
+    return std::vector{std::move(server)};
+  }
+  HANSA_TRY(const auto status, call.get<answers::ClusterStatus>({.path = cluster_status_path}));
+  return mirror_addresses(status, call.text("--client"));
+}
+
 Result<void> show_client_config(Call& call) {
   HANSA_TRY(const MirrorFormat format, parse_mirror_format(call.text("FORMAT")));
-  HANSA_TRY(const auto status, call.get<answers::ClusterStatus>({.path = cluster_status_path}));
-  HANSA_TRY(const auto addresses, mirror_addresses(status, call.text("--client")));
-  HANSA_TRY(const std::string file, mirror_file(format, addresses, call.text("--name")));
+  std::string cache_node;
+  if (call.has("--cache-node")) {
+    HANSA_TRY(cache_node, parse_mirror_url("--cache-node", call.text("--cache-node")));
+  }
+  HANSA_TRY(const auto addresses, registry_addresses(call));
+  HANSA_TRY(const std::string file, mirror_file(format, addresses, call.text("--name"), cache_node));
   call.print({{"addresses", addresses}, {"file", file}}, std::string(strings::trim_end(file)));
   return {};
 }
@@ -441,7 +453,9 @@ void add_cluster_commands(Commands& commands) {
       .add(Topic::server, "client-config", "Print a configuration for containerd or podman that lists all members",
            {argument("FORMAT", "containerd (hosts.toml) or podman (registries.conf)"),
             text_option("--name", "NAME", "Registry name in image references (default: the first member's address)"),
-            text_option("--client", "NAME", "Name of the client machine; each name gets its own order of members")})
+            text_option("--client", "NAME", "Name of the client machine; each name gets its own order of members"),
+            text_option("--server", "URL", "List this URL of the registry or its load balancer instead of the members"),
+            text_option("--cache-node", "URL", "Cache node on the client machine, which containerd asks first")})
       .details(client_config_help)
       .anywhere(show_client_config);
 }

@@ -90,8 +90,13 @@ inline constexpr const char* client_config_help =
 The first line of the output shows where to install the file.
 See docs/how-to/run-behind-a-proxy.md.
 
+With --cache-node, containerd still resolves tags at the registry, and pulls from there while the cache node is down.
+The process at that URL receives the client's passwords, so use https:// or a port below 1024. For https://, put the
+authority of the node's certificate beside the file, as cache-node-ca.pem.
+
 Examples:
   hansa client-config containerd config.json --name registry.example --client worker1
+  hansa client-config containerd config.json --server https://registry.example --cache-node https://localhost:5050
   hansa client-config podman config.json --name registry.example)";
 
 inline constexpr const char* cluster_help =

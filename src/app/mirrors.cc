@@ -27,11 +27,16 @@ bool is_name(std::string_view name) {
   return !name.empty() && name.size() <= max_name && std::ranges::all_of(name, fits) && !name.contains("//");
 }
 
-std::string containerd_file(const std::vector<std::string>& addresses, const std::string& name) {
+std::string containerd_file(const std::vector<std::string>& addresses, const std::string& name,
+                            const std::string& cache_node) {
   std::string out = "# /etc/containerd/certs.d/" + name +
                     "/hosts.toml; containerd's registry.config_path must be /etc/containerd/certs.d\n"
                     "server = \"" +
                     addresses.front() + "\"\n";
+  if (!cache_node.empty()) {
+    out += "\n[host.\"" + cache_node + "\"]\n  capabilities = [\"pull\"]\n";
+    if (!is_plain(cache_node)) out += "  ca = \"cache-node-ca.pem\"\n";
+  }
   for (const auto& address : addresses) {
     out += "\n[host.\"" + address + "\"]\n  capabilities = [\"pull\", \"resolve\", \"push\"]\n";
   }
@@ -73,16 +78,29 @@ Result<std::vector<std::string>> mirror_addresses(const answers::ClusterStatus& 
   }
   std::ranges::sort(ranked);
   if (ranked.empty()) {
-    return make_error(
-        ErrorCode::unavailable,
-        "no active member has an address for clients; set cluster.node.url (a single node needs no mirrors)");
+    return make_error(ErrorCode::unavailable,
+                      "no active member has an address for clients; set cluster.node.url (a single node needs no "
+                      "mirrors), or name the registry with --server");
   }
   std::vector<std::string> out;
   for (auto& [dead, sort_key, url] : ranked) out.push_back(std::move(url));
   return out;
 }
 
-Result<std::string> mirror_file(MirrorFormat format, const std::vector<std::string>& addresses, std::string name) {
+Result<std::string> parse_mirror_url(std::string_view option, std::string text) {
+  if (text.ends_with('/')) text.pop_back();
+  const std::string host = host_of(text);
+  if ((text.starts_with("http://") || text.starts_with("https://")) && is_name(host) && !host.contains('/'))
+    return text;
+  return make_error(ErrorCode::invalid,
+                    std::string(option) + " must be http(s)://host[:port] in lower case, not \"" + text + "\"");
+}
+
+Result<std::string> mirror_file(MirrorFormat format, const std::vector<std::string>& addresses, std::string name,
+                                const std::string& cache_node) {
+  if (format != MirrorFormat::containerd && !cache_node.empty()) {
+    return make_error(ErrorCode::invalid, "--cache-node applies only to the format containerd; remove it");
+  }
   if (addresses.empty()) return make_error(ErrorCode::unavailable, "the cluster has no members");
   if (name.empty()) name = host_of(addresses.front());
   for (const auto& text : {name, host_of(addresses.front())}) {
@@ -91,7 +109,8 @@ Result<std::string> mirror_file(MirrorFormat format, const std::vector<std::stri
                         "\"" + text + "\" is not a valid registry name; it must be host[:port][/path]");
     }
   }
-  return format == MirrorFormat::containerd ? containerd_file(addresses, name) : podman_file(addresses, name);
+  return format == MirrorFormat::containerd ? containerd_file(addresses, name, cache_node)
+                                            : podman_file(addresses, name);
 }
 
 }  // namespace hansa::cli

@@ -22,8 +22,15 @@ Result<MirrorFormat> parse_mirror_format(std::string_view text);
 // member qualifies.
 Result<std::vector<std::string>> mirror_addresses(const answers::ClusterStatus& status, const std::string& client);
 
+// Returns `text` without a final slash. Fails with ErrorCode::invalid unless it is http(s)://host[:port]. `option` is
+// for the message.
+Result<std::string> parse_mirror_url(std::string_view option, std::string text);
+
 // Returns the file's content. `name` is the registry name in image references, such as "registry.example". If it is
 // empty, the first address's host and port are used. Fails with ErrorCode::invalid if the name is malformed.
-Result<std::string> mirror_file(MirrorFormat format, const std::vector<std::string>& addresses, std::string name);
+// `cache_node` is empty or a result of parse_mirror_url(). containerd asks that node first, but never for a tag. podman
+// cannot be combined with it.
+Result<std::string> mirror_file(MirrorFormat format, const std::vector<std::string>& addresses, std::string name,
+                                const std::string& cache_node = {});
 
 }  // namespace hansa::cli

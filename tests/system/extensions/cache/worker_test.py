@@ -1,4 +1,4 @@
-"""Tests what a cache node needs to run on every worker."""
+"""Tests what a cache node needs to run on every worker (docs/how-to/distribute-large-models.md)."""
 
 import http.client
 import json
@@ -6,10 +6,12 @@ import os
 import shutil
 import socket
 import time
+import tomllib
 
 import cache_testing
 import hansa_testing
 import mirror_testing
+import real_clients
 import small_disks
 from cache_testing import MIB, SECONDS
 
@@ -165,3 +167,47 @@ class Status(Case):
         headers = {'Hansa-Cache': self.credential['join'].split('#')[1], 'Hansa-Report': report}
         self.assertEqual(self.store.request('GET', '/v2/_hansa/cache/heartbeat', headers=headers).status, 200)
         self.assertRegex(self.text(), r'10.0.0.7:5000 is too small.* 30(\.0)? GiB.\nRaise storage.cacheSize')
+
+
+class ClientConfig(Case):
+    def client_config(self, *words, check=True):
+        return hansa_testing.run(hansa_testing.BINARY, 'client-config', *words, check=check)
+
+    def test_containerd_takes_only_content_from_the_cache_node_and_pulls_without_it(self):
+        if not shutil.which('containerd'):
+            hansa_testing.missing_tool('containerd is not installed')
+        self.start_store()
+        tls = hansa_testing.Certificates(self.directory / 'tls')
+        node, hosts = self.start_node(tls=tls), self.directory / 'hosts' / NAME
+        server, local = f'http://127.0.0.1:{self.store.port}', f'https://{node.name}'
+        text = self.client_config('containerd', '--name', NAME, '--server', server, '--cache-node', local).stdout
+        self.assertEqual(list(tomllib.loads(text)['host']), [local, server])
+        hosts.mkdir(parents=True)
+        (hosts / 'hosts.toml').write_text(text)
+        shutil.copy(tls.ca, hosts / 'cache-node-ca.pem')
+        for seed in (1, 2, 3):
+            self.store.push_image('app', f'v{seed}', seed=seed, layers=1, layer_size=MIB)
+
+        with real_clients.containerd(self.directory) as address:
+            fetch = ['ctr', '--address', address, 'content', 'fetch', '--hosts-dir', hosts.parent]
+            hansa_testing.run(*fetch, f'{NAME}/app:v1')
+            self.assertGreater(node.metric('fetched_bytes_total{source="store"}'), MIB)
+            node.stop()
+            hansa_testing.run(*fetch, f'{NAME}/app:v2')
+            other = hansa_testing.Certificates(self.directory / 'other')
+            impostor = self.start_node('impostor', tls=other, port=node.port)
+            hansa_testing.run(*fetch, f'{NAME}/app:v3')
+        impostor.stop()
+        self.assertNotIn('/v2/', impostor.log())
+        self.assertIn('/v2/app/blobs/', node.log())
+        self.assertNotIn('/manifests/v1', node.log())
+
+    def test_bad_options_are_explained(self):
+        server = ['--server', f'https://{NAME}']
+        for words, message in [
+            (['podman', *server, '--cache-node', 'https://localhost:5050'], 'only to the format containerd'),
+            (['containerd', *server, '--cache-node', 'localhost:5050'], '--cache-node must be http(s)://host'),
+            (['containerd', *server, '--cache-node', 'http://a"]'], '--cache-node must be http(s)://host'),
+            (['containerd', '--server', f'https://{NAME}/v2'], '--server must be http(s)://host'),
+        ]:
+            self.assertIn(message, self.client_config(*words, check=False).stderr)
