@@ -92,7 +92,7 @@ See docs/how-to/run-behind-a-proxy.md.
 
 With --cache-node, containerd still resolves tags at the registry, and pulls from there while the cache node is down.
 The process at that URL receives the client's passwords, so use https:// or a port below 1024. For https://, put the
-authority of the node's certificate beside the file, as cache-node-ca.pem.
+authority of the node's certificate beside the file, as cache-node-ca.pem. See docs/how-to/distribute-large-models.md.
 
 Examples:
   hansa client-config containerd config.json --name registry.example --client worker1

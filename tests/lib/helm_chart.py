@@ -1,6 +1,8 @@
 """Renders the Helm chart."""
 
 import json
+import re
+import textwrap
 
 import yaml
 
@@ -18,6 +20,17 @@ def guide_values(mode):
         return cache
     hansa_testing.merge(common, bucket if mode == 'bucket' else {})
     return common
+
+
+def daemon_set_steps(language):
+    """Returns the fenced blocks in the numbered steps of the guide to the DaemonSet."""
+    text = (hansa_testing.ROOT / 'docs/how-to/distribute-large-models.md').read_text()
+    return [textwrap.dedent(block) for block in re.findall(rf'^ +```{language}\n(.*?)^ +```', text, re.M | re.S)]
+
+
+def daemon_set_values():
+    [block] = daemon_set_steps('yaml')
+    return yaml.safe_load(block)
 
 
 def helm(*words, values=None, check=True):
@@ -50,7 +63,9 @@ def render(values):
 
 
 def workload(objects):
-    return objects.get(('StatefulSet', 'hansa')) or objects['Deployment', 'hansa']
+    return (
+        objects.get(('StatefulSet', 'hansa')) or objects.get(('DaemonSet', 'hansa')) or objects['Deployment', 'hansa']
+    )
 
 
 def config_map(objects):

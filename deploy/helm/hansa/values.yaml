@@ -2,7 +2,7 @@
 
 # disk: a StatefulSet whose pods store the images on their own volumes.
 # bucket: a Deployment on the bucket in config.storage.storageDriver.
-# cache: a Deployment of cache nodes for a registry that runs elsewhere or in another release.
+# cache: a Deployment or a DaemonSet of cache nodes for a registry that runs elsewhere or in another release.
 mode: disk
 replicaCount: 3  # At least 3 on disks.
 
@@ -43,6 +43,18 @@ bucket:
 cache:
   existingSecret: ""  # Required in this mode. Its key "join-url" holds the URL from `hansa cache create`.
   volume: {}          # The emptyDir of the cache. A sizeLimit must exceed config.storage.cacheSize (10GiB).
+  # One cache node on each worker, in the worker's own network (docs/how-to/distribute-large-models.md). The caches
+  # leave a fifth of each disk free. replicaCount, antiAffinity and podDisruptionBudget do not apply.
+  daemonSet:
+    enabled: false
+    # The process on this port receives pull secrets. It therefore needs tls.existingSecret, with a certificate for
+    # localhost and the key ca.crt, or else a number below 1024, for which Hansa runs as root.
+    port: 5050
+    containerd:
+      # URLs of the registry, with the hosts that images name, such as https://registry.example. For each, a pod
+      # installs a hosts.toml on its worker, and removes it when it stops.
+      registries: []
+      configPath: /etc/containerd/certs.d  # The registry.config_path of containerd.
 
 # The chart generates each of the next two Secrets once, unless you name your own. It requires your own if it is
 # rendered without access to the cluster, as by Argo CD, because it would generate new ones every time.

@@ -16,7 +16,7 @@ storage:
   rootDirectory: /var/lib/hansa/data
 http:
   address: 0.0.0.0
-  port: 5000
+  port: {{ include "hansa.port" . }}
   {{- if .Values.tls.existingSecret }}
   tls: {cert: /run/hansa/tls/tls.crt, key: /run/hansa/tls/tls.key}
   {{- end }}
@@ -28,6 +28,9 @@ http:
 role: cache
 cache:
   join: ${file:/run/hansa/cache/join-url}
+  {{- if .Values.cache.daemonSet.enabled }}
+  url: {{ include "hansa.scheme" . }}://${env:HOST_IP}:{{ include "hansa.port" . }}
+  {{- end }}
 {{- else }}
 cluster:
   {{- if eq .Values.mode "disk" }}
@@ -83,6 +86,15 @@ http:
 {{- if eq .Values.mode "disk" }}
 cluster:
   route: {{ .Values.disk.route }}
+{{- end }}
+{{- if .Values.cache.daemonSet.enabled }}
+cache:
+  # By default, the kubelet removes images and evicts pods when less than 15% is free.
+  minFreeSpace: 20%
+  {{- if .Values.tls.existingSecret }}
+  peerName: localhost
+  peerCacert: /run/hansa/tls/ca.crt
+  {{- end }}
 {{- end }}
 {{- end -}}
 

@@ -46,6 +46,10 @@ labels:
 {{- include "hansa.name" . }}-{{ include "hansa.configChecksum" . | trunc 10 -}}
 {{- end -}}
 
+{{- define "hansa.port" -}}
+{{- ternary .Values.cache.daemonSet.port 5000 .Values.cache.daemonSet.enabled -}}
+{{- end -}}
+
 {{- define "hansa.scheme" -}}
 {{- ternary "http" "https" (empty .Values.tls.existingSecret) -}}
 {{- end -}}

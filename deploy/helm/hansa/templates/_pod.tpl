@@ -2,6 +2,13 @@
 {{- define "hansa.pod" -}}
 {{- $maintenance := and (eq .Values.mode "disk") .Values.disk.maintenance -}}
 {{- $scheme := include "hansa.scheme" . | upper -}}
+{{- $daemon := .Values.cache.daemonSet -}}
+{{- $securityContext := .Values.securityContext -}}
+{{- if and $daemon.enabled (lt (int $daemon.port) 1024) -}}
+  {{- /* Kubernetes gives an added capability only to root. */ -}}
+  {{- $binds := dict "capabilities" (dict "add" (list "NET_BIND_SERVICE")) -}}
+  {{- $securityContext = mergeOverwrite (include "hansa.rootContext" . | fromJson) $binds -}}
+{{- end -}}
 metadata:
   labels:
     {{- include "hansa.labels" . | nindent 4 }}
@@ -14,6 +21,11 @@ spec:
   automountServiceAccountToken: false
   # The variables of a Service named hansa would begin with HANSA_.
   enableServiceLinks: false
+  {{- if $daemon.enabled }}
+  # containerd reaches the node at the loopback address, and the other nodes reach it at the worker's address.
+  hostNetwork: true
+  dnsPolicy: ClusterFirstWithHostNet
+  {{- end }}
   terminationGracePeriodSeconds: {{ ternary 1 .Values.terminationGracePeriodSeconds $maintenance }}
   securityContext: {{ toJson .Values.podSecurityContext }}
   {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
@@ -58,7 +70,7 @@ spec:
         failureThreshold: 2
       {{- end }}
       ports:
-        - {name: registry, containerPort: 5000}
+        - {name: registry, containerPort: {{ include "hansa.port" . }}}
         {{- if eq .Values.mode "disk" }}
         - {name: peer, containerPort: 5001}
         - {name: etcd-client, containerPort: 5379}
@@ -72,22 +84,38 @@ spec:
         {{- with .Values.disk.zoneLabel }}
         - {name: POD_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}}
         {{- end }}
+        {{- if $daemon.enabled }}
+        - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
+        {{- end }}
         {{- with .Values.env }}{{ toYaml . | nindent 8 }}{{ end }}
       {{- with .Values.envFrom }}
       envFrom: {{ toJson . }}
       {{- end }}
       resources: {{ toJson .Values.resources }}
-      securityContext: {{ toJson .Values.securityContext }}
+      securityContext: {{ toJson $securityContext }}
       volumeMounts:
         - {name: data, mountPath: /var/lib/hansa}
         {{- include "hansa.mounts" . | nindent 8 }}
+    {{- if $daemon.containerd.registries }}
+    {{- include "hansa.containerdContainer" . | nindent 4 }}
+    {{- end }}
   volumes:
+    {{- if $daemon.containerd.registries }}
+    - {name: containerd, hostPath: {path: {{ $daemon.containerd.configPath }}, type: DirectoryOrCreate}}
+    {{- end }}
     {{- if ne .Values.mode "disk" }}
     {{- $volume := ternary .Values.bucket.cache .Values.cache.volume (eq .Values.mode "bucket") }}
     - {name: data, emptyDir: {{ toJson ($volume | default dict) }}}
     {{- end }}
     - {name: config, configMap: {name: {{ include "hansa.configMap" . }}}}
     {{- include "hansa.volumes" . | nindent 4 }}
+{{- end -}}
+
+{{/* securityContext with the user root, as JSON. */}}
+{{- define "hansa.rootContext" -}}
+{{- $context := deepCopy (.Values.securityContext | default dict) -}}
+{{- $_ := set $context "runAsUser" 0 -}}
+{{- set $context "runAsNonRoot" false | toJson -}}
 {{- end -}}
 
 {{- define "hansa.image" -}}
@@ -153,7 +181,7 @@ imagePullPolicy: {{ .pullPolicy }}
 {{- end -}}
 
 {{- define "hansa.antiAffinity" -}}
-{{- if ne .Values.antiAffinity "none" -}}
+{{- if and (ne .Values.antiAffinity "none") (not .Values.cache.daemonSet.enabled) -}}
 {{- $pods := dict "matchLabels" (include "hansa.selector" . | fromYaml) | toJson -}}
 podAntiAffinity:
   preferredDuringSchedulingIgnoredDuringExecution:

@@ -40,6 +40,9 @@ spec:
       env:
         - {name: POD_NAME, value: {{ include "hansa.name" . }}-0}
         - {name: POD_ZONE, value: check}
+        {{- if .Values.cache.daemonSet.enabled }}
+        - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
+        {{- end }}
         {{- with .Values.env }}{{ toYaml . | nindent 8 }}{{ end }}
       {{- with .Values.envFrom }}
       envFrom: {{ toJson . }}

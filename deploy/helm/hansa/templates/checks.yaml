@@ -9,6 +9,17 @@
 {{- if and (not $cache) .Values.cache.existingSecret -}}
   {{- fail "cache.existingSecret applies only if mode is cache; install the cache nodes as a second release" -}}
 {{- end -}}
+{{- with .Values.cache.daemonSet -}}
+  {{- if and .enabled (not $cache) -}}
+    {{- fail "cache.daemonSet applies only if mode is cache; install the cache nodes as a second release" -}}
+  {{- end -}}
+  {{- if and .containerd.registries (not .enabled) -}}
+    {{- fail "cache.daemonSet.containerd.registries needs a cache node on each worker; set cache.daemonSet.enabled" -}}
+  {{- end -}}
+  {{- if and .enabled (not $.Values.tls.existingSecret) (ge (int .port) 1024) -}}
+    {{- fail (printf "any process that listens on port %d of a worker receives its pull secrets; set tls.existingSecret to a certificate for localhost, or set cache.daemonSet.port below 1024, which only a privileged pod can take. See docs/how-to/distribute-large-models.md" (int .port)) -}}
+  {{- end -}}
+{{- end -}}
 {{- if and (ne .Values.mode "bucket") $driver -}}
   {{- fail "config.storage.storageDriver names a bucket; set mode to bucket, or remove it" -}}
 {{- end -}}

@@ -1,4 +1,4 @@
-{{- if ne .Values.mode "disk" -}}
+{{- if and (ne .Values.mode "disk") (not .Values.cache.daemonSet.enabled) -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -24,7 +24,7 @@ spec:
   selector:
     {{- include "hansa.selector" . | nindent 4 }}
   ports:
-    - {name: registry, port: 5000}
+    - {name: registry, port: {{ include "hansa.port" . }}}
     {{- if eq .Values.mode "disk" }}
     - {name: peer, port: 5001, appProtocol: tcp}
     - {name: etcd-client, port: 5379, appProtocol: tcp}
