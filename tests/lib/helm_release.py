@@ -52,7 +52,7 @@ class Release:
         )
 
     def remove(self):
-        self.kubectl('delete', 'statefulsets,deployments,jobs', '--all', '--wait=false')
+        self.kubectl('delete', 'statefulsets,deployments,daemonsets,jobs', '--all', '--wait=false')
         self.kubectl('delete', 'pods', '--all', '--grace-period=1', '--wait=false')
         self.kubectl('delete', 'namespace', self.namespace, '--wait=false')
 

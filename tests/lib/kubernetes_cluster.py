@@ -142,7 +142,8 @@ def configuration(directory):
                 sandbox_image = "{SANDBOX_IMAGE}"
                 restrict_oom_score_adj = true
                 disable_apparmor = true
-                cni = {{bin_dir = "{CNI_PLUGINS}", conf_dir = "{directory}/cni"}}''',
+                cni = {{bin_dir = "{CNI_PLUGINS}", conf_dir = "{directory}/cni"}}
+                registry = {{config_path = "/etc/containerd/certs.d"}}''',
     }
 
 

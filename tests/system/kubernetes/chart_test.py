@@ -1,7 +1,9 @@
 """Runs the Helm chart under a real kubelet. `./dev test --nightly=kubernetes` selects these tests."""
 
 import contextlib
+import json
 import os
+import pathlib
 import re
 import subprocess
 import time
@@ -9,9 +11,11 @@ import time
 import pytest
 import yaml
 
+import cache_testing
 import cluster_testing
 import containers
 import hansa_testing
+import helm_chart
 import helm_release
 import kubernetes_cluster
 import store_servers
@@ -280,3 +284,101 @@ def test_a_workload_logs_in_with_its_token_and_cache_nodes_serve_the_images(new_
     with site.replacing_all_pods():
         site.upgrade({'config': {'log': {'level': 'warn'}}})
     release.check_images(site.url())
+
+
+def push_private_image(store, tag, seed):
+    """Returns the size of the image's blobs. Its files are random, so its pod pulls it but cannot start."""
+    layout = store.directory / f'layout{seed}'
+    digest = hansa_testing.make_layout(layout, seed=seed, layers=2, file_size=500_000)
+    blobs = {f'sha256:{file.name}': file.read_bytes() for file in (layout / 'blobs/sha256').iterdir()}
+    manifest = json.loads(blobs.pop(digest))
+    for blob in blobs.values():
+        store.push_blob('private', blob, 'ann')
+    store.push_manifest('private', tag, manifest, user='ann')
+    return sum(map(len, blobs.values()))
+
+
+def pull_with_a_pod(release, image, secret):
+    """Returns whether the kubelet has pulled `image` at its first attempt."""
+    name = f'pull-{os.urandom(4).hex()}'
+    spec = {
+        'restartPolicy': 'Never',
+        'imagePullSecrets': [{'name': secret}] if secret else [],
+        'containers': [{'name': 'app', 'image': image, 'imagePullPolicy': 'Always'}],
+    }
+    release.kubectl(
+        'create',
+        '--filename=-',
+        stdin=json.dumps({'apiVersion': 'v1', 'kind': 'Pod', 'metadata': {'name': name}, 'spec': spec}),
+    )
+
+    def outcomes():
+        events = release.get('events', f'--field-selector=involvedObject.name={name}')['items']
+        return [one['message'] for one in events if re.match('Successfully pulled|Failed to pull', one['message'])]
+
+    messages = release.wait(outcomes, f'the kubelet has tried {image}')
+    print(*messages, sep='\n')
+    release.kubectl('delete', 'pod', name, '--wait=false')
+    return all(message.startswith('Successfully') for message in messages)
+
+
+@pytest.mark.parametrize('tls', [True, False], ids=['tls', 'privileged_port'])
+def test_a_pod_pulls_a_private_image_through_the_daemon_set_and_without_it(cluster, release, tmp_path, tls):
+    port = hansa_testing.free_port()
+    name = f'{kubernetes_cluster.ADDRESS}:{port}'
+    config = cache_testing.METRICS | {'http': {'address': '0.0.0.0', 'externalUrl': f'http://{name}'}}
+    hosts = pathlib.Path(f'/proc/{cluster.pid}/root/etc/containerd/certs.d/{name}')
+    with hansa_testing.Server(tmp_path / 'store', port=port, users={'ann': 'word'}, config=config) as store:
+
+        def sent():
+            """Returns the bytes of blobs that the registry has sent to cache nodes, and to clients."""
+            metrics = store.request('GET', '/metrics', user='ann')
+            names = ('hansa_cache_gateway_sent_bytes_total', 'hansa_blob_sent_bytes_total')
+            return [cache_testing.sample(metrics, one) for one in names]
+
+        sizes = [push_private_image(store, f'v{number}', seed=port * 2 + number) for number in range(2)]
+        credential = cache_testing.create(store.config_file, 'workers')
+        release.kubectl(
+            'label', '--overwrite', 'namespace', release.namespace, 'pod-security.kubernetes.io/enforce=privileged'
+        )
+        release.create_secret('hansa-join', {'join-url': credential['join']})
+        release.kubectl(
+            'create',
+            'secret',
+            'docker-registry',
+            'pull',
+            f'--docker-server={name}',
+            '--docker-username=ann',
+            '--docker-password=word',
+        )
+        [script] = [block for block in helm_chart.daemon_set_steps('sh') if 'openssl' in block]
+        script = script.replace('-n hansa-cache', f'-n {release.namespace}')
+        hansa_testing.run('bash', '-ec', script, cwd=tmp_path, env=cluster.environment)
+        guide = helm_chart.daemon_set_values()
+        hansa_testing.merge(release.values, {key: guide[key] for key in ('mode', 'cache', 'config')})
+        daemon_set = {'containerd': {'registries': [f'http://{name}']}} | ({} if tls else {'port': 505})
+        hansa_testing.merge(release.values, {'cache': {'daemonSet': daemon_set}, 'tls': guide['tls'] if tls else {}})
+        release.values['config']['cache'] = {'minFreeSpace': '1%'}  # This machine may not have a fifth free.
+        release.upgrade({})
+        release.wait_ready(1)
+        release.upgrade({})  # This runs the Job that checks the configuration.
+        release.wait((hosts / 'hosts.toml').exists, 'the file for containerd is installed')
+        url = f'https://{kubernetes_cluster.ADDRESS}:5050' if tls else f'http://{kubernetes_cluster.ADDRESS}:505'
+        assert cache_testing.listed(store.config_file, 'workers') == {url}
+
+        assert not pull_with_a_pod(release, f'{name}/private:v0', None)
+        assert pull_with_a_pod(release, f'{name}/private:v0', 'pull')
+        assert sent() == [sizes[0], 0]
+
+        # Without its credential the node cannot start again, while its pod and the file remain.
+        [pod] = release.pods()
+        cache_testing.revoke(store.config_file, credential)
+        release.kubectl('exec', pod, '--container=hansa', '--', 'kill', '1')
+        release.wait(lambda: 'CrashLoopBackOff' in str(release.pods()[pod]['status']), 'the cache node is stopped')
+        assert (hosts / 'hosts.toml').exists()
+        assert pull_with_a_pod(release, f'{name}/private:v1', 'pull')
+        assert sent() == sizes
+
+        release.helm('uninstall', 'hansa')
+        release.wait(lambda: not release.pods(), 'the pod is gone')
+        assert not hosts.exists()
