@@ -86,7 +86,8 @@ Result<std::unique_ptr<io::File>> Cache::NewFile::open_for_reading() {
 
 Result<void> Cache::NewFile::install(const oci::Digest& digest, disk::ChunkSums sums) {
   remove_evicted();
-  const CacheEntry entry = cache_.index_.new_entry(digest, *reserved_);
+  const bool secondary = cache_.options_.is_secondary && cache_.options_.is_secondary(digest);
+  const CacheEntry entry = cache_.index_.new_entry(digest, *reserved_, secondary);
   HANSA_RETURN_IF_ERROR(write(entry.size, as_bytes(disk::encode_sidecar(digest, entry.size, sums))));
   io::Disk& disk = cache_.ports_.disk;
   // XFS frees the blocks beyond the end of a file when its writer closes it. A truncation would wait for the disk.

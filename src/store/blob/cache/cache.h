@@ -1,7 +1,7 @@
 // Cache keeps copies of blobs that are stored elsewhere on the local disk. Its directory contains:
 //
-//   blobs/<sequence>-<size>-<algorithm>-<hex>   a blob, followed by its chunk checksums (store/blob/disk/sidecar.h)
-//   tmp/<random>                                fills in progress
+//   blobs/[s]<sequence>-<size>-<algorithm>-<hex>   a blob, followed by its chunk checksums (store/blob/disk/sidecar.h)
+//   tmp/<random>                                   fills in progress
 //
 // Nothing is ever fsynced. Instead, a process verifies each chunk against its checksum before it first serves it, so a
 // file that a power failure damaged is found and removed. Failures to store a blob are reported as

@@ -23,17 +23,20 @@ std::optional<std::uint64_t> take_number(std::string_view& text) {
 }  // namespace
 
 std::string CacheEntry::file_name() const {
-  return fmt::format("{}-{}-{}-{}", sequence, size, oci::to_string(digest.algorithm()), digest.hex());
+  return fmt::format("{}{}-{}-{}-{}", secondary ? "s" : "", sequence, size, oci::to_string(digest.algorithm()),
+                     digest.hex());
 }
 
 std::optional<CacheEntry> CacheEntry::parse(std::string_view file_name) {
+  const bool secondary = file_name.starts_with('s');
+  if (secondary) file_name.remove_prefix(1);
   const auto sequence = take_number(file_name);
   const auto size = take_number(file_name);
   std::string text(file_name);
   std::ranges::replace(text, '-', ':');
   const auto digest = oci::Digest::parse(text);
   if (!sequence || !size || !digest) return std::nullopt;
-  return CacheEntry{.sequence = *sequence, .size = *size, .digest = *digest};
+  return CacheEntry{.sequence = *sequence, .size = *size, .digest = *digest, .secondary = secondary};
 }
 
 std::uint64_t cached_file_size(std::uint64_t blob_size) {
@@ -64,6 +67,7 @@ std::optional<CacheEntry> CacheIndex::use(const oci::Digest& digest) {
   CacheEntry* found = entries_.use(digest);
   if (found == nullptr) return std::nullopt;
   found->idle = false;
+  secondary_.use(digest);
   return *found;
 }
 
@@ -85,9 +89,9 @@ void CacheIndex::release(std::uint64_t size) {
   --reserved_files_;
 }
 
-CacheEntry CacheIndex::new_entry(const oci::Digest& digest, std::uint64_t size) {
+CacheEntry CacheIndex::new_entry(const oci::Digest& digest, std::uint64_t size, bool secondary) {
   const MutexLock guard(mutex_);
-  return {.sequence = ++last_sequence_, .size = size, .digest = digest};
+  return {.sequence = ++last_sequence_, .size = size, .digest = digest, .secondary = secondary};
 }
 
 std::optional<CacheEntry> CacheIndex::commit(const CacheEntry& entry) {
@@ -100,13 +104,13 @@ std::optional<CacheEntry> CacheIndex::commit(const CacheEntry& entry) {
 bool CacheIndex::remove(const CacheEntry& entry) {
   const MutexLock guard(mutex_);
   const CacheEntry* found = entries_.peek(entry.digest);
-  return found != nullptr && found->sequence == entry.sequence && entries_.take(entry.digest).has_value();
+  return found != nullptr && found->sequence == entry.sequence && take(entry.digest).has_value();
 }
 
 std::vector<CacheEntry> CacheIndex::take_idle() {
   std::vector<CacheEntry> idle;
   const MutexLock guard(mutex_);
-  while (entries_.size() > 0 && entries_.oldest().idle) idle.push_back(entries_.take_oldest());
+  while (entries_.size() > 0 && entries_.oldest().idle) idle.push_back(*take(entries_.oldest().digest));
   entries_.for_each([](CacheEntry& entry) { entry.idle = true; });
   return idle;
 }
@@ -129,13 +133,21 @@ std::uint64_t CacheIndex::files() const {
 }
 
 std::optional<CacheEntry> CacheIndex::insert(const CacheEntry& entry) {
-  return entries_.put(entry.digest, entry, cached_file_size(entry.size));
+  const auto replaced = take(entry.digest);
+  entries_.put(entry.digest, entry, cached_file_size(entry.size));
+  if (entry.secondary) secondary_.put(entry.digest, entry.digest, 0);
+  return replaced;
+}
+
+std::optional<CacheEntry> CacheIndex::take(oci::Digest digest) {
+  secondary_.take(digest);
+  return entries_.take(digest);
 }
 
 void CacheIndex::evict(std::uint64_t min_freed, std::vector<CacheEntry>& evicted) {
   const std::uint64_t target = std::min(entries_.weight() - min_freed, max_bytes_ - reserved_bytes_);
   while (entries_.weight() > target || entries_.size() + reserved_files_ > max_files_) {
-    evicted.push_back(entries_.take_oldest());
+    evicted.push_back(*take(secondary_.size() > 0 ? secondary_.oldest() : entries_.oldest().digest));
   }
 }
 

@@ -22,9 +22,10 @@ struct CacheEntry {
   std::uint64_t sequence = 0;  // Orders the files by age, and keeps a late removal from hitting a newer copy.
   std::uint64_t size = 0;      // Of the blob, in bytes.
   oci::Digest digest;
-  bool idle = false;  // Unused since the last CacheIndex::take_idle(). This is not part of the name.
+  bool secondary = false;  // Another node is responsible for the blob, so this copy is evicted before the others.
+  bool idle = false;       // Unused since the last CacheIndex::take_idle(). This is not part of the name.
 
-  std::string file_name() const;  // <sequence>-<size>-<algorithm>-<hex>
+  std::string file_name() const;  // [s]<sequence>-<size>-<algorithm>-<hex>
   static std::optional<CacheEntry> parse(std::string_view file_name);
 };
 
@@ -49,14 +50,14 @@ class CacheIndex {
   // nullopt, with nothing changed, if evicting all would not suffice. Either release() or commit() must follow.
   std::optional<std::vector<CacheEntry>> reserve(std::uint64_t size, std::uint64_t min_freed);
   void release(std::uint64_t size);
-  CacheEntry new_entry(const oci::Digest& digest, std::uint64_t size);
+  CacheEntry new_entry(const oci::Digest& digest, std::uint64_t size, bool secondary);
   // Turns a reservation into an entry. Returns the entry that it replaces.
   std::optional<CacheEntry> commit(const CacheEntry& entry);
   // Returns false if the entry was already removed or replaced.
   bool remove(const CacheEntry& entry);
   // Removes and returns the entries that were not used since the previous call.
   std::vector<CacheEntry> take_idle();
-  // Removes and returns the oldest entries that occupy at least `bytes`, or all of them.
+  // Removes and returns the next entries to evict that occupy at least `bytes`, or all of them.
   std::vector<CacheEntry> shrink(std::uint64_t bytes);
 
   std::uint64_t bytes() const;
@@ -64,12 +65,14 @@ class CacheIndex {
 
  private:
   std::optional<CacheEntry> insert(const CacheEntry& entry) HANSA_REQUIRES(mutex_);
+  std::optional<CacheEntry> take(oci::Digest digest) HANSA_REQUIRES(mutex_);
   void evict(std::uint64_t min_freed, std::vector<CacheEntry>& evicted) HANSA_REQUIRES(mutex_);
 
   const std::uint64_t max_bytes_;
   const std::size_t max_files_;
   mutable Mutex mutex_;
-  Lru<oci::Digest, CacheEntry> entries_ HANSA_GUARDED_BY(mutex_);  // Weighted by cached_file_size().
+  Lru<oci::Digest, CacheEntry> entries_ HANSA_GUARDED_BY(mutex_);     // Weighted by cached_file_size().
+  Lru<oci::Digest, oci::Digest> secondary_ HANSA_GUARDED_BY(mutex_);  // Those of entries_ that are evicted first.
   std::uint64_t reserved_bytes_ HANSA_GUARDED_BY(mutex_) = 0;
   std::size_t reserved_files_ HANSA_GUARDED_BY(mutex_) = 0;
   std::uint64_t last_sequence_ HANSA_GUARDED_BY(mutex_) = 0;
