@@ -373,7 +373,7 @@ TEST_F(BucketDownload, ScrubDistinguishesDamageFromAnOutage) {
 // ---- the cache --------------------------------------------------------------------------------------------------
 
 TEST_F(BucketDownload, CacheEvictsTheLeastRecentlyUsedBlob) {
-  for (const CacheOptions limit : {CacheOptions{.max_bytes = 250'000}, CacheOptions{.max_files = 2}}) {
+  for (const CacheOptions& limit : {CacheOptions{.max_bytes = 250'000}, CacheOptions{.max_files = 2}}) {
     set_cache_size(0);
     options.cache = limit;
     restart();

@@ -17,6 +17,7 @@
 #include "bucket/object_source.h"
 #include "bucket/origin.h"
 #include "bucket/read_plan.h"
+#include "store/blob/chain/chain_origin.h"
 #include "store/blob/crc32c.h"
 #include "store/blob/fetch/partial_blob.h"
 #include "store/blob/fetch/pass_through.h"
@@ -125,19 +126,20 @@ io::Task<Result<void>> await_first_byte(blob::BlobReader& reader) {
 
 }  // namespace
 
-// Supplies an object that has no checksums to the Fetcher that computes them. Its waiters handle damage.
-class Downloader::HashOrigin final : public blob::BlobOrigin {
+// Supplies an object from the bucket, to a chain or to the Fetcher that computes checksums. Its callers handle damage.
+class Downloader::BucketOrigin final : public blob::BlobOrigin {
  public:
-  HashOrigin(Downloader& owner, Object object) : owner_(owner), object_(std::move(object)) {}
+  BucketOrigin(Downloader& owner, Object object) : owner_(owner), object_(std::move(object)) {}
 
   io::Task<Result<io::Semaphore::Permit>> admit() override { return owner_.hashing_.take_in_turn(); }
 
-  io::Task<Result<blob::Transfer>> open(blob::FetchStatus) override {
+  io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override {
     HANSA_CO_TRY(auto* const store, owner_.environment_.find_store(object_.store));
     auto origin = std::make_shared<Origin>(owner_.environment_, *store, object_, std::nullopt);
     auto reader = std::make_shared<Prefetcher>(owner_.environment_, owner_.prefetch_memory_, std::move(origin),
-                                               std::vector{Span{.end = object_.size}});
-    co_return blob::Transfer{.size = object_.size, .body = std::make_shared<blob::ReaderBody>(std::move(reader), 0)};
+                                               std::vector{Span{.offset = status.offset, .end = object_.size}});
+    co_return blob::Transfer{.size = object_.size,
+                             .body = std::make_shared<blob::ReaderBody>(std::move(reader), status.offset)};
   }
 
   io::Task<Result<void>> recover(Error error, blob::FetchStatus) override { co_return error; }
@@ -154,6 +156,7 @@ class Downloader::Reader final : public StreamingReader {
   Reader(Downloader& owner, Read read) : StreamingReader(read.object.size), owner_(owner), read_(std::move(read)) {}
 
   bool is_partial() const override { return read_.sequential; }
+  bool is_passing() const override { return read_.sequential && read_.from == Read::From::origin; }
 
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
     if (offset >= size() || out.empty()) co_return std::size_t{0};
@@ -161,7 +164,7 @@ class Downloader::Reader final : public StreamingReader {
     // A caller that announced the whole blob may read a range after all, which the withheld tail does not protect.
     if (read_.reader == nullptr || (read_.sequential && offset != position_)) {
       read_.spans = {{.offset = offset, .end = std::min(size(), offset + out.size())}};
-      read_.whole = false;
+      read_.whole = read_.open_ended = false;
       HANSA_CO_RETURN_IF_ERROR(co_await owner_.connect(read_));
     }
     while (true) {
@@ -235,7 +238,7 @@ Downloader::Downloader(Environment& environment, blob::Cache& cache, Fills& fill
     : environment_(environment), cache_(cache), fills_(fills), hashes_(checksums_, bucket_stall_timeout) {}
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> Downloader::open(Object object, std::vector<Span> spans,
-                                                                     std::string client) {
+                                                                     bool open_ended, std::string client) {
   if (object.size == 0) {
     co_return ReaderPointer(std::make_shared<blob::MemoryReader>(std::vector<std::byte>(), nullptr));
   }
@@ -247,7 +250,11 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> Downloader::open(Object obje
   ++(hit ? environment_.cache_hits : environment_.cache_misses);
   if (hit && (*cached)->descriptor() >= 0 && (*cached)->is_verified(first.offset, first.length())) co_return cached;
   const bool whole = first.length() == object.size;
-  Read read{.object = std::move(object), .spans = std::move(spans), .client = std::move(client), .whole = whole};
+  Read read{.object = std::move(object),
+            .spans = std::move(spans),
+            .client = std::move(client),
+            .whole = whole,
+            .open_ended = open_ended};
   if (hit) {
     read.reader = *std::move(cached);
   } else if (first.length() > 0) {
@@ -308,8 +315,10 @@ io::Task<Result<void>> Downloader::try_connect(Read& read) {
   auto fill = read.may_use_cache ? fills_.find(read.object) : nullptr;
   if (fill != nullptr) co_return co_await connect_to_fill(read, std::move(fill));
   const bool wants_fill = should_fill(read);
+  const bool may_use_peers = !history_of(digest)->avoids_peers;
+  const bool passes = read.whole && read.may_use_cache && !wants_fill && read.object.size > max_small_size;
   std::optional<ChosenPeer> peer;
-  if (!history_of(digest)->avoids_peers) peer = co_await choose_peer(environment_.ports.peers, digest, wants_fill);
+  if (may_use_peers) peer = co_await choose_peer(environment_.ports.peers, digest, wants_fill || passes);
   if (auto cached = co_await cache_.open(digest); cached && read.may_use_cache) {
     read.from = Read::From::cache;
     read.reader = *std::move(cached);
@@ -317,7 +326,11 @@ io::Task<Result<void>> Downloader::try_connect(Read& read) {
   }
   HANSA_CO_TRY(auto* const store, environment_.find_store(read.object.store));
   read.origin = std::make_shared<Origin>(environment_, *store, read.object, std::move(peer));
-  if (wants_fill) fill = fills_.start(read.origin, read.spans);
+  if (auto group = passes && may_use_peers ? read.origin->group() : nullptr) {
+    co_return co_await connect_to_chain(read, std::move(group));
+  }
+  const bool in_order = read.whole || (read.open_ended && read.spans.front().offset <= blob::max_lead_over_transfer);
+  if (wants_fill) fill = fills_.start(read.origin, in_order ? std::vector<Span>() : read.spans);
   if (fill == nullptr) co_return co_await connect_to_origin(read);
   history_of(digest)->range_bytes = 0;
   co_return co_await connect_to_fill(read, std::move(fill));
@@ -333,7 +346,7 @@ io::Task<Result<void>> Downloader::connect_to_fill(Read& read, std::shared_ptr<F
     read.reader = std::make_shared<WholeFillReader>(fill);
     co_return co_await await_first_byte(*fill);
   }
-  fill->prefer(read.spans);
+  if (!read.whole && !(read.open_ended && fill->will_soon_reach(read.spans.front().offset))) fill->prefer(read.spans);
   auto sums = co_await find_checksums(read.object);
   if (sums && *sums != nullptr) {
     auto memory = range_memory_.reserve(range_buffer_size).value_or(nullptr);
@@ -381,6 +394,24 @@ io::Task<Result<void>> Downloader::connect_to_origin(Read& read) {
   co_return co_await await_first_byte(*stream);
 }
 
+// Reads a whole blob that the cache cannot take, and forwards it to the next node from memory.
+io::Task<Result<void>> Downloader::connect_to_chain(Read& read, std::shared_ptr<chain::Group> group) {
+  const Object& object = read.object;
+  read.reader = nullptr;
+  HANSA_CO_TRY(auto place, co_await direct_reads_.take(object.size, read.client));
+  read.place = place;
+  chain::ChainOrigin::Options options{.key = key_of(object),
+                                      .group = std::move(group),
+                                      .size = object.size,
+                                      .window = environment_.chains.new_window(object.size)};
+  auto origin = std::make_unique<chain::ChainOrigin>(environment_.chains, std::move(options),
+                                                     std::make_unique<BucketOrigin>(*this, object));
+  HANSA_CO_TRY(read.reader,
+               co_await blob::pass_through(std::move(origin), object.digest, bucket_stall_timeout, std::move(place)));
+  read.sequential = true;
+  co_return co_await await_first_byte(*read.reader);
+}
+
 io::Task<Result<ChecksumCache::Sums>> Downloader::find_checksums(const Object& object) {
   if (auto known = checksums_.find(object.digest)) co_return known;
   HANSA_CO_TRY(auto* const store, environment_.find_store(object.store));
@@ -390,7 +421,7 @@ io::Task<Result<ChecksumCache::Sums>> Downloader::find_checksums(const Object& o
 
 io::Task<Result<ChecksumCache::Sums>> Downloader::compute_checksums(const Object& object) {
   blob::FetchRequest request{.key = {.digest = object.digest, .domain = object.store + " " + object.key},
-                             .make_origin = [this, object] { return std::make_unique<HashOrigin>(*this, object); }};
+                             .make_origin = [this, object] { return std::make_unique<BucketOrigin>(*this, object); }};
   HANSA_CO_RETURN_IF_ERROR(co_await hashes_.join(std::move(request), blob::WaitUntil::finished));
   if (auto sums = checksums_.find(object.digest)) co_return sums;
   co_return make_error(ErrorCode::too_many, "limit reached: checksums of blobs held in memory; try again later");

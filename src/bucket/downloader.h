@@ -38,10 +38,11 @@ class Downloader {
   void run(io::TaskScope& scope) { hashes_.run(scope); }
 
   // REQUIRES: there is a first span, and it lies within the object.
-  io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(Object object, std::vector<Span> spans, std::string client);
+  io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(Object object, std::vector<Span> spans, bool open_ended,
+                                                           std::string client);
 
  private:
-  class HashOrigin;
+  class BucketOrigin;
   class Reader;
   using ReaderPointer = std::shared_ptr<blob::BlobReader>;
 
@@ -50,7 +51,8 @@ class Downloader {
     Object object;  // Is replaced if it turns out to be damaged.
     std::vector<Span> spans;
     std::string client;
-    bool whole = false;  // Permits a sequential reader.
+    bool whole = false;       // Permits a sequential reader.
+    bool open_ended = false;  // The only span has no end, so the client may read just a piece of it.
     bool may_use_cache = true;
     int recoveries = 0;
 
@@ -74,6 +76,7 @@ class Downloader {
   io::Task<Result<void>> try_connect(Read& read);
   io::Task<Result<void>> connect_to_fill(Read& read, std::shared_ptr<Fill> fill);
   io::Task<Result<void>> connect_to_origin(Read& read);
+  io::Task<Result<void>> connect_to_chain(Read& read, std::shared_ptr<chain::Group> group);
   // Changes `read` so that it avoids the source that has failed with `error`. Fails if there is no other.
   io::Task<Result<void>> recover(Read& read, Error error);
   bool should_fill(const Read& read);

@@ -9,6 +9,7 @@
 
 #include "bucket/storage.h"
 #include "store/blob/cache/cache_index.h"
+#include "store/blob/chain/chains.h"
 
 namespace hansa::bucket {
 
@@ -17,6 +18,7 @@ struct Environment {
   const StorageOptions options;
   const blob::TemporaryFiles temporary{ports.disk, ports.random, options.directory};
   io::TaskScope* scope = nullptr;  // Set by Storage::start().
+  chain::Chains chains{ports.clock, ports.log};
 
   // See StorageStats.
   std::atomic<std::uint64_t> cache_hits = 0;

@@ -15,10 +15,6 @@ namespace {
 // These waits end when other transfers do, which have their own time limits.
 constexpr io::Duration fill_queue_timeout = std::chrono::hours(24);
 
-blob::FetchKey fill_key(const Object& object) {
-  return {.digest = object.digest, .domain = object.store};
-}
-
 }  // namespace
 
 io::Task<Result<void>> FillQueues::take_free_space(std::uint64_t size) {
@@ -50,8 +46,9 @@ void FillQueues::return_space(std::uint64_t size) {
   returned_.notify();
 }
 
-Fill::Fill(blob::Cache& cache, std::shared_ptr<Origin> origin)
+Fill::Fill(Environment& environment, blob::Cache& cache, std::shared_ptr<Origin> origin)
     : StreamingReader(origin->object().size),
+      environment_(environment),
       cache_(cache),
       origin_(std::move(origin)),
       file_(cache),
@@ -66,6 +63,12 @@ void Fill::prefer(const std::vector<Span>& spans) {
       if (!std::exchange(segments_[index].preferred, true)) preferred_.push_back(index);
     }
   }
+  progressed_.notify();
+}
+
+bool Fill::will_soon_reach(std::uint64_t offset) const {
+  const MutexLock guard(mutex_);
+  return offset <= hashed_ + blob::max_lead_over_transfer;
 }
 
 std::uint64_t Fill::available(std::uint64_t offset) const {
@@ -77,7 +80,14 @@ io::Task<Result<std::size_t>> Fill::read(std::uint64_t offset, Bytes out) {
   if (offset >= size() || out.empty()) co_return std::size_t{0};
   {
     const MutexLock guard(mutex_);
-    if (!outcome_ && !segments_[offset / segment_size].claimed) awaited_.push_back(offset / segment_size);
+    Segment& segment = segments_[offset / segment_size];
+    // A request of its own would fetch bytes that the chain is about to deliver anyway.
+    const bool comes_in_order = !segment.preferred && offset <= hashed_ + blob::max_lead_over_transfer;
+    if (!outcome_ && !comes_in_order) segment.preferred = true;
+    if (!outcome_ && !comes_in_order && !segment.claimed) {
+      awaited_.push_back(offset / segment_size);
+      progressed_.notify();
+    }
   }
   co_return co_await read_when_written(offset, out);
 }
@@ -127,11 +137,23 @@ io::Task<void> Fill::run(FillQueues& queues, io::Semaphore& shared_streams) {
   if (!place) co_return co_await end(place.error());
   co_await queues.take_space(size());
   io::TaskScope streams((co_await io::current_context()).executor());
+  if (auto group = origin_->group()) {
+    const blob::FetchKey key = key_of(origin_->object());
+    receiver_ = chain::Receiver::begin(environment_.chains, {.key = key, .group = std::move(group), .size = size()});
+    streams.spawn("follow the chain of a blob", follow_chain(*place));
+  } else {
+    const MutexLock guard(mutex_);
+    leads_ = true;
+  }
   for (std::size_t count = 0; count < max_streams_per_fill && count * segment_size < size(); ++count) {
     streams.spawn("fetch segments of a blob",
                   fetch_segments(count == 0 ? queues.first_streams.of(size()) : shared_streams, *place));
   }
   auto outcome = co_await verify_and_install();
+  if (receiver_) {
+    if (!outcome && outcome.error().code == ErrorCode::invalid) receiver_->recover(outcome.error());
+    receiver_->finish(outcome.has_value());
+  }
   co_await end(std::move(outcome));
   co_await streams.close();
   if (file_.is_open()) co_await io::blocking(io::Pool::disk, [this] { file_.remove(); });
@@ -163,10 +185,28 @@ bool Fill::has_failed() const {
 
 std::optional<std::size_t> Fill::claim() {
   const MutexLock guard(mutex_);
-  while (!outcome_ && next_in_order_ < segments_.size()) {
+  while (!outcome_ && !(awaited_.empty() && preferred_.empty())) {
     std::deque<std::size_t>& queue = awaited_.empty() ? preferred_ : awaited_;
-    const std::size_t index = queue.empty() ? next_in_order_++ : queue.front();
-    if (!queue.empty()) queue.pop_front();
+    const std::size_t index = queue.front();
+    queue.pop_front();
+    if (!std::exchange(segments_[index].claimed, true)) return index;
+  }
+  const auto index = claim_in_order();
+  if (!index || is_due_at_bucket(*index)) return index;
+  release(*index);
+  return std::nullopt;
+}
+
+void Fill::release(std::size_t index) {
+  segments_[index].claimed = false;
+  next_in_order_ = std::min(next_in_order_, index);
+  if (segments_[index].preferred) awaited_.push_back(index);
+  progressed_.notify();
+}
+
+std::optional<std::size_t> Fill::claim_in_order() {
+  while (!outcome_ && next_in_order_ < segments_.size()) {
+    const std::size_t index = next_in_order_++;
     if (!std::exchange(segments_[index].claimed, true)) return index;
   }
   return std::nullopt;
@@ -174,23 +214,58 @@ std::optional<std::size_t> Fill::claim() {
 
 // A stream is given back after each segment, so that fills take turns.
 io::Task<void> Fill::fetch_segments(io::Semaphore& streams, const io::Semaphore::Permit& place) {
-  while (true) {
+  const auto has_work = [this] {
+    mutex_.assume_held();
+    return !outcome_ && (!awaited_.empty() || !preferred_.empty() ||
+                         (next_in_order_ < segments_.size() && is_due_at_bucket(next_in_order_)));
+  };
+  while (co_await progressed_.wait(has_work)) {
     const auto stream = co_await streams.take(fill_queue_timeout);
     if (!stream) co_return co_await end(stream.error());
     const auto index = claim();
-    if (!index) co_return;
-    if (auto fetched = co_await fetch_segment(*index, place); !fetched) co_return co_await end(std::move(fetched));
+    if (!index) continue;
+    bool may_use_peer = false;
+    std::size_t in_order = 0;
+    {
+      const MutexLock guard(mutex_);
+      may_use_peer = !leads_;
+      in_order = segments_[*index].preferred ? 0 : 1;
+      streams_in_order_ += in_order;
+    }
+    const auto source = origin_->open(rest_of(*index), may_use_peer);
+    auto fetched = co_await fetch_segment(*index, *source, place, /*from_chain=*/false);
+    if (!fetched) co_return co_await end(std::move(fetched));
+    const MutexLock guard(mutex_);
+    streams_in_order_ -= in_order;
+    progressed_.notify();
   }
 }
 
-io::Task<Result<void>> Fill::fetch_segment(std::size_t index, const io::Semaphore::Permit& place) {
-  const Span span{.offset = index * segment_size, .end = std::min(size(), (index + 1) * segment_size)};
-  const auto source = origin_->open(span);
+// Returns the bytes of a segment that have not arrived.
+Span Fill::rest_of(std::size_t index) const {
+  const MutexLock guard(mutex_);
+  return {.offset = index * segment_size + segments_[index].written,
+          .end = std::min(size(), (index + 1) * segment_size)};
+}
+
+// A request to the bucket is given up once the segment is no longer due. Another one later fetches the rest.
+io::Task<Result<void>> Fill::fetch_segment(std::size_t index, io::ByteSource& source,
+                                           const io::Semaphore::Permit& place, bool from_chain) {
+  const Span span = rest_of(index);
   const std::size_t buffer_size = std::min<std::uint64_t>(blob::transfer_buffer_size, span.length());
   const Memory memory = make_memory(buffer_size);
-  std::uint32_t sum = 0;
   for (std::uint64_t at = span.offset; at < span.end;) {
-    HANSA_CO_TRY(const std::size_t count, co_await source->read(Bytes(memory.get(), buffer_size)));
+    std::uint32_t sum = 0;
+    {
+      const MutexLock guard(mutex_);
+      sum = segments_[index].sum;
+      if (!from_chain && !is_due_at_bucket(index)) {
+        release(index);
+        co_return {};
+      }
+    }
+    const Bytes buffer(memory.get(), std::min<std::uint64_t>(buffer_size, span.end - at));
+    HANSA_CO_TRY(const std::size_t count, co_await source.read(buffer));
     // The origin must answer before the cache makes space. Otherwise misses during an outage would empty the cache.
     if (at == span.offset) HANSA_CO_RETURN_IF_ERROR(co_await create_file());
     auto work = [this, at, &sum, data = ConstBytes(memory.get(), count)] {
@@ -201,7 +276,8 @@ io::Task<Result<void>> Fill::fetch_segment(std::size_t index, const io::Semaphor
     at += count;
     place.note_progress();
     const MutexLock guard(mutex_);
-    segments_[index].written = static_cast<std::uint32_t>(at - span.offset);
+    if (std::exchange(written_, written_ + count) == 0) first_written_at_ = environment_.ports.clock.monotonic();
+    segments_[index].written = static_cast<std::uint32_t>(at - index * segment_size);
     segments_[index].sum = sum;
     progressed_.notify();
   }
@@ -217,6 +293,7 @@ io::Task<Result<void>> Fill::create_file() {
     return {};
   };
   created_ = co_await io::blocking(io::Pool::disk, std::move(work));
+  if (*created_ && receiver_) offer_to_chain();
   co_return *created_;
 }
 
@@ -248,6 +325,7 @@ io::Task<Result<void>> Fill::verify_and_install() {
         sum = blob::crc32c(data, sum);
       };
       co_await io::blocking(io::Pool::disk, std::move(hash));
+      if (receiver_) receiver_->advance(hasher.size());
     }
     HANSA_CO_RETURN_IF_ERROR(check_read_back(hasher.size(), sum));
     const MutexLock guard(mutex_);
@@ -263,17 +341,17 @@ io::Task<Result<void>> Fill::verify_and_install() {
 
 std::shared_ptr<Fill> Fills::find(const Object& object) const {
   const MutexLock guard(mutex_);
-  const auto found = running_.find(fill_key(object));
+  const auto found = running_.find(key_of(object));
   return found == running_.end() || found->second->has_failed() ? nullptr : found->second;
 }
 
 std::shared_ptr<Fill> Fills::start(std::shared_ptr<Origin> origin, const std::vector<Span>& first) {
   const Object object = origin->object();
-  const auto fill = std::make_shared<Fill>(cache_, std::move(origin));
+  const auto fill = std::make_shared<Fill>(environment_, cache_, std::move(origin));
   fill->prefer(first);
   {
     const MutexLock guard(mutex_);
-    std::shared_ptr<Fill>& entry = running_[fill_key(object)];
+    std::shared_ptr<Fill>& entry = running_[key_of(object)];
     if (entry != nullptr && !entry->has_failed()) return entry;
     entry = fill;
   }
@@ -284,7 +362,7 @@ std::shared_ptr<Fill> Fills::start(std::shared_ptr<Origin> origin, const std::ve
 io::Task<void> Fills::run(std::shared_ptr<Fill> fill) {
   co_await fill->run(fill->origin()->waits_for_peer() ? behind_peers_ : independent_, shared_streams_);
   const MutexLock guard(mutex_);
-  const auto found = running_.find(fill_key(fill->origin()->object()));
+  const auto found = running_.find(key_of(fill->origin()->object()));
   if (found != running_.end() && found->second == fill) running_.erase(found);
 }
 

@@ -1,6 +1,7 @@
-// A Fill copies one blob into the cache by parallel requests, and lets any number of readers follow it. It fetches the
-// segments that readers wait for first, and the rest in order. It continues when its readers are gone. Fills is the
-// table of the running ones. Private to this module. Thread-safe.
+// A Fill copies one blob into the cache, and lets any number of readers follow it. It fetches the segments that readers
+// wait for first, by parallel requests. The rest arrives in order: from another node of its chain, or by parallel
+// requests to the bucket if it is the head. It continues when its readers are gone. Fills is the table of the running
+// ones. Private to this module. Thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +16,7 @@
 #include "base/io/wakeup.h"
 #include "bucket/origin.h"
 #include "store/blob/cache/cache.h"
+#include "store/blob/chain/receiver.h"
 #include "store/blob/fetch/size_queues.h"
 
 namespace hansa::bucket {
@@ -31,6 +33,8 @@ inline constexpr std::size_t max_shared_streams = 64;
 // Parallel requests can be faster than the hash. A reader of the whole blob may begin a read only so many bytes ahead
 // of the hash, because the reader would otherwise wait for all the difference before its last bytes.
 inline constexpr std::uint64_t max_lead_over_hash = 4 * MiB;
+// The next node of a chain reads in order, so a head reads only as many segments at once as arrive within this time.
+inline constexpr io::Duration max_time_in_flight_for_chain = std::chrono::seconds(2);
 
 // What fills wait for.
 class FillQueues {
@@ -57,15 +61,19 @@ class FillQueues {
 
 // The methods fail like ObjectSource, with ErrorCode::invalid if the content does not match the digest, and with
 // ErrorCode::out_of_space or io if the cache fails.
-class Fill final : public StreamingReader {
+class Fill final : public StreamingReader, public std::enable_shared_from_this<Fill> {
  public:
-  Fill(blob::Cache& cache, std::shared_ptr<Origin> origin);
+  Fill(Environment& environment, blob::Cache& cache, std::shared_ptr<Origin> origin);
 
   const std::shared_ptr<Origin>& origin() const { return origin_; }
   // Has `spans` fetched before the rest of the blob.
   void prefer(const std::vector<Span>& spans);
   // Waits for the byte at `offset`, and returns it with those after it that have arrived. They are NOT verified.
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override;
+  // Returns true if the fill is at most blob::max_lead_over_transfer bytes before `offset`.
+  bool will_soon_reach(std::uint64_t offset) const;
+  // Waits until the byte at `offset` has arrived, or the fill has ended. Fails only with ErrorCode::cancelled.
+  io::Task<Result<void>> await_written(std::uint64_t offset);
   // Waits until the first `count` bytes are hashed, or the fill has ended.
   io::Task<Result<void>> await_hashed(std::uint64_t count);
   // Waits until the blob has matched its digest and is in the cache.
@@ -85,19 +93,33 @@ class Fill final : public StreamingReader {
     bool claimed = false;
   };
 
+  class ForwardedBody;
+
+  // The chain, in fill_chain.cc.
+  io::Task<void> follow_chain(const io::Semaphore::Permit& place);
+  io::Task<Result<void>> copy_from_chain(io::ByteSource& body, std::size_t& index, const io::Semaphore::Permit& place);
+  io::Task<Result<std::size_t>> lead_chain();
+  void offer_to_chain();
+  bool is_due_at_bucket(std::size_t index) const HANSA_REQUIRES(mutex_);
+
   std::optional<std::size_t> claim();
+  std::optional<std::size_t> claim_in_order() HANSA_REQUIRES(mutex_);
+  void release(std::size_t index) HANSA_REQUIRES(mutex_);
   std::uint64_t available(std::uint64_t offset) const HANSA_REQUIRES(mutex_);
   io::Task<void> end(Result<void> outcome);
   Result<void> check_read_back(std::uint64_t end, std::uint32_t sum);
   io::Task<void> fetch_segments(io::Semaphore& streams, const io::Semaphore::Permit& place);
-  io::Task<Result<void>> fetch_segment(std::size_t index, const io::Semaphore::Permit& place);
+  Span rest_of(std::size_t index) const;
+  io::Task<Result<void>> fetch_segment(std::size_t index, io::ByteSource& source, const io::Semaphore::Permit& place,
+                                       bool from_chain);
   io::Task<Result<void>> create_file();
-  io::Task<Result<void>> await_written(std::uint64_t offset);
   io::Task<Result<std::size_t>> read_when_written(std::uint64_t offset, Bytes out);
   io::Task<Result<void>> verify_and_install();
 
+  Environment& environment_;
   blob::Cache& cache_;
   const std::shared_ptr<Origin> origin_;
+  std::shared_ptr<chain::Receiver> receiver_;  // Null if this node is alone.
   blob::Cache::NewFile file_;
   io::Semaphore creating_{"creating a file in the cache", 1};
   bool ending_ = false;
@@ -110,6 +132,11 @@ class Fill final : public StreamingReader {
   std::deque<std::size_t> awaited_ HANSA_GUARDED_BY(mutex_);
   std::deque<std::size_t> preferred_ HANSA_GUARDED_BY(mutex_);
   std::size_t next_in_order_ HANSA_GUARDED_BY(mutex_) = 0;
+  bool leads_ HANSA_GUARDED_BY(mutex_) = false;                // The segments in order come from the bucket.
+  std::size_t streams_in_order_ HANSA_GUARDED_BY(mutex_) = 0;  // Those that read such a segment.
+  bool forwards_ HANSA_GUARDED_BY(mutex_) = false;             // Another node has read from this fill.
+  std::uint64_t written_ HANSA_GUARDED_BY(mutex_) = 0;
+  io::MonotonicTime first_written_at_ HANSA_GUARDED_BY(mutex_);
   std::uint64_t hashed_ HANSA_GUARDED_BY(mutex_) = 0;
   std::optional<Result<void>> outcome_ HANSA_GUARDED_BY(mutex_);
   std::optional<Result<Object>> replacement_ HANSA_GUARDED_BY(mutex_);

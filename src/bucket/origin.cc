@@ -9,11 +9,11 @@ namespace hansa::bucket {
 
 class Origin::Source final : public io::ByteSource {
  public:
-  Source(Origin& origin, Span span) : origin_(origin), rest_(span) {}
+  Source(Origin& origin, Span span, bool may_use_peer) : origin_(origin), rest_(span), may_use_peer_(may_use_peer) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
     if (rest_.length() == 0 || out.empty()) co_return std::size_t{0};
-    if (origin_.peer_ && !origin_.peer_failed_) {
+    if (may_use_peer_ && origin_.peer_ && !origin_.peer_failed_) {
       auto count = co_await read_from_peer(out.first(std::min<std::uint64_t>(out.size(), rest_.length())));
       if (count || (co_await io::current_context()).cancelled()) co_return count;
       origin_.peer_failed_ = true;
@@ -33,8 +33,7 @@ class Origin::Source final : public io::ByteSource {
     HANSA_CO_TRY(const std::size_t count, co_await within_peer_timeout(origin_.environment_.ports.peers,
                                                                        origin_.peer_->id, peer_body_->read(out)));
     if (count == 0) co_return make_error(ErrorCode::disconnected, "the transfer ended early");
-    origin_.used_peer_ = true;
-    origin_.environment_.peer_bytes += count;
+    origin_.count_peer_bytes(count);
     rest_.offset += count;
     if (rest_.length() == 0) {
       // A connection can be reused only if its response was read to the end.
@@ -48,12 +47,23 @@ class Origin::Source final : public io::ByteSource {
 
   Origin& origin_;
   Span rest_;  // What the peer has not sent.
+  const bool may_use_peer_;
   std::shared_ptr<io::ByteSource> peer_body_;
   std::optional<ObjectSource> bucket_;
 };
 
-std::unique_ptr<io::ByteSource> Origin::open(Span span) {
-  return std::make_unique<Source>(*this, span);
+std::unique_ptr<io::ByteSource> Origin::open(Span span, bool may_use_peer) {
+  return std::make_unique<Source>(*this, span, may_use_peer);
+}
+
+std::shared_ptr<chain::Group> Origin::group() {
+  return make_group(environment_.ports.peers, object_, peer_,
+                    [self = shared_from_this()](std::size_t count) { self->count_peer_bytes(count); });
+}
+
+void Origin::count_peer_bytes(std::size_t count) {
+  used_peer_ = true;
+  environment_.peer_bytes += count;
 }
 
 io::Task<Result<Object>> Origin::report_damage(Error error) {

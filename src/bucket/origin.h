@@ -20,7 +20,7 @@ inline bool is_damage(const Error& error) {
   return error.code == ErrorCode::corrupt || error.code == ErrorCode::invalid;
 }
 
-class Origin {
+class Origin : public std::enable_shared_from_this<Origin> {
  public:
   Origin(Environment& environment, object_store::ObjectStore& store, Object object, std::optional<ChosenPeer> peer)
       : environment_(environment), store_(store), object_(std::move(object)), peer_(std::move(peer)) {}
@@ -32,12 +32,15 @@ class Origin {
   bool waits_for_peer() const { return peer_ && peer_->fills && !peer_failed_; }
 
   // The first read sends the request. The source fails like ObjectSource, and never because of the peer.
-  std::unique_ptr<io::ByteSource> open(Span span);
+  std::unique_ptr<io::ByteSource> open(Span span, bool may_use_peer = true);
+  // Returns the group for a chain whose bytes count as those of this origin, or null if this node is alone.
+  std::shared_ptr<chain::Group> group();
   // Reports that the bucket's object is damaged, as `error` says, and returns the one to read instead.
   io::Task<Result<Object>> report_damage(Error error);
 
  private:
   class Source;
+  void count_peer_bytes(std::size_t count);
 
   Environment& environment_;
   object_store::ObjectStore& store_;

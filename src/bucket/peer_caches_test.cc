@@ -1,5 +1,6 @@
 #include <deque>
 
+#include "base/io/rate_limiter.h"
 #include "bucket/peer_client.h"
 #include "bucket/testing/fixture.h"
 #include "sim/ports/network.h"
@@ -48,11 +49,12 @@ class PeerCaches : public Fixture {
       return result;
     };
     node.storage.emplace(ports_of(node.disk, {.network = &node.peer, .self = id, .responding = others}), options);
-    node.peer.serve([this, &node](io::NodeId, io::PeerRequest request) { return handle(node, std::move(request)); });
+    node.peer.serve(
+        [this, &node](io::NodeId from, io::PeerRequest request) { return handle(node, from, std::move(request)); });
     run(node.storage->start(*scope));
   }
-  io::Task<Result<io::PeerResponse>> handle(Node& node, io::PeerRequest request) {
-    HANSA_CO_TRY(auto response, co_await node.storage->handle_peer(std::move(request)));
+  io::Task<Result<io::PeerResponse>> handle(Node& node, io::NodeId from, io::PeerRequest request) {
+    HANSA_CO_TRY(auto response, co_await node.storage->handle_peer(from, std::move(request)));
     if (response.body && wrap_peer_body) response.body = wrap_peer_body(std::move(response.body));
     co_return response;
   }
@@ -103,6 +105,25 @@ TEST_F(PeerCaches, AllNodesTogetherReadAColdBlobOnce) {
   }
 }
 
+// The first head leaves segments that it has begun to read from the bucket, and gets their rest from the chain.
+TEST_F(PeerCaches, NodesKeepTheirBytesWhenTheHeadOfASlowChainIsReplaced) {
+  const std::string bytes = content(24 * MiB);
+  const Object object = push_elsewhere(bytes);
+  store.wrap_body = [](auto body) {
+    return std::make_shared<io::RateLimitedSource>(
+        std::make_shared<SlowSource>(std::move(body)),
+        [](std::size_t count) { return std::chrono::microseconds(5 * count); });
+  };
+  std::deque<Pulled> results;
+  io::TaskScope clients(executor);
+  for (Node& node : nodes) clients.spawn("pull", pull_from(*node.storage, &results.emplace_back(), object, 0, to_end));
+  run(clients.join());
+  for (const Pulled& pulled : results) EXPECT_TRUE(pulled.bytes == bytes);
+  EXPECT_GT(std::ranges::count_if(nodes, [](const Node& node) { return node.storage->stats().downloaded_bytes > 0; }),
+            1);
+  EXPECT_LT(bytes_from_bucket(), bytes.size() * 3 / 2);
+}
+
 TEST_F(PeerCaches, BucketTakesOverFromAPeerThatBreaksOrIsCutOff) {
   const Object object = run(push_to(*nodes[0].storage, text)).value();
   wrap_peer_body = [](auto body) { return std::make_shared<SlowSource>(std::move(body), 300'000); };
@@ -147,7 +168,7 @@ TEST_F(PeerCaches, DamagedObjectIsReportedThroughEveryNode) {
 TEST_F(PeerCaches, RangeOutsideTheBlobIsRefused) {
   const GetArguments get{.object = push_elsewhere(text), .span = {.offset = 0, .end = shared_size + 1}, .fill = true};
   for (const std::string& arguments : {encode_fields(get), std::string("{}")}) {
-    const auto response = run(storage->handle_peer({std::string(cache_get_verb), arguments, nullptr}));
+    const auto response = run(storage->handle_peer(ids[0], {std::string(cache_get_verb), arguments, nullptr}));
     EXPECT_EQ(response.error().code, ErrorCode::invalid);
   }
 }

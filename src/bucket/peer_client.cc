@@ -1,11 +1,13 @@
 #include "bucket/peer_client.h"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 #include <vector>
 
 #include "base/io/wait.h"
 #include "base/rendezvous.h"
+#include "store/blob/chain/peer_transport.h"
 
 namespace hansa::bucket {
 namespace {
@@ -29,13 +31,61 @@ io::Task<void> ask_peer(io::PeerNetwork& network, io::NodeId id, oci::Digest dig
   search.questions.cancel();
 }
 
+// Returns this node and those that respond, the blob's owner first.
+std::vector<io::NodeId> ranked_nodes(const Peers& peers, const oci::Digest& digest) {
+  std::vector<io::NodeId> nodes = peers.responding();
+  nodes.push_back(peers.self);
+  return rendezvous::ranked(std::move(nodes), digest.text(), [](const io::NodeId& id) { return id.value(); });
+}
+
+class CacheGroup final : public chain::Group {
+ public:
+  CacheGroup(const Peers& peers, Object object, std::optional<ChosenPeer> peer,
+             std::function<void(std::size_t)> on_peer_bytes)
+      : peers_(peers), object_(std::move(object)), peer_(std::move(peer)), on_peer_bytes_(std::move(on_peer_bytes)) {}
+
+  std::string self() const override { return peers_.self.value(); }
+  // A node that has the blob cached comes before the owner, so that the bucket is not asked at all.
+  std::vector<std::string> trackers() override {
+    std::vector<std::string> order;
+    // If the owner has just failed to answer, the transfer begins at the bucket and may join its chain later.
+    if (!has_joined_.exchange(true) && !peer_) return order;
+    const std::vector<io::NodeId> nodes = ranked_nodes(peers_, object_.digest);
+    if (peer_ && !peer_->fills && std::ranges::count(nodes, peer_->id) > 0) order.push_back(peer_->id.value());
+    for (auto node = nodes.begin(); *node != peers_.self; ++node) order.push_back(node->value());
+    return order;
+  }
+  io::Task<Result<chain::Reply>> call(std::string node, chain::Request request) override {
+    static const io::PeerRecords idle_links;
+    return chain::call_member(*peers_.network, peers_.records != nullptr ? *peers_.records : idle_links,
+                              io::NodeId(std::move(node)), std::string(cache_chain_verb),
+                              encode_fields(ChainArguments{object_, std::move(request)}),
+                              {.reply = peer_stall_timeout, .stall = peer_stall_timeout});
+  }
+  bool is_avoided() const override { return peers_.records != nullptr && peers_.records->avoids(peers_.self); }
+  void count_received(std::size_t bytes, bool from_peer) override {
+    if (from_peer) on_peer_bytes_(bytes);
+  }
+
+ private:
+  const Peers& peers_;
+  const Object object_;
+  const std::optional<ChosenPeer> peer_;
+  const std::function<void(std::size_t)> on_peer_bytes_;
+  std::atomic<bool> has_joined_ = false;
+};
+
 }  // namespace
+
+std::shared_ptr<chain::Group> make_group(const Peers& peers, Object object, std::optional<ChosenPeer> peer,
+                                         std::function<void(std::size_t)> on_peer_bytes) {
+  if (peers.network == nullptr || peers.responding().empty()) return nullptr;
+  return std::make_shared<CacheGroup>(peers, std::move(object), std::move(peer), std::move(on_peer_bytes));
+}
 
 io::Task<std::optional<ChosenPeer>> choose_peer(const Peers& peers, oci::Digest digest, bool may_fill) {
   if (peers.network == nullptr) co_return std::nullopt;
-  std::vector<io::NodeId> nodes = peers.responding();
-  nodes.push_back(peers.self);
-  nodes = rendezvous::ranked(std::move(nodes), digest.text(), [](const io::NodeId& id) { return id.value(); });
+  std::vector<io::NodeId> nodes = ranked_nodes(peers, digest);
   const io::NodeId selected = nodes.front();
   std::erase(nodes, peers.self);
   nodes.resize(std::min(nodes.size(), max_asked_peers));

@@ -1,9 +1,10 @@
-// Finds the node whose cache should supply a blob, and reads from it. storage.cc has the other side. Private to this
-// module. The functions may be called from any executor.
+// Finds the node whose cache should supply a blob, and reads a range from it or joins its chain. storage.cc has the
+// other side. Private to this module. The functions may be called from any executor.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "base/io/peer_network.h"
 #include "base/json_fields.h"
 #include "bucket/storage.h"
+#include "store/blob/chain/group.h"
 
 namespace hansa::bucket {
 
@@ -57,6 +59,22 @@ void for_fields(Is<GetArguments> auto& arguments, auto field) {
   field("fill", arguments.fill);
 }
 
+struct ChainArguments {
+  Object object;  // Without its checksums.
+  chain::Request request = {};
+};
+void for_fields(Is<ChainArguments> auto& arguments, auto field) {
+  field.required("store", arguments.object.store);
+  field.required("key", arguments.object.key);
+  field.required("digest", arguments.object.digest);
+  field.required("size", arguments.object.size);
+  field.required("request", arguments.request);
+}
+
+inline blob::FetchKey key_of(const Object& object) {
+  return {.digest = object.digest, .domain = object.store};
+}
+
 struct ChosenPeer {
   io::NodeId id;
   bool fills = false;  // It does not have the blob yet, and reads it from the bucket for all nodes.
@@ -69,5 +87,10 @@ io::Task<std::optional<ChosenPeer>> choose_peer(const Peers& peers, oci::Digest 
 // Returns the bytes of `span`, which the caller must verify. Fails after peer_stall_timeout.
 io::Task<Result<std::shared_ptr<io::ByteSource>>> get_from_peer(const Peers& peers, ChosenPeer peer, Object object,
                                                                 Span span);
+
+// Returns the group for the chains of `object`, or null if this node is alone. `peer` is the result of choose_peer(),
+// and `on_peer_bytes` counts the bytes that arrive from other nodes. `peers` must outlive the group.
+std::shared_ptr<chain::Group> make_group(const Peers& peers, Object object, std::optional<ChosenPeer> peer,
+                                         std::function<void(std::size_t)> on_peer_bytes);
 
 }  // namespace hansa::bucket

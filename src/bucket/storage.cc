@@ -15,6 +15,7 @@
 #include "bucket/part_memory.h"
 #include "bucket/peer_client.h"
 #include "store/blob/cache/cache.h"
+#include "store/blob/chain/peer_transport.h"
 
 namespace hansa::bucket {
 namespace {
@@ -51,6 +52,7 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> open_for_peer(Environment& e
   if (fill->origin()->waits_for_peer()) {
     co_return make_error(ErrorCode::not_found, Subject::blob, "this member cannot fetch " + get.object.digest.text());
   }
+  fill->prefer({get.span});
   co_return std::shared_ptr<blob::BlobReader>(std::move(fill));
 }
 
@@ -70,6 +72,26 @@ io::Task<Result<io::PeerResponse>> serve_peer(Environment& environment, blob::Ca
   }
   HANSA_CO_TRY(auto reader, co_await open_for_peer(environment, cache, fills, get));
   co_return io::PeerResponse{.result = "{}", .body = std::make_shared<SpanBody>(std::move(reader), get.span)};
+}
+
+// A failure is not passed on. The other node then reads from the bucket, which lets it report damage itself.
+io::Task<Result<void>> fill_for_chain(Environment& environment, blob::Cache& cache, Fills& fills, Object object) {
+  const auto store = environment.find_store(object.store);
+  if (!store || object.size == 0 || !cache.accepts(object.size)) co_return {};
+  const auto fill = fills.start(std::make_shared<Origin>(environment, **store, object, std::nullopt), {});
+  co_return co_await fill->await_written(0);
+}
+
+// Handles cache_chain_verb.
+io::Task<Result<io::PeerResponse>> serve_chain(Environment& environment, blob::Cache& cache, Fills& fills,
+                                               io::NodeId from, io::PeerRequest call) {
+  HANSA_CO_TRY(const auto arguments, decode_fields<ChainArguments>(call.arguments, Strictness::typed));
+  const Object& object = arguments.object;
+  chain::Supplier supplier{.open = [&] { return cache.open(object.digest); },
+                           .fetch = [&] { return fill_for_chain(environment, cache, fills, object); }};
+  HANSA_CO_TRY(auto reply, co_await environment.chains.answer(key_of(object), environment.ports.peers.self.value(),
+                                                              from.value(), arguments.request, std::move(supplier)));
+  co_return chain::to_peer_response(std::move(reply), arguments.request);
 }
 
 io::Task<void> abort_owned(std::shared_ptr<Upload> upload) {
@@ -109,6 +131,7 @@ Storage::~Storage() = default;
 
 io::Task<void> Storage::start(io::TaskScope& scope) {
   parts_->environment.scope = &scope;
+  parts_->environment.chains.run(scope);
   parts_->downloader.run(scope);
   co_await parts_->cache.load();
 }
@@ -147,12 +170,16 @@ io::Task<void> Storage::discard(Object object) {
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> Storage::open(Object object, std::uint64_t offset,
                                                                   std::uint64_t length, std::vector<Span> further,
                                                                   std::string client) {
+  const bool open_ended = length > object.size && further.empty();
   offset = std::min(offset, object.size);
   further.insert(further.begin(), {.offset = offset, .end = offset + std::min(length, object.size - offset)});
-  return parts_->downloader.open(std::move(object), std::move(further), std::move(client));
+  return parts_->downloader.open(std::move(object), std::move(further), open_ended, std::move(client));
 }
 
-io::Task<Result<io::PeerResponse>> Storage::handle_peer(io::PeerRequest request) {
+io::Task<Result<io::PeerResponse>> Storage::handle_peer(io::NodeId from, io::PeerRequest request) {
+  if (request.verb == cache_chain_verb) {
+    return serve_chain(parts_->environment, parts_->cache, parts_->fills, std::move(from), std::move(request));
+  }
   return serve_peer(parts_->environment, parts_->cache, parts_->fills, std::move(request));
 }
 

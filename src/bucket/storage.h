@@ -50,6 +50,7 @@ struct Peers {
 // The verbs of the peer protocol that Storage::handle_peer() serves. See cluster/peer_dispatch.h.
 inline constexpr std::string_view cache_find_verb = "cache.find";
 inline constexpr std::string_view cache_get_verb = "cache.get";
+inline constexpr std::string_view cache_chain_verb = "cache.chain";
 
 struct StoragePorts {
   io::Disk& disk;
@@ -126,7 +127,8 @@ class Storage {
   // The reader serves one caller, on the executor that opened it, and read() may return fewer bytes than requested. If
   // the range is the whole blob, the caller must read it in order and to the end, because only the last bytes are
   // withheld until the digest is verified (P4). For any other range, every byte is verified before it is returned, and
-  // the caller may also read outside the range.
+  // the caller may also read outside the range. A `length` above the blob's size stands for a range without an end,
+  // which waits for a running transfer that is near.
   //
   // Fails with ErrorCode::corrupt (Subject::blob) if the object is missing or wrong and on_damage knows no other, and
   // with ErrorCode::too_many if the queue in which it waits is full or stuck. A read fails with ErrorCode::corrupt if
@@ -145,7 +147,7 @@ class Storage {
   io::Task<Result<std::string>> presign(Object object);
 
   // Answers a request of another node for this node's cache.
-  io::Task<Result<io::PeerResponse>> handle_peer(io::PeerRequest request);
+  io::Task<Result<io::PeerResponse>> handle_peer(io::NodeId from, io::PeerRequest request);
 
   StorageStats stats() const;
 

@@ -10,8 +10,10 @@
 //                   In a large cluster, `changes` maps the members whose state has just changed to that state.
 //   echo            {} + body -> {} + the same bytes
 //                   Measures the link. See speed/speed_comparison.h.
-//   blob.get        {digest, offset, background, distance, length?, repair?} -> {size, distance} + the bytes
+//   blob.get        {digest, offset, length?, repair?} -> {size} + the bytes of a replica
 //                   See GetOptions in replication/blob_wire.h. The handler never starts a fetch of its own (T9).
+//   blob.chain      {digest, request} -> a chain::Reply + the bytes, if it has a size
+//                   A report to the tracker of a chain, or a read from a source. See store/blob/chain/messages.h.
 //   blob.put        {digest, size} + body -> {node, disk, tick}
 //                   The result is a receipt (H1). The handler never waits for a third node (T8).
 //   blob.receipt    {digest} -> {node, disk, tick}
@@ -23,7 +25,8 @@
 //                   These two carry small blobs. See replication/small_blob_wire.h.
 //   cache.find      {digest} -> {cached}
 //   cache.get       {store, key, digest, size, offset, end, fill} -> {} + the bytes from `offset` up to `end`
-//                   These two share the caches of stateless nodes. See bucket/storage.cc.
+//   cache.chain     {store, key, digest, size, request} -> as for blob.chain
+//                   These three share the caches of stateless nodes. See bucket/storage.cc.
 //   relay.append    {id, algorithm, term, keep, offset} + body -> {size}
 //                   Carries bytes of an unfinished upload. Fails with conflict if another member has taken it over.
 //   relay.finish    {id, digest, size} -> {node, disk, tick}

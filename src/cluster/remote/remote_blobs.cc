@@ -8,6 +8,7 @@
 #include "cluster/remote/copy_source.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/blob_wire.h"
+#include "store/blob/fetch/pass_through.h"
 #include "store/blob/store.h"
 
 namespace hansa::cluster {
@@ -19,7 +20,7 @@ constexpr std::uint64_t verified_copy_prefix = 1 * MiB;
 
 }  // namespace
 
-// Fills the cache from a ReplicaReader, which already tries every member.
+// Supplies a blob from a ReplicaReader, which already tries every member.
 class RemoteBlobs::Origin final : public blob::BlobOrigin {
  public:
   Origin(RemoteBlobs& owner, oci::Digest digest, io::Semaphore& fills)
@@ -30,10 +31,7 @@ class RemoteBlobs::Origin final : public blob::BlobOrigin {
     const ReplicaReader::Request request{.digest = digest_, .offset = status.offset, .hash = false};
     HANSA_CO_TRY(auto reader, co_await ReplicaReader::open(owner_.replicas_, request));
     const std::uint64_t size = reader->size();
-    auto needs_stripes = [&owner = owner_, digest = digest_, size] {
-      return owner.whole_demand_.add(digest, 0, size, owner.ports_.cache.clock.monotonic()) >= pulls_per_extra_copy &&
-             owner.ports_.heartbeats.is_any_link_full();
-    };
+    auto needs_stripes = [&owner = owner_, digest = digest_, size] { return owner.needs_stripes(digest, size); };
     co_return blob::Transfer{.size = size,
                              .body = std::make_shared<CopySource>(owner_.replicas_, digest_, std::move(reader),
                                                                   status.offset, std::move(needs_stripes))};
@@ -64,6 +62,7 @@ RemoteBlobs::RemoteBlobs(Ports ports, Options options)
       small_fills_("copying small blobs from peers", replicas_.options.max_small_fetches) {}
 
 void RemoteBlobs::run(io::TaskScope& scope) {
+  ports_.chains.add_copies(cache_);
   fills_.run(scope);
   scope.spawn("maintain extra copies", maintain_copies());
 }
@@ -101,21 +100,42 @@ io::Task<void> RemoteBlobs::maintain_copies() {
 io::Task<RemoteBlobs::Opened> RemoteBlobs::open(Read read) {
   if (auto copy = co_await open_copy(read)) co_return copy;
   const std::uint64_t bytes = std::min(read.length, read.size - std::min(read.size, read.offset));
-  const bool whole = read.offset == 0 && read.length >= read.size;
   const bool large = read.size >= replicas_.options.large_blob_size;
-  if (loaded_ && read.length > 0 && cache_.accepts(read.size)) {
-    if (whole || !large) {
-      if (large) whole_demand_.add(read.digest, bytes, read.size, ports_.cache.clock.monotonic());
-      // A small blob is verified before its first byte is sent.
-      auto fill = large && read.may_stream ? fills_.stream(fill_request(read.digest, large))
-                                           : fills_.fetch(fill_request(read.digest, large));
-      auto copy = co_await std::move(fill);
-      if (copy || copy.error().code == ErrorCode::cancelled) co_return copy;
-    } else if (range_demand_.add(read.digest, bytes, read.size, ports_.cache.clock.monotonic()) >= 1) {
-      fills_.prefetch(fill_request(read.digest, large));
-    }
+  const bool streams = large && read.may_stream;
+  if (!loaded_ || read.length == 0 || !cache_.accepts(read.size)) {
+    co_return co_await (streams && read.is_whole() ? pass_on(read) : open_replica(read));
+  }
+  const bool follows_fill =
+      read.continues_pull() && fills_.in_flight().will_soon_reach({.digest = read.digest}, read.offset);
+  if (read.is_whole() || !large || follows_fill) {
+    if (large && read.is_whole()) whole_demand_.add(read.digest, bytes, read.size, ports_.cache.clock.monotonic());
+    // A small blob is verified before its first byte is sent.
+    auto copy = co_await (streams ? fills_.stream(fill_request(read)) : fills_.fetch(fill_request(read)));
+    if (copy || copy.error().code == ErrorCode::cancelled) co_return copy;
+  } else if (!read.continues_pull() &&
+             range_demand_.add(read.digest, bytes, read.size, ports_.cache.clock.monotonic()) >= 1) {
+    fills_.prefetch(fill_request(read));
   }
   co_return co_await open_replica(read);
+}
+
+// On links that clients fill, a chain is as slow as its most crowded connection. Reading stripes from the replicas is
+// then faster, as long as a replica sends fewer copies to members than a member sends to its clients.
+bool RemoteBlobs::needs_stripes(const oci::Digest& digest, std::uint64_t size) {
+  const double pulls = whole_demand_.add(digest, 0, size, ports_.cache.clock.monotonic());
+  if (pulls <= 1 || !ports_.heartbeats.is_any_link_full()) return false;
+  const auto placement = ports_.selector.placement().value_or(nullptr);
+  const std::size_t replicas = placement ? placement->members_of(digest).size() : 1;
+  return pulls * static_cast<double>(replicas) >= static_cast<double>(ports_.members.members().size());
+}
+
+// Forwards a whole blob to the next member of its chain from memory, while the caller reads it.
+io::Task<RemoteBlobs::Opened> RemoteBlobs::pass_on(Read read) {
+  HANSA_CO_TRY(auto place, co_await passing_.take(read.size, read.client));
+  auto origin = ports_.chains.wrap(
+      {.key = {.digest = read.digest}, .size = read.size, .window = ports_.chains.new_window(read.size)},
+      std::make_unique<Origin>(*this, read.digest, large_fills_), {.received = &replicas_.received_bytes});
+  co_return co_await blob::pass_through(std::move(origin), read.digest, max_peer_read_time, std::move(place));
 }
 
 io::Task<RemoteBlobs::Opened> RemoteBlobs::open_replica(Read read) {
@@ -137,10 +157,15 @@ io::Task<RemoteBlobs::Opened> RemoteBlobs::open_copy(Read read) {
 }
 
 // Separate limits ensure that manifests are never kept from the cache by layers (T8).
-blob::FetchRequest RemoteBlobs::fill_request(const oci::Digest& digest, bool large) {
-  io::Semaphore* fills = large ? &large_fills_ : &small_fills_;
-  return {.key = {.digest = digest},
-          .make_origin = [this, digest, fills] { return std::make_unique<Origin>(*this, digest, *fills); }};
+blob::FetchRequest RemoteBlobs::fill_request(const Read& read) {
+  auto make_origin = [this, digest = read.digest, size = read.size] {
+    io::Semaphore& fills = size >= replicas_.options.large_blob_size ? large_fills_ : small_fills_;
+    auto is_crowded = [this, digest, size] { return needs_stripes(digest, size); };
+    return ports_.chains.wrap({.key = {.digest = digest}, .size = size, .store = &cache_},
+                              std::make_unique<Origin>(*this, digest, fills),
+                              {.received = &replicas_.received_bytes, .prefers_replicas = std::move(is_crowded)});
+  };
+  return {.key = {.digest = read.digest}, .make_origin = std::move(make_origin)};
 }
 
 io::Task<Result<bool>> RemoteBlobs::has_replica(oci::Digest digest) {

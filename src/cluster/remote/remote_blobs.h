@@ -1,8 +1,9 @@
 // RemoteBlobs reads the blobs that the layout does not assign to this node. See docs/design/remote-reads.md.
 //
 // Such a blob never enters the blob store. If a caller reads all of it, it becomes an extra copy in a bounded cache,
-// from which concurrent and later callers are served. Ranges, and blobs for which the cache has no space, pass from a
-// replica to the caller through memory. An extra copy is not durable, gets no receipt and counts as no replica.
+// from which concurrent and later callers are served. Ranges, and blobs for which the cache has no space, pass to the
+// caller through memory. Whole large blobs come from a chain. An extra copy is not durable, gets no receipt and is not
+// counted as a replica.
 //
 // Thread safety: call run() on the scope's executor. The other methods may be called from any executor. The ports must
 // outlive this object, and the scope must be closed before it is destroyed.
@@ -19,6 +20,7 @@
 #include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/remote/extra_copy_settings.h"
 #include "cluster/remote/replica_reader.h"
+#include "cluster/replication/member_chains.h"
 #include "cluster/routing/redirect_selector.h"
 #include "store/blob/cache/cache.h"
 #include "store/blob/fetch/fetcher.h"
@@ -40,6 +42,7 @@ class RemoteBlobs {
     const Membership& members;
     const HeartbeatMonitor& heartbeats;
     PeerSelector& selector;
+    MemberChains& chains;
     blob::CachePorts cache;
   };
   struct Options {
@@ -62,6 +65,10 @@ class RemoteBlobs {
     std::uint64_t length = 0;  // May reach past the end.
     bool may_stream = true;    // False if the caller expects every read to fill its buffer.
     std::string client = {};   // See blob::SizeQueues::take().
+
+    bool is_whole() const { return offset == 0 && length >= size; }
+    // Returns true for "bytes=N-" after the start: a later piece of a pull, or the rest of an interrupted one.
+    bool continues_pull() const { return offset > 0 && length > size; }
   };
   // Opens the blob. A read of a large blob may fail later if its digest does not match (H11). Fails with
   // ErrorCode::unavailable if no member supplies the blob.
@@ -82,7 +89,9 @@ class RemoteBlobs {
 
   io::Task<void> maintain_copies();
   io::Task<Opened> open_copy(Read read);
-  blob::FetchRequest fill_request(const oci::Digest& digest, bool large);
+  io::Task<Opened> pass_on(Read read);
+  bool needs_stripes(const oci::Digest& digest, std::uint64_t size);
+  blob::FetchRequest fill_request(const Read& read);
 
   const Ports ports_;
   const Options options_;

@@ -75,11 +75,10 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> PassThroughFetcher::stream(o
   co_return blob_unavailable(digest, failures);
 }
 
-// Supplies one blob from the peers. A round tries each peer once.
+// Supplies one blob from the replicas of the peers. A round tries each peer once.
 class BlobFetcher::PeerOrigin final : public blob::BlobOrigin {
  public:
-  PeerOrigin(BlobFetcher& owner, oci::Digest digest, bool background)
-      : owner_(owner), digest_(digest), background_(background) {}
+  PeerOrigin(BlobFetcher& owner, oci::Digest digest) : owner_(owner), digest_(digest) {}
 
   io::Task<Result<io::Semaphore::Permit>> admit() override;
   io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override;
@@ -91,17 +90,12 @@ class BlobFetcher::PeerOrigin final : public blob::BlobOrigin {
 
  private:
   class RepairBody;
-  void begin_round(bool urgent);
 
   BlobFetcher& owner_;
   const oci::Digest digest_;
-  const bool background_;            // The fetch started as a backfill. A client may have joined since.
-  std::optional<int> round_;         // Concurrent fetches wait for the same busy peers, so each counts its own rounds.
   std::vector<io::NodeId> sources_;  // The peers that this round has yet to try. The first is the current one.
-  std::size_t unlikely_ = 0;         // So many peers at the end of sources_ are not expected to have the blob.
-  bool bulk_ = false;                // In this round, a busy peer may refuse a large blob.
   bool peer_busy_ = false;           // A peer refused in this round because it was busy.
-  int busy_rounds_ = 0;              // Such rounds in a row, other than those of a bulk transfer.
+  int busy_rounds_ = 0;              // Such rounds in a row.
   std::string failures_;             // The errors of the peers in this round.
   std::uint64_t previous_size_ = 0;  // The bytes received before this round.
   bool needs_priority_ = false;      // RepairBody has ended the transfer, which is no fault of the peer.
@@ -111,12 +105,13 @@ class BlobFetcher::PeerOrigin final : public blob::BlobOrigin {
 // small share. The fetch then requests the rest with the priority of a client.
 class BlobFetcher::PeerOrigin::RepairBody final : public io::ByteSource {
  public:
-  RepairBody(PeerOrigin& origin, std::shared_ptr<io::ByteSource> body) : origin_(origin), body_(std::move(body)) {}
+  RepairBody(PeerOrigin& origin, std::shared_ptr<io::ByteSource> body, std::function<bool()> is_urgent)
+      : origin_(origin), body_(std::move(body)), is_urgent_(std::move(is_urgent)) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
     const BlobFetcher& fetcher = origin_.owner_;
-    origin_.needs_priority_ = fetcher.ports_.catalog.peer_records().is_congested(origin_.sources_.front()) &&
-                              fetcher.in_flight().is_urgent({.digest = origin_.digest_});
+    origin_.needs_priority_ =
+        fetcher.ports_.catalog.peer_records().is_congested(origin_.sources_.front()) && is_urgent_();
     if (origin_.needs_priority_) co_return make_error(ErrorCode::disconnected, "a client now waits for the blob");
     co_return co_await body_->read(out);
   }
@@ -124,6 +119,7 @@ class BlobFetcher::PeerOrigin::RepairBody final : public io::ByteSource {
  private:
   PeerOrigin& origin_;
   const std::shared_ptr<io::ByteSource> body_;
+  const std::function<bool()> is_urgent_;
 };
 
 // Separate limits ensure that manifests never queue behind layers, and clients never queue behind backfills (T8).
@@ -142,21 +138,14 @@ io::Task<Result<io::Semaphore::Permit>> BlobFetcher::PeerOrigin::admit() {
   co_return co_await fetches.take_in_turn();
 }
 
-void BlobFetcher::PeerOrigin::begin_round(bool urgent) {
-  round_ = round_ ? *round_ + 1 : owner_.first_bulk_round_.load();
-  bulk_ = background_ && *round_ < owner_.options_.max_bulk_rounds && !urgent;
-  peer_busy_ = false;
-  failures_.clear();
-  const auto ranked = owner_.selector_.ranked_sources(digest_);
-  for (const auto& source : ranked.members) sources_.push_back(source.id);
-  unlikely_ = ranked.members.size() - ranked.likely;
-}
-
 io::Task<Result<blob::Transfer>> BlobFetcher::PeerOrigin::open(blob::FetchStatus status) {
-  if (sources_.empty()) begin_round(status.is_urgent());
+  if (sources_.empty()) {
+    peer_busy_ = false;
+    failures_.clear();
+    for (const auto& source : owner_.selector_.fetch_sources(digest_)) sources_.push_back(source.id);
+  }
   if (sources_.empty()) co_return blob_unavailable(digest_, failures_);
-  // The peer must be closer to a complete replica than this node. Otherwise the two could wait for each other forever.
-  const wire::GetOptions get{.background = bulk_, .distance = status.distance - 1, .repair = !status.is_urgent()};
+  const wire::GetOptions get{.repair = !status.is_urgent()};
   auto response = co_await owner_.selector_.get(sources_, wire::encode_get_arguments(digest_, status.offset, get));
   if (!response) co_return blob::as_origin_error(response.error());
   HANSA_CO_TRY(const auto size, wire::decode_size(response->result));
@@ -164,21 +153,12 @@ io::Task<Result<blob::Transfer>> BlobFetcher::PeerOrigin::open(blob::FetchStatus
   if (body == nullptr && size > status.offset) {
     co_return make_error(ErrorCode::disconnected, "the peer's response has no body");
   }
-  if (get.repair && body != nullptr) {
-    body = std::make_shared<RepairBody>(*this, std::move(body));
-    auto delay = [&owner = owner_, is_urgent = status.is_urgent](std::size_t bytes) -> io::Duration {
-      return is_urgent() ? io::Duration::zero() : owner.backfill_limiter_.take(bytes, owner.ports_.clock.monotonic());
-    };
-    body = std::make_shared<io::RateLimitedSource>(std::move(body), std::move(delay));
-  }
-  co_return blob::Transfer{.size = size, .body = std::move(body), .distance = wire::decode_distance(response->result)};
+  if (get.repair && body != nullptr) body = std::make_shared<RepairBody>(*this, std::move(body), status.is_urgent);
+  co_return blob::Transfer{.size = size, .body = std::move(body)};
 }
 
 io::Task<Result<void>> BlobFetcher::PeerOrigin::recover(Error error, blob::FetchStatus status) {
-  if (std::exchange(needs_priority_, false)) {
-    bulk_ = false;
-    co_return {};
-  }
+  if (std::exchange(needs_priority_, false)) co_return {};
   Logger& log = owner_.ports_.log;
   if (!sources_.empty()) {
     peer_busy_ = peer_busy_ || error.code == ErrorCode::too_many;
@@ -188,13 +168,11 @@ io::Task<Result<void>> BlobFetcher::PeerOrigin::recover(Error error, blob::Fetch
                 {{"node", sources_.front().value()}, {"digest", digest_.text()}});
     }
     sources_.erase(sources_.begin());
-    const bool rest_is_worse = sources_.size() <= unlikely_ || owner_.ports_.members.avoids(sources_.front());
-    if (bulk_ && peer_busy_ && rest_is_worse) sources_.clear();  // The busy peer has the blob.
   }
   if (!sources_.empty()) co_return {};
   // Keep the received bytes and continue for as long as each round adds some.
   const bool progressed = status.offset > std::exchange(previous_size_, status.offset);
-  busy_rounds_ = progressed || bulk_ ? 0 : busy_rounds_ + 1;
+  busy_rounds_ = progressed ? 0 : busy_rounds_ + 1;
   if (progressed || (peer_busy_ && busy_rounds_ < owner_.options_.max_busy_rounds))
     co_return co_await io::sleep_for(owner_.options_.retry_delay);
   Error failure = blob_unavailable(digest_, failures_);
@@ -202,24 +180,17 @@ io::Task<Result<void>> BlobFetcher::PeerOrigin::recover(Error error, blob::Fetch
   co_return failure;
 }
 
-// If the peers stayed busy for all rounds of one large backfill, later backfills try a bulk transfer only once. They
-// wait for the full number of rounds again after a bulk transfer has succeeded.
 void BlobFetcher::PeerOrigin::on_stored(blob::FetchStatus status) {
   ++owner_.fetched_blobs_;
   owner_.fetched_bytes_ += status.offset;
-  if (!background_ || status.offset < owner_.options_.large_blob_size) return;
-  if (bulk_) {
-    owner_.first_bulk_round_ = 0;
-  } else if (!status.is_urgent()) {
-    owner_.first_bulk_round_ = owner_.options_.max_bulk_rounds - 1;
-  }
 }
 
 BlobFetcher::BlobFetcher(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector,
-                         SmallBlobClient& small_blobs, StagingRegistry& staging)
+                         MemberChains& chains, SmallBlobClient& small_blobs, StagingRegistry& staging)
     : ports_(ports),
       options_(options),
       selector_(selector),
+      chains_(chains),
       small_blobs_(small_blobs),
       store_(ports, staging),
       fetcher_(store_, max_peer_read_time),
@@ -231,9 +202,15 @@ BlobFetcher::BlobFetcher(const ReplicationPorts& ports, const ReplicationOptions
       backfill_limiter_(options.backfill_rate) {}
 
 blob::FetchRequest BlobFetcher::request_for(const oci::Digest& digest, bool background) {
-  return {.key = {.digest = digest},
-          .make_origin = [this, digest, background] { return std::make_unique<PeerOrigin>(*this, digest, background); },
-          .background = background};
+  auto make_origin = [this, digest] {
+    auto throttle = [this](std::size_t bytes) { return backfill_limiter_.take(bytes, ports_.clock.monotonic()); };
+    return chains_.wrap({.key = {.digest = digest},
+                         .size = known_size(ports_.catalog, digest),
+                         .store = &store_,
+                         .throttle = std::move(throttle)},
+                        std::make_unique<PeerOrigin>(*this, digest), {});
+  };
+  return {.key = {.digest = digest}, .make_origin = std::move(make_origin), .background = background};
 }
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> BlobFetcher::fetch(oci::Digest digest, LocalReplica local) {

@@ -1,9 +1,9 @@
 // BlobFetcher copies a blob that this node lacks from a peer into the local store. It is a blob::Fetcher whose
 // origin is the other members.
 //
-// All concurrent callers for one digest share one fetch, which continues even if they are cancelled. A fetch tries one
-// peer after another and resumes at the offset where the previous peer failed. If the local disk is full, clients get
-// the blob through memory instead (PassThroughFetcher).
+// All concurrent callers for one digest share one fetch, which continues even if they are cancelled. A large blob comes
+// from a chain (member_chains.h). Otherwise a fetch tries one peer after another, and resumes at the offset where the
+// previous peer failed. If the local disk is full, clients get the blob through memory instead (PassThroughFetcher).
 //
 // All three operations fail with:
 //   ErrorCode::unavailable        if no peer can supply the blob now (Subject::blob)
@@ -24,6 +24,7 @@
 #include "base/io/scope.h"
 #include "base/io/semaphore.h"
 #include "cluster/replication/blob_transfer.h"
+#include "cluster/replication/member_chains.h"
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/replication_options.h"
 #include "cluster/replication/small_blobs.h"
@@ -113,7 +114,7 @@ class BlobFetcher {
   };
 
   BlobFetcher(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector,
-              SmallBlobClient& small_blobs, StagingRegistry& staging);
+              MemberChains& chains, SmallBlobClient& small_blobs, StagingRegistry& staging);
 
   // Sets the scope in which fetches run. Call it before the first fetch. Closing the scope cancels the fetches.
   void run(io::TaskScope& scope) { fetcher_.run(scope); }
@@ -130,9 +131,8 @@ class BlobFetcher {
 
   // Fetches the blob at low priority. On success the blob is in the local store.
   //
-  // A large blob comes only from a peer that is not busy, which may itself still be receiving it. The members thus form
-  // chains and trees instead of all reading from the node that took the upload. All backfills together are limited to
-  // backfill_rate. A backfill loses these restrictions when a client starts to wait for the same blob.
+  // All backfills together are limited to backfill_rate. A backfill loses this limit when a client starts to wait for
+  // the same blob, on this member or further down its chain.
   io::Task<Result<void>> backfill(oci::Digest digest);
   // Starts a backfill unless the blob is being fetched, and does not wait for it.
   void start_backfill(const oci::Digest& digest) { fetcher_.prefetch(request_for(digest, true)); }
@@ -157,6 +157,7 @@ class BlobFetcher {
   const ReplicationPorts ports_;
   const ReplicationOptions options_;
   PeerSelector& selector_;
+  MemberChains& chains_;
   SmallBlobClient& small_blobs_;
   StagingFetchStore store_;
   blob::Fetcher fetcher_;
@@ -166,8 +167,6 @@ class BlobFetcher {
   io::Semaphore backfills_;
   io::Semaphore small_backfills_;  // Keeps the fsyncs of a push from queueing behind those of a whole batch.
   io::RateLimiter backfill_limiter_;
-  // The round at which the next download starts to count towards max_bulk_rounds.
-  std::atomic<int> first_bulk_round_ = 0;
   std::atomic<std::uint64_t> fetched_blobs_ = 0;
   std::atomic<std::uint64_t> fetched_bytes_ = 0;
 };

@@ -16,7 +16,7 @@ std::string encode_receipt_arguments(const oci::Digest& digest) {
 }
 
 std::string encode_get_arguments(const oci::Digest& digest, std::uint64_t offset, const GetOptions& get) {
-  Json json{{"digest", digest.text()}, {"offset", offset}, {"background", get.background}, {"distance", get.distance}};
+  Json json{{"digest", digest.text()}, {"offset", offset}};
   if (get.length != 0) json["length"] = get.length;
   if (get.repair) json["repair"] = true;
   return json.dump();
@@ -30,8 +30,8 @@ std::string encode_receipt(const blob::DurabilityReceipt& receipt) {
   return Json{{"node", receipt.node}, {"disk", receipt.disk}, {"tick", receipt.tick}}.dump();
 }
 
-std::string encode_size(std::uint64_t size, std::uint64_t distance) {
-  return Json{{"size", size}, {"distance", distance}}.dump();
+std::string encode_size(std::uint64_t size) {
+  return Json{{"size", size}}.dump();
 }
 
 Result<BlobArguments> decode_arguments(std::string_view text) {
@@ -42,9 +42,7 @@ Result<BlobArguments> decode_arguments(std::string_view text) {
   HANSA_TRY(arguments.digest, oci::Digest::parse(*digest));
   arguments.offset = json_number(json, "offset");
   arguments.size = json_number(json, "size");
-  arguments.get.distance = json_number(json, "distance");
   arguments.get.length = json_number(json, "length");
-  arguments.get.background = json_flag(json, "background");
   arguments.get.repair = json_flag(json, "repair");
   return arguments;
 }
@@ -63,11 +61,6 @@ Result<std::uint64_t> decode_size(std::string_view text) {
   const auto size = find_json_number(json, "size");
   if (!size) return malformed("blob response");
   return *size;
-}
-
-std::uint64_t decode_distance(std::string_view text) {
-  const auto json = parse_json(text);
-  return json_number(json, "distance");
 }
 
 }  // namespace hansa::cluster::wire

@@ -16,13 +16,9 @@ namespace hansa::cluster::wire {
 inline constexpr std::uint64_t probe_length = 1;
 
 struct GetOptions {
-  // The request is a backfill. For a large blob, a busy peer fails with ErrorCode::too_many instead of queueing it.
-  bool background = false;
-  // The peer may serve a blob that it is still fetching if its distance is at most this (see in_flight_fetches.h).
-  std::uint64_t distance = 0;
   // The peer need not send more than this many bytes. 0 means up to the end.
   std::uint64_t length = 0;
-  // No client waits for the bytes, so pulls go first on a paced link. Unlike `background`, this causes no refusal.
+  // No client waits for the bytes, so pulls go first on a paced link.
   bool repair = false;
 };
 
@@ -38,14 +34,11 @@ std::string encode_receipt_arguments(const oci::Digest& digest);
 std::string encode_get_arguments(const oci::Digest& digest, std::uint64_t offset, const GetOptions& get);
 std::string encode_put_arguments(const oci::Digest& digest, std::uint64_t size);
 std::string encode_receipt(const blob::DurabilityReceipt& receipt);
-std::string encode_size(std::uint64_t size, std::uint64_t distance = 0);
+std::string encode_size(std::uint64_t size);
 
 // These fail with ErrorCode::invalid if the text is malformed.
 Result<BlobArguments> decode_arguments(std::string_view text);
 Result<catalog::ReplicaReceipt> decode_receipt(std::string_view text);
 Result<std::uint64_t> decode_size(std::string_view text);
-
-// Returns the peer's distance from the result of a blob.get. 0 means that the peer has the complete blob.
-std::uint64_t decode_distance(std::string_view text);
 
 }  // namespace hansa::cluster::wire

@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "base/io/peer_deadline.h"
+#include "base/rendezvous.h"
 #include "cluster/replication/blob_transfer.h"
+#include "store/blob/chain/peer_transport.h"
 
 namespace hansa::cluster {
 namespace {
@@ -17,16 +19,23 @@ constexpr io::Duration batch_order_period = std::chrono::seconds(1);
 enum class Prospect : std::uint8_t { holds, held, fetches };
 using Prospects = std::map<std::string, Prospect>;
 
-// The result only orders the attempts, so queries that fail are ignored.
+// Returns the members that confirmed a push of the blob, the one that took the upload first. The result only orders the
+// attempts, so queries that fail are ignored.
+std::vector<std::string> receipt_members(catalog::Snapshot& view, const oci::Digest& digest) {
+  std::vector<std::string> ids;
+  if (const auto names = view.repositories_with_blob(digest, 1); names && !names->empty()) {
+    if (const auto link = view.link(names->front(), digest); link && *link) {
+      for (const std::string& on : (*link)->record.on) ids.push_back(on.substr(0, on.rfind('#')));
+    }
+  }
+  return ids;
+}
+
 Prospects find_prospects(catalog::Snapshot& view, const catalog::Placement& placement,
                          std::span<const MemberState> members, const oci::Digest& digest) {
   Prospects prospects;
   for (std::string& id : placement.previous_members_of(digest)) prospects[std::move(id)] = Prospect::held;
-  if (const auto names = view.repositories_with_blob(digest, 1); names && !names->empty()) {
-    if (const auto link = view.link(names->front(), digest); link && *link) {
-      for (const std::string& on : (*link)->record.on) prospects[on.substr(0, on.rfind('#'))] = Prospect::held;
-    }
-  }
+  for (std::string& id : receipt_members(view, digest)) prospects[std::move(id)] = Prospect::held;
   const catalog::Revision since = view.referenced_since_estimate(digest).value_or(0);
   for (const std::string& id : placement.members_of(digest)) {
     const auto member = std::ranges::find(members, io::NodeId(id), &MemberState::id);
@@ -46,34 +55,6 @@ std::vector<MemberState> in_rank_order(std::vector<std::pair<Rank, MemberState>>
   for (auto& [rank, member] : ranked) order.push_back(std::move(member));
   return order;
 }
-
-// The body of a peer's response. It delivers some bytes before it fails for slowness, because a fetch that makes
-// progress returns to the same peer if no other has the blob.
-class PeerBody final : public io::ByteSource {
- public:
-  PeerBody(const io::PeerRecords& records, io::NodeId peer, std::shared_ptr<io::ByteSource> body,
-           io::Duration stall_timeout)
-      : records_(records),
-        peer_(std::move(peer)),
-        body_(std::move(body)),
-        stall_timeout_(stall_timeout),
-        is_last_resort_(records.avoids(peer_)) {}
-  io::Task<Result<std::size_t>> read(Bytes out) override {
-    if (std::exchange(begun_, true) && !is_last_resort_ && records_.avoids(peer_) && records_.of(peer_).is_slow()) {
-      co_return make_error(ErrorCode::timeout, "the peer has become slow");
-    }
-    co_return co_await io::with_peer_deadline(records_, peer_, stall_timeout_, body_->read(out));
-  }
-  std::uint64_t declared_size() const override { return body_->declared_size(); }
-
- private:
-  const io::PeerRecords& records_;
-  const io::NodeId peer_;
-  const std::shared_ptr<io::ByteSource> body_;
-  const io::Duration stall_timeout_;
-  const bool is_last_resort_;  // The peer was chosen although it is avoided.
-  bool begun_ = false;
-};
 
 }  // namespace
 
@@ -101,7 +82,7 @@ io::Task<Result<io::PeerResponse>> PeerSelector::get(std::vector<io::NodeId>& so
   HANSA_CO_TRY(auto answer, co_await gets_.ask(sources.front(), second, 0, std::move(request)));
   if (answer.from_second) std::swap(sources[0], sources[1]);
   if (auto& body = answer.value.body) {
-    body = std::make_shared<PeerBody>(records, sources.front(), std::move(body), options_.fetch_stall_timeout);
+    body = chain::watch_member(records, sources.front(), std::move(body), options_.fetch_stall_timeout);
   }
   co_return std::move(answer.value);
 }
@@ -201,6 +182,40 @@ PeerSelector::Sources PeerSelector::ranked_sources(const oci::Digest& digest, bo
   }
   sources.members = in_rank_order(std::move(ranked));
   return sources;
+}
+
+std::vector<std::string> PeerSelector::trackers(const oci::Digest& digest) {
+  struct Rank {
+    bool avoided;
+    Prospect prospect;
+    bool took_upload;  // It may be relaying the next one.
+    std::uint64_t tie_breaker;
+    auto operator<=>(const Rank&) const = default;
+  };
+  auto view = ports_.catalog.snapshot();
+  const auto current = view ? placements_.of(*view).value_or(nullptr) : nullptr;
+  if (!current) return {};
+  const auto members = ports_.members.members();
+  Prospects prospects = find_prospects(*view, *current, members, digest);
+  const std::vector<std::string> first = receipt_members(*view, digest);
+  // If every member stores everything, the receipts name members that have the blob before any watermark does.
+  for (const std::string& id : first) {
+    if (!current->is_partial()) prospects[id] = Prospect::holds;
+  }
+  std::map<Rank, std::string> ranked;
+  for (const auto& [id, prospect] : prospects) {
+    const MemberState* member = members.find(io::NodeId(id));
+    if (member == nullptr || !member->alive || member->id == ports_.members.self() || prospect == Prospect::fetches)
+      continue;
+    ranked.emplace(Rank{.avoided = ports_.members.avoids(member->id),
+                        .prospect = prospect,
+                        .took_upload = !first.empty() && id == first.front(),
+                        .tie_breaker = rendezvous::score(rendezvous::seed(digest.text()), rendezvous::seed(id))},
+                   id);
+  }
+  std::vector<std::string> order;
+  for (auto& [rank, id] : ranked) order.push_back(std::move(id));
+  return order;
 }
 
 }  // namespace hansa::cluster

@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/mutex.h"
@@ -51,6 +52,9 @@ class PeerSelector {
   // With `for_batch`, equally likely members keep their order for a while, so that concurrent reads share a request.
   Sources ranked_sources(const oci::Digest& digest, bool for_batch = false);
   std::vector<MemberState> fetch_sources(const oci::Digest& digest) { return ranked_sources(digest).members; }
+  // Returns the other live members that probably have the blob, in an order on which the members agree. The first
+  // tracks the blob's chains (chain::Group::trackers()).
+  std::vector<std::string> trackers(const oci::Digest& digest);
 
   // Returns the placement of the newest layout in this node's view.
   Result<std::shared_ptr<const catalog::Placement>> placement();

@@ -151,7 +151,6 @@ void Relay::catch_up(io::TaskScope& scope, std::uint64_t size) {
 }
 
 io::Task<void> Relay::send_body(std::shared_ptr<Feed> feed) {
-  const auto busy = relays_.ports_.replication.server().relaying();
   // Time spent waiting for the client counts as progress, because the peer is not at fault.
   io::ProgressCounter progress = [feed, beat = std::uint64_t{0}]() mutable {
     if (feed->starved()) ++beat;

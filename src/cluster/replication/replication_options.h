@@ -40,18 +40,14 @@ struct ReplicationOptions {
   std::size_t max_fetches = 128;       // fetches of large blobs for clients
   std::size_t max_small_fetches = 64;  // fetches of small blobs, including manifests, for clients
   std::size_t max_backfills = 16;      // background fetches
-  std::size_t max_serves = 1024;       // blob.get requests from peers, except bulk transfers
-  std::size_t max_bulk_serves = 1;     // bulk transfers to peers
+  std::size_t max_serves = 1024;       // blob.get requests from peers, and as many for chains
 
-  // A blob of at least this many bytes is large. The backfill of a large blob is a "bulk transfer", which a peer
-  // refuses at once if it is busy.
+  // A blob of at least this many bytes is large. Members fetch a large blob in chains.
   std::uint64_t large_blob_size = 1024 * 1024;
   // The pause before a fetch tries all peers again.
   io::Duration retry_delay = std::chrono::milliseconds(100);
-  // After this many rounds over busy peers, a backfill requests the blob in the same way as a fetch for a client.
-  int max_bulk_rounds = 60;
 
-  // A read for a client asks busy peers again for this many rounds without a byte. Each round waits in their queues.
+  // A read asks busy peers again for this many rounds without a byte. Each round waits in their queues.
   int max_busy_rounds = 120;
   // The deadline for a peer's response to a request without a body.
   io::Duration request_timeout = std::chrono::seconds(2);

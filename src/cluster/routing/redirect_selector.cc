@@ -82,7 +82,8 @@ std::vector<Source> RedirectSelector::find_sources(const MemberList& members, co
   const bool may_copy = placement.is_partial() && wanted.size <= max_copy_size_;
   if (!may_copy && fetching.empty()) return sources;
   // A hot blob also goes to members that may have to fetch it first. A rollout often begins right after the push.
-  const double pulls = demand_.add(wanted.digest, wanted.bytes, wanted.size, clock_.monotonic());
+  const double pulls =
+      demand_.add(wanted.digest, wanted.continues_pull ? 0 : wanted.bytes, wanted.size, clock_.monotonic());
   if (pulls < pulls_per_extra_copy) return sources;
   sources.insert(sources.end(), fetching.begin(), fetching.end());
   if (!may_copy) return sources;

@@ -87,6 +87,7 @@ class RedirectSelector {
     ClientTraits traits;
     std::string client;            // The client's address. If it is empty, retries are not detected.
     std::string direct_host = {};  // See registry::BlobPull::direct_host.
+    bool continues_pull = false;   // The pull has been counted as demand with its first request.
   };
   // Returns the members that could serve the blob, or none if this node must. It is separate from choose(), so that the
   // caller can release the view before it waits.

@@ -31,6 +31,11 @@ void for_fields(Is<Grant> auto& grant, auto field) {
   field("expires", grant.expires);
 }
 
+void for_fields(Is<ChainCall> auto& call, auto field) {
+  field.required("from", call.from);
+  field.required("request", call.request);
+}
+
 // Lists of reports omit the field "leaving".
 void for_fields(Is<Report> auto& report, auto field) {
   field("site", report.site);
@@ -142,6 +147,28 @@ Result<Grant> verify_grant(std::string_view field, std::string_view secret, std:
   const auto seconds = std::chrono::floor<std::chrono::seconds>(now.time_since_epoch()).count();
   if (std::cmp_less_equal(grant.expires, seconds)) return refusal("has expired");
   return grant;
+}
+
+std::string encode(const ChainCall& call) {
+  return to_field(json_of(call));
+}
+
+std::string encode(const chain::Reply& reply) {
+  return to_field(json_of(reply));
+}
+
+Result<ChainCall> decode_chain_call(std::string_view field) {
+  ChainCall call;
+  if (!read_fields(from_field(field), call, Strictness::typed)) return malformed("the request of the cache node");
+  const auto server = parse_server(call.from);
+  if (!server || server->url() != call.from) return malformed("the URL of the cache node");
+  return call;
+}
+
+Result<chain::Reply> decode_chain_reply(std::string_view field) {
+  chain::Reply reply;
+  if (!read_fields(from_field(field), reply, Strictness::typed)) return malformed("the reply of the cache node");
+  return reply;
 }
 
 std::string encode(const Report& report) {

@@ -7,8 +7,10 @@
 //   GET blob_path        With grant_header, returns the blob from the query parameter `offset` on.
 //   HEAD blob_path       Tests the grant, and says in api::distribution::blob_header whether the blob is stored.
 //
-// Cache nodes serve GET blob_path to each other. All functions are pure. Decoders fail with ErrorCode::invalid, and
-// ignore fields that they do not know.
+// Cache nodes send each other GET blob_path with grant_header and a ChainCall in chain_header. The response has a
+// chain::Reply in the same field, and the bytes if that has a size.
+//
+// All functions are pure. Decoders fail with ErrorCode::invalid, and ignore fields that they do not know.
 #pragma once
 
 #include <algorithm>
@@ -25,6 +27,7 @@
 #include "base/oci/digest.h"
 #include "base/oci/name.h"
 #include "base/result.h"
+#include "store/blob/chain/messages.h"
 
 namespace hansa::cache {
 
@@ -34,6 +37,7 @@ inline constexpr std::string_view credential_refused = "refused";
 inline constexpr std::string_view client_header = "Hansa-Client";
 inline constexpr std::string_view report_header = "Hansa-Report";
 inline constexpr std::string_view grant_header = "Hansa-Grant";
+inline constexpr std::string_view chain_header = "Hansa-Chain";
 inline constexpr std::string_view heartbeat_path = "/v2/_hansa/cache/heartbeat";
 inline constexpr std::string_view blob_path = "/v2/_hansa/cache/blob";
 
@@ -54,13 +58,11 @@ struct Client {
   std::string tls_version;  // "1.2", "1.3" or empty.
   bool secure = false;      // The client uses TLS to the cache node, or to a proxy before it.
   std::optional<ClientCertificate> certificate = std::nullopt;
-  std::string authority = {};  // The authority_fingerprint() of the file that verified `certificate`.
   bool uses_node_url = false;  // `host` is that of the cache node's own URL, so it is not forged.
 };
 std::string encode(const Client& client);  // Returns the value of client_header.
 Result<Client> decode_client(std::string_view field);
 // Returns a hash of the content of http.tls.cacert.
-std::string authority_fingerprint(std::string_view content);
 
 // Says that a store node has admitted a client to a blob. With it, the cache nodes of one site can fetch that blob.
 struct Grant {
@@ -78,6 +80,17 @@ std::string sign_grant(const Grant& grant, std::string_view secret);
 Result<Grant> decode_grant(std::string_view field);
 // Fails with ErrorCode::denied if the grant is forged, has expired or belongs to another site.
 Result<Grant> verify_grant(std::string_view field, std::string_view secret, std::string_view site, io::WallTime now);
+
+// A request to another node of a distribution chain. The grant names the blob.
+struct ChainCall {
+  std::string from;  // The URL of the calling node.
+  chain::Request request = {};
+};
+// These two return the value of chain_header.
+std::string encode(const ChainCall& call);
+std::string encode(const chain::Reply& reply);
+Result<ChainCall> decode_chain_call(std::string_view field);
+Result<chain::Reply> decode_chain_reply(std::string_view field);
 
 // What a cache node says about itself. Sizes are in bytes, and counts are totals since it started.
 struct Report {

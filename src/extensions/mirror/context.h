@@ -14,6 +14,7 @@
 #include "base/mutex.h"
 #include "extensions/mirror/mirror.h"
 #include "extensions/mirror/name_resolution.h"
+#include "store/blob/chain/chains.h"
 
 namespace hansa::mirror {
 
@@ -35,6 +36,8 @@ class Context {
   const Ports ports;
   const std::string id;  // Of this registry in upstream::Via. All members have the same.
 
+  chain::Chains chains{ports.clock, ports.log};  // Of the blobs that the members are downloading.
+
   void set_upstreams(Upstreams upstreams);
   std::shared_ptr<const Upstreams> upstreams() const;
   bool has_upstreams() const { return has_upstreams_.load(std::memory_order_relaxed); }  // Takes no lock.
@@ -51,7 +54,10 @@ class Context {
                                  upstream::Source source) const;
 
   // Call it once, before anything is spawned.
-  void set_scope(io::TaskScope& scope) { scope_ = &scope; }
+  void set_scope(io::TaskScope& scope) {
+    scope_ = &scope;
+    chains.run(scope);
+  }
   // Runs a task that outlives the request that needs it. `name` must be a string literal.
   void spawn(std::string_view name, std::function<io::Task<void>()> make_task);
 

@@ -118,6 +118,7 @@ void ClusterRuntime::attach_remote_blobs() {
       cluster::RemoteBlobs::Ports{.members = *members_,
                                   .heartbeats = *heartbeats_,
                                   .selector = replication_->selector(),
+                                  .chains = replication_->chains(),
                                   .cache = {ports.disk, ports.clock, ports.random, ports.log}},
       // No repository of an imported layout can have this name.
       cluster::RemoteBlobs::Options{.directory = parts_.options.root + "/_copies",

@@ -24,7 +24,7 @@ cluster::RemoteBlobs::Read remote_read(const BlobRead& read, bool may_stream) {
           .size = read.size,
           .offset = offset,
           .length = length,
-          .may_stream = may_stream,
+          .may_stream = may_stream && read.further.empty(),  // A further range may lie before the first.
           .client = std::string(read.client)};
 }
 
@@ -36,7 +36,9 @@ Result<std::vector<cluster::Source>> redirect_candidates(cluster::RedirectSelect
 }
 
 cluster::RedirectSelector::Wanted redirect_request(const BlobRead& read, const BlobPull& pull) {
-  const std::uint64_t bytes = std::min(read.length, read.size - std::min(read.size, read.offset));
+  const bool continues_pull = remote_read(read, true).continues_pull();
+  std::uint64_t bytes = std::min(read.length, read.size - std::min(read.size, read.offset));
+  if (continues_pull) bytes = std::min(bytes, cluster::range_bucket);  // The client probably reads only one piece.
   const cluster::ClientTraits traits{.secure = pull.secure,
                                      .follows_private = cluster::follows_private_redirects(pull.user_agent)};
   return {.digest = read.digest,
@@ -45,7 +47,8 @@ cluster::RedirectSelector::Wanted redirect_request(const BlobRead& read, const B
           .bytes = bytes,
           .traits = traits,
           .client = pull.client,
-          .direct_host = pull.direct_host};
+          .direct_host = pull.direct_host,
+          .continues_pull = continues_pull};
 }
 
 }  // namespace
@@ -94,12 +97,15 @@ io::Task<BlobPlane::Opened> ReplicatedDisks::open_remote(BlobRead read, bool may
 }
 
 // Opens a blob that this node should have. A fetch proceeds from the first byte to the last, and its bytes are verified
-// only at the end. So it serves only clients of the whole blob without a delay that grows with the size.
+// only at the end. So it serves only clients that read from near its position to the end, whose wait does not grow
+// with the size.
 io::Task<BlobPlane::Opened> ReplicatedDisks::open_assigned(BlobRead read, LocalReplica local) {
   auto& fetcher = deps_.replication.fetcher();
   const auto wanted = remote_read(read, true);
   const bool small = read.size < min_streamed_size;
-  if (small || (wanted.offset == 0 && wanted.length >= read.size)) {
+  const bool follows_fetch =
+      wanted.continues_pull() && fetcher.in_flight().will_soon_reach({.digest = read.digest}, wanted.offset);
+  if (small || wanted.is_whole() || follows_fetch) {
     auto fetch = small ? fetcher.fetch(read.digest, local) : fetcher.stream(read.digest, local);
     auto opened = co_await std::move(fetch);
     // While the disk is full, the fetcher holds only a few blobs in memory. The others pass from a replica.
@@ -115,7 +121,7 @@ io::Task<BlobPlane::Opened> ReplicatedDisks::open_assigned(BlobRead read, LocalR
     auto replica = co_await deps_.remote->open_replica(wanted);
     if (replica || replica.error().code == ErrorCode::cancelled) co_return replica;
   }
-  // A peer that is still receiving the blob supplies only a fetch.
+  // A chain may still have the blob, and supplies only a fetch.
   co_return co_await fetcher.fetch(read.digest, local);
 }
 

@@ -52,6 +52,8 @@ class BlobReader {
   // Returns true if the blob is still being fetched. Reads then wait for the data and may be short. Their bytes may be
   // unverified: only the last bytes are withheld until the digest matches, so the caller must read to the end.
   virtual bool is_partial() const { return false; }
+  // Returns true if the blob passes through this node without a copy, so that each further reader costs a transfer.
+  virtual bool is_passing() const { return false; }
 };
 
 // The content of an unfinished upload. It survives a restart as a file, and is then hashed again from the start (H12).

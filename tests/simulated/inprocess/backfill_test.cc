@@ -39,7 +39,7 @@ class ClusterBackfill : public ::testing::Test {
   }
   std::uint64_t served_partial() {
     std::uint64_t count = 0;
-    for (const auto* id : {"n1", "n2", "n3", "n4", "n5"}) count += fixture[id].replication->server().served_partial();
+    for (const auto* id : {"n1", "n2", "n3", "n4", "n5"}) count += fixture[id].replication->chains().served_partial();
     return count;
   }
 
@@ -52,9 +52,8 @@ TEST_F(ClusterBackfill, ConcurrentBackfillsFetchFromEachOther) {
   const auto lack = spread(digest(large)).lack;
   EXPECT_EQ(backfill_all(lack, digest(large)), 3U);
   EXPECT_EQ(fixture.replica_count(digest(large)), 5U);
-  EXPECT_LE(fixture["n1"].replication->server().served_whole(), 2U)
-      << "the node that received the push served too many copies";
-  EXPECT_GE(served_partial(), 1U);
+  EXPECT_EQ(fixture["n1"].replication->chains().served_whole(), 0U) << "it may be relaying the next upload";
+  EXPECT_EQ(served_partial(), 2U);
   for (const auto& id : lack) {
     EXPECT_EQ(fixture[id].run(Member::read_all(fixture[id].run(fixture[id].blobs->open(digest(large))).value())),
               large);
@@ -71,8 +70,9 @@ TEST_F(ClusterBackfill, ProgressIsKeptWhenEverySourceFailsOnce) {
     std::vector<Result<void>> done;
     io::TaskScope scope(fixture[lacking].executor);
     scope.spawn("backfill", backfill(&fixture[lacking], digest(text), &done));
-    fixture.shared.world.run_for(std::chrono::milliseconds(1 + round));
-    if (done.empty() && fixture[lacking].staged_files() > 0) {
+    fixture.shared.world.run_for(std::chrono::milliseconds(10 + 2 * round));
+    const auto partial = fixture[lacking].replication->fetcher().in_flight().find_partial({.digest = digest(text)});
+    if (partial && partial->written() > 0) {
       ++tried;
       fixture.network.isolate(io::NodeId(lacking));
       fixture.shared.world.run_for(20ms);
@@ -108,59 +108,25 @@ TEST_F(ClusterBackfill, LostSourceInChainIsReplacedWithoutDeadlock) {
   }
 }
 
-TEST_F(ClusterBackfill, RelayingNodeDeclinesLargeBackfills) {
-  ASSERT_TRUE(fixture["n1"].push_blob("team/app", large));
-  const auto [with_replica, lack] = spread(digest(large));
-  const auto busy = fixture["n1"].replication->server().relaying();
-  const auto before = fixture["n1"].replication->server().served_whole();
-  EXPECT_EQ(backfill_all({lack.front()}, digest(large)), 1U);
-  EXPECT_EQ(fixture["n1"].replication->server().served_whole(), before);
-  // A fetch for a waiting client is still served.
-  fixture.network.isolate(io::NodeId(with_replica.back()));
-  fixture.network.isolate(io::NodeId(lack.front()));
-  EXPECT_EQ(fixture[lack[1]].pull_blob("team/app", digest(large)), large);
-  EXPECT_EQ(fixture["n1"].replication->server().served_whole(), before + 1);
-}
-
-TEST_F(ClusterBackfill, BackfillBecomesUrgentIfPeersStayBusy) {
-  TestCluster two(3);
-  ASSERT_TRUE(two["n1"].push_blob("team/app", large));
-  const std::string lacks = two["n2"].has_file(digest(large)) ? "n3" : "n2";
-  const auto one = two["n1"].replication->server().relaying();
-  const auto other = two[lacks == "n2" ? "n3" : "n2"].replication->server().relaying();
-  EXPECT_TRUE(two[lacks].run(two[lacks].replication->fetcher().backfill(digest(large))));
-  EXPECT_TRUE(two[lacks].has_file(digest(large)));
-}
-
-TEST_F(ClusterBackfill, OnlyFirstBackfillWaitsLongForBusyPeers) {
-  constexpr int blobs = 6;
-  TestCluster three(3);
-  three.set_layout({"n1", "n2"}, 2);
-  for (int i = 0; i < blobs; ++i) ASSERT_TRUE(three["n1"].push_blob("team/app", large + std::to_string(i)));
-  const auto one = three["n1"].replication->server().relaying();
-  const auto other = three["n2"].replication->server().relaying();
-  const auto began = three.shared.world.now();
-  for (int i = 0; i < blobs; ++i) {
-    EXPECT_TRUE(three["n3"].run(three["n3"].replication->fetcher().backfill(digest(large + std::to_string(i))))) << i;
+TEST_F(ClusterBackfill, RateLimitOfABackfillDoesNotThrottleAClientBehindIt) {
+  for (const std::string id : {"n3", "n4", "n5"}) {
+    fixture.stop(id, false);
+    fixture[id].replication_options.backfill_rate = 100'000;
+    fixture[id].start();
   }
-  EXPECT_LT(three.shared.world.now() - began, 20s);
-}
-
-TEST_F(ClusterBackfill, ClientRequestMakesWaitingBackfillUrgent) {
-  TestCluster two(3);
-  ASSERT_TRUE(two["n1"].push_blob("team/app", large));
-  const std::string lacks = two["n2"].has_file(digest(large)) ? "n3" : "n2";
-  const auto one = two["n1"].replication->server().relaying();
-  const auto other = two[lacks == "n2" ? "n3" : "n2"].replication->server().relaying();
-  std::vector<Result<void>> done;
-  io::TaskScope scope(two[lacks].executor);
-  scope.spawn("backfill", backfill(&two[lacks], digest(large), &done));
-  two.shared.world.run_for(300ms);
-  const auto began = two.shared.world.now();
-  EXPECT_EQ(two[lacks].pull_blob("team/app", digest(large)), large);
-  EXPECT_LT(two.shared.world.now() - began, 2s);
-  EXPECT_TRUE(two.shared.world.run_until([&] { return done.size() == 1; }, 1min));
-  two.shared.world.run_for(10ms);
+  fixture.set_layout({"n1", "n2"}, 2);
+  fixture.settle();
+  ASSERT_TRUE(fixture["n1"].push_blob("team/app", large));
+  for (const std::string id : {"n3", "n4"}) {
+    fixture.shared.world.run_for(100ms);
+    fixture[id].replication->fetcher().start_backfill(digest(large));
+  }
+  fixture.shared.world.run_for(500ms);
+  const auto began = fixture.shared.world.now();
+  const auto reader = fixture["n5"].run(fixture["n5"].replication->fetcher().fetch(digest(large)));
+  EXPECT_TRUE(reader);
+  EXPECT_EQ(fixture["n4"].replication->chains().served_partial(), 1U) << "the client is at the end of the chain";
+  EXPECT_LT(fixture.shared.world.now() - began, 8s) << "the limit alone would take 40 s";
 }
 
 // Two paused nodes store as many large blobs as n3 may fetch concurrently.

@@ -58,9 +58,13 @@ class RemoteRead : public ::testing::Test {
     return entry.get_blob("team/app", wanted, pull).value().reader;
   }
   std::string read(blob::BlobReader& reader, std::uint64_t offset, std::size_t length) {
-    std::string bytes(length, '\0');
-    const auto count = entry.run(reader.read(offset, std::as_writable_bytes(std::span(bytes))));
-    return count ? bytes.substr(0, *count) : std::string(to_string(count.error().code));
+    std::string bytes(std::min<std::uint64_t>(length, reader.size() - std::min(reader.size(), offset)), '\0');
+    for (std::size_t at = 0; at < bytes.size();) {
+      const auto count = entry.run(reader.read(offset + at, std::as_writable_bytes(std::span(bytes)).subspan(at)));
+      if (!count) return std::string(to_string(count.error().code));
+      at += *count;
+    }
+    return bytes;
   }
 
   const std::vector<std::string> ids{"n1", "n2", "n3", "n4", "n5"};
@@ -107,10 +111,9 @@ TEST_F(RemoteRead, RangeTransfersOnlyItsBytesAndFurtherRangesWork) {
 
 TEST_F(RemoteRead, StreamContinuesFromAnotherReplicaWhenItsSourceStops) {
   restart_with({.max_bytes = 0});
-  const int before = fixture[stored_on[0]].asked["blob.get"];
   const auto reader = open(0, remote_layer_size);
   EXPECT_EQ(read(*reader, 0, 1000), content.substr(0, 1000));
-  fixture.stop(stored_on[fixture[stored_on[0]].asked["blob.get"] > before ? 0 : 1], false);
+  fixture.stop(stored_on[fixture[stored_on[0]].replication->chains().served_whole() > 0 ? 0 : 1], false);
   EXPECT_TRUE(read(*reader, 1000, remote_layer_size) == content.substr(1000));
 }
 
@@ -174,21 +177,40 @@ TEST_F(RemoteRead, HotBlobIsCopiedOnceOverSeveralConnectionsOnAFullLink) {
   EXPECT_EQ(entry.remote->received_bytes(), content.size());
 }
 
+TEST_F(RemoteRead, FurtherRangeMayLieBeforeTheEndOfABlobThatPassesThrough) {
+  restart_with({.max_bytes = 0});
+  BlobPull pull;
+  pull.further = {{5, 6}};
+  const auto reader = entry.get_blob("team/app", wanted, pull).value().reader;
+  EXPECT_TRUE(read(*reader, 0, remote_layer_size) == content);
+  EXPECT_EQ(read(*reader, 5, 6), content.substr(5, 6));
+}
+
+TEST_F(RemoteRead, LaterPiecesOfAPullFollowItsCopy) {
+  fixture.network.set_rate(io::NodeId("n1"), 500'000);
+  const auto first = open(0, remote_layer_size);
+  for (const std::uint64_t offset : {1'000'000U, 2'000'000U}) {
+    EXPECT_EQ(read(*open(offset, std::numeric_limits<std::uint64_t>::max()), offset, 1), content.substr(offset, 1));
+  }
+  EXPECT_TRUE(entry.run(Member::read_all(first)) == content);
+  EXPECT_EQ(entry.remote->received_bytes(), content.size());
+}
+
 TEST_F(RemoteRead, ReaderWaitsUntilABusyReplicaCanServeIt) {
   restart_with({.max_bytes = 0});
   std::vector<std::shared_ptr<blob::BlobReader>> others;
-  while (others.size() < 2 * entry.replication_options.max_serves) others.push_back(open(0, remote_layer_size));
-  const auto waiting = open(0, remote_layer_size);
+  while (others.size() < 2 * entry.replication_options.max_serves) others.push_back(open(1, remote_layer_size));
+  const auto waiting = open(1, remote_layer_size);
   entry.executor.start_timer(1min, [&others] { others.clear(); });
-  EXPECT_TRUE(read(*waiting, 0, remote_layer_size) == content);
+  EXPECT_TRUE(read(*waiting, 1, remote_layer_size) == content.substr(1));
   EXPECT_TRUE(others.empty());
 }
 
 TEST_F(RemoteRead, ReaderFailsIfTheQueuesOfAllReplicasAreStuck) {
   restart_with({.max_bytes = 0});
   std::vector<std::shared_ptr<blob::BlobReader>> others;
-  while (others.size() < 2 * entry.replication_options.max_serves) others.push_back(open(0, remote_layer_size));
-  EXPECT_EQ(read(*open(0, remote_layer_size), 0, 1), "unavailable");
+  while (others.size() < 2 * entry.replication_options.max_serves) others.push_back(open(1, remote_layer_size));
+  EXPECT_EQ(read(*open(1, remote_layer_size), 1, 1), "unavailable");
 }
 
 TEST_F(RemoteRead, LateReplicasAreAwaitedOnlyOnAFullLink) {

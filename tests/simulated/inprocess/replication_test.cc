@@ -171,7 +171,6 @@ TEST(ClusterReplication, ThousandReadersShareOneFetch) {
   ASSERT_TRUE(fixture["n2"].disk.remove(Member::path_of(big_digest)));
   fixture.stop("n2", false);  // The restart closes the cached file handles.
   fixture["n2"].start();
-  const int before = fixture["n1"].asked["blob.get"];
   int whole = 0;
   io::TaskScope scope(fixture["n2"].executor);
   auto read = [](Member& member, int& count) -> io::Task<void> {
@@ -184,7 +183,7 @@ TEST(ClusterReplication, ThousandReadersShareOneFetch) {
     co_return true;
   }(scope));
   EXPECT_EQ(whole, 1000);
-  EXPECT_EQ(fixture["n1"].asked["blob.get"] - before, 1);
+  EXPECT_EQ(fixture["n1"].replication->chains().served_whole(), 1U);
 }
 
 TEST(ClusterReplication, FetchOutlivesReaderThatStartedIt) {

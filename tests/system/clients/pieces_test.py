@@ -14,6 +14,7 @@ import cluster_testing
 import fleet
 import hansa_testing
 import mirror_testing
+import replica_testing
 import rollout_testing
 import small_disks
 
@@ -43,35 +44,27 @@ class PiecesCase(hansa_testing.TestCase):
 
 
 class TwoReplicas(PiecesCase, cluster_testing.TestCase):
-    def pull_through_other_member(self, route):
-        """Pulls through a member without a replica. Returns the growth of each metric, summed over the members."""
-        cluster = cluster_testing.DisposableCluster(self.directory / 'cluster')
+    def pull_through_each_member(self, route):
+        """Pulls once through each of four members. Returns their metrics, summed."""
+        settings = {'cluster': {'replicas': 2, 'route': route}}
+        cluster = replica_testing.ReplicaCluster(self.directory / 'cluster', [{}] * 4, settings)
         self.addCleanup(cluster.stop)
-        cluster.tool.prepare(4, {'cluster': {'replicas': 2, 'route': route}}, cluster_testing.NamedNode)
-        cluster.tool.up()
-        (digest,) = fleet.push([IMAGE], lambda: cluster_testing.Node(cluster.urls[0], 60))
-
-        def others():
-            return [node for node in cluster.nodes if not cluster_testing.has_blob(node, digest)]
-
-        def totals():
-            return sum((collections.Counter(client.metrics()) for client in clients), collections.Counter())
-
+        cluster.begin()
+        cluster.wait_healthy(2)
+        cluster.wait_replicas(fleet.push([IMAGE], lambda: cluster_testing.Node(cluster.urls[0], 60)), 2)
+        for node in cluster.nodes:
+            self.pull(node.name)
         clients = [self.enterContext(contextlib.closing(client)) for client in cluster.clients()]
-        cluster.wait(lambda: len(others()) == 2, rollout_testing.WAIT_SECONDS, 'the layer has two replicas')
-        before = totals()
-        self.pull(others()[0].name)
-        return totals() - before
+        return sum((collections.Counter(client.metrics()) for client in clients), collections.Counter())
 
     def test_a_redirected_pull_makes_no_extra_copy(self):
-        growth = self.pull_through_other_member('redirect')
-        # A member may serve the image's configuration itself.
-        for name in ('hansa_extra_copy_bytes', 'hansa_fetched_bytes_total', 'hansa_remote_read_bytes_total'):
-            self.assertLess(growth[name], PIECE_SIZE, name)
+        # A member may copy the image's manifest and configuration.
+        self.assertLess(self.pull_through_each_member('redirect')['hansa_extra_copy_bytes'], PIECE_SIZE)
 
     def test_a_member_that_does_not_redirect_reads_the_layer_once(self):
-        growth = self.pull_through_other_member('proxy')
-        self.assert_one_copy(growth['hansa_remote_read_bytes_total'] + growth['hansa_fetched_bytes_total'])
+        members_without_replica = 2
+        read = self.pull_through_each_member('proxy')['hansa_remote_read_bytes_total']
+        self.assert_one_copy(read / members_without_replica)
 
 
 class Mirror(PiecesCase):

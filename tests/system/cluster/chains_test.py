@@ -55,7 +55,7 @@ class StoreNodes(ChainCase):
     def test_nodes_on_a_bucket_send_the_layer_once(self, stack):
         if not store_servers.S3.program.exists():
             hansa_testing.missing_tool(f'{store_servers.S3.program} is not installed')
-        self.check(stack, 'bucket', 4)
+        self.check(stack, 'bucket', 4, in_pieces=True)
 
     @isolation.isolated
     def test_members_of_a_mirror_send_the_layer_once(self, stack):

@@ -1,11 +1,12 @@
-// BlobSource obtains one blob for a cache node: from the given owners in turn, and then from the store nodes. A
-// transfer that fails is continued by the next source. See blob::BlobOrigin for the contract.
+// The two sources of a cache node: the store nodes as a blob::BlobOrigin, and the other nodes of its site as a
+// chain::Group. Those interfaces have the contracts.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,10 +14,11 @@
 #include <vector>
 
 #include "base/io/clock.h"
+#include "base/log.h"
 #include "extensions/cache/node/site.h"
 #include "extensions/cache/node/store_client.h"
+#include "store/blob/chain/group.h"
 #include "store/blob/fetch/origin.h"
-#include "store/blob/fetch/pass_through.h"
 
 namespace hansa::cache {
 
@@ -24,21 +26,17 @@ namespace hansa::cache {
 struct Counters {
   // Reads of blobs, for clients and for other cache nodes.
   std::atomic<std::uint64_t> hits = 0;        // From the local disk.
-  std::atomic<std::uint64_t> misses = 0;      // From a download, which may be shared.
-  std::atomic<std::uint64_t> from_peers = 0;  // Streamed from the owner.
+  std::atomic<std::uint64_t> misses = 0;      // From a download of the owner, which may be shared.
+  std::atomic<std::uint64_t> from_peers = 0;  // From a download of another node than the owner.
   std::atomic<std::uint64_t> bypasses = 0;    // Left to a store node.
 
-  // Transfers that were begun, by their length in bytes.
+  // The bytes that have arrived.
   std::atomic<std::uint64_t> store_bytes = 0;
   std::atomic<std::uint64_t> peer_bytes = 0;
   std::atomic<std::uint64_t> peer_failures = 0;
-
-  std::atomic<std::uint64_t> unstored_size = 0;  // Not a total. See Report::unstored_size.
 };
 
 inline constexpr io::Duration transfer_stall_timeout = std::chrono::seconds(20);
-// A reader waits for at most so many bytes that it does not need. Beyond that, a store node serves the reader.
-inline constexpr std::uint64_t max_awaited_bytes = 16 * MiB;
 
 // A blob to which a store node has just admitted a caller.
 struct GrantedBlob {
@@ -54,38 +52,49 @@ struct SourcePorts {
   std::string peer_name;  // The name in the certificates of other cache nodes. Empty means the host of their URL.
   Site& site;
   io::Clock& clock;
+  Logger& log;
   Counters& counters;
+  std::function<bool()> is_leaving;
 };
 
-class BlobSource final : public blob::BlobOrigin {
+class StoreOrigin final : public blob::BlobOrigin {
  public:
   // `permits` limits the concurrent downloads into the cache.
-  BlobSource(const SourcePorts& ports, io::Semaphore& permits, GrantedBlob blob, std::vector<Server> owners)
-      : ports_(ports), permits_(permits), blob_(std::move(blob)), owners_(std::move(owners)) {}
+  StoreOrigin(const SourcePorts& ports, io::Semaphore& permits, GrantedBlob blob)
+      : ports_(ports), permits_(permits), blob_(std::move(blob)) {}
 
-  io::Task<Result<io::Semaphore::Permit>> admit() override;
+  io::Task<Result<io::Semaphore::Permit>> admit() override { return permits_.take_in_turn(); }
   io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override;
   io::Task<Result<void>> recover(Error error, blob::FetchStatus status) override;
 
  private:
-  bool at_owner() const { return failures_ < owners_.size(); }
-  io::Task<Result<http::ClientResponse>> send(std::uint64_t offset);
-
   const SourcePorts& ports_;
   io::Semaphore& permits_;
   const GrantedBlob blob_;
-  const std::vector<Server> owners_;
   std::size_t failures_ = 0;
   std::uint64_t furthest_ = 0;              // The highest offset at which a transfer has failed.
-  std::size_t fruitless_transfers_ = 0;     // From store nodes, since furthest_ last grew.
+  std::size_t fruitless_transfers_ = 0;     // Since furthest_ last grew.
   std::optional<std::uint64_t> opened_at_;  // The offset of the current transfer, once its source has accepted it.
   std::size_t queued_transfers_ = 0;        // Those that were accepted but timed out before their first byte.
 };
 
-// Returns a reader that passes the blob from `origin` to one caller without storing it, as a blob::PassThroughReader
-// does. Fails if no source begins a transfer.
-io::Task<Result<std::shared_ptr<blob::BlobReader>>> pass_through(std::unique_ptr<blob::BlobOrigin> origin,
-                                                                 oci::Digest digest,
-                                                                 ResourceBudget::Handle reservation);
+// Presents the grant with each request. The other node has a store node check it.
+class SiteGroup final : public chain::Group {
+ public:
+  SiteGroup(const SourcePorts& ports, GrantedBlob blob) : ports_(ports), blob_(std::move(blob)) {}
+
+  std::string self() const override { return ports_.site.self().url(); }
+  std::vector<std::string> trackers() override { return ports_.site.owners(blob_.grant.digest); }
+  io::Task<Result<chain::Reply>> call(std::string node, chain::Request request) override;
+  bool is_avoided() const override { return ports_.is_leaving(); }
+  void count_failure() override { ++ports_.counters.peer_failures; }
+  void count_received(std::size_t bytes, bool from_peer) override {
+    (from_peer ? ports_.counters.peer_bytes : ports_.counters.store_bytes) += bytes;
+  }
+
+ private:
+  const SourcePorts& ports_;
+  const GrantedBlob blob_;
+};
 
 }  // namespace hansa::cache

@@ -40,17 +40,25 @@ http::Response failure_response(Error error) {
   return api::error_response(error);
 }
 
+// Every node keeps the blobs that pass through it, but prefers its own, so that the disks of a site add up.
+blob::CacheOptions evicting_others_first(blob::CacheOptions options, const Site& site) {
+  options.is_secondary = [&site](const oci::Digest& digest) { return !site.owners(digest).empty(); };
+  return options;
+}
+
 }  // namespace
 
 CacheNode::CacheNode(Ports ports, Options options)
     : ports_(ports),
       options_(std::move(options)),
-      disk_(ports.system, options_.directory, options_.cache),
+      site_(options_.self),
+      disk_(ports.system, options_.directory, evicting_others_first(options_.cache, site_)),
       stores_(options_.join.servers),
       client_(ports.to_stores, stores_, options_.join.credential),
-      site_(options_.self),
-      cache_({client_, ports.to_peers, options_.peer_name, site_, ports.system.clock, counters_}, disk_),
-      proxy_(client_, cache_, counters_, ports.system.log, options_.self.url()),
+      cache_({client_, ports.to_peers, options_.peer_name, site_, ports.system.clock, ports.system.log, counters_,
+              [this] { return heartbeats_.is_leaving(); }},
+             disk_),
+      proxy_(client_, cache_, counters_, ports.system.clock, ports.system.log, options_.self.url()),
       heartbeats_({client_, stores_, site_, ports.system.log, [this] { return report(); }}, options_.learn_stores),
       scope_(ports.executor) {
   cache_.run(scope_);
@@ -108,7 +116,7 @@ Report CacheNode::report() const {
           .misses = counters_.misses,
           .store_bytes = counters_.store_bytes,
           .peer_bytes = counters_.peer_bytes,
-          .unstored_size = counters_.unstored_size};
+          .unstored_size = cache_.unstored_size()};
 }
 
 void CacheNode::refresh_metrics() {
@@ -126,7 +134,7 @@ void CacheNode::refresh_metrics() {
   gauge("hansa_cache_node_bytes", "Disk space of the cached blobs", disk_.index().bytes());
   gauge("hansa_cache_node_limit_bytes", "The value of storage.cacheSize", options_.cache.max_bytes);
   gauge("hansa_cache_node_unstored_blob_bytes", "Size of the latest blob within an hour that did not fit the cache",
-        counters_.unstored_size);
+        cache_.unstored_size());
   total("hansa_cache_node_evictions_total", "Blobs that were removed to make space", disk_.evictions());
   total("hansa_cache_node_disk_errors_total", "Errors of the cache's disk, and corrupt files", disk_.errors());
   total("hansa_cache_node_peer_failures_total", "Failed transfers from other cache nodes", counters_.peer_failures);
@@ -137,7 +145,7 @@ void CacheNode::refresh_metrics() {
   }
   for (const auto& [source, bytes] :
        {std::pair{"store", &counters_.store_bytes}, std::pair{"peer", &counters_.peer_bytes}}) {
-    total("hansa_cache_node_fetched_bytes_total", "Bytes of blobs requested with grants", *bytes, {{"source", source}});
+    total("hansa_cache_node_fetched_bytes_total", "Bytes of blobs that have arrived", *bytes, {{"source", source}});
   }
 }
 

@@ -54,10 +54,10 @@ class CacheNode {
   const Ports ports_;
   const Options options_;
   Counters counters_;
+  Site site_;
   blob::Cache disk_;
   StoreList stores_;
   StoreClient client_;
-  Site site_;
   SiteCache cache_;
   Proxy proxy_;
   Heartbeats heartbeats_;

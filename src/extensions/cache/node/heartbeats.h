@@ -36,6 +36,7 @@ class Heartbeats {
 
   // Makes later heartbeats remove this node from its site.
   void begin_leaving() { leaving_ = true; }
+  bool is_leaving() const { return leaving_; }
   // Returns true if the last heartbeat has succeeded and this node is not leaving.
   bool ready() const { return state_ == State::joined && !leaving_; }
 

@@ -45,6 +45,7 @@ bool ends_at_this_node(std::string_view name) {
                           client_header,
                           report_header,
                           grant_header,
+                          chain_header,
                           distribution::blob_header,
                           distribution::blob_size_header,
                           distribution::blob_registry_header,
@@ -106,12 +107,16 @@ Result<GrantedBlob> granted_blob_of(std::string_view field, const http::Headers&
 }
 
 // Returns nullopt if the response has no bytes of the blob.
-std::optional<Use> use_of(const http::Ranges& ranges, std::uint64_t size) {
-  if (size == 0) return std::nullopt;
-  if (ranges.outcome == http::RangeOutcome::none) return Use::to_end;
+std::optional<Use> use_of(const http::Headers& request, const registry::BlobHead& head) {
+  const http::Ranges ranges = distribution::ranges_of(request, head);
+  if (head.size == 0) return std::nullopt;
+  if (ranges.outcome == http::RangeOutcome::none) return Use{};
   if (ranges.outcome != http::RangeOutcome::ranges) return std::nullopt;
-  // For a later offset, a stream would carry all the bytes before it each time.
-  return ranges.list.size() == 1 && ranges.list.front().length == size ? Use::to_end : Use::ranges;
+  const http::ByteRange first = ranges.list.front();
+  const bool has_no_end =
+      first.offset + first.length == head.size && http::trimmed(*request.get("Range")).ends_with('-');
+  if (ranges.list.size() > 1 || (first.length < head.size && !has_no_end)) return Use{.to_end = false};
+  return Use{.offset = first.offset};
 }
 
 // A proxy before the store nodes would resolve "..", and could pass the request, with the credential of this node, to
@@ -119,6 +124,21 @@ std::optional<Use> use_of(const http::Ranges& ranges, std::uint64_t size) {
 bool leads_upwards(const std::string& segment) {
   return segment.starts_with("..") || segment.contains("/..") || segment.contains("\\..");
 }
+
+class CountedBody final : public io::ByteSource {
+ public:
+  CountedBody(std::shared_ptr<io::ByteSource> body, std::atomic<std::uint64_t>& total)
+      : body_(std::move(body)), total_(total) {}
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    const auto count = co_await body_->read(out);
+    total_ += count.value_or(0);
+    co_return count;
+  }
+
+ private:
+  const std::shared_ptr<io::ByteSource> body_;
+  std::atomic<std::uint64_t>& total_;
+};
 
 }  // namespace
 
@@ -161,6 +181,9 @@ io::Task<Result<http::Response>> Proxy::serve_client(http::Request& request) {
     ++counters_.bypasses;
     log_.debug("left a blob to a store node", {{"path", request.path()}, {"error", served.error().message}});
     HANSA_CO_TRY(answer, co_await ask_store(request, distribution::blob_inline));
+    if (answer.status / 100 == 2 && answer.body) {
+      answer.body = std::make_shared<CountedBody>(std::move(answer.body), counters_.store_bytes);
+    }
   }
   http::Response response = forwarded_response(std::move(answer), request.method);
   response.transfer = std::move(transfer);
@@ -173,7 +196,7 @@ io::Task<Result<http::Response>> Proxy::serve_granted(const http::Request& reque
   content.head = {.digest = blob.grant.digest,
                   .size = blob.grant.size,
                   .media_type = std::string(decision.get("Content-Type").value_or(""))};
-  const auto use = use_of(distribution::ranges_of(request.headers, content.head), content.head.size);
+  const auto use = use_of(request.headers, content.head);
   if (!use) co_return make_error(ErrorCode::range, Subject::blob, "the request asks for no bytes");
   HANSA_CO_TRY(content.reader, co_await cache_.open(std::move(blob), *use, request.link_is_full));
   http::Response response;
@@ -183,28 +206,43 @@ io::Task<Result<http::Response>> Proxy::serve_granted(const http::Request& reque
   co_return distribution::with_content(std::move(response), request.headers, content);
 }
 
-io::Task<Result<http::Response>> Proxy::serve_peer(http::Request& request) {
-  const std::string field(request.headers.get(grant_header).value_or(""));
+// A report moves no bytes, so a recent confirmation of its grant is enough.
+io::Task<Result<GrantedBlob>> Proxy::check_grant(std::string field, bool for_report) {
   const auto refusal = [] { return make_error(ErrorCode::denied, Subject::blob, "the registry refuses this grant"); };
   const auto unverified = decode_grant(field);
   if (!unverified) co_return refusal();
+  if (const auto recent = for_report ? confirmed_.find(field) : nullptr) {
+    if (clock_.monotonic() - recent->at < confirmation_lifetime) co_return recent->blob;
+  }
   http::ClientRequest check;
   check.method = http::Method::head;
   check.target = blob_path;
   check.headers.add(std::string(grant_header), field);
   HANSA_CO_TRY(const auto decision, co_await stores_.send(unverified->digest.text(), std::move(check)));
   if (decision.status != 200) co_return refusal();
+  HANSA_CO_TRY(GrantedBlob blob, granted_blob_of(field, decision.headers));
+  if (blob.grant.size >= chain::min_tracked_size) {
+    confirmed_.put(std::move(field), std::make_shared<Confirmation>(blob, clock_.monotonic()), 1);
+  }
+  co_return blob;
+}
+
+io::Task<Result<http::Response>> Proxy::serve_peer(http::Request& request) {
+  const auto call = decode_chain_call(request.headers.get(chain_header).value_or(""));
+  HANSA_CO_TRY(GrantedBlob blob, co_await check_grant(std::string(request.headers.get(grant_header).value_or("")),
+                                                      call && !call->request.offset));
+  if (!call) co_return call.error();
   if (request.exempt_from_client_limits) request.exempt_from_client_limits();
 
-  HANSA_CO_TRY(GrantedBlob blob, granted_blob_of(field, decision.headers));
-  const std::uint64_t size = blob.grant.size;
-  const std::uint64_t offset = http::parse_decimal(request.query.get("offset").value_or("")).value_or(0);
-  if (offset > size) co_return make_error(ErrorCode::range, Subject::blob, "the offset is too large");
-  HANSA_CO_TRY(const auto reader, co_await cache_.open(std::move(blob), Use::for_peer, request.link_is_full));
+  HANSA_CO_TRY(chain::Reply reply, co_await cache_.answer(std::move(blob), *call));
   http::Response response;
   response.headers.add("Cache-Control", "no-store");
-  response.body = distribution::body_of(reader, offset, size - offset);
+  response.headers.add(std::string(chain_header), encode(reply));
   response.transfer.priority = http::Priority::peer;
+  if (!reply.size) co_return response;
+  const std::uint64_t offset = *call->request.offset;
+  response.body = reply.stored ? distribution::body_of(reply.stored, offset, *reply.size - offset)
+                               : http::StreamBody{.source = std::move(reply.body), .length = *reply.size - offset};
   co_return response;
 }
 

@@ -1,6 +1,7 @@
 #include "extensions/cache/node/site.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 
 #include "base/rendezvous.h"
@@ -8,41 +9,29 @@
 namespace hansa::cache {
 
 void Site::update(const SiteView& view) {
-  std::vector<Server> listed;
+  std::vector<std::string> listed;
   for (const std::string& url : view.nodes) {
-    auto server = parse_server(url);
-    if (server && server->tls == self_.tls && *server != self_) listed.push_back(*std::move(server));
+    const auto server = parse_server(url);
+    if (server && server->tls == self_.tls && *server != self_) listed.push_back(server->url());
   }
   const MutexLock guard(mutex_);
-  if (view.complete) {
-    std::erase_if(peers_, [&](const Peer& peer) { return std::ranges::find(listed, peer.server) == listed.end(); });
-  }
-  for (Server& server : listed) {
-    if (peers_.size() < max_site_nodes && std::ranges::find(peers_, server, &Peer::server) == peers_.end()) {
-      peers_.push_back({.server = std::move(server)});
-    }
+  is_listed_ = std::ranges::count(view.nodes, self_.url()) > 0;
+  if (view.complete) peers_.clear();
+  for (std::string& url : listed) {
+    if (peers_.size() < max_site_nodes && std::ranges::count(peers_, url) == 0) peers_.push_back(std::move(url));
   }
 }
 
-std::vector<Server> Site::owners(const oci::Digest& digest, io::MonotonicTime now) const {
-  std::vector<Server> order = {self_};
+std::vector<std::string> Site::owners(const oci::Digest& digest) const {
+  std::vector<std::string> order;
   {
     const MutexLock guard(mutex_);
-    for (const Peer& peer : peers_) {
-      if (now >= peer.suspended_until) order.push_back(peer.server);
-    }
+    order = peers_;
+    if (is_listed_) order.push_back(self_.url());
   }
-  order = rendezvous::ranked(std::move(order), digest.text(), &Server::url);
-  order.erase(std::ranges::find(order, self_), order.end());
-  order.resize(std::min(order.size(), max_peer_attempts));
+  order = rendezvous::ranked(std::move(order), digest.text(), std::identity());
+  order.erase(std::ranges::find(order, self_.url()), order.end());
   return order;
-}
-
-void Site::suspend(const Server& peer, io::MonotonicTime until) {
-  const MutexLock guard(mutex_);
-  if (const auto found = std::ranges::find(peers_, peer, &Peer::server); found != peers_.end()) {
-    found->suspended_until = std::max(found->suspended_until, until);
-  }
 }
 
 std::size_t Site::size() const {

@@ -1,35 +1,42 @@
-// SiteCache chooses where a cache node gets the bytes of a blob: from its own disk, from the node of its site that owns
-// the blob, or from a store node. Only the owner keeps a copy, so the caches of a site add up.
+// SiteCache chooses where a cache node gets the bytes of a blob: from its own disk, or from the blob's distribution
+// chain in its site (docs/design/chains.md), whose head reads from a store node.
 //
 // It decides nothing about access. Its callers must have a grant that a store node has just issued or confirmed.
 //
 // Thread safety: all methods may be called concurrently. The ports must outlive this object, and it the readers.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
-#include <vector>
 
 #include "extensions/cache/node/blob_source.h"
 #include "store/blob/cache/cache.h"
+#include "store/blob/chain/chain_origin.h"
 #include "store/blob/fetch/fetcher.h"
 #include "store/blob/fetch/size_queues.h"
 
 namespace hansa::cache {
 
-// Concurrent downloads into the cache, for each kind of source and each size class. Further ones wait.
+// Concurrent downloads into the cache, as the owner and as another node, for each size class. Further ones wait.
 inline constexpr std::size_t max_fills = 64;
 inline constexpr std::size_t max_pass_throughs = 256;  // Each needs about a third of a MiB.
-// How long a read of a range waits for a whole blob of up to max_awaited_bytes. The download continues afterwards.
+// A read of a range waits this long for a whole blob of up to this size. Otherwise a store node serves the range, and
+// the download continues.
 inline constexpr io::Duration range_wait = std::chrono::seconds(3);
+inline constexpr std::uint64_t max_awaited_bytes = 16 * MiB;
+inline constexpr io::Duration unstored_memory = std::chrono::hours(1);
 
-enum class Use : std::uint8_t {
-  to_end,    // A client reads forwards to the last byte, so it may start before the digest is verified.
-  ranges,    // A client reads anywhere.
-  for_peer,  // Like to_end, for another cache node. This node then asks no third one, so that no cycle forms (T9).
+// What a client reads.
+struct Use {
+  // It reads forwards from `offset` and may reach the last byte, so it may start before the digest is verified.
+  // Otherwise it reads anywhere.
+  bool to_end = true;
+  std::uint64_t offset = 0;
 };
 
 class SiteCache {
@@ -37,25 +44,41 @@ class SiteCache {
   SiteCache(SourcePorts ports, blob::Cache& disk)
       : ports_(std::move(ports)), disk_(disk), fetcher_(disk, transfer_stall_timeout) {}
   // Sets the scope in which downloads run. Call it before the first open().
-  void run(io::TaskScope& scope) { fetcher_.run(scope); }
+  void run(io::TaskScope& scope) {
+    chains_.run(scope);
+    fetcher_.run(scope);
+  }
 
   // Returns a reader of exactly the granted size. After any error but ErrorCode::cancelled, a store node may still be
   // able to serve the client itself. Returns after blob::wait_before_header() even if the download still waits.
   io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(GrantedBlob blob, Use use, bool link_is_full);
+  // Answers another node of the site. Fails like chain::Chains::answer().
+  io::Task<Result<chain::Reply>> answer(GrantedBlob blob, ChainCall call);
+  std::uint64_t unstored_size() const;  // See Report::unstored_size.
 
  private:
   using Opened = io::Task<Result<std::shared_ptr<blob::BlobReader>>>;
   Opened open_any(const GrantedBlob& blob, Use use);
-  Opened download(const GrantedBlob& blob, std::vector<Server> owners, Use use);
+  Opened download(const GrantedBlob& blob, Use use);
   Opened follow_arrival(blob::FetchRequest request);
+  Opened pass_on(const GrantedBlob& blob, ResourceBudget::Handle reservation);
+  io::Task<Result<void>> fetch_for_peer(const GrantedBlob& blob, std::optional<blob::FetchResult>& joined);
+  Opened open_for_peer(const GrantedBlob& blob, const std::optional<blob::FetchResult>& joined);
+  blob::FetchKey key_of(const GrantedBlob& blob) const;
+  blob::FetchRequest fetch_request(const GrantedBlob& blob);
+  std::unique_ptr<blob::BlobOrigin> make_origin(const GrantedBlob& blob, chain::ChainOrigin::Options options);
+  bool owns(const GrantedBlob& blob) const { return ports_.site.owners(blob.grant.digest).empty(); }
 
   const SourcePorts ports_;
   blob::Cache& disk_;
+  chain::Chains chains_{ports_.clock, ports_.log};
   blob::Fetcher fetcher_;
-  // Each kind of source has its own permits. A download from a peer waits for that peer's download from a store node,
-  // so shared permits could deadlock two nodes (T8).
+  // Another node waits for the owner's download while it holds its permit, so shared permits could deadlock two nodes
+  // (T8).
   blob::SizeQueues store_fills_{"downloading blobs from the store nodes", max_fills};
   blob::SizeQueues peer_fills_{"downloading blobs from other cache nodes", max_fills};
+  std::atomic<std::uint64_t> unstored_size_ = 0;
+  std::atomic<io::MonotonicTime> unstored_at_ = {};
   ResourceBudget pass_throughs_{"blobs that pass through without being stored", max_pass_throughs};
 };
 

@@ -13,7 +13,7 @@
 
 #include "base/io/wakeup.h"
 #include "base/mutex.h"
-#include "extensions/mirror/blobs/download_window.h"
+#include "store/blob/chain/download_window.h"
 #include "store/blob/fetch/partial_blob.h"
 
 namespace hansa::mirror {
@@ -31,10 +31,10 @@ class Arrival {
   struct State {
     Stage stage = Stage::starting;
     std::shared_ptr<blob::PartialBlob> partial;
-    bool verified = false;                   // That stage was not skipped.
-    bool store_failed = false;               // Stage::passing was not skipped.
-    std::optional<std::uint64_t> size;       // With `store_failed`, if it is known.
-    std::shared_ptr<DownloadWindow> window;  // Set if this node downloads the blob straight to a bucket.
+    bool verified = false;                          // That stage was not skipped.
+    bool store_failed = false;                      // Stage::passing was not skipped.
+    std::optional<std::uint64_t> size;              // With `store_failed`, if it is known.
+    std::shared_ptr<chain::DownloadWindow> window;  // Set if this node downloads the blob straight to a bucket.
     std::optional<Error> error;
   };
 
@@ -51,7 +51,7 @@ class Arrival {
     state_.partial = std::move(partial);
     advance(Stage::arriving);
   }
-  void set_passing(std::optional<std::uint64_t> size, std::shared_ptr<DownloadWindow> window) {
+  void set_passing(std::optional<std::uint64_t> size, std::shared_ptr<chain::DownloadWindow> window) {
     const MutexLock guard(mutex_);
     state_.partial = nullptr;
     state_.store_failed = true;

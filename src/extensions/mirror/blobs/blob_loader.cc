@@ -7,7 +7,7 @@
 #include "catalog/plan/plan_eviction.h"
 #include "catalog/records/key_names.h"
 #include "registry/plane/space_requests.h"
-#include "store/blob/fetch/transfer.h"
+#include "store/blob/chain/chain_origin.h"
 #include "store/blob/store.h"
 
 namespace hansa::mirror {
@@ -74,35 +74,14 @@ class CachedOrigin final : public blob::BlobOrigin {
   const std::shared_ptr<blob::BlobReader> reader_;
 };
 
-// Copies what is read from `body`, which begins at `offset`, into a window.
-class WindowedBody final : public io::ByteSource {
- public:
-  WindowedBody(std::shared_ptr<io::ByteSource> body, std::uint64_t offset, DownloadWindow& window)
-      : body_(std::move(body)), offset_(offset), window_(window) {}
-  io::Task<Result<std::size_t>> read(Bytes out) override {
-    HANSA_CO_TRY(const std::size_t count,
-                 co_await body_->read(out.first(std::min(out.size(), blob::transfer_buffer_size))));
-    HANSA_CO_RETURN_IF_ERROR(co_await window_.write(offset_, out.first(count)));
-    offset_ += count;
-    co_return count;
-  }
-
- private:
-  const std::shared_ptr<io::ByteSource> body_;
-  std::uint64_t offset_;
-  DownloadWindow& window_;
-};
-
 io::Task<Result<registry::StoredBlob>> fill_staged(registry::BlobPlane& plane, registry::StagedContent& staged,
-                                                   const oci::Digest& digest, blob::BlobOrigin& origin,
-                                                   DownloadWindow* window) {
+                                                   const oci::Digest& digest, blob::BlobOrigin& origin) {
   const auto status = [&staged] { return blob::FetchStatus{.offset = staged.size(), .is_urgent = nullptr}; };
   while (true) {
     auto transfer = co_await origin.open(status());
     Result<void> appended = transfer ? Result<void>{} : transfer.error();
     if (transfer && transfer->body) {
-      auto body = std::move(transfer->body);
-      if (window != nullptr) body = std::make_shared<WindowedBody>(std::move(body), staged.size(), *window);
+      const auto body = std::move(transfer->body);
       appended = co_await staged.append(*body, {.final_digest = digest});
     }
     if (appended) break;
@@ -120,13 +99,25 @@ io::Task<Result<registry::StoredBlob>> fill_staged(registry::BlobPlane& plane, r
 BlobLoader::BlobLoader(Context& context, const Owners& owners)
     : context_(context), owners_(owners), fetcher_(context.ports.plane.fetch_store(), download_stall_timeout) {}
 
-std::unique_ptr<UpstreamOrigin> BlobLoader::make_origin(const Attempt& attempt, std::vector<io::NodeId> owners) {
+// Other members read the download from `window`, or from the staged file if that is null.
+std::unique_ptr<blob::BlobOrigin> BlobLoader::make_origin(const Attempt& attempt,
+                                                          std::shared_ptr<chain::DownloadWindow> window) {
+  const BlobRequest& request = attempt.request;
   std::shared_ptr<const std::atomic<bool>> urgent(attempt.arrival, &attempt.arrival->urgent);
-  const std::string pool = queue_of(attempt.request, owners.size());
+  const std::string pool = queue_of(request, owners_.before_self(request.digest).size());
   io::Semaphore& permits =
       downloads_.try_emplace(pool, "downloading blobs from an upstream", max_downloads).first->second;
-  return std::make_unique<UpstreamOrigin>(UpstreamOrigin::Dependencies{context_, owners_, &permits}, attempt.request,
-                                          std::move(owners), std::move(urgent), attempt.report);
+  blob::FetchStore* const store = window ? nullptr : &context_.ports.plane.fetch_store();
+  return std::make_unique<chain::ChainOrigin>(
+      context_.chains,
+      chain::ChainOrigin::Options{.key = arrival_key(request),
+                                  .group = owners_.group(request, attempt.report),
+                                  .size = request.size,
+                                  .store = store,
+                                  .window = std::move(window),
+                                  .has_client = [urgent] { return urgent->load(); }},
+      std::make_unique<UpstreamOrigin>(UpstreamOrigin::Dependencies{context_, &permits}, request, urgent,
+                                       attempt.report));
 }
 
 io::Task<Result<void>> BlobLoader::load(BlobRequest request, std::shared_ptr<Arrival> arrival) {
@@ -160,7 +151,7 @@ io::Task<Result<void>> BlobLoader::load(BlobRequest request, std::shared_ptr<Arr
 
 io::Task<Result<void>> BlobLoader::check_local_space(const BlobRequest& request, const blob::FetchKey& key) {
   const std::uint64_t size = request.size.value_or(0);
-  if (size <= max_unchecked_size || fetcher_.in_flight().find_partial(key).blob) co_return {};
+  if (size <= max_unchecked_size || fetcher_.in_flight().find_partial(key)) co_return {};
   registry::SpaceRequests* const space = context_.ports.space;
   // A running download cannot be evicted, so those that run together leave a third of the space to pushes.
   if (space != nullptr && arriving_bytes_ > size &&
@@ -212,7 +203,7 @@ io::Task<Result<void>> BlobLoader::download(const Attempt& attempt, blob::FetchK
   const auto led = std::make_shared<bool>(false);
   const blob::FetchRequest fetch{.key = key, .make_origin = [this, attempt, led] {
                                    *led = true;
-                                   return make_origin(attempt, owners_.before_self(attempt.request.digest));
+                                   return make_origin(attempt, nullptr);
                                  }};
   const auto first = co_await fetcher_.join(fetch, blob::WaitUntil::first_bytes);
   if (!first && first.error().code == ErrorCode::cancelled) co_return first.error();
@@ -229,8 +220,10 @@ io::Task<Result<void>> BlobLoader::download(const Attempt& attempt, blob::FetchK
   if (!first->partial) co_return {};
   attempt.arrival->set_arriving(first->partial);
   // The fetch runs on this executor, so it cannot end between this check and the join.
-  if (fetcher_.in_flight().find_partial(key).blob == first->partial) {
+  if (fetcher_.in_flight().find_partial(key) == first->partial) {
+    // After wrong bytes from another member, the fetch starts over.
     HANSA_CO_RETURN_IF_ERROR(co_await fetcher_.join(fetch, blob::WaitUntil::finished));
+    co_return {};
   }
   if (first->partial->is_verified()) co_return {};
   // The origin reports all failures but those of the local store.
@@ -245,14 +238,14 @@ io::Task<Result<void>> BlobLoader::link_downloaded(const Attempt& attempt) {
   // An open file stays readable if the cache evicts it.
   auto reader = co_await plane.fetch_store().open(request.digest);
   // The owner commits the link. If it dies first, the verified copy here saves a second download.
-  if (attempt.report->from_owner && (co_await owners_.store(request)).value_or(false)) co_return {};
+  if (attempt.report->from_peer && (co_await owners_.store(request)).value_or(false)) co_return {};
   if (!reader) {
     co_return make_error(ErrorCode::unavailable, Subject::blob,
                          "cannot read the download of " + request.digest.text() + ": " + reader.error().message);
   }
   if (!plane.traits().keeps_fetched) {
     CachedOrigin origin(*std::move(reader));
-    co_return co_await store_from(request, origin, nullptr);
+    co_return co_await store_from(request, origin);
   }
   registry::StoredBlob local{.digest = request.digest, .size = (*reader)->size(), .where = {}};
   HANSA_CO_TRY(auto stored, co_await plane.renew(std::move(local)));
@@ -266,22 +259,19 @@ io::Task<Result<void>> BlobLoader::load_past_cache(const Attempt& attempt) {
     HANSA_CO_TRY(const bool elsewhere, co_await owners_.store(attempt.request));
     if (elsewhere) co_return {};
   }
-  const auto window = std::make_shared<DownloadWindow>();
+  const auto window = std::make_shared<chain::DownloadWindow>(context_.ports.clock, chain::DownloadWindow::Options{});
+  const auto origin = make_origin(attempt, window);
   attempt.arrival->set_passing(attempt.size(), window);
-  const auto origin = make_origin(attempt, {});
   HANSA_CO_TRY(const auto permit, co_await origin->admit());
-  const auto stored = co_await store_from(attempt.request, *origin, window.get());
-  window->close();
-  co_return stored;
+  co_return co_await store_from(attempt.request, *origin);
 }
 
-io::Task<Result<void>> BlobLoader::store_from(const BlobRequest& request, blob::BlobOrigin& origin,
-                                              DownloadWindow* window) {
+io::Task<Result<void>> BlobLoader::store_from(const BlobRequest& request, blob::BlobOrigin& origin) {
   registry::BlobPlane& plane = context_.ports.plane;
   const MirroredRepository& target = request.target;
   const std::string id = "mirror-" + context_.ports.random.hex(staged_id_bytes);
   HANSA_CO_TRY(const auto staged, co_await plane.stage(id, target.local, request.digest.algorithm()));
-  auto stored = co_await fill_staged(plane, *staged, request.digest, origin, window);
+  auto stored = co_await fill_staged(plane, *staged, request.digest, origin);
   Result<void> linked = stored ? Result<void>{} : stored.error();
   if (stored) linked = co_await plane.link(target.local, *std::move(stored), target.client().identity());
   if (!linked) HANSA_CO_RETURN_IF_ERROR(co_await plane.discard_staged(id));

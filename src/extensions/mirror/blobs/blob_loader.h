@@ -42,9 +42,9 @@ class BlobLoader {
   io::Task<Result<void>> download(const Attempt& attempt, blob::FetchKey key, bool may_follow);
   io::Task<Result<void>> link_downloaded(const Attempt& attempt);
   io::Task<Result<void>> load_past_cache(const Attempt& attempt);
-  // Stages the bytes of `origin` through the plane and links them. They also go to `window` unless it is null.
-  io::Task<Result<void>> store_from(const BlobRequest& request, blob::BlobOrigin& origin, DownloadWindow* window);
-  std::unique_ptr<UpstreamOrigin> make_origin(const Attempt& attempt, std::vector<io::NodeId> owners);
+  // Stages the bytes of `origin` through the plane and links them.
+  io::Task<Result<void>> store_from(const BlobRequest& request, blob::BlobOrigin& origin);
+  std::unique_ptr<blob::BlobOrigin> make_origin(const Attempt& attempt, std::shared_ptr<chain::DownloadWindow> window);
 
   Context& context_;
   const Owners& owners_;

@@ -4,6 +4,7 @@
 
 #include "registry/auth/access.h"
 #include "registry/plane/space_requests.h"
+#include "store/blob/chain/peer_transport.h"
 #include "store/blob/fetch/transfer.h"
 #include "store/blob/store.h"
 
@@ -16,6 +17,8 @@ constexpr std::size_t max_arrivals = 32'768;  // Per upstream. This is the lengt
 constexpr io::Duration loop_suspicion = std::chrono::seconds(15);
 // A peer gets an answer after this time at the latest, so that its connection does not time out.
 constexpr io::Duration peer_poll_interval = std::chrono::seconds(25);
+// A client waits this long for a download that has no file, which may itself be waiting for the bucket.
+constexpr io::Duration max_window_wait = std::chrono::seconds(3);
 
 // Only the withheld end of a blob protects a client from wrong bytes, so other ranges wait for the digest.
 bool reads_to_end(const registry::BlobPull& pull, std::uint64_t size) {
@@ -23,16 +26,10 @@ bool reads_to_end(const registry::BlobPull& pull, std::uint64_t size) {
                               (pull.offset < size && pull.length >= size - pull.offset));
 }
 
-std::string arrival_key(const BlobRequest& request) {
-  const MirroredRepository& target = request.target;
-  return target.local.text() + "@" + request.digest.text() + " " + target.client().identity() +
-         (request.separate ? joined(target.source.via) : "");
-}
-
 }  // namespace
 
 Result<std::shared_ptr<Arrival>> MirroredBlobs::join(const BlobRequest& request) {
-  const std::string key = arrival_key(request);
+  const blob::FetchKey key = arrival_key(request);
   const MutexLock guard(mutex_);
   std::size_t& count = counts_[request.target.name()];
   if (count >= max_arrivals && !arrivals_.contains(key)) {
@@ -49,9 +46,10 @@ Result<std::shared_ptr<Arrival>> MirroredBlobs::join(const BlobRequest& request)
   return arrival;
 }
 
-bool MirroredBlobs::is_running(const BlobRequest& request) const {
+std::shared_ptr<Arrival> MirroredBlobs::find(const BlobRequest& request) const {
   const MutexLock guard(mutex_);
-  return arrivals_.contains(arrival_key(request));
+  const auto found = arrivals_.find(arrival_key(request));
+  return found == arrivals_.end() ? nullptr : found->second;
 }
 
 io::Task<void> MirroredBlobs::load(BlobRequest request, std::shared_ptr<Arrival> arrival) {
@@ -84,6 +82,8 @@ io::Task<Result<MirroredBlobs::Opened>> MirroredBlobs::open(BlobRequest request,
   bool to_end = reads_to_end(pull, request.size.value_or(0));
   // The download may be that of a manifest which declares another size.
   if (state.partial && request.size && *request.size != state.partial->size()) to_end = false;
+  // After wrong bytes from another member, the download has started over, and a client waits for its end.
+  if (state.partial && state.partial->is_wrong()) to_end = false;
   // If all of a blob would be withheld, waiting costs nothing and lets a failure become a status code.
   if (to_end && state.partial && state.stage < Arrival::Stage::verified &&
       state.partial->size() > blob::withheld_tail) {
@@ -103,15 +103,13 @@ io::Task<Result<MirroredBlobs::Opened>> MirroredBlobs::open(BlobRequest request,
     if (!is_store_failure(*state.error)) co_return *state.error;
   }
   if (!request.size) request.size = state.size;
-  const bool owner_downloads = !state.window && !state.error && !context_.ports.plane.traits().keeps_fetched;
-  auto from = owner_downloads ? owners_.before_self(request.digest) : std::vector<io::NodeId>();
-  auto start = state.window ? state.window->follow() : nullptr;
-  HANSA_CO_TRY(auto reader, co_await passed_.open(request, pull, std::move(start), std::move(from)));
+  auto start = state.window ? state.window->follow(0, max_window_wait) : nullptr;
+  HANSA_CO_TRY(auto reader, co_await passed_.open(request, pull, std::move(start)));
   co_return Opened{.reader = std::move(reader)};
 }
 
 io::Task<Result<void>> MirroredBlobs::store(BlobRequest request) {
-  if (!is_running(request)) {
+  if (!find(request)) {
     HANSA_CO_TRY(const bool elsewhere, co_await owners_.store(request));
     if (elsewhere) co_return {};
   }
@@ -133,42 +131,66 @@ Result<bool> MirroredBlobs::prefetch(BlobRequest request) {
 
 void MirroredBlobs::serve(cluster::PeerDispatch& dispatch) {
   for (const std::string_view verb : {blob_verb, store_verb}) {
-    dispatch.on(std::string(verb), [this](io::NodeId, io::PeerRequest call) { return answer_peer(std::move(call)); });
+    dispatch.on(std::string(verb), [this](io::NodeId from, io::PeerRequest call) {
+      return answer_peer(std::move(from), std::move(call));
+    });
   }
 }
 
-io::Task<Result<io::PeerResponse>> MirroredBlobs::answer_peer(io::PeerRequest call) {
+io::Task<Result<io::PeerResponse>> MirroredBlobs::answer_peer(io::NodeId from, io::PeerRequest call) {
   if (stopped_) co_return make_error(ErrorCode::unavailable, "this member is stopping");
-  HANSA_CO_TRY(auto request, decode_owner_request(call.arguments, context_));
-  auto done = co_await io::with_deadline(peer_poll_interval, work_for_peer(std::move(request), call.verb == blob_verb));
-  if (done) co_return done;
-  const Error& error = done.error();
-  if (error.code == ErrorCode::timeout) co_return io::PeerResponse{.result = encode_owner_wait(), .body = nullptr};
-  // If this node is the problem, the caller should go on to the next member.
-  if (blob::is_local_error(error.code) || error.code == ErrorCode::too_many) {
-    co_return make_error(ErrorCode::unavailable, Subject::blob, error.message);
+  HANSA_CO_TRY(const OwnerRequest request, decode_owner_request(call.arguments, context_));
+  std::optional<Error> error;
+  if (call.verb == blob_verb) {
+    chain::Supplier supplier{.open = [&] { return open_for_peer(request.blob, request.chain.offset.value_or(0)); },
+                             .fetch = [&] { return fetch_for_peer(request.blob); }};
+    const std::string& self = context_.ports.cluster->members.self().value();
+    HANSA_CO_TRY(auto reply, co_await context_.chains.answer(arrival_key(request.blob), self, from.value(),
+                                                             request.chain, std::move(supplier)));
+    if (!reply.origin_error) co_return chain::to_peer_response(std::move(reply), {.urgent = true});
+    error = std::move(reply.origin_error);
+  } else if (auto stored = co_await io::with_deadline(peer_poll_interval, store(request.blob)); !stored) {
+    error = std::move(stored).error();
   }
-  co_return io::PeerResponse{.result = encode_owner_error(error), .body = nullptr};
+  if (!error) co_return io::PeerResponse{.result = "{}", .body = nullptr};
+  if (error->code == ErrorCode::timeout) co_return io::PeerResponse{.result = encode_owner_wait(), .body = nullptr};
+  // If this node is the problem, the caller should go on to the next member.
+  if (blob::is_local_error(error->code) || error->code == ErrorCode::too_many) {
+    co_return make_error(ErrorCode::unavailable, Subject::blob, error->message);
+  }
+  co_return io::PeerResponse{.result = encode_owner_error(*error), .body = nullptr};
 }
 
-io::Task<Result<io::PeerResponse>> MirroredBlobs::work_for_peer(OwnerRequest request, bool wants_bytes) {
-  const BlobRequest& wanted = request.blob;
-  if (!wants_bytes) {
-    HANSA_CO_RETURN_IF_ERROR(co_await store(wanted));
-    co_return io::PeerResponse{.result = "{}", .body = nullptr};
+// A member that cannot store the blob still tracks the chain of the others.
+io::Task<Result<void>> MirroredBlobs::fetch_for_peer(BlobRequest request) {
+  HANSA_CO_TRY(const auto arrival, co_await begin(std::move(request)));
+  const Arrival::State state = arrival->state();
+  if (state.error && !is_store_failure(*state.error)) co_return *state.error;
+  co_return {};
+}
+
+// Opens only bytes that the repository may have: those of its arrival, or a blob that it contains.
+io::Task<PassedBlobs::Opened> MirroredBlobs::open_for_peer(BlobRequest request, std::uint64_t offset) {
+  blob::FetchStore& local = context_.ports.plane.fetch_store();
+  if (const auto arrival = find(request)) {
+    const Arrival::State state = arrival->state();
+    // The arrival may follow the download of another repository, which the chain does not know under this key.
+    if (state.partial && !state.partial->is_wrong() && !state.partial->is_verified()) {
+      if (auto staged = co_await local.read_staged(state.partial->staged_id())) {
+        co_return std::make_shared<blob::PartialBlobReader>(state.partial, *std::move(staged));
+      }
+      HANSA_CO_RETURN_IF_ERROR(co_await state.partial->wait_for_releasable(state.partial->size()));
+    }
+    if (state.verified || (state.partial && state.partial->is_verified())) {
+      if (auto copy = co_await local.open(request.digest)) co_return copy;
+    }
   }
   registry::BlobPull pull;
-  pull.offset = request.offset;
-  HANSA_CO_TRY(auto opened, co_await open(wanted, pull));
-  if (!opened.reader) {
-    const auth::Access member({}, auth::allow_everything());
-    HANSA_CO_TRY(auto stored,
-                 co_await context_.ports.registry.get_blob(member, wanted.target.local, wanted.digest, pull));
-    opened.reader = std::move(stored.reader);
-  }
-  const std::uint64_t size = opened.reader->size();
-  co_return io::PeerResponse{.result = encode_owner_size(size),
-                             .body = std::make_shared<blob::ReaderBody>(std::move(opened.reader), request.offset)};
+  pull.offset = offset;
+  const auth::Access member({}, auth::allow_everything());
+  HANSA_CO_TRY(auto stored,
+               co_await context_.ports.registry.get_blob(member, request.target.local, request.digest, pull));
+  co_return std::move(stored.reader);
 }
 
 }  // namespace hansa::mirror

@@ -50,10 +50,11 @@ class MirroredBlobs {
   // Starts or joins the arrival, and waits until it has left Stage::starting.
   io::Task<Result<std::shared_ptr<Arrival>>> begin(BlobRequest request);
   Result<std::shared_ptr<Arrival>> join(const BlobRequest& request);
-  bool is_running(const BlobRequest& request) const;
+  std::shared_ptr<Arrival> find(const BlobRequest& request) const;  // Returns null if there is none.
   io::Task<void> load(BlobRequest request, std::shared_ptr<Arrival> arrival);
-  io::Task<Result<io::PeerResponse>> answer_peer(io::PeerRequest call);
-  io::Task<Result<io::PeerResponse>> work_for_peer(OwnerRequest request, bool wants_bytes);
+  io::Task<Result<io::PeerResponse>> answer_peer(io::NodeId from, io::PeerRequest call);
+  io::Task<Result<void>> fetch_for_peer(BlobRequest request);
+  io::Task<PassedBlobs::Opened> open_for_peer(BlobRequest request, std::uint64_t offset);
 
   Context& context_;
   const Owners& owners_;
@@ -61,7 +62,7 @@ class MirroredBlobs {
   PassedBlobs passed_{context_, owners_};
   std::atomic<bool> stopped_ = false;
   mutable Mutex mutex_;
-  std::map<std::string, std::shared_ptr<Arrival>> arrivals_ HANSA_GUARDED_BY(mutex_);
+  std::map<blob::FetchKey, std::shared_ptr<Arrival>> arrivals_ HANSA_GUARDED_BY(mutex_);
   std::map<std::string, std::size_t> counts_ HANSA_GUARDED_BY(mutex_);  // Of arrivals, by upstream name.
 };
 

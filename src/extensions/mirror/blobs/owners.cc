@@ -7,6 +7,7 @@
 #include "base/io/stall_timeout.h"
 #include "base/json.h"
 #include "cluster/routing/choose.h"
+#include "store/blob/chain/peer_transport.h"
 
 namespace hansa::mirror {
 namespace {
@@ -47,7 +48,7 @@ class OwnerBody final : public io::ByteSource {
   const std::shared_ptr<io::ByteSource> body_;
 };
 
-std::string encode_owner_request(const BlobRequest& request, std::uint64_t offset) {
+Json encode_owner_request(const BlobRequest& request) {
   const MirroredRepository& target = request.target;
   Json json = {{"identity", target.client().identity()},
                {"local", target.local.text()},
@@ -55,10 +56,9 @@ std::string encode_owner_request(const BlobRequest& request, std::uint64_t offse
                {"digest", request.digest.text()},
                {"via", target.source.via},
                {"background", target.source.background},
-               {"separate", request.separate},
-               {"offset", offset}};
+               {"separate", request.separate}};
   if (request.size) json["size"] = *request.size;
-  return format_json(json);
+  return json;
 }
 
 Error decode_owner_error(const Json& json) {
@@ -69,6 +69,12 @@ Error decode_owner_error(const Json& json) {
 }
 
 }  // namespace
+
+blob::FetchKey arrival_key(const BlobRequest& request) {
+  const MirroredRepository& target = request.target;
+  return {request.digest,
+          target.local.text() + " " + target.client().identity() + (request.separate ? joined(target.source.via) : "")};
+}
 
 Result<OwnerRequest> decode_owner_request(std::string_view arguments, const Context& context) {
   const auto json = parse_json(arguments);
@@ -82,7 +88,7 @@ Result<OwnerRequest> decode_owner_request(std::string_view arguments, const Cont
   target.source.background = json_flag(json, "background");
   request.blob.size = find_json_number(json, "size");
   request.blob.separate = json_flag(json, "separate");
-  request.offset = json_number(json, "offset");
+  if (json.contains("request")) HANSA_RETURN_IF_ERROR(read_fields(json["request"], request.chain, Strictness::typed));
   const auto identity = find_json_string(json, "identity");
   const auto upstreams = context.upstreams();
   const auto known =
@@ -90,10 +96,6 @@ Result<OwnerRequest> decode_owner_request(std::string_view arguments, const Cont
   if (known == upstreams->end()) return make_error(ErrorCode::unsupported, "this member has no such upstream");
   target = context.make_target(*known, target.local, target.source);
   return request;
-}
-
-std::string encode_owner_size(std::uint64_t size) {
-  return format_json({{"size", size}});
 }
 
 std::string encode_owner_wait() {
@@ -126,32 +128,59 @@ std::vector<io::NodeId> Owners::before_self(const oci::Digest& digest) const {
   }
 }
 
-io::Task<Owners::Answer> Owners::ask(io::NodeId owner, std::string_view verb, std::string arguments) const {
-  while (true) {
-    auto call = cluster_->peers.call(owner, {.verb = std::string(verb), .arguments = arguments, .body = nullptr});
-    HANSA_CO_TRY(auto response, co_await while_responding(cluster_->heartbeats, owner, std::move(call)));
-    const auto json = parse_json(response.result);
-    if (!json.is_object()) co_return make_error(ErrorCode::invalid, "the answer to a mirror request is malformed");
-    if (json_flag(json, "wait")) continue;
-    if (json.contains("error")) co_return Answer(Result<blob::Transfer>(decode_owner_error(json)));
-    blob::Transfer transfer{.size = json_number(json, "size"), .body = nullptr};
-    if (response.body)
-      transfer.body = std::make_shared<OwnerBody>(cluster_->heartbeats, owner, std::move(response.body));
-    co_return Answer(Result<blob::Transfer>(std::move(transfer)));
+io::Task<Result<chain::Reply>> Owners::ask(io::NodeId member, std::string_view verb, std::string arguments) const {
+  auto call =
+      cluster_->peers.call(member, {.verb = std::string(verb), .arguments = std::move(arguments), .body = nullptr});
+  HANSA_CO_TRY(auto response, co_await while_responding(cluster_->heartbeats, member, std::move(call)));
+  if (const auto json = parse_json(response.result); json.contains("error")) {
+    co_return chain::Reply{.origin_error = decode_owner_error(json)};
   }
+  if (response.body)
+    response.body = std::make_shared<OwnerBody>(cluster_->heartbeats, member, std::move(response.body));
+  co_return chain::from_peer_response(std::move(response));
 }
 
-io::Task<Owners::Answer> Owners::open(io::NodeId owner, BlobRequest request, std::uint64_t offset) const {
-  return ask(std::move(owner), blob_verb, encode_owner_request(request, offset));
+class Owners::Group final : public chain::Group {
+ public:
+  Group(const Owners& owners, BlobRequest blob, std::shared_ptr<OriginReport> report)
+      : owners_(owners), blob_(std::move(blob)), report_(std::move(report)) {}
+
+  std::string self() const override { return members().self().value(); }
+  std::vector<std::string> trackers() override {
+    std::vector<std::string> names;
+    for (const io::NodeId& owner : owners_.before_self(blob_.digest)) names.push_back(owner.value());
+    return names;
+  }
+  io::Task<Result<chain::Reply>> call(std::string node, chain::Request request) override {
+    Json arguments = encode_owner_request(blob_);
+    arguments["background"] = !request.urgent;
+    arguments["request"] = json_of(request);
+    return owners_.ask(io::NodeId(std::move(node)), blob_verb, format_json(arguments));
+  }
+  bool is_avoided() const override { return members().avoids(members().self()); }
+  void count_received(std::size_t, bool from_peer) override { report_->from_peer = from_peer; }
+
+ private:
+  const cluster::Membership& members() const { return owners_.cluster_->members; }
+
+  const Owners& owners_;
+  const BlobRequest blob_;
+  const std::shared_ptr<OriginReport> report_;
+};
+
+std::shared_ptr<chain::Group> Owners::group(BlobRequest request, std::shared_ptr<OriginReport> report) const {
+  if (!cluster_ || cluster_->members.members().size() < 2) return nullptr;
+  return std::make_shared<Group>(*this, std::move(request), std::move(report));
 }
 
 io::Task<Result<bool>> Owners::store(BlobRequest request) const {
   const std::vector<io::NodeId> owners = before_self(request.digest);
   for (const io::NodeId& owner : owners) {
-    const Answer answer = co_await ask(owner, store_verb, encode_owner_request(request, 0));
+    Result<chain::Reply> answer = chain::Reply{.wait = true};
+    while (answer && answer->wait) answer = co_await ask(owner, store_verb, format_json(encode_owner_request(request)));
     if (!answer && answer.error().code == ErrorCode::cancelled) co_return answer.error();
     if (!answer) continue;
-    if (!*answer) co_return answer->error();
+    if (answer->origin_error) co_return *answer->origin_error;
     co_return true;
   }
   co_return false;

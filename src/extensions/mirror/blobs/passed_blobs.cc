@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "extensions/mirror/blobs/upstream_origin.h"
+#include "store/blob/chain/chain_origin.h"
 #include "store/blob/fetch/pass_through.h"
 #include "store/blob/fetch/resuming_body.h"
 
@@ -57,6 +58,7 @@ class PassedReader final : public StreamedReader {
                 std::move(place)) {}
 
   std::uint64_t size() const override { return reader_.size(); }
+  bool is_passing() const override { return true; }
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
     auto count = co_await read_and_report(offset, out);
     if (count && offset + *count >= end_) {
@@ -125,9 +127,9 @@ std::optional<std::uint64_t> end_of_pull(const registry::BlobPull& pull, std::ui
 }
 
 io::Task<PassedBlobs::Opened> PassedBlobs::open(BlobRequest request, registry::BlobPull pull,
-                                                std::shared_ptr<io::ByteSource> start, std::vector<io::NodeId> from) {
+                                                std::shared_ptr<io::ByteSource> start) {
   const io::Duration timeout = request.target.upstream->settings.sync_timeout;  // As in UpstreamOrigin::admit().
-  const std::string queue = queue_of(request, from.size());
+  const std::string queue = queue_of(request, owners_.before_self(request.digest).size());
   using Permit = io::PerClientSemaphore::Permit;
   std::optional<Permit> share;
   if (!pull.client.empty()) {
@@ -137,8 +139,13 @@ io::Task<PassedBlobs::Opened> PassedBlobs::open(BlobRequest request, registry::B
   HANSA_CO_TRY(auto permit, co_await readers_.take(queue, timeout));
   auto place = std::make_shared<std::pair<std::optional<Permit>, Permit>>(std::move(share), std::move(permit));
   const auto report = std::make_shared<OriginReport>();
-  auto origin = std::make_unique<UpstreamOrigin>(UpstreamOrigin::Dependencies{context_, owners_, nullptr}, request,
-                                                 std::move(from), std::make_shared<std::atomic<bool>>(true), report);
+  chain::ChainOrigin::Options options{.key = arrival_key(request), .size = request.size};
+  if (!start) options.group = owners_.group(request, report);
+  if (options.group) options.window = context_.chains.new_window(request.size.value_or(0));
+  auto origin = std::make_unique<chain::ChainOrigin>(
+      context_.chains, std::move(options),
+      std::make_unique<UpstreamOrigin>(UpstreamOrigin::Dependencies{context_, nullptr}, request,
+                                       std::make_shared<std::atomic<bool>>(true), report));
   const auto source = std::make_shared<blob::ResumingBody>(std::move(origin), download_stall_timeout);
   std::shared_ptr<io::ByteSource> body = source;
   if (start && request.size) {

@@ -10,7 +10,6 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
-#include <vector>
 
 #include "base/io/semaphore.h"
 #include "base/per_client_quota.h"
@@ -30,9 +29,9 @@ class PassedBlobs {
   PassedBlobs(Context& context, const Owners& owners) : context_(context), owners_(owners) {}
 
   // Returns when the first bytes have arrived. They come from `start`, which may be null, for as long as it has any,
-  // and then from the members in `from` or the upstream. Fails with ErrorCode::out_of_space without end_of_pull().
-  io::Task<Opened> open(BlobRequest request, registry::BlobPull pull, std::shared_ptr<io::ByteSource> start = nullptr,
-                        std::vector<io::NodeId> from = {});
+  // and then from the upstream. Without `start`, the read joins the blob's chain in a cluster. Fails with
+  // ErrorCode::out_of_space without end_of_pull().
+  io::Task<Opened> open(BlobRequest request, registry::BlobPull pull, std::shared_ptr<io::ByteSource> start = nullptr);
   // Returns a reader of a running download that continues from the upstream if the local store fails halfway.
   std::shared_ptr<blob::BlobReader> follow(BlobRequest request, std::shared_ptr<Arrival> arrival,
                                            std::shared_ptr<blob::PartialBlob> partial,

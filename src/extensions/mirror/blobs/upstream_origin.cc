@@ -9,8 +9,7 @@ namespace hansa::mirror {
 namespace {
 
 constexpr std::size_t download_pools = 3;
-constexpr int max_owner_failures = 2;     // In a row without progress, before the next member is asked.
-constexpr int max_upstream_failures = 4;  // In a row without progress.
+constexpr int max_upstream_failures = 4;                               // In a row without progress.
 constexpr io::Duration resume_delay = std::chrono::milliseconds(250);  // Grows with each failure.
 // A background request may be waiting for a slot or for a retryDelay of minutes. After a client has joined, it has
 // between one and two of these intervals to get its answer, and is then repeated in the foreground.
@@ -52,11 +51,10 @@ std::string queue_of(const BlobRequest& request, std::size_t owners) {
   return fmt::format("{} {} {}", request.target.name(), std::min(owners, download_pools - 1), is_large(request));
 }
 
-UpstreamOrigin::UpstreamOrigin(Dependencies deps, BlobRequest request, std::vector<io::NodeId> owners,
-                               std::shared_ptr<const std::atomic<bool>> urgent, std::shared_ptr<OriginReport> report)
+UpstreamOrigin::UpstreamOrigin(Dependencies deps, BlobRequest request, std::shared_ptr<const std::atomic<bool>> urgent,
+                               std::shared_ptr<OriginReport> report)
     : deps_(deps),
       request_(std::move(request)),
-      owners_(std::move(owners)),
       urgent_(std::move(urgent)),
       report_(std::move(report)),
       deadline_(deps.context.ports.clock.monotonic() + request_.target.upstream->settings.sync_timeout) {}
@@ -77,6 +75,7 @@ Result<void> UpstreamOrigin::accept_size(std::uint64_t size) {
 }
 
 io::Task<Result<blob::Transfer>> UpstreamOrigin::open(blob::FetchStatus status) {
+  began_ = began_ || status.offset > 0;  // The earlier bytes have come from another member.
   if (began_ && status.offset == request_.size) co_return blob::Transfer{.size = status.offset, .body = nullptr};
   if (!*urgent_) {
     request_.target.source.background = true;
@@ -84,7 +83,7 @@ io::Task<Result<blob::Transfer>> UpstreamOrigin::open(blob::FetchStatus status) 
     if (opened || opened.error().code != ErrorCode::timeout || !*urgent_) co_return opened;
   }
   request_.target.source.background = false;
-  co_return co_await open_first_source(status.offset);
+  co_return co_await open_upstream(status.offset);
 }
 
 io::Task<Result<blob::Transfer>> UpstreamOrigin::open_until_urgent(std::uint64_t offset) {
@@ -92,26 +91,7 @@ io::Task<Result<blob::Transfer>> UpstreamOrigin::open_until_urgent(std::uint64_t
   bool was_urgent = false;
   io::StallLimit limit = [] { return urgency_check_interval; };
   io::ProgressCounter progress = [&] { return std::exchange(was_urgent, urgent_->load()) ? checks : ++checks; };
-  co_return co_await io::with_stall_timeout(std::move(limit), std::move(progress), open_first_source(offset));
-}
-
-io::Task<Result<blob::Transfer>> UpstreamOrigin::open_first_source(std::uint64_t offset) {
-  for (; !owners_.empty(); owners_.erase(owners_.begin())) {
-    auto answer = co_await deps_.owners.open(owners_.front(), request_, offset);
-    if (!answer && answer.error().code == ErrorCode::cancelled) co_return answer.error();
-    if (!answer) {
-      deps_.context.ports.log.warn(
-          "failed to stream a mirrored blob from a peer",
-          {{"node", owners_.front().value()}, {"digest", request_.digest.text()}, {"error", answer.error().message}});
-      continue;
-    }
-    report_->from_owner = true;
-    final_ = !*answer;
-    if (*answer) HANSA_CO_RETURN_IF_ERROR(accept_size((*answer)->size));
-    co_return *std::move(answer);
-  }
-  report_->from_owner = false;
-  co_return co_await open_upstream(offset);
+  co_return co_await io::with_stall_timeout(std::move(limit), std::move(progress), open_upstream(offset));
 }
 
 io::Task<Result<blob::Transfer>> UpstreamOrigin::open_upstream(std::uint64_t offset) {
@@ -134,33 +114,25 @@ io::Task<Result<blob::Transfer>> UpstreamOrigin::open_upstream(std::uint64_t off
 
 Error UpstreamOrigin::give_up(Error error) {
   report_->wrong_content = error.code == ErrorCode::invalid;
-  if (!final_ && error.code != ErrorCode::not_found && error.code != ErrorCode::denied) {
+  if (error.code != ErrorCode::not_found && error.code != ErrorCode::denied) {
     error = make_error(is_permanent(error) ? ErrorCode::unsupported : ErrorCode::unavailable, Subject::blob,
                        "cannot fetch blob " + request_.digest.text() + " from the upstream " + request_.target.name() +
                            ": " + error.message);
   }
-  if (!final_) deps_.context.note_failure(request_.target, error);
+  deps_.context.note_failure(request_.target, error);
   report_->error = error;
   return error;
 }
 
 io::Task<Result<void>> UpstreamOrigin::recover(Error error, blob::FetchStatus status) {
   if (error.code == ErrorCode::cancelled) co_return error;
-  const bool definite = final_ || is_permanent(error) || error.code == ErrorCode::invalid ||
-                        error.code == ErrorCode::not_found || error.code == ErrorCode::denied;
+  const bool definite = is_permanent(error) || error.code == ErrorCode::invalid || error.code == ErrorCode::not_found ||
+                        error.code == ErrorCode::denied;
   // The upstream's client has already repeated a request that got no answer.
   if (definite || !began_ || deps_.context.ports.clock.monotonic() > deadline_) co_return give_up(std::move(error));
   if (status.offset > std::exchange(reached_, status.offset)) failures_ = 0;
-  ++failures_;
-  if (owners_.empty()) {
-    if (failures_ >= max_upstream_failures) co_return give_up(std::move(error));
-    co_return co_await io::sleep_for((failures_ - 1) * resume_delay);
-  }
-  if (failures_ >= max_owner_failures) {
-    owners_.erase(owners_.begin());
-    failures_ = 0;
-  }
-  co_return {};
+  if (++failures_ >= max_upstream_failures) co_return give_up(std::move(error));
+  co_return co_await io::sleep_for((failures_ - 1) * resume_delay);
 }
 
 }  // namespace hansa::mirror

@@ -159,7 +159,11 @@ Result<http::Response> with_content(http::Response response, const http::Headers
         ErrorCode::invalid, Subject::request,
         fmt::format("the Range header has more than {} ranges; request fewer, larger ranges", http::max_ranges));
   }
-  if (ranges.outcome == http::RangeOutcome::ranges) return ranged(std::move(response), content, ranges);
+  // After a 200, containerd reads the blob in one request instead of in pieces, each of which would cost a transfer.
+  const bool declines_pieces =
+      content.reader->is_passing() && http::trimmed(request.get("Range").value_or("")) == "bytes=0-";
+  if (ranges.outcome == http::RangeOutcome::ranges && !declines_pieces)
+    return ranged(std::move(response), content, ranges);
   if (ranges.outcome == http::RangeOutcome::unsatisfiable) {
     response.status = 416;
     response.headers.add("Content-Range", fmt::format("bytes */{}", content.head.size));

@@ -220,9 +220,10 @@ io::Task<Result<void>> BucketNode::join_log() {
 
 io::Task<Result<void>> BucketNode::join_cluster() {
   cluster::PeerDispatch verbs = peer_verbs();
-  for (const std::string_view verb : {bucket::cache_find_verb, bucket::cache_get_verb}) {
-    verbs.on(std::string(verb),
-             [this](io::NodeId, io::PeerRequest request) { return serve_cache(std::move(request)); });
+  for (const std::string_view verb : {bucket::cache_find_verb, bucket::cache_get_verb, bucket::cache_chain_verb}) {
+    verbs.on(std::string(verb), [this](io::NodeId from, io::PeerRequest request) {
+      return serve_cache(std::move(from), std::move(request));
+    });
   }
   group_->serve(*registry_, std::move(verbs));
   if (bucket_options().log.start_from_view || store_->health().refuses_all_writes) {
@@ -236,9 +237,9 @@ io::Task<Result<void>> BucketNode::join_cluster() {
 }
 
 // A start that fails would destroy the storage while a response is still being sent from it.
-io::Task<Result<io::PeerResponse>> BucketNode::serve_cache(io::PeerRequest request) {
+io::Task<Result<io::PeerResponse>> BucketNode::serve_cache(io::NodeId from, io::PeerRequest request) {
   if (!running_) co_return make_error(ErrorCode::unavailable, "this member is starting or stopping");
-  co_return co_await storage_->handle_peer(std::move(request));
+  co_return co_await storage_->handle_peer(std::move(from), std::move(request));
 }
 
 io::Task<void> BucketNode::join_after_outage() {

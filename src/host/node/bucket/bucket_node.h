@@ -51,7 +51,7 @@ class BucketNode final : public NodeBase {
   io::Task<Result<void>> open_cluster();
   io::Task<Result<void>> join_log();
   io::Task<Result<void>> join_cluster();
-  io::Task<Result<io::PeerResponse>> serve_cache(io::PeerRequest request);
+  io::Task<Result<io::PeerResponse>> serve_cache(io::NodeId from, io::PeerRequest request);
   io::Task<void> join_after_outage();
   io::Task<void> await_writable_log();
   io::Task<void> open_storage();

@@ -139,6 +139,7 @@ class Member {
         cluster::RemoteBlobs::Ports{.members = *members,
                                     .heartbeats = *heartbeats,
                                     .selector = replication->selector(),
+                                    .chains = replication->chains(),
                                     .cache = {disk, clock, random, log}},
         cluster::RemoteBlobs::Options{.directory = "/data/_copies", .copies = extra_copies});
     plane = std::make_unique<ReplicatedDisks>(ReplicatedDisks::Dependencies{.catalog = *catalog,

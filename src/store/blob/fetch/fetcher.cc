@@ -13,7 +13,7 @@ struct Fetcher::Download {
   const io::Semaphore::Permit& permit;
   std::shared_ptr<const std::string> staged_id;
   std::shared_ptr<StagedBlob> staged = nullptr;
-  PartialReplica partial = {};
+  std::shared_ptr<PartialBlob> partial = nullptr;
 };
 
 io::Task<Result<std::shared_ptr<BlobReader>>> Fetcher::fetch(FetchRequest request) {
@@ -96,7 +96,7 @@ io::Task<Result<void>> Fetcher::store(const FetchKey& key, BlobOrigin& origin, c
     co_return result;
   }
   FetchStatus status = status_of(download);
-  status.offset = download.partial.blob->size();
+  status.offset = download.partial->size();
   origin.on_stored(std::move(status));
   co_return result;
 }
@@ -108,7 +108,7 @@ io::Task<Result<void>> Fetcher::transfer_with_retries(Download& download) {
     if (result || is_local_error(result.error().code)) co_return result;
     if (result.error().code == ErrorCode::invalid) {
       // The data was corrupted at the origin or in transit, so the next transfer must start from the beginning.
-      if (download.partial.blob) download.partial.blob->mark_wrong();
+      if (download.partial) download.partial->mark_wrong();
       co_await discard(download);
       HANSA_CO_TRY(download.staged,
                    co_await store_.create_staged(*download.staged_id, download.key.digest.algorithm()));
@@ -119,17 +119,20 @@ io::Task<Result<void>> Fetcher::transfer_with_retries(Download& download) {
 
 io::Task<Result<void>> Fetcher::transfer(Download& download) {
   HANSA_CO_TRY(Transfer opened, co_await download.origin.open(status_of(download)));
-  if (!download.partial.blob) {
+  if (!download.partial) {
     // Check the free space first, so that no reader starts on a blob that cannot be completed.
     HANSA_CO_RETURN_IF_ERROR(
         co_await download.staged->check_space(opened.size - std::min(opened.size, download.staged->size())));
-    download.partial = {.blob = std::make_shared<PartialBlob>(*download.staged_id, opened.size),
-                        .distance = std::min(opened.distance, max_distance - 1) + 1};
+    download.partial = std::make_shared<PartialBlob>(*download.staged_id, opened.size);
+    download.origin.on_partial(download.partial);
     in_flight_.set_partial(download.key, download.partial);
+  }
+  if (opened.size != download.partial->size()) {
+    co_return make_error(ErrorCode::invalid, Subject::digest, "the sources of the blob disagree about its size");
   }
   const auto on_progress = [this, &download](std::uint64_t written) {
     download.permit.note_progress();
-    download.partial.blob->advance(written);
+    download.partial->advance(written);
     in_flight_.note_bytes_written(download.key);
   };
   co_return co_await append_all(std::move(opened.body), download.staged, opened.size, stall_timeout_, on_progress);
@@ -138,14 +141,13 @@ io::Task<Result<void>> Fetcher::transfer(Download& download) {
 // Fails the readers of the partial blob and removes the staged file.
 io::Task<void> Fetcher::discard(Download& download) {
   in_flight_.set_partial(download.key, {});
-  if (download.partial.blob) download.partial.blob->end();
+  if (download.partial) download.partial->end();
   download.partial = {};
   co_await store_.discard(std::move(download.staged), *download.staged_id);
 }
 
 FetchStatus Fetcher::status_of(const Download& download) const {
   return {.offset = download.staged->size(),
-          .distance = download.partial.distance,
           .is_urgent = [this, key = download.key] { return in_flight_.is_urgent(key); }};
 }
 

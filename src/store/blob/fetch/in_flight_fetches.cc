@@ -13,7 +13,7 @@ bool InFlightFetches::join(const FetchKey& key, bool background, WaitUntil until
     is_new = inserted;
     InFlightFetch& fetch = entry->second;
     if (!background) fetch.urgent = true;
-    if (until == WaitUntil::first_bytes && fetch.has_bytes) partial = fetch.partial.blob;
+    if (until == WaitUntil::first_bytes && fetch.has_bytes) partial = fetch.partial;
     if (!partial) (until == WaitUntil::finished ? fetch.finish_waiters : fetch.first_bytes_waiters).push_back(waiter);
   }
   if (partial) waiter.complete(FetchResult{.partial = std::move(partial), .uncached = nullptr});
@@ -25,7 +25,7 @@ bool InFlightFetches::add(const FetchKey& key) {
   return fetches_.try_emplace(key).second;
 }
 
-void InFlightFetches::set_partial(const FetchKey& key, PartialReplica partial) {
+void InFlightFetches::set_partial(const FetchKey& key, std::shared_ptr<PartialBlob> partial) {
   const MutexLock guard(mutex_);
   const auto entry = fetches_.find(key);
   if (entry == fetches_.end()) return;
@@ -40,7 +40,7 @@ void InFlightFetches::note_bytes_written(const FetchKey& key) {
     const MutexLock guard(mutex_);
     const auto entry = fetches_.find(key);
     if (entry == fetches_.end() || std::exchange(entry->second.has_bytes, true)) return;
-    partial = entry->second.partial.blob;
+    partial = entry->second.partial;
     waiters.swap(entry->second.first_bytes_waiters);
   }
   for (const auto& waiter : waiters) waiter.complete(FetchResult{.partial = partial, .uncached = nullptr});
@@ -54,7 +54,7 @@ void InFlightFetches::finish(const FetchKey& key, const Result<FetchResult>& res
     fetch = std::move(entry->second);
     fetches_.erase(entry);
   }
-  if (fetch.partial.blob) fetch.partial.blob->end(result.has_value());
+  if (fetch.partial) fetch.partial->end(result.has_value());
   for (const auto& waiter : fetch.finish_waiters) waiter.complete(result);
   for (const auto& waiter : fetch.first_bytes_waiters) waiter.complete(result);
 }
@@ -65,10 +65,17 @@ bool InFlightFetches::is_urgent(const FetchKey& key) const {
   return entry != fetches_.end() && entry->second.urgent;
 }
 
-PartialReplica InFlightFetches::find_partial(const FetchKey& key) const {
+std::shared_ptr<PartialBlob> InFlightFetches::find_partial(const FetchKey& key) const {
   const MutexLock guard(mutex_);
   const auto entry = fetches_.find(key);
-  return entry == fetches_.end() ? PartialReplica{} : entry->second.partial;
+  return entry == fetches_.end() ? nullptr : entry->second.partial;
+}
+
+bool InFlightFetches::will_soon_reach(const FetchKey& key, std::uint64_t offset) const {
+  const MutexLock guard(mutex_);
+  const auto entry = fetches_.find(key);
+  if (entry == fetches_.end()) return false;
+  return offset <= (entry->second.partial ? entry->second.partial->written() : 0) + max_lead_over_transfer;
 }
 
 }  // namespace hansa::blob

@@ -1,5 +1,5 @@
 // InFlightFetches is the table of running fetches, with one entry per key. It lets any number of callers share one
-// fetch, and lets a node serve its peers a blob that it is still receiving.
+// fetch.
 //
 // Thread safety: all methods are thread-safe. A waiter resumes on its own executor.
 #pragma once
@@ -28,15 +28,9 @@ struct FetchKey {
   std::strong_ordering operator<=>(const FetchKey&) const = default;
 };
 
-// The "distance" of a node that is fetching a blob is the number of hops between it and a complete replica. A node
-// fetches only from peers with a smaller distance than its own, so two nodes never wait for each other (T9).
-inline constexpr std::uint64_t max_distance = 16;
-
-// A blob that this node is receiving, and this node's distance from a complete replica.
-struct PartialReplica {
-  std::shared_ptr<PartialBlob> blob;  // Null until the origin has responded.
-  std::uint64_t distance = max_distance;
-};
+// A read of the rest of a blob waits for a running transfer that is at most this many bytes before its start. That
+// covers the parallel pieces of containerd, which asks for "bytes=N-" and closes the connection after one piece.
+inline constexpr std::uint64_t max_lead_over_transfer = 64 * MiB;
 
 // Where a waiter finds the blob. If both fields are null, the blob is in the local store.
 struct FetchResult {
@@ -58,8 +52,8 @@ class InFlightFetches {
   bool join(const FetchKey& key, bool background, WaitUntil until, const Waiter& waiter);
   // Works like join() for a background fetch that the caller does not wait for.
   bool add(const FetchKey& key);
-  // Makes the partial replica available to peers. An empty value withdraws the previous one.
-  void set_partial(const FetchKey& key, PartialReplica partial);
+  // Sets the blob that is being received. Null withdraws the previous one.
+  void set_partial(const FetchKey& key, std::shared_ptr<PartialBlob> partial);
   // Passes the partial blob to the waiters for the first bytes. Call it only after a successful write. Until then the
   // disk may turn out to be full, which would cut off the clients that already read from the partial blob.
   void note_bytes_written(const FetchKey& key);
@@ -68,14 +62,16 @@ class InFlightFetches {
 
   // Returns true if a client has joined the fetch of `key`.
   bool is_urgent(const FetchKey& key) const;
-  // Returns the partial replica of `key`, or an empty value if there is none.
-  PartialReplica find_partial(const FetchKey& key) const;
+  // Returns null until the origin has responded.
+  std::shared_ptr<PartialBlob> find_partial(const FetchKey& key) const;
+  // Returns true if a fetch of `key` runs and is at most max_lead_over_transfer bytes before `offset`.
+  bool will_soon_reach(const FetchKey& key, std::uint64_t offset) const;
 
  private:
   struct InFlightFetch {
     std::vector<Waiter> finish_waiters;
     std::vector<Waiter> first_bytes_waiters;
-    PartialReplica partial;
+    std::shared_ptr<PartialBlob> partial;
     bool has_bytes = false;  // The local disk has accepted some bytes of `partial`.
     bool urgent = false;
   };

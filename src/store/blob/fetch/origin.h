@@ -11,20 +11,19 @@
 
 #include "base/io/byte_source.h"
 #include "base/io/semaphore.h"
+#include "store/blob/fetch/partial_blob.h"
 #include "store/blob/store.h"
 
 namespace hansa::blob {
 
 struct FetchStatus {
   std::uint64_t offset = 0;         // The number of bytes received so far.
-  std::uint64_t distance = 0;       // This node's distance from a complete replica (in_flight_fetches.h).
   std::function<bool()> is_urgent;  // Returns true once a client has joined. May be called until the fetch ends.
 };
 
 struct Transfer {
   std::uint64_t size = 0;                // Of the whole blob, in bytes.
   std::shared_ptr<io::ByteSource> body;  // The bytes from FetchStatus::offset on. May be null if there are none.
-  std::uint64_t distance = 0;            // Zero unless the sender is itself still receiving the blob.
 };
 
 class BlobOrigin {
@@ -38,6 +37,8 @@ class BlobOrigin {
   // Handles a failure of open() or of its transfer. Success makes the Fetcher call open() again, and an error ends the
   // fetch. ErrorCode::invalid means that the bytes were wrong, and that the Fetcher has discarded them.
   virtual io::Task<Result<void>> recover(Error error, FetchStatus status) = 0;
+  // Is called when the local store has made space for the blob, and again after the Fetcher has started over.
+  virtual void on_partial(std::shared_ptr<PartialBlob>) {}
   // Is called when the blob has been verified and stored.
   virtual void on_stored(FetchStatus) {}
   // Is called if a client is waiting and the local store is full. May return a verified reader for all waiters.

@@ -22,6 +22,11 @@ void PartialBlob::end(bool verified) {
   advanced_.notify();
 }
 
+std::uint64_t PartialBlob::written() const {
+  const MutexLock guard(mutex_);
+  return written_;
+}
+
 bool PartialBlob::is_verified() const {
   const MutexLock guard(mutex_);
   return verified_;

@@ -34,7 +34,9 @@ class PartialBlob {
   // Records that no more bytes will arrive. `verified` means that the blob is complete and matches its digest. The
   // bytes that have arrived stay readable in either case.
   void end(bool verified = false);
+  std::uint64_t written() const;
   bool is_verified() const;
+  bool is_wrong() const { return wrong_; }
   // Records that the bytes do not match the digest. Call it before end().
   void mark_wrong() { wrong_ = true; }
   // Returns the error for a reader that needs more bytes than a failed download has released: ErrorCode::invalid after

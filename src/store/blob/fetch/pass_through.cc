@@ -4,9 +4,40 @@
 
 #include "base/io/wait.h"
 #include "store/blob/fetch/partial_blob.h"
+#include "store/blob/fetch/resuming_body.h"
 #include "store/blob/fetch/transfer.h"
 
 namespace hansa::blob {
+namespace {
+
+// Covers a stall and the attempts that follow it.
+constexpr io::Duration pass_through_timeout = std::chrono::minutes(15);
+
+class ReportingReader final : public BlobReader {
+ public:
+  ReportingReader(const oci::Digest& digest, std::uint64_t size, std::shared_ptr<ResumingBody> body,
+                  ResourceBudget::Handle reservation)
+      : body_(std::move(body)), reader_(digest, size, body_, pass_through_timeout, std::move(reservation)) {}
+
+  std::uint64_t size() const override { return reader_.size(); }
+  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return {}; }
+  bool is_verified(std::uint64_t, std::uint64_t) const override { return false; }
+  int descriptor() const override { return -1; }
+  bool is_partial() const override { return true; }
+  bool is_passing() const override { return true; }
+  io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
+    auto count = co_await reader_.read(offset, out);
+    // The read fails even if the origin has another source, because the caller has received the wrong bytes.
+    if (!count && count.error().code == ErrorCode::invalid) static_cast<void>(co_await body_->recover(count.error()));
+    co_return count;
+  }
+
+ private:
+  const std::shared_ptr<ResumingBody> body_;
+  PassThroughReader reader_;
+};
+
+}  // namespace
 
 std::uint64_t PassThroughReader::releasable() const {
   if (verified_) return size_;
@@ -47,6 +78,14 @@ io::Task<Result<void>> PassThroughReader::read_more(std::uint64_t offset) {
   }
   verified_ = true;
   co_return {};
+}
+
+io::Task<Result<std::shared_ptr<BlobReader>>> pass_through(std::unique_ptr<BlobOrigin> origin, oci::Digest digest,
+                                                           io::Duration stall_timeout,
+                                                           ResourceBudget::Handle reservation) {
+  const auto body = std::make_shared<ResumingBody>(std::move(origin), stall_timeout);
+  HANSA_CO_TRY(const std::uint64_t size, co_await body->connect());
+  co_return std::make_shared<ReportingReader>(digest, size, body, std::move(reservation));
 }
 
 io::Task<Result<std::size_t>> MemoryReader::read(std::uint64_t offset, Bytes out) {

@@ -10,6 +10,7 @@
 #include "base/io/clock.h"
 #include "base/oci/digest.h"
 #include "base/resource_budget.h"
+#include "store/blob/fetch/origin.h"
 #include "store/blob/store.h"
 
 namespace hansa::blob {
@@ -36,6 +37,7 @@ class PassThroughReader final : public BlobReader {
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override;
   int descriptor() const override { return -1; }
   bool is_partial() const override { return true; }
+  bool is_passing() const override { return true; }
 
  private:
   std::uint64_t releasable() const;  // Returns the offset up to which bytes may be released.
@@ -51,6 +53,12 @@ class PassThroughReader final : public BlobReader {
   std::uint64_t start_ = 0;
   bool verified_ = false;  // The blob is complete and matches the digest.
 };
+
+// Returns a reader like PassThroughReader that resumes failed transfers, and tells `origin` about wrong bytes, so that
+// the client's next attempt gets another source. Fails like BlobOrigin::recover() if no transfer begins.
+io::Task<Result<std::shared_ptr<BlobReader>>> pass_through(std::unique_ptr<BlobOrigin> origin, oci::Digest digest,
+                                                           io::Duration stall_timeout,
+                                                           ResourceBudget::Handle reservation);
 
 // A verified blob in memory. Any number of callers may read it concurrently.
 class MemoryReader final : public BlobReader {

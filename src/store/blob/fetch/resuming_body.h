@@ -49,7 +49,7 @@ class ResumingBody final : public io::ByteSource {
   io::Task<Result<void>> recover(Error error) { return origin_->recover(std::move(error), status()); }
 
  private:
-  FetchStatus status() const { return {.offset = offset_, .distance = 0, .is_urgent = nullptr}; }
+  FetchStatus status() const { return {.offset = offset_, .is_urgent = nullptr}; }
 
   const std::unique_ptr<BlobOrigin> origin_;
   const io::Duration stall_timeout_;

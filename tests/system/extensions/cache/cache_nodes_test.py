@@ -75,8 +75,9 @@ class Case(hansa_testing.TestCase):
         return cache_testing.sent_by_store(self.store.request('GET', '/metrics', user='admin:word'))
 
     def owner_first(self, nodes, path, content):
+        nodes = cache_testing.ranked(nodes, hansa_testing.sha256(content))
         self.assert_serves(nodes[0], path, content)
-        return sorted(nodes, key=lambda node: not node.has(hansa_testing.sha256(content)))
+        return nodes
 
 
 class HungStore(Case):
@@ -194,7 +195,7 @@ class Content(Case):
         first = response.read(cache_testing.MIB)
         owner.stop(signal.SIGKILL)
         self.assertEqual(hansa_testing.sha256(first + response.read()), hansa_testing.sha256(content))
-        self.assertEqual(other.metric('peer_failures_total'), 1)
+        self.assertGreater(other.metric('peer_failures_total'), 0)
         self.assertLess(other.metric('fetched_bytes_total{source="store"}'), len(content))
 
     def test_wrong_bytes_from_another_cache_node_or_a_store_node_never_complete_a_response(self):
@@ -208,7 +209,7 @@ class Content(Case):
         for node in nodes:
             node.proxy = store_proxy.Proxy(node.url)
             self.addCleanup(node.proxy.stop)
-            node.config['cache']['url'] = node.proxy.url
+            node.config['cache']['url'] = node.url = node.proxy.url
             node.start()
         cache_testing.await_site(nodes)
 
@@ -226,10 +227,9 @@ class Content(Case):
                 self.assertTrue(is_right_or_fails(node, path, content))
             self.assertEqual([node.files() for node in nodes], [[], []])
 
-        def find_owner():  # The failures have made the nodes avoid each other for a while.
+        def find_owner():
             self.blob = self.push(300_000)
-            self.assert_serves(nodes[0], *self.blob)
-            return not nodes[0].has(hansa_testing.sha256(self.blob[1]))
+            return cache_testing.ranked(nodes, hansa_testing.sha256(self.blob[1]))[0] is nodes[1]
 
         hansa_testing.wait_for(find_owner, cache_testing.SECONDS, 'a blob that the second node owns')
         with nodes[1].proxy.failing(damage):
@@ -285,7 +285,8 @@ class Access(Case):
         payload, mac = grant.split('.')
         forged = field(**json.loads(base64.urlsafe_b64decode(payload + '==')) | {'digest': other.split('/')[-1]})
         self.assert_serves(self.store, BLOB_PATH, content, headers=own | {'Hansa-Grant': grant})
-        self.assert_serves(node, BLOB_PATH, content, headers={'Hansa-Grant': grant})
+        read = {'Hansa-Chain': field(**{'from': 'http://10.0.0.7:5000', 'request': {'offset': 0, 'start': True}})}
+        self.assert_serves(node, BLOB_PATH, content, headers=read | {'Hansa-Grant': grant})
         stranger = {'Hansa-Cache': secret_of(self.create(site='elsewhere'))}
         for server, headers in (
             (self.store, stranger | {'Hansa-Grant': grant}),

@@ -114,7 +114,7 @@ class Sites:
 
         mirror_testing.together(lambda node: self.pull_with_crane(node, 'team/cold:v1'), nodes * 2)
         self.assertTrue(size <= (sent := self.sent_by_stores() - before) <= 1.1 * size, (sent, size))
-        self.assertEqual([sum(node.has(file.name) for node in nodes) for file in blobs], [1] * len(blobs))
+        self.assertTrue(all(node.has(file.name) for node in nodes for file in blobs))
 
         elsewhere = self.start_node(cache_testing.create(self.config_file, 'elsewhere'))
         self.pull_with_crane(elsewhere, 'team/cold:v1')
