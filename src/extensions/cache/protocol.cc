@@ -36,7 +36,7 @@ void for_fields(Is<ChainCall> auto& call, auto field) {
   field.required("request", call.request);
 }
 
-// Lists of reports omit the field "leaving".
+// Lists of reports omit the fields "leaving" and "known_nodes".
 void for_fields(Is<Report> auto& report, auto field) {
   field("site", report.site);
   field("url", report.url);
@@ -56,6 +56,7 @@ void for_fields(Is<SiteView> auto& view, auto field) {
   field("nodes", view.nodes);
   field("complete", view.complete);
   field("stores", view.stores);
+  field.sparse("unchanged", view.unchanged);
 }
 
 namespace {
@@ -174,6 +175,7 @@ Result<chain::Reply> decode_chain_reply(std::string_view field) {
 std::string encode(const Report& report) {
   Json json = json_of(report);
   json["leaving"] = report.leaving;
+  json["known_nodes"] = report.known_nodes;
   return to_field(json);
 }
 
@@ -182,6 +184,7 @@ Result<Report> decode_report(std::string_view field) {
   Report report;
   if (!read_fields(json, report, Strictness::lenient)) return malformed("the report of the cache node");
   report.leaving = json_flag(json, "leaving");
+  report.known_nodes = json_text(json, "known_nodes").substr(0, max_short_text);
   const auto server = parse_server(report.url);
   if (!server || server->url() != report.url || report.version.size() > max_short_text || !is_plain(report.version)) {
     return malformed("the report of the cache node");
@@ -191,6 +194,11 @@ Result<Report> decode_report(std::string_view field) {
 
 std::string reports_json(const std::vector<Report>& reports) {
   return encode_fields(reports);
+}
+
+std::string fingerprint(const std::vector<std::string>& nodes) {
+  constexpr std::size_t hex_digits = 16;
+  return crypto::sha256_hex(encode_fields(nodes)).substr(0, hex_digits);
 }
 
 std::string encode(const SiteView& view) {

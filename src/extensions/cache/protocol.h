@@ -58,11 +58,13 @@ struct Client {
   std::string tls_version;  // "1.2", "1.3" or empty.
   bool secure = false;      // The client uses TLS to the cache node, or to a proxy before it.
   std::optional<ClientCertificate> certificate = std::nullopt;
+  std::string authority = {};  // The authority_fingerprint() of the file that verified `certificate`.
   bool uses_node_url = false;  // `host` is that of the cache node's own URL, so it is not forged.
 };
 std::string encode(const Client& client);  // Returns the value of client_header.
 Result<Client> decode_client(std::string_view field);
 // Returns a hash of the content of http.tls.cacert.
+std::string authority_fingerprint(std::string_view content);
 
 // Says that a store node has admitted a client to a blob. With it, the cache nodes of one site can fetch that blob.
 struct Grant {
@@ -106,7 +108,8 @@ struct Report {
   // there was none within an hour.
   std::uint64_t unstored_size = 0;
   bool leaving = false;
-  std::string site = {};  // The store node sets these two from the credential.
+  std::string known_nodes = {};  // The fingerprint() of the last list of nodes that it has received.
+  std::string site = {};         // The store node sets these two from the credential.
   std::string credential_id = {};
 };
 std::string encode(const Report& report);  // Returns the value of report_header.
@@ -120,7 +123,10 @@ struct SiteView {
   std::vector<std::string> nodes;  // The URLs of the site's cache nodes.
   bool complete = false;           // Every live node has had the time to report, so one that is not listed is gone.
   std::vector<std::string> stores = {};  // The URLs of the live store nodes.
+  // `nodes` is omitted, because it matches Report::known_nodes. A large site's lists would fill a thin link.
+  bool unchanged = false;
 };
+std::string fingerprint(const std::vector<std::string>& nodes);
 std::string encode(const SiteView& view);  // Returns JSON.
 Result<SiteView> decode_site_view(std::string_view json);
 

@@ -127,7 +127,9 @@ Gateway::Answer Gateway::heartbeat(const http::Request& request, const Credentia
   HANSA_CO_TRY(Report report, decode_report(*field));
   report.site = credential.site;
   report.credential_id = credential.id;
-  const SiteView view = co_await ports_.roster.record(std::move(report));
+  SiteView view = co_await ports_.roster.record(report);
+  view.unchanged = fingerprint(view.nodes) == report.known_nodes;
+  if (view.unchanged) view.nodes.clear();
   co_return api::json_response(encode(view));
 }
 

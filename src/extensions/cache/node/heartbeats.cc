@@ -25,6 +25,8 @@ constexpr std::size_t max_view_bytes = (max_site_nodes + max_known_stores) * max
 io::Task<Result<SiteView>> Heartbeats::exchange() {
   Report report = ports_.report();
   report.leaving = leaving_;
+  const std::vector<std::string> known = known_nodes_;  // Another heartbeat may replace it meanwhile.
+  report.known_nodes = fingerprint(known);
   http::ClientRequest request;
   request.target = heartbeat_path;
   request.headers.add(std::string(report_header), encode(report));
@@ -36,7 +38,10 @@ io::Task<Result<SiteView>> Heartbeats::exchange() {
                     response.status));
   }
   HANSA_CO_TRY(const std::string text, co_await io::read_to_end(std::move(response.body), max_view_bytes));
-  co_return decode_site_view(text);
+  HANSA_CO_TRY(SiteView view, decode_site_view(text));
+  if (view.unchanged) view.nodes = known;
+  known_nodes_ = view.nodes;
+  co_return view;
 }
 
 io::Task<Result<void>> Heartbeats::beat() {

@@ -7,7 +7,9 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/log.h"
 #include "extensions/cache/node/site.h"
@@ -46,6 +48,7 @@ class Heartbeats {
 
   const Ports ports_;
   const bool learn_stores_;
+  std::vector<std::string> known_nodes_;  // As the last response has listed them.
   std::atomic<State> state_ = State::starting;
   std::atomic<bool> leaving_ = false;
   std::atomic<bool> unlisted_ = false;
