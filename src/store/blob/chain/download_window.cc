@@ -42,9 +42,9 @@ class DownloadWindow::Follower final : public io::ByteSource {
       HANSA_CO_TRY(const bool answered,
                    co_await window_.changed_.wait(has_answer, max_wait_.value_or(max_follower_wait)));
       const io::MonotonicTime now = window_.clock_.monotonic();
-      patience_ += (now - std::exchange(checked_at_, now)) / 2 - (window_.total_pause() - paused_before);
-      patience_ = std::min(patience_, max_pause_for_follower);
-      if (patience_ < io::Duration::zero()) co_return false;
+      pause_budget_ += (now - std::exchange(checked_at_, now)) / 2 - (window_.total_pause() - paused_before);
+      pause_budget_ = std::min(pause_budget_, max_pause_for_follower);
+      if (pause_budget_ < io::Duration::zero()) co_return false;
       if (answered || max_wait_) co_return answered;
     }
   }
@@ -52,7 +52,7 @@ class DownloadWindow::Follower final : public io::ByteSource {
   const std::shared_ptr<DownloadWindow> owner_;
   DownloadWindow& window_;
   const std::optional<io::Duration> max_wait_;
-  io::Duration patience_ = max_pause_for_follower;
+  io::Duration pause_budget_ = max_pause_for_follower;
   io::MonotonicTime checked_at_ = window_.clock_.monotonic();
   std::list<std::uint64_t>::iterator position_;
 };
