@@ -167,7 +167,8 @@ are those of the other machines. Without faults, the targets for bytes are 1.1 f
 for a node. Each row is one run. This section may be from another build than the other sections."""
 LONE_METHOD = f"""In the next table, one worker pulls a layer of {LONE_SIZE // 10**6} MB on loopback, through a cache
 node that is not its owner. The site is warm if the owner has the layer. The times are medians of alternating rounds,
-and the target is to be no slower than the earlier build."""
+and the target is to be no slower than the earlier build. The node hashes the layer and writes a copy for later
+receivers, on one thread. The earlier build wrote no copy there, and passed pieces on without hashing them."""
 
 
 def section(stored, labels):
