@@ -90,10 +90,12 @@ Result<void> Application::start() {
   random_ = io::asio::real_random();
   disk_ = io::asio::posix_disk();
   const auto member = bootstrap::is_member(*disk_, config_, join_);
-  limits_ = find_limits(config_.http.limits, config_.storage.bucket || (member && *member), log_);
+  const bool has_peers = config_.storage.bucket || (member && *member);
+  limits_ = find_limits(config_.http.limits, has_peers, log_);
   if (const auto& path = config_.http.auth.htpasswd; !path.empty())
     HANSA_RETURN_IF_ERROR(read_htpasswd(path));  // Fail early.
   loops_ = std::make_unique<io::asio::EventLoops>();
+  if (has_peers) loops_->start_control_loop();
   const SystemPorts ports{*disk_, clock_, *random_, *loops_, log_};
   HANSA_TRY(node_options_, node_options(config_, &ports));
   HANSA_RETURN_IF_ERROR(check_data_directory(config_));
@@ -204,6 +206,7 @@ Result<void> Application::start_node() {
                     .executor = loops_->executor(0),
                     .log = log_,
                     .traffic = &traffic_,
+                    .control = loops_->control(),
                     .cluster_clock = &clock_};
   node::Options options = node_options_;
   options.check_health = true;

@@ -65,9 +65,6 @@ void for_fields(Is<MemberLoad> auto& load, auto field) {
 namespace {
 
 constexpr std::size_t max_ping_error_bytes = 512;
-constexpr const char* ping_timeout_error = "no response in time";
-constexpr unsigned timeouts_before_long_ping = 2;
-constexpr unsigned timeouts_per_long_ping = 6;
 // A response names at most this many members whose state has changed, each for this long.
 constexpr std::size_t max_state_changes = 16;
 constexpr io::Duration state_change_ttl = std::chrono::seconds(3);
@@ -82,6 +79,7 @@ io::Duration heartbeat_validity(std::size_t peers) {
 void HeartbeatMonitor::serve(PeerDispatch& dispatch, std::string boot) {
   boot_ = std::move(boot);
   dispatch.on("ping", [this](io::NodeId from, io::PeerRequest) -> io::Task<Result<io::PeerResponse>> {
+    if (is_stuck()) co_return make_error(ErrorCode::unavailable, "an event loop of the member is stuck");
     co_return io::PeerResponse{.result = encode_pong(from), .body = nullptr};
   });
 }
@@ -148,13 +146,21 @@ bool HeartbeatMonitor::reaches_any(const io::NodeId& except) const {
   });
 }
 
-void HeartbeatMonitor::run(io::TaskScope& scope) {
-  scope.spawn("heartbeats", loop(scope));
+void HeartbeatMonitor::run(io::TaskScope& scope, const io::ControlLoop* control) {
+  control_ = control;
+  scope.spawn("heartbeats", io::run_on(control, loop()));
+}
+
+bool HeartbeatMonitor::is_stuck() const {
+  const io::ControlLoop* const control = control_;
+  return control != nullptr && control->is_request_loop_stuck();
 }
 
 // Each ping is a separate task, so an unresponsive member does not delay the others.
-io::Task<void> HeartbeatMonitor::loop(io::TaskScope& scope) {
+io::Task<void> HeartbeatMonitor::loop() {
+  io::TaskScope scope((co_await io::current_context()).executor());
   do {
+    if (is_stuck()) continue;
     Report own;
     if (sample_load_) own.load = sample_load_();
     own.backlog = own_backlog();
@@ -166,14 +172,16 @@ io::Task<void> HeartbeatMonitor::loop(io::TaskScope& scope) {
     }
     for (io::NodeId& id : begin_round(members)) scope.spawn("ping", ping(std::move(id)));
   } while (co_await io::sleep_for(heartbeat_interval));
+  co_await scope.close();
 }
 
 PingUrgency HeartbeatMonitor::urgency_of(const Peer& peer, const MemberState& member, io::MonotonicTime now) {
   if (peer.last_round == 0 || peer.boot != member.record.boot || peer.alive != member.alive) {
     return PingUrgency::record_changed;
   }
-  // A single failure is often only a timeout, and it makes the member unusable until the next ping.
-  if (peer.in_doubt || peer.report.failed_pings == 1) return PingUrgency::in_doubt;
+  // A single failure is often transient, and it makes the member unusable until the next ping.
+  const bool has_just_failed = peer.report.failed_pings > 0 && peer.report.failed_pings <= failed_pings_per_timeout;
+  if (peer.in_doubt || has_just_failed) return PingUrgency::in_doubt;
   if (now < peer.followed_until) return PingUrgency::followed;
   const bool failing = peer.report.failed_pings > 0 && peer.report.failed_pings <= max_pings_while_stopping;
   return failing ? PingUrgency::failing : PingUrgency::routine;
@@ -221,25 +229,16 @@ std::vector<io::NodeId> HeartbeatMonitor::begin_round(const MemberList& members)
 }
 
 io::Task<void> HeartbeatMonitor::ping(io::NodeId id) {
-  const auto call = [&] { return peers_.call(id, {.verb = "ping", .arguments = "{}", .body = nullptr}); };
   const io::BootTime sent = clock_.boot();
-  const io::Duration limit = is_congested(id) ? congested_heartbeat_ttl : heartbeat_timeout;
-  const auto response = co_await io::with_deadline(limit, call());
+  auto call = peers_.call(id, {.verb = "ping", .arguments = "{}", .body = nullptr});
+  const auto response = co_await io::with_deadline(heartbeat_ttl, std::move(call));
   if (response) {
     receive_pong(id, response->result, sent);
   } else {
     record_failure(id, response.error());
   }
-  {
-    const MutexLock guard(mutex_);
-    known_.at(id).in_flight = false;
-  }
-  if (response || response.error().code != ErrorCode::timeout) co_return;
-  if (report(id).failed_pings % timeouts_per_long_ping != timeouts_before_long_ping) co_return;
-  // A timeout closes the connection, and on a congested link the handshakes of a new one outlast every ordinary ping.
-  // The member would then count as down and not as slow. The ordinary pings continue beside this one.
-  const auto late = co_await io::with_deadline(timeouts_per_long_ping * heartbeat_timeout, call());
-  if (late && report(id).error == ping_timeout_error) receive_pong(id, late->result, sent);
+  const MutexLock guard(mutex_);
+  known_.at(id).in_flight = false;
 }
 
 void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& text, io::BootTime sent) {
@@ -289,8 +288,8 @@ void HeartbeatMonitor::record_failure(const io::NodeId& id, const Error& error) 
   const bool slow = error.code == ErrorCode::timeout;
   const MutexLock guard(mutex_);
   Peer& peer = known_.at(id);
-  ++peer.report.failed_pings;
-  peer.report.error = slow ? ping_timeout_error : error.message.substr(0, max_ping_error_bytes);
+  peer.report.failed_pings += slow ? failed_pings_per_timeout : 1;
+  peer.report.error = slow ? "no response in time" : error.message.substr(0, max_ping_error_bytes);
   peer.report.reverse_error.clear();
   if (peer.report.failed_pings >= failed_pings_to_report) peer.report.backlog = {};
   // A refused or broken connection invalidates the last response at once, so that a client that retries immediately is
@@ -352,15 +351,15 @@ std::optional<HeartbeatMonitor::Load> HeartbeatMonitor::fresh(const io::NodeId& 
   const Peer& peer = known_.at(id);
   const Load load{.bytes = peer.report.backlog.load, .at = last->at};
   const io::MonotonicTime now = clock_.monotonic();
-  if (now - last->at <= (peer.report.failed_pings == 0 ? last->validity : heartbeat_ttl)) return load;
-  // The member's own pings must not hide a path that works in only one direction.
-  if (!is_congested(peer) || peer.report.failed_pings >= failed_pings_to_report) return std::nullopt;
-  if (now - std::max(last->at, peer.pinged_this_node) > congested_heartbeat_ttl) return std::nullopt;
+  if (peer.report.failed_pings == 0 && now - last->at <= last->validity) return load;
+  // A ping from the member counts too, but it must not hide for long that a path works in only one direction.
+  if (peer.report.failed_pings >= failed_pings_to_report) return std::nullopt;
+  if (now - std::max(last->at, peer.pinged_this_node) > heartbeat_ttl) return std::nullopt;
   return load;
 }
 
 bool HeartbeatMonitor::is_running(const io::NodeId& id, const std::string& boot) const {
-  if (id == members_.self()) return !leaving_;
+  if (id == members_.self()) return !leaving_ && boot == boot_;
   if (!fresh(id)) return false;
   const MutexLock guard(mutex_);
   const Heartbeat* last = last_heartbeat(id);
@@ -368,9 +367,10 @@ bool HeartbeatMonitor::is_running(const io::NodeId& id, const std::string& boot)
 }
 
 bool HeartbeatMonitor::is_congested(const io::NodeId& id) const {
+  if (own_backlog().is_link_full()) return true;
   const MutexLock guard(mutex_);
   const auto known = known_.find(id);
-  return known != known_.end() && is_congested(known->second);
+  return known != known_.end() && known->second.report.backlog.is_link_full();
 }
 
 bool HeartbeatMonitor::is_any_link_full() const {

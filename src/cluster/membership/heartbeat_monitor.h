@@ -6,6 +6,8 @@
 // state has just changed, and the caller pings those itself, so a failure is soon known everywhere. This is the
 // dissemination of SWIM (Das, Gupta and Motivala, 2002), except that a node believes only its own pings (ADR 53).
 //
+// The pings run on the control loop, in both directions, so they do not wait behind downloads.
+//
 // Thread safety: call run() on the scope's executor. The other methods are thread-safe. The constructor's arguments
 // must outlive this object, and the scope must be closed before it is destroyed.
 #pragma once
@@ -22,6 +24,7 @@
 #include <vector>
 
 #include "base/io/clock.h"
+#include "base/io/control_loop.h"
 #include "base/io/peer_network.h"
 #include "base/io/scope.h"
 #include "base/io/traffic.h"
@@ -61,11 +64,11 @@ std::vector<io::NodeId> choose_pings(std::vector<PingCandidate> candidates, std:
 std::uint64_t max_skipped_rounds(std::size_t peers);
 
 inline constexpr io::Duration heartbeat_interval = std::chrono::milliseconds(300);
-inline constexpr io::Duration heartbeat_timeout = std::chrono::milliseconds(800);  // The deadline of one ping.
-inline constexpr io::Duration heartbeat_ttl = std::chrono::seconds(1);             // How long a response stays valid.
-// A full link loses packets, and TCP needs time to repeat them. While the link of either member is full, this replaces
-// both times above, and a ping from the member counts like a response. Redirects to a frozen member end after it.
-inline constexpr io::Duration congested_heartbeat_ttl = std::chrono::milliseconds(2500);
+// The deadline of one ping, and the time for which a response stays valid. It lets TCP repeat a lost packet several
+// times, as a full link requires. A refused connection ends the validity at once.
+inline constexpr io::Duration heartbeat_ttl = std::chrono::milliseconds(2500);
+// A ping that times out has taken many rounds, so it counts as this many failed pings.
+inline constexpr std::uint64_t failed_pings_per_timeout = 3;
 // After this many failed pings in a row, a node tells the member that it cannot reach it.
 inline constexpr std::uint64_t failed_pings_to_report = 5;
 // A member that has failed at most this many pings may be in the middle of a clean stop or a restart.
@@ -94,7 +97,9 @@ class HeartbeatMonitor {
 
   // Registers the handler of the peer verb "ping". `boot` identifies this run of the process.
   void serve(PeerDispatch& dispatch, std::string boot);
-  void run(io::TaskScope& scope);
+  // If `control` is null, the pings run on the scope's executor. While one of its request loops is stuck, this node
+  // neither sends nor answers pings.
+  void run(io::TaskScope& scope, const io::ControlLoop* control = nullptr);
 
   struct Load {
     std::uint64_t bytes = 0;  // See io::Backlog::load.
@@ -106,8 +111,8 @@ class HeartbeatMonitor {
   std::optional<Load> fresh(const io::NodeId& id) const;
   // Returns true if the member is fresh(), has not announced its shutdown, and is still the process `boot`.
   bool is_running(const io::NodeId& id, const std::string& boot) const;
-  // Returns true if the link of this node is full, or if that of the member was full at its last response. A late
-  // answer of the member is then no sign of a fault.
+  // Returns true if the link of this node is full, or if that of the member was full at its last response. Use it, and
+  // the next method, only to decide where load goes. No deadline depends on them (docs/design/rollouts.md).
   bool is_congested(const io::NodeId& id) const;
   // Returns true if the link of this node or of a fresh() member is full, as during a rollout. The last report of a
   // member that has stopped does not count.
@@ -178,13 +183,11 @@ class HeartbeatMonitor {
     State state = State::responding;
     io::MonotonicTime at;
   };
-  io::Task<void> loop(io::TaskScope& scope);
+  io::Task<void> loop();
+  bool is_stuck() const;
   std::vector<io::NodeId> begin_round(const MemberList& members);
   static PingUrgency urgency_of(const Peer& peer, const MemberState& member, io::MonotonicTime now);
   io::Backlog own_backlog() const { return traffic_ != nullptr ? traffic_->backlog() : io::Backlog(); }
-  bool is_congested(const Peer& peer) const {
-    return peer.report.backlog.is_link_full() || own_backlog().is_link_full();
-  }
   io::Task<void> ping(io::NodeId id);
   std::string encode_pong(const io::NodeId& from);
   void receive_pong(const io::NodeId& id, const std::string& text, io::BootTime sent);
@@ -203,6 +206,7 @@ class HeartbeatMonitor {
   ClusterClock* const cluster_clock_;
   const io::Traffic* const traffic_;
   std::string boot_;  // Set by serve(), before any ping is sent or received.
+  std::atomic<const io::ControlLoop*> control_ = nullptr;
   std::atomic<bool> unknown_caller_ = false;
   std::atomic<bool> leaving_ = false;
   mutable Mutex mutex_;

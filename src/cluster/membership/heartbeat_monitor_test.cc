@@ -92,6 +92,8 @@ class Heartbeats : public ::testing::Test {
   sim::SimNetwork network{world};
   MemberList list;
   std::deque<PingingNode> nodes;
+  std::optional<sim::SimExecutor> request_loop;
+  std::optional<io::ControlLoop> control;
 };
 
 TEST_F(Heartbeats, SmallClusterPingsEveryMemberInEveryRound) {
@@ -106,7 +108,7 @@ TEST_F(Heartbeats, SmallClusterPingsEveryMemberInEveryRound) {
 
 TEST_F(Heartbeats, MemberThatAnswersEveryPingLateIsStillHeard) {
   start(3);
-  nodes[1].delay = 3 * heartbeat_timeout;
+  nodes[1].delay = heartbeat_ttl - heartbeat_interval;
   world.run_for(30s);
   EXPECT_LT(nodes[0].clock.monotonic() - nodes[0].monitor.report(numbered_id(1)).received, 6s);
 }
@@ -127,12 +129,12 @@ TEST_F(Heartbeats, FailureReturnAndShutdownBecomeKnownEverywhereLongBeforeARotat
   start(100);
   network.isolate(numbered_id(7));
   nodes[8].monitor.begin_shutdown();
-  nodes[9].executor.pause(6s);
+  nodes[9].executor.pause(8s);
   world.run_for(2500ms);
   EXPECT_EQ(trusting(7), 1U) << "only the paused node";
   const auto knows = [](const PingingNode& node) { return node.monitor.leaving(numbered_id(8)); };
   EXPECT_EQ(std::ranges::count_if(nodes, knows), 98) << "all but the isolated and the paused node";
-  world.run_for(2s);
+  world.run_for(3s);
   EXPECT_EQ(trusting(9), 0U);
   network.heal();
   world.run_for(2500ms);
@@ -160,17 +162,28 @@ TEST_F(Heartbeats, LossOfAThirdOfTheMembersIsNoticedWithinTheLimitOfARound) {
   EXPECT_LE(pings, rounds * max_fan_out);
 }
 
-TEST_F(Heartbeats, LateResponsesCountOnlyWhileALinkIsFull) {
+TEST_F(Heartbeats, LateResponsesKeepAMemberFresh) {
   start(2);
-  const auto stays_fresh = [this] {
-    return !world.run_until([this] { return !nodes[0].monitor.fresh(numbered_id(1)); }, 20s);
-  };
-  nodes[1].traffic.report_backlog(this, {.held_by_network = io::min_responses_on_full_link});
-  world.run_for(heartbeat_ttl);
   nodes[1].delay = 2s;
-  EXPECT_TRUE(stays_fresh());
-  nodes[1].traffic.report_backlog(this, {});
-  EXPECT_FALSE(stays_fresh());
+  EXPECT_FALSE(world.run_until([this] { return !nodes[0].monitor.fresh(numbered_id(1)); }, 20s));
+}
+
+TEST_F(Heartbeats, BusyRequestLoopDelaysNoHeartbeatButAStuckOneEndsThem) {
+  list = numbered_members(2);
+  for (std::size_t i = 0; i < 2; ++i) nodes.emplace_back(world, network, list, i);
+  request_loop.emplace(world, "requests");
+  control.emplace(nodes[1].executor, std::vector<io::Executor*>{&*request_loop});
+  nodes[0].executor.post([this] { nodes[0].monitor.run(nodes[0].scope); });
+  nodes[1].executor.post([this] { nodes[1].monitor.run(nodes[1].scope, &*control); });
+  world.run_for(1s);
+  const auto is_down = [this] { return !nodes[0].monitor.fresh(numbered_id(1)); };
+
+  request_loop->pause(2s);
+  EXPECT_FALSE(world.run_until(is_down, 5s));
+  request_loop->pause(10s);
+  EXPECT_TRUE(world.run_until(is_down, 3500ms));
+  EXPECT_EQ(nodes[0].monitor.report(numbered_id(1)).error, "an event loop of the member is stuck");
+  EXPECT_TRUE(world.run_until([&] { return !is_down(); }, 10s));
 }
 
 TEST_F(Heartbeats, FollowedMemberIsPingedInEveryRoundForAWhile) {

@@ -7,6 +7,7 @@
 
 #include "catalog/records/key_names.h"
 #include "cluster/membership/heartbeat_monitor.h"
+#include "cluster/status/condition.h"
 
 namespace hansa::cluster {
 
@@ -94,40 +95,20 @@ Result<MemberList> Members::load_some(const MemberList& previous, const std::set
   return MemberList(std::move(out));
 }
 
-// A full link, which may be that of etcd's leader, delays the renewal of a lease for longer than the lease lasts. So
-// do processors that are busy with a rollout, which show only as slow commits.
 MemberList Members::members() const {
   const MemberList listed = members_in_view();
-  const auto is_in_doubt = [this](const MemberState& member) { return !member.alive && !avoids(member.id); };
-  if (std::ranges::none_of(listed, is_in_doubt)) return listed;
-  const io::PeerRecords::Map records = catalog_.peer_records().all();
-  const bool commits_are_slow = catalog_.stretched(std::chrono::seconds(1)) > std::chrono::seconds(1);
-  const HeartbeatMonitor* const heartbeats = heartbeats_;
-  const bool a_link_is_full = heartbeats != nullptr && heartbeats->is_any_link_full();
-  const auto is_only_late = [&](const MemberState& member) {
-    if (!is_in_doubt(member)) return false;
-    return ((commits_are_slow || a_link_is_full) && records.contains(member.id)) || is_within_grace(member);
-  };
+  const auto is_only_late = [this](const MemberState& member) { return is_alive_without_lease(member); };
   if (std::ranges::none_of(listed, is_only_late)) return listed;
   std::vector<MemberState> members(listed.begin(), listed.end());
   for (MemberState& member : members) member.alive |= is_only_late(member);
   return MemberList(std::move(members));
 }
 
-bool Members::is_within_grace(const MemberState& member) const {
+bool Members::is_alive_without_lease(const MemberState& member) const {
   const HeartbeatMonitor* const heartbeats = heartbeats_;
-  if (heartbeats == nullptr || !heartbeats->is_running(member.id, member.record.boot)) return false;
-  const MutexLock guard(mutex_);
-  const auto lost = lease_lost_at_.find(member.id);
-  return lost != lease_lost_at_.end() && catalog_.boot_time() - lost->second < lease_renewal_grace;
-}
-
-void Members::note_lost_leases(const MemberList& fresh) const {
-  std::erase_if(lease_lost_at_, [&fresh](const auto& lost) { return fresh.find(lost.first) == nullptr; });
-  for (const MemberState& member : fresh) {
-    const MemberState* const before = member.alive ? nullptr : members_.find(member.id);
-    if (before != nullptr && before->alive) lease_lost_at_[member.id] = catalog_.boot_time();
-  }
+  if (member.alive || heartbeats == nullptr || !heartbeats->is_running(member.id, member.record.boot)) return false;
+  const auto condition = heartbeats->condition_of(member.id);
+  return condition != nullptr && !condition->lacks(Ability::read_metadata) && !avoids(member.id);
 }
 
 MemberList Members::members_in_view() const {
@@ -137,7 +118,6 @@ MemberList Members::members_in_view() const {
   auto fresh = loaded_ && !outdated.all ? load_some(members_, outdated.members) : load_all();
   loaded_ = fresh.has_value();
   if (!fresh) return members_;
-  note_lost_leases(*fresh);
   members_ = *std::move(fresh);
   return members_;
 }

@@ -2,14 +2,13 @@
 // liveness record or a watermark it reads that member again, and after a change to a node record or the layout all of
 // them. If the view cannot be read, it returns the previous list.
 //
-// A member is alive if it has a liveness lease. Load can delay the renewal of a lease for longer than the lease lasts,
-// so answering heartbeats is enough for lease_renewal_grace, and for as long as a link is full or commits are slow.
+// A member is alive if it has a liveness lease. Lost packets between the voters of etcd can delay a renewal for longer
+// than the lease lasts, so a member is also alive while it answers heartbeats and reports that it reads the metadata.
 //
 // Thread safety: all methods are thread-safe.
 #pragma once
 
 #include <atomic>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -19,10 +18,6 @@
 #include "cluster/membership/membership.h"
 
 namespace hansa::cluster {
-
-// The first seconds of a rollout can end a lease before any member has measured a full link or a slow commit. The grace
-// is limited, because a member that is cut off from etcd answers heartbeats too.
-inline constexpr io::Duration lease_renewal_grace = std::chrono::seconds(10);
 
 class HeartbeatMonitor;
 
@@ -34,7 +29,7 @@ class Members final : public Membership {
   const io::NodeId& self() const override { return self_; }
   MemberList members() const override;
   bool avoids(const io::NodeId& id) const override { return catalog_.peer_records().avoids(id); }
-  // Without heartbeats there is no grace. They must outlive every later call of members().
+  // Until then, only leases count. The heartbeats must be serving, and must outlive every later call of members().
   void set_heartbeats(const HeartbeatMonitor& heartbeats) { heartbeats_ = &heartbeats; }
 
  private:
@@ -45,8 +40,7 @@ class Members final : public Membership {
     std::set<std::string> members;
   };
   MemberList members_in_view() const;
-  void note_lost_leases(const MemberList& fresh) const HANSA_REQUIRES(mutex_);
-  bool is_within_grace(const MemberState& member) const;
+  bool is_alive_without_lease(const MemberState& member) const;
   void note(const meta::ChangeSet& set);
   Outdated take_outdated() const;
   Result<MemberList> load_all() const;
@@ -56,7 +50,6 @@ class Members final : public Membership {
   const io::NodeId self_;
   std::atomic<const HeartbeatMonitor*> heartbeats_ = nullptr;
   mutable Mutex mutex_;
-  mutable std::map<io::NodeId, io::BootTime> lease_lost_at_ HANSA_GUARDED_BY(mutex_);  // As this node has seen it.
   mutable MemberList members_ HANSA_GUARDED_BY(mutex_);
   mutable bool loaded_ HANSA_GUARDED_BY(mutex_) = false;  // The last attempt to read the view succeeded.
   // The store's thread takes this mutex, so it is never held while the view is read.

@@ -59,7 +59,7 @@ inline constexpr std::size_t probe_failures_to_report = 4;
 
 // On a full link, a probe that fails only after min_lost_probe_time may just have lost its packets. It is ignored,
 // unless the URL has not answered for max_unconfirmed_url_time. A refused connection fails sooner.
-inline constexpr io::Duration min_lost_probe_time = heartbeat_timeout;
+inline constexpr io::Duration min_lost_probe_time = std::chrono::milliseconds(800);
 inline constexpr io::Duration max_unconfirmed_url_time = std::chrono::seconds(15);
 
 enum class UrlState : std::uint8_t {

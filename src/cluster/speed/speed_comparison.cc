@@ -17,7 +17,6 @@ constexpr int lags_per_request = 8;
 // A thin link fails many pings, so a report stays in use until this many have failed in a row.
 constexpr std::uint64_t failed_pings_to_forget = 12;
 constexpr std::uint64_t failed_pings_to_avoid = 3;
-constexpr std::uint64_t long_pings_to_avoid = 2;  // On a full link, each ping may take congested_heartbeat_ttl.
 
 io::Task<Result<io::PeerResponse>> answer_echo(io::NodeId, io::PeerRequest request) {
   if (!request.body) co_return make_error(ErrorCode::invalid, "the echo request has no body");
@@ -130,10 +129,9 @@ void SpeedComparison::publish(SpeedReport own) {
   }
   for (const MemberState& member : ports_.members.members()) {
     const HeartbeatMonitor& heartbeats = ports_.heartbeats;
-    const bool congested = heartbeats.is_congested(member.id);
-    if (congested && heartbeats.fresh(member.id)) {
-      records[member.id].congested = true;
-    } else if (heartbeats.report(member.id).failed_pings >= (congested ? long_pings_to_avoid : failed_pings_to_avoid)) {
+    if (heartbeats.fresh(member.id)) {
+      records[member.id].congested = heartbeats.is_congested(member.id);
+    } else if (heartbeats.report(member.id).failed_pings >= failed_pings_to_avoid) {
       records[member.id].silent = true;
     }
   }

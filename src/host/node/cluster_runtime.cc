@@ -54,7 +54,6 @@ void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, blob::BlobMaintenance&
   replication_->run(scope);
   heartbeats_ = std::make_unique<cluster::HeartbeatMonitor>(*parts_.ports.peers, *members_, parts_.ports.clock, nullptr,
                                                             parts_.ports.cluster_clock, parts_.ports.traffic);
-  members_->set_heartbeats(*heartbeats_);
   attach_remote_blobs();
   watch_ = std::make_unique<cluster::MemberWatch>(*members_, *heartbeats_, parts_.ports.log);
   blob_counter_ =
@@ -160,6 +159,7 @@ void ClusterRuntime::serve(registry::RegistryService& registry, cluster::PeerDis
   placement_->serve(*dispatch);
   relays_->serve(*dispatch);
   heartbeats_->serve(*dispatch, boot_);
+  members_->set_heartbeats(*heartbeats_);
   exchange_->serve(*dispatch);
   parts_.ports.peers->serve([dispatch](io::NodeId from, io::PeerRequest request) {
     return dispatch->handle(std::move(from), std::move(request));
@@ -182,7 +182,7 @@ void ClusterRuntime::update_rules(const std::map<std::string, std::string>& chan
 
 void ClusterRuntime::run_for_pulls(io::TaskScope& scope) {
   remote_blobs_->run(scope);
-  heartbeats_->run(scope);
+  heartbeats_->run(scope, parts_.ports.control);
   watch_->run(scope);
   blob_counter_->run(scope);
 }

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/io/clock.h"
+#include "base/io/control_loop.h"
 #include "base/io/disk.h"
 #include "base/io/executor.h"
 #include "base/io/outcome_counter.h"
@@ -91,6 +92,7 @@ struct Ports {
   Logger& log;
   const io::Traffic* traffic = nullptr;  // The byte counters of the listeners, or null.
   // The remaining fields are used only by cluster members.
+  const io::ControlLoop* control = nullptr;  // If null, heartbeats and leases run on `executor`.
   io::PeerNetwork* peers = nullptr;
   PeerDirectory* peer_directory = nullptr;  // Null if the network resolves node ids by itself.
   meta::etcd::ChannelFactory channels = nullptr;

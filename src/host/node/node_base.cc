@@ -125,6 +125,7 @@ meta::etcd::StoreOptions NodeBase::etcd_options() const {
   if (!options_.bucket || options_.bucket->member) options.describe_difference = describe_difference;
   options.view.path = options_.root + "/view.db";
   options.own_thread = options_.own_metadata_thread;
+  options.control = ports_.control;
   options.history_bytes = options_.history_bytes;
   return options;
 }

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <future>
+
+#include "base/io/control_loop.h"
 #include "base/io/scope.h"
 #include "net/http/testing/socket_client.h"
 #include "net/peer/testing/fixture.h"
@@ -120,6 +123,40 @@ TEST(HttpPeers, JoinNeedsOnlyCaFingerprint) {
   EXPECT_EQ(joined(std::string(64, '0'), "me").code, ErrorCode::unavailable);
   EXPECT_EQ(joined(fixture.fingerprint(), std::string(max_join_bytes + 1, 'x')).code, ErrorCode::too_large);
   client->reset();
+}
+
+void check_heartbeats_pass_blocked_loops(HttpFixture& fixture) {
+  fixture.two().serve([](io::NodeId, io::PeerRequest) -> io::Task<Result<io::PeerResponse>> {
+    co_return io::PeerResponse{.result = "pong", .body = nullptr};
+  });
+  const auto ping = [&fixture] {
+    CallOutcome called;
+    io::asio::run_and_wait(fixture.loops().control()->executor(),
+                           call_peer(&fixture.one(), "two", {std::string(control_verb), "{}", nullptr}, 10s, &called));
+    return called.result;
+  };
+  ASSERT_EQ(ping(), "pong");
+  std::promise<void> unblock;
+  const std::shared_future<void> unblocked = unblock.get_future().share();
+  for (std::size_t i = 0; i < fixture.loops().size(); ++i) {
+    // The loop that has answered the first ping passes the connection on before it runs this task.
+    io::asio::run_and_wait(fixture.loops().executor(i), io::yield());
+    fixture.loops().executor(i).post([unblocked] { unblocked.wait(); });
+  }
+  EXPECT_EQ(ping(), "pong");
+  EXPECT_EQ(ping(), "pong");
+  unblock.set_value();
+  EXPECT_EQ(fixture.one().counters().connected, 1U);
+}
+
+TEST(HttpPeers, HeartbeatsDoNotWaitForTheRequestLoops) {
+  HttpFixture fixture;
+  check_heartbeats_pass_blocked_loops(fixture);
+}
+
+TEST(HttpPeers, HeartbeatsOverTlsDoNotWaitForTheRequestLoops) {
+  TlsFixture fixture;
+  check_heartbeats_pass_blocked_loops(fixture);
 }
 
 }  // namespace

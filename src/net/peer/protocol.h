@@ -27,6 +27,8 @@ namespace hansa::peer {
 inline constexpr std::size_t max_field_bytes = 32 * 1024;   // Maximum encoded size of arguments, a result or an error.
 inline constexpr std::size_t max_message_bytes = 4 * 1024;  // Maximum size of an error message.
 inline constexpr std::size_t nonce_bytes = 16;
+// The verb of heartbeats. A caller sends it from its control loop, whose connections carry nothing else.
+inline constexpr std::string_view control_verb = "ping";
 inline constexpr std::string_view join_path = "/v2/_hansa/join";
 inline constexpr std::string_view peer_path = "/v2/_hansa/peer/";
 

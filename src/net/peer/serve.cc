@@ -134,6 +134,7 @@ io::Task<http::Response> HttpPeers::run(Call call, http::Request* request) {
   http::Response response = respond({.status = succeeded, .text = std::move(result->result), .body = false}, call.nonce,
                                     std::move(result->body));
   response.transfer.priority = result->background ? http::Priority::background : http::Priority::peer;
+  response.is_control = call.verb == control_verb;
   co_return response;
 }
 

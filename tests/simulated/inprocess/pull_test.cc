@@ -1,6 +1,7 @@
 // Tests redirected pulls: which node serves a blob, what a ticket grants, and when no redirect happens.
 #include <map>
 
+#include "cluster/status/condition.h"
 #include "host/node/testing/test_cluster.h"
 #include "registry/ticket.h"
 
@@ -328,51 +329,38 @@ TEST_F(BusyClusterPull, WrongIdAndShutdownStillEndRedirects) {
   EXPECT_EQ(pulls(30)[""], 30);
 }
 
-TEST_F(BusyClusterPull, MemberWhoseLeaseIsLateIsAliveOnlyWhileItRespondsAndALinkIsFull) {
-  fixture["n1"].members->set_heartbeats(*fixture["n1"].heartbeats);
-  fixture["n3"].alive.reset();
-  fixture.shared.world.run_until([&] { return fixture.shared.now().mod_of(catalog::keys::alive("n3")).value() == 0; });
-  propagate();
-  fixture.shared.world.run_for(cluster::lease_renewal_grace);
-  const auto is_alive_with = [this](io::PeerRecord record) {
-    fixture["n1"].catalog->peer_records().replace(io::NodeId("n1"), {{io::NodeId("n3"), record}});
-    return fixture["n1"].members->members().find(io::NodeId("n3"))->alive;
-  };
-  EXPECT_TRUE(is_alive_with({}));
-  EXPECT_FALSE(is_alive_with({.silent = true}));
-
-  fixture["n1"].set_backlog(0, false);
-  propagate();
-  EXPECT_FALSE(is_alive_with({}));
-}
-
-// No member has noticed any load yet, as in the first seconds of a rollout.
 class LostLease : public ClusterPull {
  protected:
   void SetUp() override {
     fixture["n1"].members->set_heartbeats(*fixture["n1"].heartbeats);
     ASSERT_TRUE(is_alive());
+    report({.ready = true});
     fixture["n3"].alive.reset();
     fixture.shared.world.run_until(
         [&] { return fixture.shared.now().mod_of(catalog::keys::alive("n3")).value() == 0; });
     propagate();
   }
+  void report(cluster::Condition condition) {
+    fixture["n3"].heartbeats->set_condition(std::make_shared<const cluster::Condition>(std::move(condition)));
+  }
   bool is_alive() { return fixture["n1"].members->members().find(io::NodeId("n3"))->alive; }
 };
 
-TEST_F(LostLease, MemberThatRespondsIsAliveUntilTheGraceEnds) {
+TEST_F(LostLease, MemberThatRespondsIsAliveUntilItLosesTheMetadata) {
+  fixture.shared.world.run_for(1min);
   EXPECT_TRUE(is_alive());
-  fixture.shared.world.run_for(cluster::lease_renewal_grace);
+  report({.ready = true, .abilities = {{cluster::Ability::read_metadata, {.error = "etcd does not respond"}}}});
+  propagate();
   EXPECT_FALSE(is_alive());
 }
 
-TEST_F(LostLease, MemberThatIsStoppingGetsNoGrace) {
+TEST_F(LostLease, MemberThatIsStoppingIsNotAlive) {
   fixture["n3"].heartbeats->begin_shutdown();
   propagate();
   EXPECT_FALSE(is_alive());
 }
 
-TEST_F(LostLease, KilledMemberGetsNoGrace) {
+TEST_F(LostLease, KilledMemberIsNotAlive) {
   fixture.stop("n3", false);
   propagate();
   EXPECT_FALSE(is_alive());

@@ -331,7 +331,7 @@ TEST_F(ClusterTakeover, PausedOwnerIsTakenOverOnceAndYields) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, large));
   fixture["n1"].executor.pause(20s);
-  fixture.shared.world.run_for(2s);
+  fixture.shared.world.run_for(cluster::heartbeat_ttl + 1s);
   std::map<std::string, Result<UploadStatus>> answers;
   io::TaskScope two(fixture["n2"].executor);
   io::TaskScope three(fixture["n3"].executor);

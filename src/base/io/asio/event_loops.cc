@@ -16,6 +16,7 @@
 #include "base/io/asio/native.h"
 #include "base/io/asio/scheduling.h"
 #include "base/io/asio/worker_pool.h"
+#include "base/io/control_loop.h"
 
 namespace hansa::io::asio {
 
@@ -48,6 +49,13 @@ struct EventLoops::Impl {
     HANSA_ASSERT(false, "every Pool value has a worker pool");
   }
 
+  std::unique_ptr<Loop> start_loop(const std::string& name) {
+    auto loop = std::make_unique<Loop>([this](Pool kind, Work work) { pool(kind).submit(std::move(work)); });
+    threads.emplace_back([raw = loop.get()] { raw->run(); });
+    pthread_setname_np(threads.back().native_handle(), name.c_str());
+    return loop;
+  }
+
   // The pools must outlive the loops, because work that a loop discards on destruction may still refer to a pool.
   WorkerPool disk;
   WorkerPool sync;
@@ -60,20 +68,30 @@ struct EventLoops::Impl {
   WorkerPool programs;
   WorkerPool probes;
   std::vector<std::unique_ptr<Loop>> loops;
+  std::unique_ptr<Loop> control_loop;
+  std::optional<ControlLoop> control;
   std::vector<std::thread> threads;
   std::optional<Simulation> simulation;
 };
 
 EventLoops::EventLoops(std::size_t threads, PoolSizes pools) : impl_(std::make_unique<Impl>(pools)) {
   const std::size_t count = threads != 0 ? threads : usable_cores();
-  for (std::size_t i = 0; i < count; ++i) {
-    impl_->loops.push_back(std::make_unique<Loop>(
-        [impl = impl_.get()](Pool pool, Work work) { impl->pool(pool).submit(std::move(work)); }));
-  }
-  for (std::size_t i = 0; i < count; ++i) {
-    impl_->threads.emplace_back([&loop = *impl_->loops[i]] { loop.run(); });
-    pthread_setname_np(impl_->threads.back().native_handle(), (fmt::format("loop-{}", i)).c_str());
-  }
+  for (std::size_t i = 0; i < count; ++i) impl_->loops.push_back(impl_->start_loop(fmt::format("loop-{}", i)));
+}
+
+void EventLoops::start_control_loop() {
+  impl_->control_loop = impl_->start_loop("control");
+  std::vector<Executor*> request_loops;
+  for (const auto& loop : impl_->loops) request_loops.push_back(loop.get());
+  impl_->control.emplace(*impl_->control_loop, request_loops);
+}
+
+const ControlLoop* EventLoops::control() const {
+  return impl_->control ? &*impl_->control : nullptr;
+}
+
+Loop* EventLoops::control_loop() {
+  return impl_->control_loop.get();
 }
 
 EventLoops::EventLoops(Simulation simulation) : impl_(std::make_unique<Impl>(PoolSizes())) {
@@ -113,6 +131,7 @@ void EventLoops::stop() {
     pool->stop();
   }
   if (impl_->threads.empty()) return;
+  if (impl_->control_loop) impl_->control_loop->stop_soon();
   for (auto& loop : impl_->loops) loop->stop_soon();
   for (auto& thread : impl_->threads) thread.join();
   impl_->threads.clear();

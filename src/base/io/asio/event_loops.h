@@ -12,8 +12,9 @@
 #include "base/io/task.h"
 
 namespace hansa::io {
+class ControlLoop;
 class HttpClient;
-}
+}  // namespace hansa::io
 
 namespace hansa::io::asio {
 
@@ -50,6 +51,12 @@ class EventLoops {
   std::size_t size() const;
   Loop& loop(std::size_t index);
   Executor& executor(std::size_t index);
+  // Starts one more loop, which size() does not count. Call it at most once, before a server or a client uses the
+  // loops.
+  void start_control_loop();
+  // These return null unless start_control_loop() has been called.
+  const ControlLoop* control() const;
+  Loop* control_loop();
   // Lowers the CPU priority of the pools that pulls never wait for: sync, metadata, commit, query and maintenance.
   void prioritize_pulls();
   // Runs the work that is already queued and joins all threads. REQUIRES: every TaskScope on these loops is closed.

@@ -162,7 +162,8 @@ void PeerGroup::run(io::TaskScope& scope) {
     parts_.log_store->set_peers(
         {.network = parts_.ports.peers, .self = members_->self(), .ranked = [this] { return ranked_writers(); }});
   }
-  heartbeats_.run(scope);
+  members_->set_heartbeats(heartbeats_);
+  heartbeats_.run(scope, parts_.ports.control);
   watch_.run(scope);
   if (traffic_) traffic_->run(scope);
 }

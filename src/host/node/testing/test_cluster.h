@@ -75,7 +75,7 @@ class PeerProber final : public cluster::UrlProber {
     std::string id = host.substr(0, host.find('.'));
     if (misdirected.contains(id)) id = misdirected.at(id);
     auto call = peers_.call(io::NodeId(id), {.verb = "ping", .arguments = "{}", .body = nullptr});
-    const auto answered = co_await io::with_deadline(cluster::heartbeat_timeout, std::move(call));
+    const auto answered = co_await io::with_deadline(cluster::min_lost_probe_time, std::move(call));
     if (!answered) co_return answered.error();
     co_return cluster::ProbeAnswer{.status = 200, .node = id};
   }

@@ -2,11 +2,10 @@
 
 #include <fmt/core.h>
 
-#include <pthread.h>
-#include <signal.h>
-
 #include <vector>
 
+#include "base/io/asio/scheduling.h"
+#include "base/io/control_loop.h"
 #include "net/http/client/client_loop.h"
 #include "net/http/protocol/response_head.h"
 #include "net/http/protocol/text.h"
@@ -234,16 +233,12 @@ struct Client::State {
 
 Client::Client(io::asio::EventLoops& loops, ClientOptions options) : state_(std::make_shared<State>()) {
   state_->shared = std::make_shared<ClientShared>(std::move(options));
-  for (std::size_t i = 0; i < loops.size(); ++i) {
-    state_->loops.push_back(std::make_shared<ClientLoop>(state_->shared, loops.loop(i), loops.executor(i)));
-    // OpenSSL raises SIGPIPE when it writes to a reset connection, and no flag prevents that.
-    loops.executor(i).post([] {
-      sigset_t signals;
-      ::sigemptyset(&signals);
-      ::sigaddset(&signals, SIGPIPE);
-      ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-    });
-  }
+  const auto use = [this](io::asio::Loop& loop, io::Executor& executor) {
+    state_->loops.push_back(std::make_shared<ClientLoop>(state_->shared, loop, executor));
+    executor.post(io::asio::block_sigpipe);
+  };
+  for (std::size_t i = 0; i < loops.size(); ++i) use(loops.loop(i), loops.executor(i));
+  if (loops.control() != nullptr) use(*loops.control_loop(), loops.control()->executor());
 }
 
 Client::~Client() {

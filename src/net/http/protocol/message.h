@@ -161,6 +161,9 @@ struct Response {
   // For a HEAD response with an empty `body`, the Content-Length that GET would return.
   std::optional<std::uint64_t> head_length;
   bool close = false;  // Closes the connection after this response.
+  // The control loop serves the further requests of this connection, if the server has one (base/io/control_loop.h).
+  // Set it only for an authenticated member, whose requests on this connection are all as cheap as a heartbeat.
+  bool is_control = false;
   Transfer transfer = {};
   // Optional. The server calls it once, on the connection's loop, when the response has ended or has been cut.
   std::function<void(const Request&, const Delivery&)> on_end = nullptr;

@@ -41,7 +41,8 @@ struct ServerState {
   std::atomic<std::uint64_t> refused_clients = 0;
   Mutex tls_lock;
   std::shared_ptr<TlsContext> tls HANSA_GUARDED_BY(tls_lock);  // Null without TLS.
-  std::vector<std::unique_ptr<LoopState>> loops;
+  std::vector<std::unique_ptr<LoopState>> loops;               // The control loop comes last.
+  LoopState* control = nullptr;                                // It accepts no connections. See Response::is_control.
 
   std::shared_ptr<TlsContext> current_tls();
   std::size_t open_connections() const;

@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "base/io/asio/scheduling.h"
+#include "base/io/control_loop.h"
 #include "base/io/wait.h"
 #include "base/mutex.h"
 #include "net/http/server/client_network.h"
@@ -38,13 +39,10 @@ int unsent_limit(const Pacer* pacer) {
 LoopState& least_loaded(LoopState& own) {
   LoopState* best = &own;
   for (const auto& loop : own.server.loops) {
+    if (loop.get() == own.server.control) continue;
     if (loop->open.load(std::memory_order_relaxed) < best->open.load(std::memory_order_relaxed)) best = loop.get();
   }
   return *best;
-}
-
-void begin_session(LoopState& loop, Accepted accepted) {
-  loop.connections.spawn("http connection", serve_session(loop, std::move(accepted)));
 }
 
 void refuse_session(LoopState& own, Accepted accepted) {
@@ -148,6 +146,10 @@ class RealServer final : public Server {
     for (std::size_t i = 0; i < loops.size(); ++i) {
       state_.loops.push_back(std::make_unique<LoopState>(state_, loops.loop(i), loops.executor(i)));
     }
+    if (loops.control() == nullptr) return;
+    state_.loops.push_back(std::make_unique<LoopState>(state_, *loops.control_loop(), loops.control()->executor()));
+    state_.control = state_.loops.back().get();
+    state_.control->executor.post(io::asio::block_sigpipe);
   }
   ~RealServer() override { stop(); }
 
@@ -158,13 +160,13 @@ class RealServer final : public Server {
       state_.tls = std::move(context);
     }
     const ServerOptions& options = state_.options;
-    HANSA_TRY(Listeners listeners, options.inherited_socket
-                                       ? share_listener(*options.inherited_socket, state_.loops.size())
-                                       : open_listeners(options.address, options.port, state_.loops.size()));
+    const std::size_t count = state_.loops.size() - (state_.control != nullptr ? 1 : 0);
+    HANSA_TRY(Listeners listeners, options.inherited_socket ? share_listener(*options.inherited_socket, count)
+                                                            : open_listeners(options.address, options.port, count));
     port_ = listeners.port;
     const MutexLock lock(stop_lock_);
     running_ = true;
-    for (std::size_t i = 0; i < state_.loops.size(); ++i) {
+    for (std::size_t i = 0; i < count; ++i) {
       LoopState& loop = *state_.loops[i];
       loop.executor.post([&loop, descriptor = listeners.descriptors[i]] {
         io::asio::block_sigpipe();

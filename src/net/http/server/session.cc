@@ -82,12 +82,13 @@ class Session::RequestQuotaGuard {
   Session& session_;
 };
 
-io::Task<void> serve_session(LoopState& loop, Accepted accepted) {
+static io::Task<void> serve_session(LoopState& loop, Accepted accepted) {
   const bool admitted = accepted.admission == Admission::admitted;
   std::string network;
   {
     Session session(loop, std::move(accepted));
     co_await session.run();
+    if (session.move_to_control_loop()) co_return;
     network = session.network();
   }
   if (!admitted) {
@@ -96,6 +97,10 @@ io::Task<void> serve_session(LoopState& loop, Accepted accepted) {
   }
   loop.server.leave(network);
   loop.open.fetch_sub(1, std::memory_order_relaxed);
+}
+
+void begin_session(LoopState& loop, Accepted accepted) {
+  loop.connections.spawn("http connection", serve_session(loop, std::move(accepted)));
 }
 
 Session::Session(LoopState& loop, Accepted accepted)
@@ -108,6 +113,27 @@ Session::Session(LoopState& loop, Accepted accepted)
       local_(loop.pacer != nullptr && !loop.server.options.paces_local_clients &&
              is_local_peer(accepted.descriptor, peer_.client)) {
   entry_ = loop_.enter_session(*this);
+  if (accepted.established == nullptr) return;
+  channel_.stream.adopt_tls(std::move(accepted.established->tls));
+  peer_ = std::move(accepted.established->peer);
+  verified_by_ = std::move(accepted.established->verified_by);
+  answered_ = 1;
+}
+
+// The server drains the control loop last, so a loop that is not draining yet can still pass it a connection.
+bool Session::move_to_control_loop() {
+  if (end_ != End::move || loop_.draining) return false;
+  Accepted moving{.descriptor = channel_.stream.socket().release(),
+                  .client = peer_.client,
+                  .network = network_,
+                  .trusted_proxy = trusted_proxy_,
+                  .established = std::make_unique<Established>(
+                      Established{.tls = channel_.stream.release_tls(), .peer = peer_, .verified_by = verified_by_})};
+  LoopState& control = *loop_.server.control;
+  control.open.fetch_add(1, std::memory_order_relaxed);
+  loop_.open.fetch_sub(1, std::memory_order_relaxed);
+  control.executor.post([&control, moved = std::move(moving)]() mutable { begin_session(control, std::move(moved)); });
+  return true;
 }
 
 Session::~Session() {
@@ -152,7 +178,7 @@ io::Backlog Session::backlog() {
 // steps with large frames are never inlined.
 io::Task<void> Session::run() {
   bool more = true;
-  if (loop_.server.options.tls) more = co_await handshake();
+  if (loop_.server.options.tls && !peer_.tls) more = co_await handshake();
   if (more && admission_ != Admission::admitted) {
     co_await refuse(refusal_of(admission_));
     more = false;
@@ -395,7 +421,11 @@ io::Task<bool> Session::deliver(const Request& request, Response& response, Resp
   ++answered_;
 
   // 5. Keep the connection for the next request, unless too much of the body is unread.
-  if (!closes && body.finished()) co_return true;
+  if (!closes && body.finished()) {
+    const LoopState* const control = loop_.server.control;
+    if (response.is_control && control != nullptr && control != &loop_ && channel_.input().empty()) end_ = End::move;
+    co_return end_ != End::move;
+  }
   // Free both before waiting for the rest of the body, which the client may never send.
   response = Response{};
   request = Request{};

@@ -21,7 +21,14 @@ inline constexpr std::uint64_t linger_bytes = 64 * MiB;
 // of the stream. The kernel could not deliver them once a stopped container has lost its network.
 inline constexpr io::Duration cut_grace = std::chrono::seconds(2);
 
-// A newly accepted connection.
+// What a connection takes along when it moves to the control loop.
+struct Established {
+  TlsSession tls;
+  Connection peer;
+  std::shared_ptr<TlsContext> verified_by;
+};
+
+// A connection that is newly accepted, or that is moving to the control loop.
 struct Accepted {
   int descriptor = -1;
   std::string client;
@@ -29,10 +36,11 @@ struct Accepted {
   std::uint16_t port = 0;
   Admission admission = Admission::admitted;  // A connection that is not admitted only gets an error response.
   bool trusted_proxy = false;
+  std::unique_ptr<Established> established = nullptr;  // Null for a new connection.
 };
 
-// Serves a connection until it closes, then releases its quota. Meant to be spawned.
-io::Task<void> serve_session(LoopState& loop, Accepted accepted);
+// Starts a task that serves the connection until it closes, and then releases its quota. Call it on the loop's thread.
+void begin_session(LoopState& loop, Accepted accepted);
 
 class Session {
  public:
@@ -50,6 +58,8 @@ class Session {
   io::Backlog backlog();
   // Returns the client against whose limits the connection counts. It is empty after an exemption.
   const std::string& network() const { return network_; }
+  // Passes the connection to the control loop if its last response has asked for that. Call it after run().
+  bool move_to_control_loop();
 
  private:
   class Watched;
@@ -58,6 +68,7 @@ class Session {
     close,   // Close immediately. The client expects no more data.
     linger,  // The client may still be sending. Let it read the response before closing.
     cut,     // The response is incomplete, and the client may resume it. Close in order.
+    move,    // Continue on the control loop.
     reset,   // The response is incomplete, and must not be resumed. Reset the connection.
   };
 

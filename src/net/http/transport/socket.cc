@@ -30,6 +30,10 @@ Socket::~Socket() {
   HANSA_ASSERT(wait_ == nullptr, "a task still waits for this socket");
 }
 
+int Socket::release() {
+  return native_->descriptor.release();
+}
+
 void Socket::interrupt(Wake reason) {
   if (wait_ == nullptr) return;
   wait_->result_ = reason;

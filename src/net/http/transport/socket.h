@@ -30,6 +30,7 @@ class Socket {
   Socket& operator=(const Socket&) = delete;
 
   int descriptor() const { return descriptor_; }
+  int release();  // Gives up the ownership of the descriptor. REQUIRES: no wait is active.
 
   class Wait;
   // Waits for readiness. Returns Wake::timeout once the loop's tick passes `deadline`, or Wake::cancelled if the task

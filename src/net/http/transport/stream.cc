@@ -140,6 +140,11 @@ Result<void> Stream::start_tls(std::shared_ptr<TlsContext> context, const std::s
   return {};
 }
 
+void Stream::adopt_tls(TlsSession tls) {
+  context_ = std::move(tls.context);
+  session_ = tls.session;
+}
+
 Step Stream::tls_step(int result) {
   switch (SSL_get_error(session_, result)) {
     case SSL_ERROR_WANT_READ: return {.kind = Step::Kind::want_read};

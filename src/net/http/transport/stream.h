@@ -7,6 +7,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/client_certificate.h"
@@ -31,6 +32,12 @@ struct Step {
   bool would_block() const { return kind == Kind::want_read || kind == Kind::want_write; }
 };
 
+// The TLS state of a connection that is moving to another loop.
+struct TlsSession {
+  std::shared_ptr<TlsContext> context;
+  ssl_st* session = nullptr;  // Owned. It must be passed to Stream::adopt_tls().
+};
+
 class Stream {
  public:
   Stream(io::asio::Loop& loop, int descriptor) : socket_(loop, descriptor) {}
@@ -42,6 +49,8 @@ class Stream {
   bool tls() const { return session_ != nullptr; }
   // Starts a TLS session. See TlsContext::open for `identity`.
   Result<void> start_tls(std::shared_ptr<TlsContext> context, const std::string& identity = {});
+  TlsSession release_tls() { return {std::move(context_), std::exchange(session_, nullptr)}; }
+  void adopt_tls(TlsSession tls);
   Step handshake();  // Advances the handshake. Returns `moved` when it is complete.
   std::shared_ptr<const ClientCertificate> client_certificate() const;  // Null if there is no verified one.
   std::string_view tls_version() const;  // Such as "1.3", in static storage. Requires a finished handshake.

@@ -51,6 +51,7 @@ class HttpFixture {
  public:
   explicit HttpFixture(std::optional<PeerTls> tls = std::nullopt, std::size_t remembered = 65'536)
       : tls_(std::move(tls)) {
+    loops_.start_control_loop();
     two_ = member("two", "secret", remembered);
     http::ServerOptions options;
     options.tls = two_->server_tls();

@@ -127,6 +127,13 @@ Result<std::shared_ptr<Channel>> Endpoints::new_channel() const {
   return channels_(settings);
 }
 
+Endpoints::LeaseChannel Endpoints::current_for_leases() {
+  const MutexLock guard(mutex_);
+  const std::shared_ptr<Channel>& current = open_.at(current_);
+  if (for_leases_.endpoint != current) for_leases_ = {current, channels_(settings_.at(current_)).value_or(current)};
+  return for_leases_;
+}
+
 void Endpoints::fail_over(const std::shared_ptr<Channel>& failed) {
   const MutexLock guard(mutex_);
   if (open_.at(current_) == failed) choose(current_ + 1);

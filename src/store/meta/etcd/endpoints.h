@@ -47,6 +47,11 @@ class Endpoints {
   bool has_linearizable_reads(const Channel& channel) const;
   // Creates a separate channel to the current endpoint, for a watch (T3).
   Result<std::shared_ptr<Channel>> new_channel() const;
+  struct LeaseChannel {
+    std::shared_ptr<Channel> endpoint;  // The result of current().
+    std::shared_ptr<Channel> own;       // A separate channel to that endpoint, so that no other call delays a renewal.
+  };
+  LeaseChannel current_for_leases();
   // Switches to the next endpoint if `failed` is still the current one.
   void fail_over(const std::shared_ptr<Channel>& failed);
 
@@ -112,6 +117,7 @@ class Endpoints {
   std::set<std::string> diverged_ HANSA_GUARDED_BY(mutex_);
   std::set<std::string> avoided_ HANSA_GUARDED_BY(mutex_);
   std::set<const Channel*> cut_off_ HANSA_GUARDED_BY(mutex_);
+  LeaseChannel for_leases_ HANSA_GUARDED_BY(mutex_);
   std::atomic<io::Duration> latency_{};
   std::size_t current_ HANSA_GUARDED_BY(mutex_) = 0;
 };

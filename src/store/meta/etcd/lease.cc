@@ -56,7 +56,8 @@ class EtcdLease final : public Lease {
 
   void start_renewal() {
     store_.executor_.post([store = &store_, id = id_, ttl = ttl_, state = state_] {
-      if (!store->closed_) store->scope_.spawn("lease", keep_alive(store, id, ttl, state));
+      if (store->closed_) return;
+      store->scope_.spawn("lease", io::run_on(store->options_.control, keep_alive(store, id, ttl, state)));
     });
   }
 
@@ -69,10 +70,11 @@ class EtcdLease final : public Lease {
       auto slept = co_await io::sleep_for(delay);
       if (!slept || state->dropped) co_return;
       delay = ttl / keep_alives_per_ttl;
+      if (store->options_.control != nullptr && store->options_.control->is_request_loop_stuck()) continue;
       const io::MonotonicTime requested_at = store->clock_.monotonic();
-      const auto channel = store->endpoints_.current();
+      const auto [channel, own] = store->endpoints_.current_for_leases();
       const io::Duration deadline = store->endpoints_.stretched(std::min(lease_attempt, ttl / attempts_per_ttl));
-      auto renewed = co_await store->endpoints_.while_slow(*channel, channel->lease_keep_alive(id, deadline));
+      auto renewed = co_await store->endpoints_.while_slow(*channel, own->lease_keep_alive(id, deadline));
       store->latency_.note_call(requested_at);
       if (renewed) {
         state->until = (requested_at + std::min(*renewed, ttl)).since_origin.count();

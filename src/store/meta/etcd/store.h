@@ -35,6 +35,7 @@
 #include <vector>
 
 #include "base/io/clock.h"
+#include "base/io/control_loop.h"
 #include "base/io/executor.h"
 #include "base/io/random.h"
 #include "store/meta/etcd/channel.h"
@@ -51,6 +52,7 @@ struct StoreOptions {
   sqlite::DatabaseOptions view;   // The view's database file. Views do not need `full_sync`.
   // Writes the view on a dedicated thread instead of Pool::metadata.
   bool own_thread = true;
+  const io::ControlLoop* control = nullptr;  // Renews the leases. If null, the store's executor does.
   // Adds a writer record to each commit. Without them a view has exactly the keys that its callers wrote, and `head`.
   bool writer_records = true;
   std::uint64_t quota_bytes = 2ULL * 1024 * 1024 * 1024;  // etcd's --quota-backend-bytes
