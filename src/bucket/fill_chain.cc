@@ -103,7 +103,7 @@ io::Task<void> Fill::follow_chain(const io::Semaphore::Permit& place) {
       // A connection can be reused only if its response was read to the end.
       std::byte extra{};
       if (done && rest_of(*index).end == size()) {
-        static_cast<void>(co_await io::with_deadline(peer_stall_timeout, (*transfer)->body->read(Bytes(&extra, 1))));
+        static_cast<void>(co_await io::with_deadline(io::min_peer_wait, (*transfer)->body->read(Bytes(&extra, 1))));
       }
       if (!done) give_up(*index);
     } else {

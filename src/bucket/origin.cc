@@ -39,7 +39,7 @@ class Origin::Source final : public io::ByteSource {
       // A connection can be reused only if its response was read to the end.
       std::byte extra{};
       [[maybe_unused]] const auto ended =
-          co_await io::with_deadline(peer_stall_timeout, peer_body_->read(Bytes(&extra, 1)));
+          co_await io::with_deadline(io::min_peer_wait, peer_body_->read(Bytes(&extra, 1)));
       peer_body_.reset();
     }
     co_return count;

@@ -56,11 +56,10 @@ class CacheGroup final : public chain::Group {
     return order;
   }
   io::Task<Result<chain::Reply>> call(std::string node, chain::Request request) override {
-    static const io::PeerRecords idle_links;
-    return chain::call_member(*peers_.network, peers_.records != nullptr ? *peers_.records : idle_links,
+    static const io::PeerRecords no_records;
+    return chain::call_member(*peers_.network, peers_.records != nullptr ? *peers_.records : no_records,
                               io::NodeId(std::move(node)), std::string(cache_chain_verb),
-                              encode_fields(ChainArguments{object_, std::move(request)}),
-                              {.reply = peer_stall_timeout, .stall = peer_stall_timeout});
+                              encode_fields(ChainArguments{object_, std::move(request)}));
   }
   bool is_avoided() const override { return peers_.records != nullptr && peers_.records->avoids(peers_.self); }
   void count_received(std::size_t bytes, bool from_peer) override {

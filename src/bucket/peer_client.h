@@ -20,14 +20,12 @@ namespace hansa::bucket {
 // In a larger cluster, only the nodes that rank highest for the digest are asked.
 inline constexpr std::size_t max_asked_peers = 8;
 inline constexpr io::Duration peer_find_timeout = std::chrono::milliseconds(500);
-// The bucket takes over from a peer that sends nothing for this long.
-inline constexpr io::Duration peer_stall_timeout = std::chrono::seconds(5);
 
-// Limits one step of a transfer from `peer` to peer_stall_timeout, or to a longer time on a full link.
+// Limits one step of a transfer from `peer`. The bucket then takes over.
 template <class T>
 io::Task<Result<T>> within_peer_timeout(const Peers& peers, const io::NodeId& peer, io::Task<Result<T>> step) {
-  if (peers.records == nullptr) return io::with_deadline(peer_stall_timeout, std::move(step));
-  return io::with_peer_deadline(*peers.records, peer, peer_stall_timeout, std::move(step));
+  if (peers.records == nullptr) return io::with_deadline(io::peer_deadline, std::move(step));
+  return io::with_peer_deadline(*peers.records, peer, std::move(step));
 }
 
 struct FindArguments {
@@ -84,7 +82,7 @@ struct ChosenPeer {
 // unless that is this one or does not answer.
 io::Task<std::optional<ChosenPeer>> choose_peer(const Peers& peers, oci::Digest digest, bool may_fill);
 
-// Returns the bytes of `span`, which the caller must verify. Fails after peer_stall_timeout.
+// Returns the bytes of `span`, which the caller must verify. Fails like within_peer_timeout().
 io::Task<Result<std::shared_ptr<io::ByteSource>>> get_from_peer(const Peers& peers, ChosenPeer peer, Object object,
                                                                 Span span);
 

@@ -26,7 +26,7 @@ struct PeerRecord {
   bool silent = false;        // Its latest pings have failed. After about ten seconds the other fields are empty.
   bool unready = false;       // A fault that a ready member does not have has made it unready.
   bool cannot_store = false;  // It reports that it cannot keep a replica.
-  bool congested = false;     // It responds, and its link or that of this node is full, so its bytes may be late.
+  bool responds = false;      // Its last heartbeat is valid.
   Latencies latencies = {};
   // The resources in which it has been much slower than the other members for some time, each with their latency.
   Latencies slow = {};
@@ -35,6 +35,8 @@ struct PeerRecord {
     return latencies.contains(Resource::disk_sync) ? latencies.at(Resource::disk_sync) : Duration();
   }
   bool is_slow() const { return !slow.empty(); }
+  // Returns true if a late answer is more likely due to load than to a fault.
+  bool is_working() const { return responds && !unready; }
   // Returns true if it should get only the work that no other member can do.
   bool is_avoided() const { return is_slow() || unready || silent; }
 };
@@ -58,10 +60,10 @@ class PeerRecords {
     const auto found = records_.find(id);
     return found != records_.end() && found->second.is_avoided();
   }
-  bool is_congested(const NodeId& id) const {
+  bool is_working(const NodeId& id) const {
     const MutexLock guard(mutex_);
     const auto found = records_.find(id);
-    return found != records_.end() && found->second.congested;
+    return found != records_.end() && found->second.is_working();
   }
   // Returns true if this node is slow. Some other member then responds and is not.
   bool is_self_slow() const {

@@ -366,7 +366,7 @@ bool HeartbeatMonitor::is_running(const io::NodeId& id, const std::string& boot)
   return last != nullptr && !last->leaving && last->boot == boot;
 }
 
-bool HeartbeatMonitor::is_congested(const io::NodeId& id) const {
+bool HeartbeatMonitor::is_link_full(const io::NodeId& id) const {
   if (own_backlog().is_link_full()) return true;
   const MutexLock guard(mutex_);
   const auto known = known_.find(id);

@@ -113,7 +113,7 @@ class HeartbeatMonitor {
   bool is_running(const io::NodeId& id, const std::string& boot) const;
   // Returns true if the link of this node is full, or if that of the member was full at its last response. Use it, and
   // the next method, only to decide where load goes. No deadline depends on them (docs/design/rollouts.md).
-  bool is_congested(const io::NodeId& id) const;
+  bool is_link_full(const io::NodeId& id) const;
   // Returns true if the link of this node or of a fresh() member is full, as during a rollout. The last report of a
   // member that has stopped does not count.
   bool is_any_link_full() const;

@@ -101,7 +101,7 @@ class BlobFetcher::PeerOrigin final : public blob::BlobOrigin {
   bool needs_priority_ = false;      // RepairBody has ended the transfer, which is no fault of the peer.
 };
 
-// Ends a transfer that was requested as a repair once a client waits for it on a full link, where repairs get only a
+// Ends a transfer that was requested as a repair once a client waits for it, because pacing gives repairs only a
 // small share. The fetch then requests the rest with the priority of a client.
 class BlobFetcher::PeerOrigin::RepairBody final : public io::ByteSource {
  public:
@@ -109,9 +109,7 @@ class BlobFetcher::PeerOrigin::RepairBody final : public io::ByteSource {
       : origin_(origin), body_(std::move(body)), is_urgent_(std::move(is_urgent)) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
-    const BlobFetcher& fetcher = origin_.owner_;
-    origin_.needs_priority_ =
-        fetcher.ports_.catalog.peer_records().is_congested(origin_.sources_.front()) && is_urgent_();
+    origin_.needs_priority_ = is_urgent_();
     if (origin_.needs_priority_) co_return make_error(ErrorCode::disconnected, "a client now waits for the blob");
     co_return co_await body_->read(out);
   }

@@ -25,10 +25,9 @@ class MemberChains::Group final : public chain::Group {
   io::Task<Result<chain::Reply>> call(std::string node, chain::Request request) override {
     const io::NodeId member(std::move(node));
     // Opening a blob may wait for the installation of another one.
-    const chain::PeerDeadlines deadlines{.reply = owner_.selector_.with_syncs(member, owner_.options_.request_timeout),
-                                         .stall = owner_.options_.fetch_stall_timeout};
+    const io::Duration at_least = owner_.selector_.with_syncs(member, io::min_peer_wait);
     return chain::call_member(owner_.ports_.peers, owner_.ports_.catalog.peer_records(), member, "blob.chain",
-                              encode_fields(ChainArguments{digest_, std::move(request)}), deadlines);
+                              encode_fields(ChainArguments{digest_, std::move(request)}), at_least);
   }
   bool is_avoided() const override {
     const Membership& members = owner_.ports_.members;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/io/peer_deadline.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/blob_wire.h"
 
@@ -61,8 +62,7 @@ io::Task<Result<io::PeerResponse>> PeerBlobServer::on_put(io::PeerRequest reques
   HANSA_CO_TRY(const auto permit, co_await receives_.take(options_.peer_queue_timeout));
   const StagingRegistry::Entry staging(staging_, "peer-", ports_.random);
   HANSA_CO_TRY(auto staged, co_await ports_.blobs.create_staged(staging.id(), arguments.digest.algorithm()));
-  auto received =
-      co_await blob::append_all(std::move(request.body), staged, arguments.size, options_.send_stall_timeout);
+  auto received = co_await blob::append_all(std::move(request.body), staged, arguments.size, io::peer_deadline);
   if (received) {
     auto finished = co_await ports_.blobs.finish(staged, arguments.digest);
     if (finished) co_return io::PeerResponse{.result = wire::encode_receipt(*finished), .body = nullptr};

@@ -1,6 +1,7 @@
 #include "cluster/replication/peer_selector.h"
 
 #include <algorithm>
+#include <array>
 #include <span>
 #include <utility>
 
@@ -13,6 +14,32 @@ namespace hansa::cluster {
 namespace {
 
 constexpr io::Duration batch_order_period = std::chrono::seconds(1);
+constexpr std::size_t read_ahead_bytes = 4 * KiB;
+
+// A body whose first bytes can be awaited before its reader has a buffer for them.
+class ReadAheadBody final : public io::ByteSource {
+ public:
+  explicit ReadAheadBody(std::shared_ptr<io::ByteSource> body) : body_(std::move(body)) {}
+
+  io::Task<Result<void>> read_ahead() {
+    HANSA_CO_TRY(const std::size_t count, co_await body_->read(first_));
+    unread_ = ConstBytes(first_).first(count);
+    co_return {};
+  }
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    if (unread_.empty()) co_return co_await body_->read(out);
+    const std::size_t count = std::min(out.size(), unread_.size());
+    std::ranges::copy(unread_.first(count), out.begin());
+    unread_ = unread_.subspan(count);
+    co_return count;
+  }
+  std::uint64_t declared_size() const override { return body_->declared_size(); }
+
+ private:
+  const std::shared_ptr<io::ByteSource> body_;
+  std::array<std::byte, read_ahead_bytes> first_{};
+  ConstBytes unread_;
+};
 
 // Why a member may have a blob, best first. A member that hands a replica over comes before the one that receives it,
 // so that a fetch cannot miss a replica that moves while it asks one after the other.
@@ -73,17 +100,20 @@ io::Task<Result<io::PeerResponse>> PeerSelector::get(std::vector<io::NodeId>& so
   std::optional<io::NodeId> second;
   if (sources.size() > 1 && !ports_.members.avoids(sources[1])) second = sources[1];
   const io::PeerRecords& records = ports_.catalog.peer_records();
-  PeerHedger::Ask<io::PeerResponse> request = [&](io::NodeId peer) {
+  PeerHedger::Ask<io::PeerResponse> request = [&](io::NodeId peer) -> io::Task<Result<io::PeerResponse>> {
+    auto call = ports_.peers.call(peer, {.verb = "blob.get", .arguments = arguments, .body = nullptr});
     // Opening a blob may wait for the installation of another one.
-    return io::with_peer_deadline(
-        records, peer, with_syncs(peer, options_.request_timeout),
-        ports_.peers.call(peer, {.verb = "blob.get", .arguments = arguments, .body = nullptr}));
+    const io::Duration at_least = with_syncs(peer, io::min_peer_wait);
+    HANSA_CO_TRY(auto response, co_await io::with_peer_deadline(records, peer, std::move(call), at_least));
+    if (response.body == nullptr) co_return response;
+    // A member whose disk hangs sends the head of its response in time, so the race includes the first bytes.
+    auto body = std::make_shared<ReadAheadBody>(chain::watch_member(records, peer, std::move(response.body)));
+    HANSA_CO_RETURN_IF_ERROR(co_await body->read_ahead());
+    response.body = std::move(body);
+    co_return response;
   };
   HANSA_CO_TRY(auto answer, co_await gets_.ask(sources.front(), second, 0, std::move(request)));
   if (answer.from_second) std::swap(sources[0], sources[1]);
-  if (auto& body = answer.value.body) {
-    body = chain::watch_member(records, sources.front(), std::move(body), options_.fetch_stall_timeout);
-  }
   co_return std::move(answer.value);
 }
 

@@ -59,7 +59,7 @@ class PeerSelector {
   // Returns the placement of the newest layout in this node's view.
   Result<std::shared_ptr<const catalog::Placement>> placement();
 
-  // Sends blob.get to the first of `sources`, and also to the second if the first is late. Moves the one that answered
+  // Sends blob.get to the first of `sources`, and to the second if the first byte is late. Moves the one that answered
   // to the front. Fails with the error of the first. The body fails once its sender has stalled or become slow, so that
   // the caller resumes at another source. ErrorCode::too_many, from the call or the body, means that the peer works but
   // is busy, so the caller should ask it again.

@@ -169,13 +169,11 @@ io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::send(io::NodeId to, oci:
   // This node sees no progress during the peer's fsync, so a longer timeout applies after the last byte.
   const io::Duration sync =
       selector_.with_syncs(to, options_.sync_timeout) * static_cast<io::Duration::rep>(1 + size / GiB);
-  io::StallLimit limit = [this, source, sync, to] {
-    return source->at_end() ? sync : io::stall_limit_for(peer_records(), to, options_.send_stall_timeout);
-  };
+  io::StallLimit at_least = [source, sync] { return source->at_end() ? sync : io::min_peer_wait; };
   io::ProgressCounter progress = [source] { return source->offset(); };
   HANSA_CO_TRY(const auto response,
-               co_await io::with_stall_timeout(std::move(limit), std::move(progress),
-                                               ports_.peers.call(std::move(to), std::move(request))));
+               co_await io::with_peer_stall_timeout(peer_records(), to, std::move(at_least), std::move(progress),
+                                                    ports_.peers.call(to, std::move(request))));
   co_return wire::decode_receipt(response.result);
 }
 

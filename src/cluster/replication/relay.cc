@@ -120,7 +120,7 @@ bool Relay::delays_client() const {
   const bool avoided = relays_.ports_.replication.writer().avoids(to_);
   if (avoided && waited_ >= min_peer_hedge_delay) return relays_.has_faster(to_);
   // On a full link the relay shares the rate with downloads, which says nothing about the peer.
-  if (relays_.ports_.heartbeats.is_congested(to_)) return false;
+  if (relays_.ports_.heartbeats.is_link_full(to_)) return false;
   // Switching would resend all these bytes to another peer while the client waits for its response.
   if (acknowledged_ + feed_->taken() > relays_.options_.max_abandoned_bytes) return false;
   if (waited_ < relays_.options_.slow_after) return false;
@@ -156,15 +156,15 @@ io::Task<void> Relay::send_body(std::shared_ptr<Feed> feed) {
     if (feed->starved()) ++beat;
     return feed->taken() + beat;
   };
-  io::StallLimit limit = [this, feed] {
-    const RelayOptions& options = relays_.options_;
-    const bool is_large = acknowledged_ + feed->taken() > options.max_abandoned_bytes;
-    return io::stall_limit_for(relays_.ports_.replication.writer().peer_records(), to_,
-                               is_large ? options.large_stall_timeout : options.stall_timeout);
+  // Beyond max_abandoned_bytes, even a member that misses heartbeats gets the whole deadline to recover.
+  io::StallLimit at_least = [this, feed] {
+    const bool is_large = acknowledged_ + feed->taken() > relays_.options_.max_abandoned_bytes;
+    return is_large ? io::peer_deadline : io::min_peer_wait;
   };
   io::PeerRequest request{.verb = "relay.append", .arguments = arguments(acknowledged_), .body = feed};
-  auto response = co_await io::with_stall_timeout(std::move(limit), std::move(progress),
-                                                  relays_.ports_.peers.call(to_, std::move(request)));
+  auto response =
+      co_await io::with_peer_stall_timeout(relays_.ports_.replication.writer().peer_records(), to_, std::move(at_least),
+                                           std::move(progress), relays_.ports_.peers.call(to_, std::move(request)));
   feed->close();
   end_request();
   handle_response(response);

@@ -50,10 +50,6 @@ struct RelayOptions {
   // Options of the sender.
   std::size_t buffer = 2 * 1024 * 1024;  // Bytes per upload that are buffered for the peer.
   std::size_t max_relays = 256;          // Request bodies that are relayed concurrently.
-  // The relay fails if the peer accepts no byte for this long.
-  io::Duration stall_timeout = std::chrono::seconds(2);
-  // Applies instead once the peer has more than max_abandoned_bytes, all of which another peer would need again.
-  io::Duration large_stall_timeout = std::chrono::seconds(10);
   // The upload moves to another peer if the client has waited for slow_after in total and the peer accepts less than
   // slow_rate bytes per second, unless the peer already has more than max_abandoned_bytes.
   io::Duration slow_after = std::chrono::seconds(10);

@@ -49,13 +49,9 @@ struct ReplicationOptions {
 
   // A read asks busy peers again for this many rounds without a byte. Each round waits in their queues.
   int max_busy_rounds = 120;
-  // The deadline for a peer's response to a request without a body.
+  // The deadline for a peer's response to a request for a receipt or a confirmation. Transfers have the deadlines of
+  // base/io/peer_deadline.h.
   io::Duration request_timeout = std::chrono::seconds(2);
-  // A fetch that receives no byte for this long moves to another peer (T9). On a full link, this and the
-  // previous deadline are longer (base/io/peer_deadline.h).
-  io::Duration fetch_stall_timeout = std::chrono::seconds(2);
-  // A blob.put that transfers no byte for this long fails, and the sender moves to another peer.
-  io::Duration send_stall_timeout = std::chrono::seconds(5);
   // The time allowed for the peer's fsync. The same time is added for each GiB of the blob.
   io::Duration sync_timeout = std::chrono::seconds(10);
   // How long a peer's request may wait for one of the concurrency limits of this node.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/io/batcher.h"
+#include "base/io/peer_deadline.h"
 #include "base/io/scope.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/small_blob_wire.h"
@@ -168,8 +169,8 @@ void SmallBlobServer::serve(PeerDispatch& dispatch) {
 io::Task<Result<io::PeerResponse>> SmallBlobServer::on_put(io::PeerRequest request) {
   HANSA_CO_TRY(const auto blobs, wire::decode_blob_list(request.arguments));
   HANSA_CO_TRY(const auto permit, co_await receives_.take(options_.peer_queue_timeout));
-  HANSA_CO_TRY(auto contents, co_await io::with_deadline(options_.send_stall_timeout,
-                                                         wire::read_contents(std::move(request.body), blobs)));
+  HANSA_CO_TRY(auto contents,
+               co_await io::with_deadline(io::peer_deadline, wire::read_contents(std::move(request.body), blobs)));
   std::vector<std::optional<blob::DurabilityReceipt>> receipts(blobs.size());
   io::TaskScope scope((co_await io::current_context()).executor());
   // The fsyncs run concurrently, so that the file system can combine them.

@@ -101,7 +101,7 @@ io::Task<void> ClientUrlMonitor::probe_once(io::NodeId id, std::string url, UrlP
 
 bool ClientUrlMonitor::may_be_lost(const io::NodeId& id, io::MonotonicTime began) const {
   const io::MonotonicTime now = ports_.clock.monotonic();
-  if (now - began < min_lost_probe_time || !ports_.heartbeats.is_congested(id)) return false;
+  if (now - began < min_lost_probe_time) return false;
   const MutexLock guard(mutex_);
   const ProbedMember& target = targets_.at(id);
   return target.ready && now - *target.probing_since < max_unconfirmed_url_time;
@@ -174,10 +174,10 @@ io::Task<Result<void>> ClientUrlMonitor::wait_for_probe(io::NodeId id, std::stri
 
 UrlState ClientUrlMonitor::late_state(const io::NodeId& id, io::MonotonicTime probe_began) const {
   const auto heartbeat = ports_.heartbeats.fresh(id);
-  if (!heartbeat || !responds(id) || !ports_.heartbeats.is_congested(id)) return UrlState::unusable;
+  if (!heartbeat || !responds(id)) return UrlState::unusable;
   // A heartbeat that arrived right after the probe began may be from before the member froze.
   const io::MonotonicTime recent =
-      std::max(probe_began + max_probe_wait / 4, ports_.clock.monotonic() + -heartbeat_ttl);
+      std::max(probe_began + max_probe_wait / 4, ports_.clock.monotonic() + -probe_interval);
   return heartbeat->at >= recent ? UrlState::late : UrlState::silent;
 }
 

@@ -57,16 +57,16 @@ inline constexpr io::Duration fresh_probe_interval = std::chrono::seconds(50);
 // A URL is reported after this many consecutive failures. A starting member answers heartbeats before it listens.
 inline constexpr std::size_t probe_failures_to_report = 4;
 
-// On a full link, a probe that fails only after min_lost_probe_time may just have lost its packets. It is ignored,
+// A probe that fails only after min_lost_probe_time may just have lost its packets on a full link. It is ignored,
 // unless the URL has not answered for max_unconfirmed_url_time. A refused connection fails sooner.
 inline constexpr io::Duration min_lost_probe_time = std::chrono::milliseconds(800);
 inline constexpr io::Duration max_unconfirmed_url_time = std::chrono::seconds(15);
 
 enum class UrlState : std::uint8_t {
   answering,  // The member is ready at its URL.
-  late,    // A probe over a full link has had no answer within max_probe_wait, but the member has answered a heartbeat.
-  silent,  // The same without such a heartbeat. An earlier one is still valid.
-  unusable,  // It is not ready, or its URL fails, or a probe is late although no link is full.
+  late,       // A probe has had no answer within max_probe_wait, but the member has just answered a heartbeat.
+  silent,     // The same without such a heartbeat. An earlier one is still valid.
+  unusable,   // It is not ready, or its URL fails.
 };
 
 struct ProbeVerdict {

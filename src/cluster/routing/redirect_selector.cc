@@ -171,7 +171,8 @@ io::Task<std::optional<std::string>> RedirectSelector::choose(std::vector<Source
     const MemberState* peer = chosen && chosen->id != members_.self() ? members.find(chosen->id) : nullptr;
     if (peer == nullptr) co_return std::nullopt;
 
-    // 2. Redirect if it answers, or if no other peer answers either.
+    // 2. Redirect if it answers. On a full link probes are often late, so a heartbeat is enough, or even an earlier one
+    //    if no other peer answers either.
     std::string url = peer->record.addresses.client;
     const bool all_silent = chosen->silent || probes == max_probes_per_request;
     UrlState state = urls_.state_of(peer->id, url);
@@ -179,7 +180,9 @@ io::Task<std::optional<std::string>> RedirectSelector::choose(std::vector<Source
       ++probes;
       state = co_await urls_.confirm(peer->id, url);
     }
-    if (state == UrlState::answering || state == UrlState::late || (state == UrlState::silent && all_silent)) {
+    const bool must_spread = heartbeats_.is_link_full(peer->id);
+    const bool is_only_late = state == UrlState::late || (state == UrlState::silent && all_silent);
+    if (state == UrlState::answering || (is_only_late && must_spread)) {
       ++redirects_;
       while (url.ends_with('/')) url.pop_back();
       co_return url;
@@ -187,7 +190,7 @@ io::Task<std::optional<std::string>> RedirectSelector::choose(std::vector<Source
 
     // 3. Serve the blob here if no link is full, because that is faster than a further probe. Otherwise choose again.
     retract(peer->id, wanted, now);
-    if (!heartbeats_.is_congested(peer->id)) co_return std::nullopt;
+    if (!must_spread) co_return std::nullopt;
     const auto source = std::ranges::find(sources, peer->id, &Source::id);
     source->silent = true;
     if (state == UrlState::unusable) sources.erase(source);

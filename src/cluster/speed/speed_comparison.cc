@@ -130,7 +130,7 @@ void SpeedComparison::publish(SpeedReport own) {
   for (const MemberState& member : ports_.members.members()) {
     const HeartbeatMonitor& heartbeats = ports_.heartbeats;
     if (heartbeats.fresh(member.id)) {
-      records[member.id].congested = heartbeats.is_congested(member.id);
+      records[member.id].responds = true;
     } else if (heartbeats.report(member.id).failed_pings >= failed_pings_to_avoid) {
       records[member.id].silent = true;
     }

@@ -72,7 +72,7 @@ constexpr int max_forwards = 3;
 constexpr io::Duration forward_timeout = std::chrono::seconds(5);
 // Applies while the owner accepts no bytes of the body.
 constexpr io::Duration forward_stall_timeout = std::chrono::seconds(10);
-// Applies instead once the owner waits longer for its relay peer (cluster::RelayOptions::large_stall_timeout).
+// Applies instead once the owner waits longer for its relay peer (cluster::RelayOptions::max_abandoned_bytes).
 constexpr io::Duration large_forward_stall_timeout = std::chrono::seconds(25);
 // Applies after the last byte, while the owner syncs, replicates and commits.
 constexpr io::Duration forward_commit_timeout = std::chrono::minutes(2);

@@ -168,7 +168,7 @@ TEST_F(RemoteRead, RedirectsGoToReplicasUntilTheBlobIsHot) {
 
 TEST_F(RemoteRead, HotBlobIsCopiedOnceOverSeveralConnectionsOnAFullLink) {
   entry.set_backlog(remote_layer_size, true);
-  entry.catalog->peer_records().replace(io::NodeId("n1"), {{io::NodeId(stored_on[0]), {.congested = true}}});
+  entry.catalog->peer_records().replace(io::NodeId("n1"), {{io::NodeId(stored_on[0]), {.responds = true}}});
   fixture.network.set_rate(io::NodeId("n1"), 500'000);
   std::vector<std::shared_ptr<blob::BlobReader>> readers;
   while (readers.size() < 6) readers.push_back(open(0, remote_layer_size));
@@ -213,10 +213,10 @@ TEST_F(RemoteRead, ReaderFailsIfTheQueuesOfAllReplicasAreStuck) {
   EXPECT_EQ(read(*open(1, remote_layer_size), 1, 1), "unavailable");
 }
 
-TEST_F(RemoteRead, LateReplicasAreAwaitedOnlyOnAFullLink) {
-  for (const std::string& id : stored_on) fixture[id].executor.pause(3 * io::max_congested_wait);
+TEST_F(RemoteRead, LateReplicasAreAwaitedOnlyWhileTheyAnswerHeartbeats) {
+  for (const std::string& id : stored_on) fixture[id].executor.pause(3 * io::peer_deadline);
   EXPECT_EQ(entry.pull_blob("team/app", wanted), "unavailable");
-  entry.catalog->peer_records().replace(io::NodeId("n1"), {{io::NodeId(stored_on[0]), {.congested = true}}});
+  entry.catalog->peer_records().replace(io::NodeId("n1"), {{io::NodeId(stored_on[0]), {.responds = true}}});
   EXPECT_TRUE(entry.pull_blob("team/app", wanted) == content);
 }
 

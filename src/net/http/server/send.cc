@@ -226,12 +226,10 @@ io::Task<Result<void>> send_response(LoopState& loop, Channel& channel, Response
     co_return co_await send_text(channel, *head, **shared);
   }
 
-  // 4. Otherwise send the head first.
-  // Only the head of a small body that follows at once waits for that body. Clients limit their wait for a head, and a
-  // full link drops a short packet far less often than a full one.
+  // 4. Otherwise send the head first, in a packet of its own unless the body is tiny and follows at once. Clients limit
+  //    their wait for a head, and a full link drops a short packet far less often than a full one.
   const auto* file = std::get_if<FileBody>(&response.body);
-  const bool more =
-      file != nullptr && (*prepared || !file->prepare) && file->length <= max_small_body && !loop.link_is_full;
+  const bool more = file != nullptr && (*prepared || !file->prepare) && file->length <= max_unpaced_answer;
   HANSA_CO_RETURN_IF_ERROR(co_await channel.send(as_bytes(*head), {}, more));
 
   // 5. Send the body in pieces. Each piece waits until its bytes have arrived and are verified, then for tokens, and

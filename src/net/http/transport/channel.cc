@@ -90,9 +90,10 @@ io::Task<Result<void>> Channel::await_space(Step step, std::string_view what) {
   if (failed_) co_return step_error(step, what);
   flow.socket_is_full();
   const Wake wake = co_await wait(step, loop.idle_timer.deadline(limits().transfer_timeout));
-  // A full link can lose the same packet for minutes, which is no fault of the reader. TCP has its own limit for that.
-  if (wake == Wake::timeout && loop.link_is_full && inspect_send_queue(stream.socket().descriptor()).held_by_network)
-    co_return {};
+  // A full link can lose the same packet for minutes, which is no fault of the reader.
+  const bool is_lost = wake == Wake::timeout && inspect_send_queue(stream.socket().descriptor()).held_by_network;
+  lossy_timeouts_ = is_lost ? lossy_timeouts_ + 1 : 0;
+  if (is_lost && lossy_timeouts_ < max_lossy_timeouts) co_return {};
   failed_ = wake == Wake::timeout;
   if (wake != Wake::ready) co_return wake_error(wake, what);
   co_return {};

@@ -11,6 +11,10 @@
 
 namespace hansa::http {
 
+// A write fails after this many transfer timeouts in a row if the network loses its packets, and after one if the
+// receiver does not read.
+inline constexpr int max_lossy_timeouts = 5;
+
 class Channel {
  public:
   Channel(LoopContext& context, int descriptor)
@@ -60,6 +64,7 @@ class Channel {
   std::size_t capacity_ = 0;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;
+  int lossy_timeouts_ = 0;
   bool failed_ = false;
 };
 

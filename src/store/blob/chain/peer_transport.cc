@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/io/peer_deadline.h"
 #include "store/blob/chain/chains.h"
 
 namespace hansa::chain {
@@ -10,18 +9,13 @@ namespace {
 
 class PeerBody final : public io::ByteSource {
  public:
-  PeerBody(const io::PeerRecords& records, io::NodeId peer, std::shared_ptr<io::ByteSource> body,
-           io::Duration stall_timeout)
-      : records_(records),
-        peer_(std::move(peer)),
-        body_(std::move(body)),
-        stall_timeout_(stall_timeout),
-        is_last_resort_(records.avoids(peer_)) {}
+  PeerBody(const io::PeerRecords& records, io::NodeId peer, std::shared_ptr<io::ByteSource> body)
+      : records_(records), peer_(std::move(peer)), body_(std::move(body)), is_last_resort_(records.avoids(peer_)) {}
   io::Task<Result<std::size_t>> read(Bytes out) override {
     if (std::exchange(begun_, true) && !is_last_resort_ && records_.avoids(peer_) && records_.of(peer_).is_slow()) {
       co_return make_error(ErrorCode::timeout, "the peer has become slow");
     }
-    co_return co_await io::with_peer_deadline(records_, peer_, stall_timeout_, body_->read(out));
+    co_return co_await io::with_peer_deadline(records_, peer_, body_->read(out));
   }
   std::uint64_t declared_size() const override { return body_->declared_size(); }
 
@@ -29,7 +23,6 @@ class PeerBody final : public io::ByteSource {
   const io::PeerRecords& records_;
   const io::NodeId peer_;
   const std::shared_ptr<io::ByteSource> body_;
-  const io::Duration stall_timeout_;
   const bool is_last_resort_;  // The peer was chosen although it is avoided.
   bool begun_ = false;
 };
@@ -47,18 +40,19 @@ Result<Reply> from_peer_response(io::PeerResponse response) {
 }
 
 io::Task<Result<Reply>> call_member(io::PeerNetwork& network, const io::PeerRecords& records, io::NodeId member,
-                                    std::string verb, std::string arguments, PeerDeadlines deadlines) {
+                                    std::string verb, std::string arguments, io::Duration at_least) {
   auto call = network.call(member, {.verb = std::move(verb), .arguments = std::move(arguments), .body = nullptr});
   HANSA_CO_TRY(auto response,
-               co_await io::with_peer_deadline(records, member, max_answer_wait + deadlines.reply, std::move(call)));
+               co_await io::with_peer_deadline(records, member, std::move(call), max_answer_wait + at_least));
   HANSA_CO_TRY(Reply reply, from_peer_response(std::move(response)));
-  if (reply.body && reply.complete) reply.body = watch_member(records, member, std::move(reply.body), deadlines.stall);
+  // The tracker judges the pauses of a body that the member is still receiving.
+  if (reply.body && reply.complete) reply.body = watch_member(records, member, std::move(reply.body));
   co_return reply;
 }
 
 std::shared_ptr<io::ByteSource> watch_member(const io::PeerRecords& records, io::NodeId member,
-                                             std::shared_ptr<io::ByteSource> body, io::Duration stall_timeout) {
-  return std::make_shared<PeerBody>(records, std::move(member), std::move(body), stall_timeout);
+                                             std::shared_ptr<io::ByteSource> body) {
+  return std::make_shared<PeerBody>(records, std::move(member), std::move(body));
 }
 
 }  // namespace hansa::chain

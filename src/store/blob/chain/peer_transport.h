@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "base/io/peer_deadline.h"
 #include "base/io/peer_network.h"
 #include "base/io/peer_records.h"
 #include "store/blob/chain/messages.h"
@@ -18,20 +19,15 @@ io::PeerResponse to_peer_response(Reply reply, const Request& request);
 // Fails with ErrorCode::invalid if the result is malformed.
 Result<Reply> from_peer_response(io::PeerResponse response);
 
-// The deadlines on an idle link. They are longer on a full one (base/io/peer_deadline.h).
-struct PeerDeadlines {
-  io::Duration reply;  // In addition to max_answer_wait.
-  io::Duration stall;  // Of a body from a complete copy. The tracker judges the pauses of other bodies.
-};
-
-// Implements Group::call(). `arguments` contains the Request. `records` must outlive the body of the reply.
+// Implements Group::call(). `arguments` contains the Request. `records` must outlive the body of the reply. The
+// member has `at_least` to reply, in addition to max_answer_wait. See base/io/peer_deadline.h.
 io::Task<Result<Reply>> call_member(io::PeerNetwork& network, const io::PeerRecords& records, io::NodeId member,
-                                    std::string verb, std::string arguments, PeerDeadlines deadlines);
+                                    std::string verb, std::string arguments, io::Duration at_least = io::min_peer_wait);
 
-// Returns a body that fails once its sender has stalled for `stall_timeout` or has become slow, so that the caller
+// Returns a body that fails once its sender has stalled or has become slow, so that the caller
 // resumes at another source. It delivers some bytes before it fails for slowness, because a transfer that makes
 // progress returns to the same member if no other has the blob.
 std::shared_ptr<io::ByteSource> watch_member(const io::PeerRecords& records, io::NodeId member,
-                                             std::shared_ptr<io::ByteSource> body, io::Duration stall_timeout);
+                                             std::shared_ptr<io::ByteSource> body);
 
 }  // namespace hansa::chain

@@ -286,7 +286,7 @@ class SimulatedGroup {
         if (node.lie == Lie::claims_completion && request.report->source) request.report->complete = true;
       }
       HANSA_CO_TRY(Reply reply, co_await call_member(node.peer, group.records_, io::NodeId(to), "chain",
-                                                     encode_fields(TestArguments{blob, request}), {2s, 2s}));
+                                                     encode_fields(TestArguments{blob, request})));
       Node& sender = *std::ranges::find(group.nodes, to, &Node::name);
       if (reply.body) reply.body = std::make_shared<Link>(group, blob, &sender, node, std::move(reply.body));
       co_return reply;
