@@ -136,24 +136,29 @@ TEST_F(SlowMembers, PullDoesNotOutwaitItsClientWhileBarriersAreVeryLate) {
   };
   ASSERT_TRUE(run(world, clients, cluster.call<Result<registry::ManifestPushed>>(0, push)).value());
   slow_down_commits();
+  // The reads of one request share its deadline.
+  auth::Access request = client();
+  const auto begin_request = [&] { request.options.deadline = cluster.clock(0).monotonic() + auth::max_read_wait; };
   const auto get_blob = [&](const std::string& blob) {
     const auto get = [&](registry::Registry& from) -> io::Task<Result<registry::BlobHead>> {
-      HANSA_CO_TRY(const auto opened, co_await from.get_blob(client(), app, sha256(blob)));
+      HANSA_CO_TRY(const auto opened, co_await from.get_blob(request, app, sha256(blob)));
       co_return opened.head;
     };
     return run(world, clients, cluster.call<Result<registry::BlobHead>>(0, get)).value();
   };
   const auto get_manifest = [&](const std::string& reference) {
     const auto get = [&](registry::Registry& from) {
-      return from.get_manifest(client(), app, *oci::parse_reference(reference));
+      return from.get_manifest(request, app, *oci::parse_reference(reference));
     };
     return run(world, clients, cluster.call<Result<registry::ManifestContent>>(0, get)).value();
   };
 
   const io::Duration began = world.now();
+  begin_request();
   EXPECT_TRUE(get_blob(content).value().stale);
   EXPECT_TRUE(get_blob(content).value().stale);
-  EXPECT_LT(world.now() - began, 7s) << "one request may read twice: its credential, and then the content";
+  EXPECT_LT(world.now() - began, 7s) << "the waits of one request do not add up";
+  begin_request();
   EXPECT_TRUE(get_manifest(sha256(index).text()).value().head.stale);
   EXPECT_FALSE(get_manifest("v1").value().head.stale);
   const auto list = [&](registry::Registry& from) { return from.list_tags(client(), app, {}); };
@@ -164,7 +169,7 @@ TEST_F(SlowMembers, PullDoesNotOutwaitItsClientWhileBarriersAreVeryLate) {
 
   cluster.etcd().commit_time = {};
   world.run_for(1min);
-  EXPECT_FALSE(get_blob(content).value().stale);
+  EXPECT_FALSE(get_blob(content).value().stale) << "a sound store answers even after the deadline";
 }
 
 TEST_F(SlowMembers, CredentialIsNeverReadFromTheStaleViewBecauseBarriersAreLate) {

@@ -48,11 +48,14 @@ constexpr bool is_leased(const meta::BarrierResult& result) {
   return (result.round & leased_round) != 0;
 }
 
+// The time at which a request stops waiting for a barrier. If absent, it waits until the barrier passes or fails.
+using ReadDeadline = std::optional<io::MonotonicTime>;
+
 class ReadLeases {
  public:
   virtual ~ReadLeases() = default;
   // See the methods of Catalog with the same names.
-  virtual io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) = 0;
+  virtual io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope, ReadDeadline deadline) = 0;
   virtual bool is_stable(std::string_view scope, meta::Revision revision) const = 0;
   virtual io::Task<Result<void>> await_stable(std::string_view scope, meta::Revision revision) = 0;
   // Returns true if a node that has not applied `commit` could give a wrong answer under its lease.
@@ -165,9 +168,10 @@ class Catalog {
   // Like barrier(), but returns at once if this node has a read lease. The view may then lack what no client has seen
   // yet, and the records of background work (records/record_kinds.cc). It is meant
   // for answers about the content or the credential that `scope` names, and for nothing else. See ReadLeases.
-  io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) {
+  // In a cluster, it fails with ErrorCode::timeout at `deadline`, although the barrier might still pass.
+  io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope, ReadDeadline deadline = std::nullopt) {
     ReadLeases* const leases = leases_;
-    return leases != nullptr ? leases->begin_read(scope) : barrier();
+    return leases != nullptr ? leases->begin_read(scope, deadline) : barrier();
   }
   // Waits until no node can answer without the changes of `scope` up to `revision`. Call it between reading a snapshot
   // and showing the result to a client, even after barrier(). Otherwise the client could see the old state afterwards.

@@ -91,7 +91,9 @@ TEST_F(RecordAccess, AScanContinuesInANewSnapshot) {
 
 // Reports every revision as unstable, and records the waits.
 struct RecordingLeases final : ReadLeases {
-  io::Task<Result<meta::BarrierResult>> begin_read(std::string_view) override { co_return meta::BarrierResult{}; }
+  io::Task<Result<meta::BarrierResult>> begin_read(std::string_view, ReadDeadline) override {
+    co_return meta::BarrierResult{};
+  }
   bool is_stable(std::string_view, Revision) const override { return false; }
   io::Task<Result<void>> await_stable(std::string_view, Revision) override {
     steps += "wait ";

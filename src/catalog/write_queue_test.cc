@@ -38,7 +38,7 @@ struct DistantNode final : meta::MetadataStore, ReadLeases {
   }
   io::Task<Result<std::unique_ptr<meta::Lease>>> lease(io::Duration ttl) override { return store.lease(ttl); }
 
-  io::Task<Result<meta::BarrierResult>> begin_read(std::string_view) override { return barrier(); }
+  io::Task<Result<meta::BarrierResult>> begin_read(std::string_view, ReadDeadline) override { return barrier(); }
   bool is_stable(std::string_view, Revision) const override { return true; }
   io::Task<Result<void>> await_stable(std::string_view, Revision) override { co_return {}; }
   bool affects_readers(const meta::Commit&) const override { return true; }

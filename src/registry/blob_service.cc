@@ -46,7 +46,7 @@ io::Task<Result<FoundBlob>> find_blob(ConsistentReader& reader, const auth::Acce
     HANSA_RETURN_IF_ERROR(catalog::CoveredLinks(view.snapshot).require_known_absence(repository, digest));
     return found;
   };
-  return reader.read(repository.text(), ReadMode::lease_or_late, query, who.options.barrier);
+  return reader.read(repository.text(), ReadMode::lease_or_late, query, who.options.barrier, who.options.deadline);
 }
 
 // A renewal depends on the GC clock, of which a lease may hide `ticks_per_lease` ticks. So the lease is enough only
@@ -89,11 +89,10 @@ BlobRead blob_read(const oci::RepositoryName& repository, const oci::Digest& dig
 // The blob is known to exist, so the response may begin while the read still waits for its turn.
 io::Task<BlobPlane::Opened> open_in_turn(BlobPlane& plane, oci::RepositoryName repository, oci::Digest digest,
                                          std::uint64_t size, BlobPull pull) {
-  const io::Duration wait = blob::wait_before_header(pull.link_is_full);
   blob::OpenBlob open = [&plane, repository = std::move(repository), digest, size, pull = std::move(pull)] {
     return plane.open_range(blob_read(repository, digest, size, pull));
   };
-  return blob::open_or_defer(size, wait, std::move(open));
+  return blob::open_or_defer(size, std::move(open));
 }
 
 }  // namespace

@@ -32,7 +32,7 @@ enum class ReadMode : std::uint8_t {
   barrier,
   barrier_or_stale,  // During an outage, the read uses ConsistentReader::stale_view().
   lease,             // Like barrier_or_stale, but a read lease replaces the barrier. The scope must be a repository.
-  // Like `lease`, but also uses the stale view if the barrier is only late (is_late()) and the query succeeds there.
+  // Like `lease`, but also uses the stale view if the barrier misses the deadline and the query succeeds there.
   // It is for the pull of a digest, where a stale view can miss nothing but a delete.
   lease_or_late,
 };
@@ -45,17 +45,17 @@ class ConsistentReader {
       : catalog_(catalog), max_staleness_(max_staleness) {}
 
   // Calls `query` with a ReadView and returns its Result once the changes of `scope` (catalog/change.h) in that
-  // view are stable. `passed` replaces the barrier (auth::RequestOptions::barrier).
+  // view are stable. `passed` and `deadline` are those of auth::RequestOptions.
   template <class Query>
-  auto read(std::string_view scope, ReadMode freshness, Query query, std::optional<auth::PassedBarrier> passed = {})
-      -> io::Task<std::invoke_result_t<Query&, ReadView&>> {
+  auto read(std::string_view scope, ReadMode freshness, Query query, std::optional<auth::PassedBarrier> passed = {},
+            catalog::ReadDeadline deadline = {}) -> io::Task<std::invoke_result_t<Query&, ReadView&>> {
     Result<meta::BarrierResult> begun = meta::BarrierResult{};
     if (passed) {
       begun = meta::BarrierResult{.revision = passed->revision, .round = passed->round};
     } else {
       const bool uses_lease = freshness == ReadMode::lease || freshness == ReadMode::lease_or_late;
-      begun = co_await (uses_lease ? catalog_.begin_read(scope) : catalog_.barrier());
-      if (freshness == ReadMode::lease && is_late(begun)) begun = co_await catalog_.barrier();
+      if (freshness != ReadMode::lease_or_late) deadline.reset();
+      begun = co_await (uses_lease ? catalog_.begin_read(scope, deadline) : catalog_.barrier());
     }
     std::optional<std::invoke_result_t<Query&, ReadView&>> result;
     catalog::Revision revision = 0;  // Stays 0 for a stale view, which promises no order.

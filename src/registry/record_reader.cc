@@ -5,7 +5,6 @@
 #include "base/json.h"
 #include "catalog/records/key_names.h"
 #include "cluster/membership/scaling.h"
-#include "registry/consistent_reader.h"
 
 namespace hansa::registry {
 namespace {
@@ -41,9 +40,9 @@ io::Task<Result<ReadPoint>> RecordReader::begin(const std::string& key, std::str
 
 io::Task<Result<ReadPoint>> RecordReader::begin_unlimited(const std::string& key) {
   ReadPoint point;
+  // It has no deadline, because a stale view could miss a revocation, and a store that is only slow would still accept
+  // that client's writes.
   auto passed = co_await catalog_.begin_read(key);
-  // A stale view could miss a revocation, and a store that is only slow would still accept that client's writes.
-  if (ConsistentReader::is_late(passed)) passed = co_await catalog_.barrier();
   if (passed) {
     point.barrier = {.revision = passed->revision, .round = passed->round};
     point.leased = catalog::is_leased(*passed);

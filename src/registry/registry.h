@@ -83,7 +83,6 @@ struct BlobPull {
   std::vector<std::pair<std::uint64_t, std::uint64_t>> further = {};
   std::string direct_host = {};  // The Host field of the request, or empty if the request shows a sign of a proxy.
   io::WallTime began = {};       // When the client began to pull from this repository, if known. A ticket carries it.
-  bool link_is_full = false;     // Shortens the wait before the header (blob::wait_before_header).
 };
 
 // Directs the client to another node or to a bucket for the blob's data.

@@ -18,13 +18,15 @@ constexpr int registration_checks_per_span = 8;
 constexpr io::Duration unregistered_check_interval = std::chrono::minutes(1);
 // A confirmation often arrives just before its revision does. Waiting for that costs less than a barrier.
 constexpr io::Duration max_wait_for_floor = std::chrono::milliseconds(100);
+// A request that has spent its time elsewhere, such as in a login, must not get a stale answer from a sound store.
+constexpr io::Duration min_barrier_wait = std::chrono::seconds(1);
 constexpr io::Duration probe_limit = std::chrono::seconds(2);
 constexpr io::Duration revocation_memory = std::chrono::minutes(10);  // After this long, revocations are forgotten.
 
 }  // namespace
 
-io::Task<Result<meta::BarrierResult>> Registration::begin_read(std::string_view scope) {
-  if (!takes_leases()) co_return co_await deadline_.wait(ports_.catalog.barrier());
+io::Task<Result<meta::BarrierResult>> Registration::begin_read(std::string_view scope, catalog::ReadDeadline deadline) {
+  if (!takes_leases()) co_return co_await until(deadline, ports_.catalog.barrier());
   bool leased = has_lease();
   // A write that raises the floor from now on is concurrent with this read, which therefore need not see it. Under many
   // writes, the view would never catch up with the latest floor.
@@ -36,10 +38,19 @@ io::Task<Result<meta::BarrierResult>> Registration::begin_read(std::string_view 
   const Revision applied = tracker_.applied().value();
   if (!leased || applied == 0) {
     count_unleased_read();
-    co_return co_await deadline_.wait(renew());
+    co_return co_await until(deadline, renew());
   }
   leased_reads_.fetch_add(1, std::memory_order_relaxed);
   co_return meta::BarrierResult{.revision = applied, .round = catalog::leased_round | tracker_.stamp(scope)};
+}
+
+io::Task<Result<meta::BarrierResult>> Registration::until(catalog::ReadDeadline deadline,
+                                                          io::Task<Result<meta::BarrierResult>> barrier) {
+  if (!deadline) co_return co_await std::move(barrier);
+  auto passed =
+      co_await io::with_deadline(std::max(*deadline - ports_.clock.monotonic(), min_barrier_wait), std::move(barrier));
+  if (passed || passed.error().code != ErrorCode::timeout) co_return passed;
+  co_return make_error(ErrorCode::timeout, "the metadata store responds too slowly; try again later");
 }
 
 // Passes a barrier, which also grants a lease if this process is an active reader.

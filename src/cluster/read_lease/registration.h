@@ -13,7 +13,6 @@
 #include "catalog/catalog.h"
 #include "cluster/read_lease/lease.h"
 #include "cluster/read_lease/ledger.h"
-#include "cluster/read_lease/read_deadline.h"
 #include "cluster/read_lease/settings.h"
 #include "cluster/read_lease/tracker.h"
 
@@ -25,8 +24,8 @@ class Registration {
       : ports_(ports), settings_(settings), tracker_(tracker) {}
 
   bool takes_leases() const { return settings_.span > io::Duration::zero() && ports_.members != nullptr; }
-  // See Catalog::begin_read(). Fails with ErrorCode::timeout if it needs a barrier that is very late (ReadDeadline).
-  io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope);
+  // See Catalog::begin_read().
+  io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope, catalog::ReadDeadline deadline);
   void confirm(Revision revision) { lease_.raise_floor(revision); }
   bool has_lease() const { return lease_.remaining(ports_.clock.boot()) > io::Duration::zero(); }
   std::uint64_t leased_reads() const { return leased_reads_; }
@@ -38,6 +37,8 @@ class Registration {
   io::Task<Result<void>> retire();
 
  private:
+  io::Task<Result<meta::BarrierResult>> until(catalog::ReadDeadline deadline,
+                                              io::Task<Result<meta::BarrierResult>> barrier);
   io::Task<Result<meta::BarrierResult>> renew();
   void count_unleased_read();
   bool take_demand();
@@ -51,7 +52,6 @@ class Registration {
   const Settings& settings_;
   Tracker& tracker_;
   Lease lease_;
-  ReadDeadline deadline_{ports_.clock};
   std::atomic<bool> stopping_ = false;
   std::atomic<std::uint64_t> leased_reads_ = 0;
   std::atomic<std::uint64_t> unleased_reads_ = 0;

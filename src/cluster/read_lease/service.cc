@@ -60,8 +60,8 @@ class ConnectedService final : public Service, private catalog::ReadLeases {
   }
 
  private:
-  io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) override {
-    return registration_.begin_read(scope);
+  io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope, catalog::ReadDeadline deadline) override {
+    return registration_.begin_read(scope, deadline);
   }
   bool is_stable(std::string_view scope, Revision revision) const override {
     return mutant(Mutant::reader_skips_stability) || tracker_.is_stable(scope, revision);

@@ -151,6 +151,7 @@ Result<oci::RepositoryName> repository_of(const std::vector<std::string_view>& s
 
 // What handling a request has revealed, for logging and error responses.
 struct RequestInfo {
+  io::MonotonicTime arrived;
   std::string external_url;  // See ChosenUrl.
   std::string user;
   std::string repository;
@@ -170,6 +171,7 @@ class Api {
   io::Task<http::Response> handle(http::Request& request) {
     const io::MonotonicTime start = services_.clock.monotonic();
     RequestInfo info;
+    info.arrived = start;
     http::Response response = co_await answer(request, info);
     response.status = final_status(response.status, (co_await io::current_context()).cancelled());
     finish(request, info, response);
@@ -196,6 +198,7 @@ class Api {
   io::Task<http::Response> handle_local(http::Request& request) {
     request.connection.client = auth::admin_socket_address;
     RequestInfo info;
+    info.arrived = services_.clock.monotonic();
     http::Response response = co_await answer(request, info);
     response.status = final_status(response.status, (co_await io::current_context()).cancelled());
     finish(request, info, response);
@@ -307,6 +310,7 @@ class Api {
             .via = std::string(request.headers.get("Hansa-Via").value_or(""))};
       }
     }
+    call.access.options.deadline = info.arrived + auth::max_read_wait;
 
     // 3. Refuse a write that a foreign web page has caused.
     // This also applies to anonymous requests, because a browser can reach registries that the page's author cannot.

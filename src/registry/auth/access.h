@@ -116,6 +116,10 @@ struct PassedBarrier {
   std::uint64_t round = 0;
 };
 
+// The time from the arrival of a request to RequestOptions::deadline. containerd waits 30 s for a header, in which a
+// proxy may also have to connect and to repeat the request.
+inline constexpr io::Duration max_read_wait = std::chrono::seconds(5);
+
 // Says how a request wants to be served. No option grants a right.
 struct RequestOptions {
   MirrorHints mirror;
@@ -124,6 +128,9 @@ struct RequestOptions {
   // A barrier that began after the request arrived. The lookup of a manifest or a blob then needs no other. Code that
   // must see changes made during the request resets it first.
   std::optional<PassedBarrier> barrier;
+  // All barriers of the request share this deadline. After it, the pull of a digest is answered from the stale view, as
+  // in an outage (P6). Reads for which a stale view could miss a push or a revocation ignore it.
+  std::optional<io::MonotonicTime> deadline;
   // A revision, or 0. The delete of a manifest fails if its record is newer, as after a new tag.
   std::uint64_t unmodified_since = 0;
   // The reads of a preview obey all rules of a pull, but are not recorded as a use. Otherwise a dry run would change

@@ -198,7 +198,7 @@ io::Task<Result<http::Response>> Proxy::serve_granted(const http::Request& reque
                   .media_type = std::string(decision.get("Content-Type").value_or(""))};
   const auto use = use_of(request.headers, content.head);
   if (!use) co_return make_error(ErrorCode::range, Subject::blob, "the request asks for no bytes");
-  HANSA_CO_TRY(content.reader, co_await cache_.open(std::move(blob), *use, request.link_is_full));
+  HANSA_CO_TRY(content.reader, co_await cache_.open(std::move(blob), *use));
   http::Response response;
   for (const http::Headers kept = end_to_end_fields(decision); const auto& [name, value] : kept.fields()) {
     if (!http::same_name(name, "Vary")) response.headers.add(name, value);  // It describes only the decision.

@@ -40,7 +40,7 @@ blob::FetchRequest SiteCache::fetch_request(const GrantedBlob& blob) {
 
 // ---- Clients ----------------------------------------------------------------------------------------------------
 
-SiteCache::Opened SiteCache::open(GrantedBlob blob, Use use, bool link_is_full) {
+SiteCache::Opened SiteCache::open(GrantedBlob blob, Use use) {
   const auto deferred = std::make_shared<bool>(false);
   blob::OpenBlob attempt = [this, blob, use, deferred]() -> Opened {
     auto opened = co_await open_any(blob, use);
@@ -48,8 +48,7 @@ SiteCache::Opened SiteCache::open(GrantedBlob blob, Use use, bool link_is_full) 
     // The response has begun, so the caller can no longer leave it to a store node.
     co_return co_await pass_on(blob, nullptr);
   };
-  const io::Duration wait = blob::wait_before_header(link_is_full);
-  auto opening = use.to_end ? blob::open_or_defer(blob.grant.size, wait, std::move(attempt)) : open_any(blob, use);
+  auto opening = use.to_end ? blob::open_or_defer(blob.grant.size, std::move(attempt)) : open_any(blob, use);
   HANSA_CO_TRY(auto reader, co_await std::move(opening));
   *deferred = true;
   if (reader->size() == blob.grant.size) co_return reader;

@@ -50,8 +50,8 @@ class SiteCache {
   }
 
   // Returns a reader of exactly the granted size. After any error but ErrorCode::cancelled, a store node may still be
-  // able to serve the client itself. Returns after blob::wait_before_header() even if the download still waits.
-  io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(GrantedBlob blob, Use use, bool link_is_full);
+  // able to serve the client itself. Returns after blob::max_wait_before_header even if the download still waits.
+  io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(GrantedBlob blob, Use use);
   // Answers another node of the site. Fails like chain::Chains::answer().
   io::Task<Result<chain::Reply>> answer(GrantedBlob blob, ChainCall call);
   std::uint64_t unstored_size() const;  // See Report::unstored_size.

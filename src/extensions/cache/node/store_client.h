@@ -13,7 +13,7 @@
 namespace hansa::cache {
 
 // How long a read waits for one store node while another could be asked. A store node may need
-// blob::max_wait_before_header to answer for a blob that waits in its queue.
+// auth::max_read_wait for its barrier and then blob::max_wait_before_header, and a full link adds to that.
 inline constexpr io::Duration store_attempt_timeout = std::chrono::seconds(12);
 // A request may take minutes, as when a mirror fetches a blob. It fails once its store node has answered nothing, not
 // even a probe, for between one and two times this long.

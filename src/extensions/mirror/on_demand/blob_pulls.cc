@@ -203,8 +203,7 @@ io::Task<Result<registry::BlobContent>> BlobPulls::get_or_defer(auth::Access who
     HANSA_CO_TRY(*content, co_await get_missing(who, route, digest, *wanted));
     co_return std::move(content->reader);
   };
-  const io::Duration wait = blob::wait_before_header(wanted->link_is_full);
-  HANSA_CO_TRY(auto reader, co_await blob::open_or_defer(*size, wait, std::move(open)));
+  HANSA_CO_TRY(auto reader, co_await blob::open_or_defer(*size, std::move(open)));
   wanted->may_redirect = wanted->check_only = false;  // A deferred call must supply the bytes.
   registry::BlobContent answer = *content;
   answer.reader = std::move(reader);

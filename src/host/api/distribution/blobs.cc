@@ -54,7 +54,6 @@ registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
     pull.direct_host = host;
   }
   pull.ticket = call.ticket;
-  pull.link_is_full = call.request.link_is_full;
   if (call.services.pacer != nullptr && pull.ticket.empty()) {
     const io::Duration age = call.services.pacer->age_of_pull(pull.client, call.repository.text());
     pull.began = call.services.clock.wall() - age;

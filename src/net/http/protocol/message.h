@@ -97,7 +97,6 @@ struct Request {
   std::function<void()> exempt_from_client_limits = nullptr;
   // A handler sets this while it looks for a blob, so that the server counts the request as a waiting download.
   bool awaits_blob = false;
-  bool link_is_full = false;  // The link of this node was full when the request arrived (io::Backlog).
 
   std::string_view path() const;  // Returns the target without the query.
 };

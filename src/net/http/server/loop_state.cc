@@ -158,7 +158,6 @@ void LoopState::report_backlog() {
   sum.held_by_network = hold(held_by_network_, sum.held_by_network);
   sum.held_by_pacing = hold(held_by_pacing_, sum.held_by_pacing);
   server.options.traffic->report_backlog(this, sum);
-  link_is_full = server.options.traffic->backlog().is_link_full();
 }
 
 void LoopState::on_tick() {

@@ -394,7 +394,6 @@ io::Task<bool> Session::deliver(const Request& request, Response& response, Resp
   }
 
   // 3. Call the handler, which reads the body if it needs one. For clients, that is Api::handle in host/api/api.cc.
-  request.link_is_full = loop_.link_is_full;
   request.exempt_from_client_limits = [this] { loop_.server.exempt(std::exchange(network_, {})); };
   IncomingBody body(channel_, {.what = "the request body",
                                .length = request.content_length.value_or(0),

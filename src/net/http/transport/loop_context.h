@@ -105,7 +105,6 @@ class LoopContext {
   IdleTimer idle_timer;
   BufferPool buffers;
   CipherBudget cipher_budget;
-  bool link_is_full = false;  // As of the last tick. Only a server sets it.
 
   // Add body bytes to the traffic counters.
   void count_sent(std::uint64_t bytes) const {

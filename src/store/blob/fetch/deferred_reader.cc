@@ -45,11 +45,11 @@ io::Task<Result<std::shared_ptr<BlobReader>>> attempt_open(const OpenBlob& open,
 
 }  // namespace
 
-io::Task<Result<std::shared_ptr<BlobReader>>> open_or_defer(std::uint64_t size, io::Duration wait, OpenBlob open) {
+io::Task<Result<std::shared_ptr<BlobReader>>> open_or_defer(std::uint64_t size, OpenBlob open) {
   // A response without a body cannot be cut, so it must wait for the outcome.
   if (size == 0) co_return co_await open();
   bool interrupted = false;
-  auto opened = co_await io::with_deadline(wait, attempt_open(open, interrupted));
+  auto opened = co_await io::with_deadline(max_wait_before_header, attempt_open(open, interrupted));
   if (!interrupted || (co_await io::current_context()).cancelled()) co_return opened;
   co_return std::shared_ptr<BlobReader>(std::make_shared<DeferredReader>(size, std::move(open)));
 }

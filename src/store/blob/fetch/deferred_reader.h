@@ -13,23 +13,17 @@
 
 namespace hansa::blob {
 
-// Most outages show within this time, and can then still be answered with a status code and a message.
-inline constexpr io::Duration max_wait_before_header = std::chrono::seconds(10);
-// On a full link, lost packets may delay the handshake, the barrier and the header itself by seconds each. All of that
-// must fit into the time for which a proxy waits.
-inline constexpr io::Duration max_wait_before_header_on_full_link = std::chrono::seconds(2);
-
-constexpr io::Duration wait_before_header(bool link_is_full) {
-  return link_is_full ? max_wait_before_header_on_full_link : max_wait_before_header;
-}
+// An error within this time is still answered with a status code and a message. It is short, because lost packets may
+// delay the handshake, the barrier and the header itself by seconds each, and a proxy limits the sum.
+inline constexpr io::Duration max_wait_before_header = std::chrono::seconds(2);
 
 // Opens a blob. It must own what it uses, because a reader may keep it.
 using OpenBlob = std::function<io::Task<Result<std::shared_ptr<BlobReader>>>()>;
 
 // Opens a blob that is known to exist and to have `size` bytes. Returns the result of `open` if that arrives within
-// `wait`. Otherwise cancels the attempt, and returns a partial reader whose first read calls `open`
+// max_wait_before_header. Otherwise cancels the attempt, and returns a partial reader whose first read calls `open`
 // again. A shared fetch keeps its place in its queue meanwhile, because it outlives its callers. That read fails with
 // the error of `open`, or with ErrorCode::invalid if the blob has another size.
-io::Task<Result<std::shared_ptr<BlobReader>>> open_or_defer(std::uint64_t size, io::Duration wait, OpenBlob open);
+io::Task<Result<std::shared_ptr<BlobReader>>> open_or_defer(std::uint64_t size, OpenBlob open);
 
 }  // namespace hansa::blob
