@@ -77,6 +77,13 @@ groups:
         annotations:
           summary: 'The link of {{ $labels.instance }} has been full for more than half an hour.'
           runbook_url: docs/how-to/runbook.md#hansalinkfull
+      - alert: HansaShortOfCpu
+        expr: avg_over_time(hansa_short_of_cpu[10m]) > 0.5
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has been short of CPU time for more than half an hour.'
+          runbook_url: docs/how-to/runbook.md#hansashortofcpu
       - alert: HansaCertificateExpiring
         expr: hansa_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

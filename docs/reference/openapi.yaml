@@ -3023,13 +3023,14 @@ components:
         downloads:
           type: object
           description: As of the member's last heartbeat. Zero and false for a member that is down.
-          required: [running, waiting, cut, pending_bytes, link_full]
+          required: [running, waiting, cut, pending_bytes, link_full, short_of_cpu]
           properties:
             running: {type: integer}
             waiting: {type: integer, description: For their first byte or for their turn on a paced link.}
             cut: {type: integer, description: Those that ended before their last byte since the member started.}
             pending_bytes: {type: integer, description: What the member still has to send to clients and peers.}
-            link_full: {type: boolean, description: It has more to send than its link carries. This is no fault.}
+            link_full: {type: boolean, description: It has more to send than its link carries. This is not a fault.}
+            short_of_cpu: {type: boolean, description: A shortage of CPU time delays its requests.}
         applied: {type: integer, description: The revision of the member's view.}
         lag: {type: integer, description: In revisions.}
         may_stop: {type: boolean}

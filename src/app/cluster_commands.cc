@@ -196,14 +196,15 @@ void print_format(const answers::ClusterStatus& status) {
   print_line(line);
 }
 
-// Lists the members that have downloads or a full link.
+// Lists the members that have downloads, a full link or too little CPU time.
 void print_downloads(const answers::ClusterStatus& status) {
-  Rows rows{{"MEMBER", "DOWNLOADS RUNNING", "WAITING", "CUT", "TO SEND", "LINK FULL"}};
+  Rows rows{{"MEMBER", "DOWNLOADS RUNNING", "WAITING", "CUT", "TO SEND", "LINK FULL", "SHORT OF CPU"}};
   for (const auto& member : status.members) {
     const answers::MemberDownloads& now = member.downloads;
-    if (now.running + now.waiting == 0 && !now.link_full) continue;
+    if (now.running + now.waiting == 0 && !now.link_full && !now.short_of_cpu) continue;
     rows.push_back({or_dash(member.name), std::to_string(now.running), std::to_string(now.waiting),
-                    std::to_string(now.cut), format_size(now.pending_bytes), yes_no(now.link_full)});
+                    std::to_string(now.cut), format_size(now.pending_bytes), yes_no(now.link_full),
+                    yes_no(now.short_of_cpu)});
   }
   if (rows.size() == 1) return;
   print_line();

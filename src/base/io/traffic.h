@@ -44,6 +44,7 @@ struct Backlog {
   // These two are the highest counts of the last seconds, so that the verdict below does not flap.
   std::uint64_t held_by_network = 0;  // Responses whose receivers would take more bytes than the network carries.
   std::uint64_t held_by_pacing = 0;   // Responses that wait because of http.limits.bandwidth.
+  bool short_of_cpu = false;  // An event loop gets less CPU time than its connections need. Only reports use it.
 
   // Returns true if the node has more to send than its link carries. A full link is no fault of the node.
   bool is_link_full() const { return held_by_pacing > 0 || held_by_network >= min_responses_on_full_link; }
@@ -56,6 +57,7 @@ struct Backlog {
     load += other.load;
     held_by_network += other.held_by_network;
     held_by_pacing += other.held_by_pacing;
+    short_of_cpu = short_of_cpu || other.short_of_cpu;
     return *this;
   }
 };

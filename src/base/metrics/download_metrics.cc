@@ -16,6 +16,8 @@ void export_downloads(Registry& registry, const io::Traffic& traffic) {
       .set(static_cast<double>(backlog.bytes_to_go));
   registry.gauge("hansa_link_full", "1 if this node has more to send than its link carries, otherwise 0")
       .set(backlog.is_link_full() ? 1 : 0);
+  registry.gauge("hansa_short_of_cpu", "1 if a shortage of CPU time delays the requests of this node, otherwise 0")
+      .set(backlog.short_of_cpu ? 1 : 0);
   // Every reason has a series from the start, so that an alert sees its first increase.
   for (std::size_t i = 0; i < io::cut_reason_names.size(); ++i) {
     const auto reason = static_cast<io::CutReason>(i);

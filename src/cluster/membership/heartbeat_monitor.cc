@@ -21,6 +21,7 @@ void for_fields(Is<Backlog> auto& backlog, auto field) {
   field("load", backlog.load);
   field("held_by_network", backlog.held_by_network);
   field("held_by_pacing", backlog.held_by_pacing);
+  field("short_of_cpu", backlog.short_of_cpu);
 }
 
 }  // namespace hansa::io

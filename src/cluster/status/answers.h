@@ -28,6 +28,7 @@ struct MemberDownloads {
   std::uint64_t cut = 0;
   std::uint64_t pending_bytes = 0;
   bool link_full = false;
+  bool short_of_cpu = false;
 };
 void for_fields(Is<MemberDownloads> auto& self, auto field) {
   field("running", self.running);
@@ -35,6 +36,7 @@ void for_fields(Is<MemberDownloads> auto& self, auto field) {
   field("cut", self.cut);
   field("pending_bytes", self.pending_bytes);
   field("link_full", self.link_full);
+  field("short_of_cpu", self.short_of_cpu);
 }
 
 struct MemberWatermark {

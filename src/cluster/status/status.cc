@@ -41,7 +41,8 @@ answers::MemberDownloads downloads_of(const MemberFigures& member) {
           .waiting = backlog.waiting,
           .cut = member.state.alive ? member.cut_downloads : 0,
           .pending_bytes = backlog.bytes_to_go,
-          .link_full = backlog.is_link_full()};
+          .link_full = backlog.is_link_full(),
+          .short_of_cpu = backlog.short_of_cpu};
 }
 
 std::optional<answers::MemberShare> share_of(const StatusInput& input, const std::string& id) {

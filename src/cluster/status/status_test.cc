@@ -396,8 +396,12 @@ TEST(ClusterStatus, ShowsDownloadsOfLiveMembersAndAFullLinkIsNoFault) {
   const auto downloads = [&](std::size_t i) -> Json {
     return json_of(describe_status(input))["members"][i]["downloads"];
   };
-  EXPECT_EQ(downloads(1),
-            (Json{{"running", 3}, {"waiting", 2}, {"cut", 4}, {"pending_bytes", 700}, {"link_full", true}}));
+  EXPECT_EQ(downloads(1), (Json{{"running", 3},
+                                {"waiting", 2},
+                                {"cut", 4},
+                                {"pending_bytes", 700},
+                                {"link_full", true},
+                                {"short_of_cpu", false}}));
   EXPECT_EQ(health_of(input), Health::healthy);
   input.members[1].state.alive = false;
   EXPECT_EQ(downloads(1), downloads(0));

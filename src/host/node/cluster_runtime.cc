@@ -284,14 +284,21 @@ ClusterRuntime::MemberCount ClusterRuntime::count_members() const {
 // ---- for the operator -------------------------------------------------------------------------------------------
 
 static std::string slow_commit_problem(io::Duration commit, const cluster::StatusInput& input) {
-  const bool links_overflow = std::ranges::any_of(input.members, [](const cluster::MemberFigures& member) {
-    return member.backlog.held_by_network >= io::min_responses_on_full_link;
-  });
+  io::Backlog worst;
+  for (const cluster::MemberFigures& member : input.members) {
+    worst.held_by_network = std::max(worst.held_by_network, member.backlog.held_by_network);
+    worst.short_of_cpu = worst.short_of_cpu || member.backlog.short_of_cpu;
+  }
+  std::string advice = "check the disks and links of its voters";
+  if (worst.is_link_full()) {
+    advice =
+        "downloads fill the links of the members, so set http.limits.bandwidth to the rate of a link, "
+        "or lower it if it is set";
+  } else if (worst.short_of_cpu) {
+    advice += ", and the CPU limits of the members that are short of CPU time";
+  }
   return "etcd has a quorum but is slow: a commit takes up to " + std::to_string(io::milliseconds_in(commit)) +
-         " ms; " +
-         (links_overflow ? "downloads fill the links of the members, so set http.limits.bandwidth to the rate of a "
-                           "link, or lower it if it is set"
-                         : "check the disks and links of its voters");
+         " ms; " + advice;
 }
 
 Result<cluster::StatusInput> ClusterRuntime::collect_status() {

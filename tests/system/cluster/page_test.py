@@ -221,7 +221,7 @@ class Downloads(PageCase):
             wait_shown('1 download running', running=1, waiting=0, cut=0, link_full=0)
             self.assertEqual(nodes.metric('hansa_downloads', state='running'), 1)
             self.assertGreater(nodes.metric('hansa_download_pending_bytes'), size / 4)
-            self.assertRegex(printed(), r'LINK FULL *\n.* 1 +0 +0 +[\d.]+ MiB +no')
+            self.assertRegex(printed(), r'LINK FULL +SHORT OF CPU *\n.* 1 +0 +0 +[\d.]+ MiB +no')
         wait_shown('1 download cut', running=0, waiting=0, cut=1, pending_bytes=0)
         self.assertEqual(nodes.metric('hansa_downloads'), 0)
         self.assertEqual(nodes.metric('hansa_downloads_cut_total', reason='client_left'), 1)

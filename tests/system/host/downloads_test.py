@@ -4,7 +4,9 @@ import concurrent.futures
 import contextlib
 import json
 import random
+import signal
 import socket
+import time
 
 import hansa_testing
 
@@ -52,6 +54,28 @@ class AccessLog(DownloadCase):
         received = b''.join(iter(download.read1, b''))
         [line] = self.downloads_in(server.log())
         self.assertEqual((line['statusCode'], line['bodySize'], line.get('cut')), (200, len(received), 'shutdown'))
+
+
+class CpuQuota(DownloadCase):
+    # The pauses are the fault, as under a CPU quota. Each is longer than a tick of the server, so none goes unnoticed.
+    PAUSE_SECONDS = 0.3
+
+    def test_shortage_of_cpu_time_is_reported_as_such_and_not_as_a_full_link(self):
+        server = self.server_with_layer(
+            tls=hansa_testing.Certificates(self.directory), config={'extensions': {'metrics': {'enable': True}}}
+        )
+        for _ in range(10):
+            self.begin_download(server)
+
+        def is_short_of_cpu_after_a_pause():
+            for sent in (signal.SIGSTOP, signal.SIGCONT):
+                server.process.send_signal(sent)
+                time.sleep(self.PAUSE_SECONDS)
+            lines = server.request('GET', '/metrics').body.decode().splitlines()
+            self.assertIn('hansa_link_full 0', lines)
+            return 'hansa_short_of_cpu 1' in lines
+
+        hansa_testing.wait_for(is_short_of_cpu_after_a_pause, 60, 'a shortage of CPU time')
 
 
 class Pacing(DownloadCase):

@@ -190,6 +190,24 @@ tests:
       - {series: 'hansa_link_full{job="hansa",instance="a"}', values: 0+0x35 1+0x54}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaLinkFull}
+  - name: HansaShortOfCpu fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_short_of_cpu{job="hansa",instance="a"}', values: 1+0x45 0 0 1+0x42}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaShortOfCpu
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, instance: a}
+            exp_annotations:
+              summary: 'a has been short of CPU time for more than half an hour.'
+              runbook_url: docs/how-to/runbook.md#hansashortofcpu
+  - name: HansaShortOfCpu is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_short_of_cpu{job="hansa",instance="a"}', values: 0+0x35 1+0x54}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaShortOfCpu}
   - name: HansaCertificateExpiring fires
     interval: 1m
     input_series:

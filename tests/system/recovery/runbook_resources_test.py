@@ -5,6 +5,8 @@ import contextlib
 import json
 import os
 import shutil
+import signal
+import time
 
 import pytest
 
@@ -87,6 +89,19 @@ class Limits(hansa_testing.TestCase):
         with self.after_a_crash('HansaLinkFull', traffic=lambda: self.client.blob('web/app', blob)):
             self.assertRegex(self.hansa('hansa cluster status'), '^healthy')
             restart(self.node, {'http': {'limits': {'bandwidth': '1000Gbit/s'}}})
+
+    def test_cpu_limit_that_is_too_low_is_removed(self):
+        self.start({})
+        is_limited = True
+
+        def throttle():
+            for sent in (signal.SIGSTOP, signal.SIGCONT) * 3 if is_limited else ():
+                self.node.process.send_signal(sent)
+                time.sleep(0.3)  # The pauses are the fault, as under a CPU quota.
+
+        with self.after_a_crash('HansaShortOfCpu', traffic=throttle):
+            self.assertRegex(self.hansa('hansa cluster status'), '(?s)^healthy.*SHORT OF CPU')
+            is_limited = False
 
     def test_downloads_are_cut_until_the_disk_stops_damaging_a_blob(self):
         self.start({'storage': {'verifyEvery': '0s'}})

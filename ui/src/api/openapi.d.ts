@@ -2286,8 +2286,10 @@ export interface components {
                 cut: number;
                 /** @description What the member still has to send to clients and peers. */
                 pending_bytes: number;
-                /** @description It has more to send than its link carries. This is no fault. */
+                /** @description It has more to send than its link carries. This is not a fault. */
                 link_full: boolean;
+                /** @description A shortage of CPU time delays its requests. */
+                short_of_cpu: boolean;
             };
             /** @description The revision of the member's view. */
             applied: number;

@@ -6,7 +6,8 @@
 namespace hansa::http {
 namespace {
 
-constexpr io::Duration late_tick_interval = std::chrono::milliseconds(300);  // Ticks are due every 250 ms at most.
+// With this many transfers in the queue of the cipher budget, the processor limits them and not the network.
+constexpr std::uint64_t min_waiters_short_of_cpu = 8;
 
 // If the per-client connection limit was raised above the default, a client may also use all files.
 std::size_t files_per_client(const Limits& limits) {
@@ -154,19 +155,18 @@ void LoopState::report_backlog() {
   if (server.options.traffic == nullptr) return;
   io::Backlog sum;
   for (Session* session : sessions_) sum += session->backlog();
-  if (is_short_of_cpu_) sum.held_by_network = std::max(sum.held_by_network, sum.running + sum.waiting);
   sum.held_by_network = hold(held_by_network_, sum.held_by_network);
   sum.held_by_pacing = hold(held_by_pacing_, sum.held_by_pacing);
+  sum.short_of_cpu =
+      hold(held_by_cipher_, cipher_budget.waiters()) >= min_waiters_short_of_cpu || lag_.is_short_of_cpu();
   server.options.traffic->report_backlog(this, sum);
 }
 
 void LoopState::on_tick() {
-  // With TLS, the processor can limit the downloads before the network does. Answers are then as late as on a full
-  // link, and each short deadline that closes a connection between members adds a handshake to the load.
   const io::MonotonicTime now = server.clock->monotonic();
   const io::MonotonicTime previous = std::exchange(last_tick_, sessions_.empty() ? io::MonotonicTime() : now);
-  const bool is_late = previous != io::MonotonicTime() && now - previous > late_tick_interval;
-  is_short_of_cpu_ = server.options.tls && (is_late || cipher_budget.waiters() >= io::min_responses_on_full_link);
+  if (previous != io::MonotonicTime()) lag_.add_tick(now - previous - idle_timer.step());
+  if (sessions_.empty()) lag_ = {};  // No further tick would end the report.
   report_backlog();
   if (!limits.abandoned_timeout) return;
   // As above, a cancelled task resumes through a posted handler.

@@ -12,6 +12,7 @@
 #include "base/io/scope.h"
 #include "base/mutex.h"
 #include "base/per_client_quota.h"
+#include "net/http/server/loop_lag.h"
 #include "net/http/server/server.h"
 #include "net/http/transport/loop_context.h"
 #include "net/http/transport/tls.h"
@@ -121,7 +122,8 @@ class LoopState final : public LoopContext {
 
   Sessions sessions_;
   io::MonotonicTime last_tick_ = {};  // Unset while the ticks pause.
-  bool is_short_of_cpu_ = false;
+  LoopLag lag_;
+  Peak held_by_cipher_;
   Peak held_by_network_;
   Peak held_by_pacing_;
   std::int64_t date_second_ = -1;

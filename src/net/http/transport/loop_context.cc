@@ -7,7 +7,9 @@ namespace {
 
 // A timeout fires late by at most an eighth of the shortest timeout.
 constexpr int steps_per_timeout = 8;
-constexpr io::Duration longest_step = std::chrono::milliseconds(250);
+// A CPU quota stops a process at the end of each 100 ms. Ticks of 250 ms could all miss those pauses, and LoopLag with
+// them.
+constexpr io::Duration longest_step = std::chrono::milliseconds(230);
 constexpr io::Duration shortest_step = std::chrono::milliseconds(5);
 
 io::Duration tick_length(const Limits& limits) {

@@ -39,6 +39,7 @@ class IdleTimer {
   // Returns a tick after which at least `limit` will have elapsed.
   Tick deadline(io::Duration limit) const;
   Tick now() const { return tick_; }
+  io::Duration step() const { return step_; }
 
   // Cancels the timer. The next add() restarts it.
   void stop();

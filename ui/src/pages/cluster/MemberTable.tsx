@@ -55,7 +55,7 @@ function StateCell({ status, member }: MemberProps) {
 
 function Downloads({ member: { downloads } }: { member: Member }) {
   if (!downloads) return null;
-  const { running, waiting, cut, pending_bytes: pending, link_full: full } = downloads;
+  const { running, waiting, cut, pending_bytes: pending, link_full: full, short_of_cpu: busy } = downloads;
   const active = running + waiting > 0;
   return (
     <div data-downloads>
@@ -68,6 +68,11 @@ function Downloads({ member: { downloads } }: { member: Member }) {
       {full && (
         <span class="badge" title="The member has more to send than its link carries. This is no fault.">
           link full
+        </span>
+      )}
+      {busy && (
+        <span class="badge" title="Requests wait for the processor. Check the member's CPU limit and its machine.">
+          short of CPU
         </span>
       )}
     </div>
