@@ -8,6 +8,8 @@ import signal
 import socket
 import time
 
+import pytest
+
 import hansa_testing
 
 LAYER = random.Random(1).randbytes(16 << 20)  # more than the buffers of both sockets hold
@@ -54,6 +56,22 @@ class AccessLog(DownloadCase):
         received = b''.join(iter(download.read1, b''))
         [line] = self.downloads_in(server.log())
         self.assertEqual((line['statusCode'], line['bodySize'], line.get('cut')), (200, len(received), 'shutdown'))
+
+
+class StalledClients(DownloadCase):
+    CLIENTS, MAX_BYTES_EACH = 100, 96 << 10  # One batch of records has 256 KiB.
+
+    @pytest.mark.release_only
+    def test_client_that_stops_reading_pins_no_large_buffer_over_tls(self):
+        server = self.server_with_layer(tls=hansa_testing.Certificates(self.directory))
+        for _ in range(4):  # Each loop allocates its shared buffers.
+            self.begin_download(server).read()
+        before = hansa_testing.resident(server.process.pid, 'RssAnon')
+        downloads = [self.begin_download(server) for _ in range(self.CLIENTS)]
+        self.assertTrue(self.begin_download(server).read() == LAYER)  # Meanwhile the other sockets fill.
+        grown = hansa_testing.resident(server.process.pid, 'RssAnon') - before
+        self.assertLess(grown, self.CLIENTS * self.MAX_BYTES_EACH)
+        self.assertTrue(downloads[0].read() == LAYER)
 
 
 class CpuQuota(DownloadCase):

@@ -57,33 +57,29 @@ Error short_file() {
   return make_error(ErrorCode::corrupt, Subject::file, "the file is shorter than the declared response length");
 }
 
-// Sends as much of a file range as the socket accepts, for TLS in user space. The rest is read again from the page
-// cache after the wait, so a client that stops reading pins no buffer. This also passes OpenSSL the same bytes again,
-// which it requires after a partial record. The returned `bytes` is valid even if the step would block.
+// Sends as much of a file range as the socket has space for, for TLS in user space. The file is read into a buffer that
+// all connections share, so a client that stops reading pins none. The returned `bytes` is valid even if the step would
+// block.
 Result<Step> copy_some(Channel& channel, int file, std::uint64_t offset, std::uint64_t length) {
   const Bytes buffer = channel.loop.buffers.scratch();
-  const std::size_t wanted = std::min<std::uint64_t>(buffer.size(), length);
+  const std::size_t wanted = channel.stream.batch_size(length);
   ssize_t bytes = 0;
   do {
     bytes = ::pread(file, buffer.data(), wanted, static_cast<off_t>(offset));
   } while (bytes < 0 && errno == EINTR);
   if (bytes == 0) return short_file();
   if (bytes < 0) return errno_error(errno, "failed to read a file for a response");
-  Step all{.kind = Step::Kind::moved};
-  while (all.kind == Step::Kind::moved && all.bytes < static_cast<std::size_t>(bytes)) {
-    const iovec rest{buffer.data() + all.bytes, static_cast<std::size_t>(bytes) - all.bytes};
-    const Step step = channel.stream.write({&rest, 1}, false);
-    all = {.kind = step.kind, .bytes = all.bytes + step.bytes, .error = step.error};
-  }
+  Step step =
+      channel.stream.write_batch(buffer.first(static_cast<std::size_t>(bytes)), channel.loop.buffers.tls_batch());
   // Here `end` means that the client closed, not that the file ended.
-  if (all.kind == Step::Kind::end) all.kind = Step::Kind::failed;
-  return all;
+  if (step.kind == Step::Kind::end) step.kind = Step::Kind::failed;
+  return step;
 }
 
 // `further` bytes are ready after this piece. Their tokens are requested with those of the piece, which saves wakeups.
 io::Task<Sent> send_piece(Channel& channel, int file, std::uint64_t offset, std::uint64_t length,
                           std::uint64_t further) {
-  const bool by_kernel = channel.stream.can_send_file();
+  const bool by_kernel = !channel.stream.encrypts();
   const bool is_budgeted = channel.stream.tls() && length > max_unbudgeted_bytes;
   CipherBudget& budget = channel.loop.cipher_budget;
   while (length > 0) {
@@ -155,9 +151,8 @@ io::Task<Sent> send_stream(Channel& channel, const StreamBody& stream, const Bod
 
 // Sends the head and an in-memory body in one system call. With TLS, small ones share one record.
 io::Task<Sent> send_text(Channel& channel, std::string& head, std::string_view body) {
-  constexpr std::size_t one_record = 16 * KiB;
   const std::size_t payload = body.size();
-  if (channel.stream.tls() && head.size() + body.size() <= one_record) {
+  if (channel.stream.tls() && head.size() + body.size() <= tls_record_bytes) {
     head += body;
     body = {};
   }

@@ -193,7 +193,7 @@ io::Task<void> Session::run() {
 
 [[gnu::noinline]] io::Task<bool> Session::handshake() {
   Stream& stream = channel_.stream;
-  const Tick deadline = loop_.idle_timer.deadline(channel_.limits().header_timeout);
+  Tick deadline = loop_.idle_timer.deadline(channel_.limits().header_timeout);
   std::byte first{};
   for (;;) {
     const Step step = stream.peek(first);
@@ -206,6 +206,10 @@ io::Task<void> Session::run() {
     co_await refuse({400, "this port requires HTTPS; use a URL that begins with https://"});
     co_return false;
   }
+  // A connection waits for its turn before it has a session, which needs much memory. Its deadline then restarts.
+  co_await take_handshake_turn();
+  if (has_hung_up(stream.socket().descriptor())) co_return false;
+  deadline = loop_.idle_timer.deadline(channel_.limits().header_timeout);
   const auto context = loop_.server.current_tls();
   const auto started = stream.start_tls(context);
   if (!started) {
@@ -213,8 +217,6 @@ io::Task<void> Session::run() {
     co_return false;
   }
   for (;;) {
-    if (loop_.handshake_budget.is_spent()) co_await loop_.handshake_budget.next_round();
-    loop_.handshake_budget.spend(cipher_bytes_per_handshake_step);
     const Step step = stream.handshake();
     if (step.kind == Step::Kind::moved) break;
     if (!step.would_block()) {
@@ -224,6 +226,7 @@ io::Task<void> Session::run() {
     }
     const Wake wake = co_await channel_.wait(step, deadline);
     if (wake != Wake::ready) co_return false;
+    if (!stream.has_chosen_cipher()) co_await take_handshake_turn();
   }
   if (loop_.pacer != nullptr && !local_) loop_.pacer->count(tls_handshake_bytes);
   peer_.tls = true;
@@ -231,6 +234,11 @@ io::Task<void> Session::run() {
   peer_.certificate = stream.client_certificate();
   if (peer_.certificate) verified_by_ = context;
   co_return true;
+}
+
+io::Task<void> Session::take_handshake_turn() {
+  if (loop_.handshake_budget.is_spent()) co_await loop_.handshake_budget.next_round();
+  loop_.handshake_budget.spend(cipher_bytes_per_handshake);
 }
 
 bool Session::certificate_still_trusted() {

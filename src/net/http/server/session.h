@@ -74,6 +74,7 @@ class Session {
 
   // Performs the TLS handshake. Returns false if the connection must end.
   io::Task<bool> handshake();
+  io::Task<void> take_handshake_turn();
   // Waits for the first byte of the next request. Returns false if the connection must end.
   io::Task<bool> await_request();
   // Returns false if a TLS reload has removed the CA that issued the client's certificate.

@@ -71,31 +71,34 @@ io::Task<Result<void>> Channel::send(ConstBytes first, ConstBytes second, bool m
     const std::size_t of_first = std::min(allowed, first.size());
     const std::array<iovec, 2> parts = {iovec{const_cast<std::byte*>(first.data()), of_first},
                                         iovec{const_cast<std::byte*>(second.data()), allowed - of_first}};
-    const Step step = stream.write(parts, more);
+    const ConstBytes next = of_first > 0 ? first.first(of_first) : second.first(allowed);
+    const bool is_batch = next.size() > tls_record_bytes && stream.encrypts();
+    const Step step = is_batch
+                          ? stream.write_batch(next.first(stream.batch_size(next.size())), loop.buffers.tls_batch())
+                          : stream.write(parts, more);
     flow.wrote(step.bytes);
     if (is_budgeted) loop.cipher_budget.spend(step.bytes);
-    if (step.kind == Step::Kind::moved) {
-      const std::size_t from_first = std::min(step.bytes, first.size());
-      first = first.subspan(from_first);
-      second = second.subspan(step.bytes - from_first);
-      continue;
-    }
-    HANSA_CO_RETURN_IF_ERROR(co_await await_space(step, what));
+    const std::size_t from_first = std::min(step.bytes, first.size());
+    first = first.subspan(from_first);
+    second = second.subspan(step.bytes - from_first);
+    if (step.kind != Step::Kind::moved) HANSA_CO_RETURN_IF_ERROR(co_await await_space(step, what));
   }
   co_return {};
 }
 
 io::Task<Result<void>> Channel::await_space(Step step, std::string_view what) {
-  failed_ = !step.would_block();
-  if (failed_) co_return step_error(step, what);
   flow.socket_is_full();
-  const Wake wake = co_await wait(step, loop.idle_timer.deadline(limits().transfer_timeout));
-  // A full link can lose the same packet for minutes, which is no fault of the reader.
-  const bool is_lost = wake == Wake::timeout && inspect_send_queue(stream.socket().descriptor()).held_by_network;
-  lossy_timeouts_ = is_lost ? lossy_timeouts_ + 1 : 0;
-  if (is_lost && lossy_timeouts_ < max_lossy_timeouts) co_return {};
-  failed_ = wake == Wake::timeout;
-  if (wake != Wake::ready) co_return wake_error(wake, what);
+  for (; step.would_block(); step = stream.flush()) {
+    const Wake wake = co_await wait(step, loop.idle_timer.deadline(limits().transfer_timeout));
+    // A full link can lose the same packet for minutes, which is no fault of the reader.
+    const bool is_lost = wake == Wake::timeout && inspect_send_queue(stream.socket().descriptor()).held_by_network;
+    lossy_timeouts_ = is_lost ? lossy_timeouts_ + 1 : 0;
+    if (wake == Wake::ready || (is_lost && lossy_timeouts_ < max_lossy_timeouts)) continue;
+    failed_ = wake == Wake::timeout;
+    co_return wake_error(wake, what);
+  }
+  failed_ = step.kind != Step::Kind::moved;
+  if (failed_) co_return step_error(step, what);
   co_return {};
 }
 

@@ -53,7 +53,8 @@ class Channel {
 
   // Writes both parts completely. Fails if a wait exceeds the transfer timeout. `what` names the data in errors.
   io::Task<Result<void>> send(ConstBytes first, ConstBytes second, bool more, std::string_view what = "the response");
-  // Handles a write that made no progress: waits until the socket has space, or fails like send().
+  // Handles a write that did not return `moved`: waits until the socket has space and the stream has nothing left to
+  // flush, or fails like send().
   io::Task<Result<void>> await_space(Step step, std::string_view what);
   // Returns true if a write has failed because of the remote side, as opposed to the source of the bytes.
   bool has_failed() const { return failed_; }

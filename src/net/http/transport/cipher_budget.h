@@ -16,11 +16,11 @@
 
 namespace hansa::http {
 
-inline constexpr std::uint64_t cipher_bytes_per_round = 128 * 1024;
+inline constexpr std::uint64_t cipher_bytes_per_round = 1024 * 1024;
 inline constexpr std::uint64_t max_unbudgeted_bytes = 16 * 1024;  // A head or a body of this size does not wait.
 // A loop has a second budget for the handshakes of its server, because a fleet opens hundreds of connections at once.
-// Each step of a handshake uses a whole round, because a key exchange may be expensive.
-inline constexpr std::uint64_t cipher_bytes_per_handshake_step = cipher_bytes_per_round;
+// A round has eight handshakes. With fewer, Go's clients open further connections while they wait for the first.
+inline constexpr std::uint64_t cipher_bytes_per_handshake = cipher_bytes_per_round / 8;
 
 class CipherBudget {
  public:

@@ -16,6 +16,7 @@
 #include "net/http/server/server.h"
 #include "net/http/transport/cipher_budget.h"
 #include "net/http/transport/socket.h"
+#include "net/http/transport/stream.h"
 
 namespace hansa::http {
 
@@ -60,7 +61,7 @@ class IdleTimer {
 
 inline constexpr std::size_t input_buffer_bytes = 8 * 1024;
 inline constexpr std::size_t max_pooled_buffers = 64;
-inline constexpr std::size_t scratch_bytes = 64 * 1024;
+inline constexpr std::size_t scratch_bytes = max_tls_batch;
 
 using Buffer = Memory;
 
@@ -86,10 +87,16 @@ class BufferPool {
     if (scratch_ == nullptr) scratch_ = make_memory(scratch_bytes);
     return {scratch_.get(), scratch_bytes};
   }
+  // Likewise, for Stream::write_batch().
+  Bytes tls_batch() {
+    if (tls_batch_ == nullptr) tls_batch_ = make_memory(tls_batch_buffer_bytes);
+    return {tls_batch_.get(), tls_batch_buffer_bytes};
+  }
 
  private:
   std::vector<Buffer> free_;
   Buffer scratch_;
+  Buffer tls_batch_;
 };
 
 class LoopContext {

@@ -1,11 +1,13 @@
 #include "net/http/transport/send_queue.h"
 
+#include <linux/sock_diag.h>
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <array>
 
 namespace hansa::http {
@@ -27,6 +29,23 @@ SendQueue inspect_send_queue(int socket) {
   const std::uint64_t in_flight = queue.bytes - info[unsent];
   queue.held_by_network = in_flight + 2ULL * info[segment_size] <= info[receive_window];
   return queue;
+}
+
+// The kernel takes bytes until its send buffer is full, or until TCP_NOTSENT_LOWAT of them are unsent (tcp(7)).
+std::size_t free_send_space(int socket) {
+  std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};
+  socklen_t length = sizeof memory;
+  if (::getsockopt(socket, SOL_SOCKET, SO_MEMINFO, memory.data(), &length) != 0) return 0;
+  const std::uint32_t capacity = memory[SK_MEMINFO_SNDBUF];
+  const std::uint32_t queued = memory[SK_MEMINFO_WMEM_QUEUED];
+  // The buffer also holds the kernel's own data about each packet, which may be as large as a small packet.
+  const std::size_t space = (capacity - std::min(capacity, queued)) / 2;
+  int limit = 0;
+  int unsent = 0;
+  length = sizeof limit;
+  if (::getsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &limit, &length) != 0 || limit <= 0) return space;
+  if (::ioctl(socket, SIOCOUTQNSD, &unsent) != 0) return 0;
+  return std::min(space, static_cast<std::size_t>(limit - std::min(limit, unsent)));
 }
 
 }  // namespace hansa::http

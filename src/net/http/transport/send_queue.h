@@ -15,4 +15,7 @@ struct SendQueue {
 // Returns an empty queue if the kernel cannot tell.
 SendQueue inspect_send_queue(int socket);
 
+// Returns a number of bytes that one write will almost certainly pass to the kernel whole, or 0 if it cannot tell.
+std::size_t free_send_space(int socket);
+
 }  // namespace hansa::http

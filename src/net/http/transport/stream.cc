@@ -15,6 +15,8 @@
 #include <string_view>
 
 #include "base/client_certificate.h"
+#include "net/http/transport/send_queue.h"
+#include "net/http/transport/tls_writer.h"
 
 namespace hansa::http {
 namespace {
@@ -162,6 +164,10 @@ Step Stream::handshake() {
   return tls_step(result);
 }
 
+bool Stream::has_chosen_cipher() const {
+  return SSL_get_pending_cipher(session_) != nullptr;
+}
+
 std::shared_ptr<const ClientCertificate> Stream::client_certificate() const {
   return verified_client_certificate(session_);
 }
@@ -207,8 +213,42 @@ Step Stream::write(std::span<const iovec> parts, bool more) {
   return tls_step(result);
 }
 
-bool Stream::can_send_file() const {
-  return session_ == nullptr || BIO_get_ktls_send(SSL_get_wbio(session_)) != 0;
+bool Stream::encrypts() const {
+  return session_ != nullptr && BIO_get_ktls_send(SSL_get_wbio(session_)) == 0;
+}
+
+// A record is encrypted only if the socket has space for it, so a client that stops reading pins about one record.
+std::size_t Stream::batch_size(std::uint64_t wanted) const {
+  if (wanted <= tls_record_bytes) return wanted;
+  const std::size_t records = free_send_space(socket_.descriptor()) / tls_record_bytes;
+  return std::min<std::uint64_t>(wanted, std::clamp(records * tls_record_bytes, tls_record_bytes, max_tls_batch));
+}
+
+Step Stream::write_batch(ConstBytes data, Bytes buffer) {
+  RecordCollector collector(session_, buffer);
+  ERR_clear_error();
+  const int result = SSL_write(session_, data.data(), static_cast<int>(data.size()));
+  if (result <= 0) return tls_step(result);
+  Step step = send_records(collector.records());
+  if (step.kind != Step::Kind::failed) step.bytes = data.size();
+  return step;
+}
+
+Step Stream::flush() {
+  if (unsent_ == nullptr) return {.kind = Step::Kind::moved};
+  return send_records(*std::exchange(unsent_, nullptr));
+}
+
+Step Stream::send_records(ConstBytes records) {
+  while (!records.empty()) {
+    const auto send = [&] { return ::send(socket_.descriptor(), records.data(), records.size(), MSG_NOSIGNAL); };
+    const Step step = system_step(retried(send), Step::Kind::want_write);
+    if (step.would_block()) unsent_ = std::make_unique<std::vector<std::byte>>(records.begin(), records.end());
+    broken_ = broken_ || step.kind == Step::Kind::failed;
+    if (step.kind != Step::Kind::moved) return step;
+    records = records.subspan(step.bytes);
+  }
+  return {.kind = Step::Kind::moved};
 }
 
 Step Stream::send_file(int file, std::uint64_t offset, std::size_t length) {
@@ -225,7 +265,7 @@ Step Stream::send_file(int file, std::uint64_t offset, std::size_t length) {
 }
 
 void Stream::shutdown() {
-  if (session_ != nullptr && !broken_ && SSL_is_init_finished(session_) != 0) {
+  if (session_ != nullptr && !broken_ && unsent_ == nullptr && SSL_is_init_finished(session_) != 0) {
     ERR_clear_error();
     SSL_shutdown(session_);  // Tries once to send close_notify and does not wait for the reply.
     ERR_clear_error();

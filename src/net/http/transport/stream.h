@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/client_certificate.h"
@@ -32,6 +33,11 @@ struct Step {
   bool would_block() const { return kind == Kind::want_read || kind == Kind::want_write; }
 };
 
+inline constexpr std::size_t tls_record_bytes = 16 * KiB;  // The most data in one record (RFC 8446, section 5.1).
+inline constexpr std::size_t max_tls_batch = 256 * KiB;    // The most data that is encrypted for one system call.
+// Allows for the header and the tag of each record, even if the client has asked for the shortest ones (RFC 6066).
+inline constexpr std::size_t tls_batch_buffer_bytes = max_tls_batch + max_tls_batch / 8;
+
 // The TLS state of a connection that is moving to another loop.
 struct TlsSession {
   std::shared_ptr<TlsContext> context;
@@ -51,7 +57,8 @@ class Stream {
   Result<void> start_tls(std::shared_ptr<TlsContext> context, const std::string& identity = {});
   TlsSession release_tls() { return {std::move(context_), std::exchange(session_, nullptr)}; }
   void adopt_tls(TlsSession tls);
-  Step handshake();  // Advances the handshake. Returns `moved` when it is complete.
+  Step handshake();                // Advances the handshake. Returns `moved` when it is complete.
+  bool has_chosen_cipher() const;  // If true, the expensive step of a handshake is usually over.
   std::shared_ptr<const ClientCertificate> client_certificate() const;  // Null if there is no verified one.
   std::string_view tls_version() const;  // Such as "1.3", in static storage. Requires a finished handshake.
   bool is_trusted_by(const TlsContext& context) const { return context.trusts_client_of(session_); }
@@ -64,8 +71,17 @@ class Stream {
   // Writes a prefix of `parts`. Set `more` if more data follows immediately, to avoid small packets. Without
   // it, later data never joins the last packet, not even when TCP repeats that packet.
   Step write(std::span<const iovec> parts, bool more);
-  bool can_send_file() const;
-  Step send_file(int file, std::uint64_t offset, std::size_t length);
+  // Returns true if the connection uses TLS and the kernel does not encrypt for it.
+  bool encrypts() const;
+  // Returns how many of `wanted` bytes to pass to write_batch() now: those for which the socket has space, and at least
+  // one record.
+  std::size_t batch_size(std::uint64_t wanted) const;
+  // Encrypts all of `data` in `buffer`, which has tls_batch_buffer_bytes, and sends it in one call. If the socket
+  // takes less, the stream keeps the rest, and returns want_write with `bytes` set. The caller must then repeat flush()
+  // before it uses the stream again. REQUIRES: encrypts(), and `data` has at most max_tls_batch bytes.
+  Step write_batch(ConstBytes data, Bytes buffer);
+  Step flush();                                                        // Returns `moved` once nothing is left.
+  Step send_file(int file, std::uint64_t offset, std::size_t length);  // REQUIRES: !encrypts().
 
   // Closes the sending direction.
   void shutdown();
@@ -76,11 +92,13 @@ class Stream {
 
  private:
   Step tls_step(int result);
+  Step send_records(ConstBytes records);
 
   Socket socket_;
   std::shared_ptr<TlsContext> context_;
   ssl_st* session_ = nullptr;
-  bool broken_ = false;  // Set after a TLS error, after which close_notify must not be sent.
+  std::unique_ptr<std::vector<std::byte>> unsent_;  // See write_batch(). A pointer keeps idle connections small.
+  bool broken_ = false;                             // Set after a TLS error, after which close_notify must not be sent.
 };
 
 }  // namespace hansa::http

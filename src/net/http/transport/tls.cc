@@ -17,7 +17,7 @@ namespace {
 
 constexpr unsigned char offered_protocols[] = "\x08http/1.1";
 constexpr unsigned char session_context[] = "hansa";
-constexpr const char* tls12_ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20:!aNULL:!PSK";
+constexpr const char* tls12_ciphers = "ECDHE+AES128+AESGCM:ECDHE+AESGCM:ECDHE+CHACHA20:!aNULL:!PSK";
 
 // Prevents OpenSSL from prompting on the terminal for the password of an encrypted key.
 int no_password(char*, int, int, void*) {
@@ -31,6 +31,30 @@ int choose_protocol(SSL*, const unsigned char** out, unsigned char* out_length, 
       SSL_select_next_proto(&chosen, out_length, offered_protocols, sizeof offered_protocols - 1, in, in_length);
   *out = chosen;
   return result == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
+}
+
+// Moves AES-128, the cheapest cipher, to the front of the suites of TLS 1.3 that the system's configuration allows.
+bool prefer_aes_128(SSL_CTX* context) {
+  const STACK_OF(SSL_CIPHER)* const allowed = SSL_CTX_get_ciphers(context);
+  std::string first;
+  std::string others;
+  for (int i = 0; i < sk_SSL_CIPHER_num(allowed); ++i) {
+    const SSL_CIPHER* const cipher = sk_SSL_CIPHER_value(allowed, i);
+    if (SSL_CIPHER_get_kx_nid(cipher) != NID_kx_any) continue;
+    const bool is_preferred = SSL_CIPHER_get_id(cipher) == TLS1_3_CK_AES_128_GCM_SHA256;
+    (is_preferred ? first : others) += (is_preferred ? "" : ":") + std::string(SSL_CIPHER_get_name(cipher));
+  }
+  return first.empty() || SSL_CTX_set_ciphersuites(context, (first + others).c_str()) == 1;
+}
+
+// A client of TLS 1.3 without the extension psk_key_exchange_modes cannot resume a session (RFC 8446, section 4.2.9).
+// Go's clients, such as containerd, are of that kind by default. OpenSSL 3.0 would still make two tickets for each.
+int omit_useless_tickets(SSL* session, int*, void*) {
+  const unsigned char* modes = nullptr;
+  std::size_t length = 0;
+  if (SSL_client_hello_get0_ext(session, TLSEXT_TYPE_psk_kex_modes, &modes, &length) != 1)
+    SSL_set_num_tickets(session, 0);
+  return SSL_CLIENT_HELLO_SUCCESS;
 }
 
 Result<void> use_files(SSL_CTX* context, const TlsFiles& files) {
@@ -101,10 +125,12 @@ Result<void> harden_tls(ssl_ctx_st* context) {
   // SSL_MODE_RELEASE_BUFFERS frees the record buffers of idle connections.
   SSL_CTX_set_mode(context,
                    SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+  SSL_CTX_set_read_ahead(context,
+                         1);  // Otherwise each record costs one system call for its header and one for its data.
   SSL_CTX_set_default_passwd_cb(context, no_password);
   SSL_CTX_set_alpn_select_cb(context, choose_protocol, nullptr);
   if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 ||
-      SSL_CTX_set_cipher_list(context, tls12_ciphers) != 1 ||
+      SSL_CTX_set_cipher_list(context, tls12_ciphers) != 1 || !prefer_aes_128(context) ||
       SSL_CTX_set_session_id_context(context, session_context, sizeof session_context - 1) != 1) {
     return make_error(ErrorCode::internal, "TLS cannot be set up: " + tls_error());
   }
@@ -125,6 +151,7 @@ Result<std::shared_ptr<TlsContext>> TlsContext::load(const TlsFiles& files) {
   if (raw == nullptr) return make_error(ErrorCode::internal, "TLS cannot be set up: " + tls_error());
   std::shared_ptr<TlsContext> context(new TlsContext(raw, false));
   HANSA_RETURN_IF_ERROR(harden_tls(raw));
+  SSL_CTX_set_client_hello_cb(raw, omit_useless_tickets, nullptr);
   HANSA_RETURN_IF_ERROR(use_files(raw, files));
   return context;
 }
@@ -137,7 +164,9 @@ Result<ssl_st*> TlsContext::open(int descriptor, const std::string& identity) co
   ERR_clear_error();
   SSL* session = SSL_new(context_);
   bool made = session != nullptr && SSL_set_fd(session, descriptor) == 1;
-  if (BIO* const writer = made ? make_tls_writer(SSL_get_wbio(session)) : nullptr) SSL_set0_wbio(session, writer);
+  BIO* const writer = made ? make_tls_writer(SSL_get_wbio(session)) : nullptr;
+  made = writer != nullptr;
+  if (made) SSL_set0_wbio(session, writer);
   if (made && client_ && !identity.empty()) {
     // An IP address is compared with the certificate's addresses, everything else with its names.
     X509_VERIFY_PARAM* rules = SSL_get0_param(session);

@@ -9,6 +9,7 @@
 
 #include "net/http/testing/certificates.h"
 #include "net/http/testing/socket_client.h"
+#include "net/http/transport/stream.h"
 
 namespace hansa::http::test::tls_test {
 namespace {
@@ -46,6 +47,7 @@ class TlsClient final : public Client {
   }
   bool secured() const { return secured_; }
   std::string cipher() const { return SSL_get_cipher_name(session_.get()); }
+  bool can_resume() const { return SSL_SESSION_is_resumable(SSL_get0_session(session_.get())) == 1; }
   std::string server_name() const {
     const X509* certificate = SSL_get0_peer_certificate(session_.get());
     if (certificate == nullptr) return {};
@@ -142,6 +144,78 @@ TEST(Tls, LargeBodiesAndFilesArriveIntact) {
   client.send("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 10000000\r\n\r\n" + content);
   EXPECT_TRUE(client.answer().body == "PUT / 10000000:" + content);
   ::close(file);
+}
+
+TEST(Tls, PrefersAes128AndStillIssuesTicketsToAClientThatCanResume) {
+  const TlsDirectory setup;
+  TestServer running(echo, {}, setup.files);
+  TlsClient client(running.port());
+  EXPECT_EQ(client.get("/").status, 200);
+  EXPECT_EQ(client.cipher(), "TLS_AES_128_GCM_SHA256");
+  EXPECT_TRUE(client.can_resume());
+}
+
+// Serves a sparse file, which may be shorter than the response declares.
+class FileOverTls : public ::testing::Test {
+ protected:
+  static constexpr std::uint64_t size = 64 * MiB;
+  FileOverTls() { EXPECT_EQ(::ftruncate(file, size), 0); }
+  ~FileOverTls() override { ::close(file); }
+  io::Task<Response> serve(Request& request) {
+    if (request.path() == "/small") co_return co_await echo(request);
+    Response response;
+    response.body =
+        FileBody{.descriptor = request.path() == "/file" ? file : -1, .length = size, .keep = {}, .prepare = {}};
+    co_return response;
+  }
+
+  const TlsDirectory setup;
+  const int file = ::open(std::string(setup.directory / "content").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  TestServer running{[this](Request& request) { return serve(request); }, {}, setup.files};
+};
+
+TEST_F(FileOverTls, TruncatedOrUnreadableFileEndsOnlyItsResponse) {
+  TlsClient reader(running.port());
+  reader.send("GET /file HTTP/1.1\r\nHost: x\r\n\r\n");
+  ASSERT_TRUE(reader.receive());
+  ASSERT_EQ(::ftruncate(file, 1), 0);
+  EXPECT_LT(reader.rest().size(), size);
+  TlsClient other(running.port());
+  other.send("GET /unreadable HTTP/1.1\r\nHost: x\r\n\r\n");
+  EXPECT_LT(other.rest().size(), 1 * KiB);
+  EXPECT_EQ(TlsClient(running.port()).get("/small").status, 200);
+}
+
+// The socket takes only a part of each batch, as it may when the kernel is short of memory.
+TEST(TlsBatch, RecordsThatTheSocketDoesNotTakeAreFlushedInOrder) {
+  const TlsDirectory setup;
+  io::asio::EventLoops loops(1);
+  std::array<int, 2> ends{};
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()), 0);
+  const int small = 32 * 1024;
+  ::setsockopt(ends[0], SOL_SOCKET, SO_SNDBUF, &small, sizeof small);
+  Stream sender(loops.loop(0), ends[0]);
+  Stream receiver(loops.loop(0), ends[1]);
+  ASSERT_TRUE(sender.start_tls(TlsContext::load(setup.files).value()));
+  ASSERT_TRUE(receiver.start_tls(TlsContext::load_client({"", "", "", ClientTls::Trust::any}).value()));
+  for (int round = 0; round < 3; ++round) {
+    for (Stream* stream : {&receiver, &sender}) stream->handshake();
+  }
+  std::string data(max_tls_batch, '\0');
+  for (std::size_t i = 0; i < data.size(); ++i) data[i] = static_cast<char>(i % 251);
+  std::vector<std::byte> buffer(tls_batch_buffer_bytes);
+  const Step written = sender.write_batch(as_bytes(data), buffer);
+  EXPECT_EQ(written.kind, Step::Kind::want_write);
+  EXPECT_EQ(written.bytes, data.size());
+
+  std::string received;
+  while (received.size() < data.size()) {
+    const Step step = receiver.read(buffer);  // It also overwrites the shared buffer, as another connection would.
+    ASSERT_NE(step.kind, Step::Kind::failed);
+    received.append(reinterpret_cast<const char*>(buffer.data()), step.bytes);
+    sender.flush();
+  }
+  EXPECT_TRUE(received == data);
 }
 
 TEST(Tls, PlainTextRequestGets400) {
