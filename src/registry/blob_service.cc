@@ -83,7 +83,8 @@ Result<std::vector<oci::RepositoryName>> mount_sources(catalog::Snapshot& view, 
 
 BlobRead blob_read(const oci::RepositoryName& repository, const oci::Digest& digest, std::uint64_t size,
                    const BlobPull& pull) {
-  return {repository, digest, size, pull.offset, pull.length, pull.suffix, pull.further, /*once=*/false, pull.client};
+  return {repository,  digest,       size,           pull.offset,     pull.length,
+          pull.suffix, pull.further, /*once=*/false, pull.share_key()};
 }
 
 // The blob is known to exist, so the response may begin while the read still waits for its turn.

@@ -83,6 +83,10 @@ struct BlobPull {
   std::vector<std::pair<std::uint64_t, std::uint64_t>> further = {};
   std::string direct_host = {};  // The Host field of the request, or empty if the request shows a sign of a proxy.
   io::WallTime began = {};       // When the client began to pull from this repository, if known. A ticket carries it.
+  std::string network = {};      // The network of an IPv6 client (http::client_network), or empty.
+
+  // Returns the name under which the client gets its share of a queue. A host can choose among many IPv6 addresses.
+  const std::string& share_key() const { return network.empty() ? client : network; }
 };
 
 // Directs the client to another node or to a bucket for the blob's data.

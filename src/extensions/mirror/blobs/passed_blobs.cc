@@ -133,7 +133,7 @@ io::Task<PassedBlobs::Opened> PassedBlobs::open(BlobRequest request, registry::B
   using Permit = io::PerClientSemaphore::Permit;
   std::optional<Permit> share;
   if (!pull.client.empty()) {
-    HANSA_CO_TRY(auto taken, co_await shares_.take(queue + " " + pull.client, timeout));
+    HANSA_CO_TRY(auto taken, co_await shares_.take(queue + " " + pull.share_key(), timeout));
     share.emplace(std::move(taken));
   }
   HANSA_CO_TRY(auto permit, co_await readers_.take(queue, timeout));

@@ -48,6 +48,7 @@ registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
   pull.check_only = for_cache == blob_check;
   pull.secure = client_uses_tls(call.request);  // A client that forges this only prevents its own redirects.
   pull.client = call.request.connection.client;
+  if (pull.client.contains(':')) pull.network = http::client_network(pull.client);
   // A proxy that a reload has added to http.externalUrl may send requests that look like direct ones.
   const std::string_view host = call.request.headers.get("Host").value_or("");
   if (!http::shows_sign_of_proxy(call.request) && !call.services.options.external_urls->has_other_than(host)) {

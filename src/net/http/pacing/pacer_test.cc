@@ -185,5 +185,12 @@ TEST_F(Pacing, PullIsForgottenAfterALongPauseOrBeyondTheLimit) {
   EXPECT_EQ(pacer.age_of_pull("a", "app"), 0s);
 }
 
+TEST_F(Pacing, ManyAddressesOfOneIpv6NetworkGainNoPriority) {
+  for (int i = 1; i <= 200; ++i) start({.client = "2001:db8::" + std::to_string(i)});
+  const Sender& modest = start({.client = "2001:db8:0:1::1", .size = per_second});
+  world.run_for(3 * max_turn);
+  EXPECT_LT(modest.took, max_turn + 1500ms);
+}
+
 }  // namespace
 }  // namespace hansa::http::pacer_test

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "net/http/server/client_network.h"
+
 namespace hansa::http {
 namespace {
 
@@ -43,7 +45,7 @@ std::shared_ptr<Pull> PullOrder::find(const std::string& client, std::string_vie
     pull->began_ = now;
     pull->own_ = {};
   }
-  pull->client_ = find_or_add(clients_, client);
+  pull->client_ = find_or_add(clients_, client_network(client));
   pull->began_ = std::min(pull->began_, now + -age);
   pull->last_active_ = now;
   return pull;

@@ -3,7 +3,8 @@
 //
 // The place of a pull is the time of its first request. A pull that has had the whole link for max_turn while others
 // waited moves to the back, so that a model of 50 GB does not block a small image. The same limit applies to all pulls
-// of one client together, so that a client gains nothing by pulling from many repositories.
+// of one client together, so that a client gains nothing by pulling from many repositories. As for all
+// limits, the IPv6 addresses of one /64 network are one client, but each address has pulls of its own.
 //
 // The class performs no I/O and reads no clock. It is not thread-safe.
 #pragma once
