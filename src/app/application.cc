@@ -34,6 +34,7 @@
 #include "host/server/heap_trimmer.h"
 #include "host/server/main_thread.h"
 #include "host/server/node_options.h"
+#include "net/http/transport/send_queue.h"
 
 namespace hansa::server {
 namespace {
@@ -317,6 +318,9 @@ Result<void> Application::listen() {
   options.inherited_socket = inherited_socket_;
   options.traffic = &traffic_;
   options.pacer = pacer_.get();
+  if (!pacer_ && !http::can_detect_full_link()) {
+    log_.warn("this kernel cannot report a full link; use Linux 5.4 or later, or set http.limits.bandwidth");
+  }
   http::Handler handler = [this](http::Request& request) { return handle(request); };
   HANSA_TRY(server_, http::listen(*loops_, std::move(options), std::move(handler), log_));
   listening_ = server_.get();

@@ -6,28 +6,45 @@
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 
 namespace hansa::http {
+namespace {
+
+// glibc's tcp_info lacks the newer fields, and <linux/tcp.h> conflicts with <netinet/tcp.h>. These are the indexes of
+// tcpi_snd_mss, tcpi_notsent_bytes and tcpi_snd_wnd in the kernel's structure, which only grows at its end.
+constexpr std::size_t tcp_segment_size = 4;
+constexpr std::size_t tcp_unsent = 36;
+constexpr std::size_t tcp_receive_window = 57;
+using TcpInfo = std::array<std::uint32_t, tcp_receive_window + 1>;
+
+}  // namespace
+
+bool can_detect_full_link() {
+  const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (socket < 0) return true;  // Nothing is known, so there is nothing to warn about.
+  TcpInfo info{};
+  socklen_t length = sizeof info;
+  const bool is_complete =
+      ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, info.data(), &length) == 0 && length == sizeof info;
+  ::close(socket);
+  return is_complete;
+}
 
 SendQueue inspect_send_queue(int socket) {
   int queued = 0;
   if (::ioctl(socket, SIOCOUTQ, &queued) != 0 || queued <= 0) return {};
   SendQueue queue{.bytes = static_cast<std::uint64_t>(queued)};
 
-  // glibc's tcp_info lacks the newer fields, and <linux/tcp.h> conflicts with <netinet/tcp.h>. These are the indexes of
-  // tcpi_snd_mss, tcpi_notsent_bytes and tcpi_snd_wnd in the kernel's structure, which only grows at its end.
-  constexpr std::size_t segment_size = 4;
-  constexpr std::size_t unsent = 36;
-  constexpr std::size_t receive_window = 57;
-  std::array<std::uint32_t, receive_window + 1> info{};
+  TcpInfo info{};
   socklen_t length = sizeof info;
   if (::getsockopt(socket, IPPROTO_TCP, TCP_INFO, info.data(), &length) != 0) return queue;
-  if (info[unsent] == 0 || info[unsent] >= queue.bytes) return queue;
-  const std::uint64_t in_flight = queue.bytes - info[unsent];
-  queue.held_by_network = in_flight + 2ULL * info[segment_size] <= info[receive_window];
+  if (info[tcp_unsent] == 0 || info[tcp_unsent] >= queue.bytes) return queue;
+  const std::uint64_t in_flight = queue.bytes - info[tcp_unsent];
+  queue.held_by_network = in_flight + 2ULL * info[tcp_segment_size] <= info[tcp_receive_window];
   return queue;
 }
 

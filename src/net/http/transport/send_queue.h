@@ -15,6 +15,9 @@ struct SendQueue {
 // Returns an empty queue if the kernel cannot tell.
 SendQueue inspect_send_queue(int socket);
 
+// Returns false if SendQueue::held_by_network is always false on this kernel.
+bool can_detect_full_link();
+
 // Returns a number of bytes that one write will almost certainly pass to the kernel whole, or 0 if it cannot tell.
 std::size_t free_send_space(int socket);
 
