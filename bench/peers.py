@@ -160,16 +160,16 @@ def ssl_context(tls):
 
 
 def start_hansa(directory, name='hansa', tls=None, user=None, **options):
-    """Starts Hansa. The option `root` selects a data directory, and the others are merged into the configuration."""
+    """Starts Hansa. `root` selects a data directory and `program` a binary. Other options are configuration."""
     # All clients share an address.
     config = {'http': {'limits': {'connectionsPerClient': 0}}}
     if user:
         policies = [{'users': [user], 'actions': hansa_testing.ALL_ACTIONS}]
         config['http']['accessControl'] = {'repositories': {'**': {'policies': policies}}}
-    root = options.pop('root', None)
+    root, program = options.pop('root', None), options.pop('program', None)
     hansa_testing.merge(config, options)
     server = hansa_testing.Server(
-        directory / name, tls=tls, users={user: PASSWORD} if user else None, config=config, root=root
+        directory / name, tls=tls, users={user: PASSWORD} if user else None, config=config, root=root, program=program
     )
     server.start()
     return Peer(name, server.port, None, tls=tls, user=user, server=server)
@@ -206,8 +206,9 @@ def starters():
     return [start_hansa, start_nginx, start_registry, *([start_zot] if 'ZOT_BIN' in os.environ else [])]
 
 
-def start_nginx(directory, name='nginx', tls=None, logs=True):
-    """Starts nginx tuned for speed, with sendfile, an open-file cache and one worker per core."""
+def start_nginx(directory, name='nginx', tls=None, logs=True, settings=''):
+    """Starts nginx tuned for speed, with sendfile, an open-file cache and one worker per core, and further
+    `settings` of its server."""
     port, place = hansa_testing.free_port(), directory / name
     www = directory / 'www'
     www.mkdir(exist_ok=True)
@@ -222,6 +223,6 @@ http {{ access_log {place / 'access.log' if logs else 'off'}; sendfile on; tcp_n
   open_file_cache max=1000 inactive=600s;
   client_body_temp_path {place}/body; proxy_temp_path {place}/p; fastcgi_temp_path {place}/f;
   uwsgi_temp_path {place}/u; scgi_temp_path {place}/s;
-  server {{ listen 127.0.0.1:{port} reuseport {'ssl' if tls else ''}; {secure} root {www}; }} }}
+  server {{ listen 127.0.0.1:{port} reuseport {'ssl' if tls else ''}; {secure} root {www}; {settings} }} }}
 """)
     return Peer(name, port, ['nginx', '-c', place / 'nginx.conf'], pushes=False, tls=tls)

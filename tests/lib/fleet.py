@@ -105,6 +105,7 @@ def pull(
     on_start=None,
     namespaces=(),
     timeout=TIMEOUT_SECONDS,
+    login=('', ''),
 ):
     """Runs the workers, which take `hosts` in turn and have addresses in `subnet`.
 
@@ -119,6 +120,8 @@ def pull(
 
     plan = {
         'ca': str(tls.ca) if tls else '',
+        'user': login[0],
+        'password': login[1],
         'skip_digests': not check_digests,
         'timeout': timeout,
         'groups': [

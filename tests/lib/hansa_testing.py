@@ -112,8 +112,9 @@ def run_measured(*command, check=True):
 class Certificates:
     """A certificate authority and a server certificate for localhost, 127.0.0.1 and the further `hosts`."""
 
-    def __init__(self, directory, name='server', hosts=()):
+    def __init__(self, directory, name='server', hosts=(), rsa=False):
         self.hosts = hosts
+        self.key_type = ('rsa:2048',) if rsa else ('ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1')
         directory = pathlib.Path(directory)
         directory.mkdir(parents=True, exist_ok=True)
         self.ca, self.cert, self.key = directory / 'ca.crt', directory / f'{name}.crt', directory / f'{name}.key'
@@ -151,9 +152,7 @@ class Certificates:
             'openssl',
             'req',
             '-newkey',
-            'ec',
-            '-pkeyopt',
-            'ec_paramgen_curve:prime256v1',
+            *self.key_type,
             '-nodes',
             '-keyout',
             self.key,

@@ -25,6 +25,7 @@ bench() {
     need "a rollout" etcd-server iproute2 haproxy && install_seaweedfs && need_go "the workers of a rollout" && fleet
     if [ -z "${ZOT_BIN:-}" ]; then zot && export ZOT_BIN=$CLIENTS/zot; fi
   fi
+  if [ "${1:-}" = tls ]; then need_go "the workers of a rollout" && fleet; fi
   if [ "${1:-}" = import ]; then
     conda_program skopeo-current skopeo "$SKOPEO_PACKAGE"
     [ -d "$CLIENTS/skopeo-current" ] || die "this benchmark needs $SKOPEO_PACKAGE; put micromamba on PATH to install it"

@@ -43,7 +43,9 @@ const (
 
 type plan struct {
 	Groups      []group `json:"groups"`
-	CA          string  `json:"ca"`           // A PEM file. Without it, the workers use plain HTTP.
+	CA          string  `json:"ca"`   // A PEM file. Without it, the workers use plain HTTP.
+	User        string  `json:"user"` // With Password, the login of all workers. Optional.
+	Password    string  `json:"password"`
 	SkipDigests bool    `json:"skip_digests"` // Sizes are always checked.
 	Timeout     float64 `json:"timeout"`      // Seconds after which all unfinished pulls fail, or 0.
 }
@@ -74,6 +76,8 @@ type worker struct {
 	source      netip.Addr
 	namespace   string
 	pieceSize   int
+	user        string
+	password    string
 	authorities *x509.CertPool
 	skipDigests bool
 	readRate    float64
@@ -173,7 +177,8 @@ func (w *worker) pull(ctx context.Context, reference string) error {
 	defer client.CloseIdleConnections()
 	resolver := docker.NewResolver(docker.ResolverOptions{Hosts: docker.ConfigureDefaultRegistries(
 		docker.WithClient(client),
-		docker.WithAuthorizer(docker.NewDockerAuthorizer(docker.WithAuthClient(client))),
+		docker.WithAuthorizer(docker.NewDockerAuthorizer(docker.WithAuthClient(client),
+			docker.WithAuthCreds(func(string) (string, string, error) { return w.user, w.password, nil }))),
 		docker.WithPlainHTTP(func(string) (bool, error) { return w.authorities == nil, nil }))})
 	if w.pieceSize > 0 {
 		// As in containerd's transfer service, the pieces of all layers share one limit.
@@ -222,6 +227,7 @@ func run(fleet plan, authorities *x509.CertPool) []*result {
 		for number := range group.Workers {
 			puller := &worker{authorities: authorities, skipDigests: fleet.SkipDigests, readRate: group.ReadRate}
 			puller.pieceSize = group.PieceSize
+			puller.user, puller.password = fleet.User, fleet.Password
 			if len(group.Namespaces) > 0 {
 				puller.namespace = group.Namespaces[number%len(group.Namespaces)]
 			}
