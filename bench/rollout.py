@@ -167,7 +167,15 @@ def measure(stack, directory, name, system, options):
     if name == 'bucket':
         return measure_bucket(stack, directory, row, program)
     config = {'cluster': row.cluster} | (rollout_testing.pacing(row.rate) if system == 'paced' else {})
-    members = rollout_testing.Cluster(stack, directory, row.members, config, row.balancer, program=program)
+    members = rollout_testing.Cluster(
+        stack,
+        directory,
+        row.members,
+        config,
+        proxies.HAProxy if options.haproxy else row.balancer,
+        options.tls,
+        program,
+    )
     members.push(fleet.images_of(row.groups), allow_surplus=False)
     return members.roll_out(row.groups, row.rate, row.spread, check_digests=False)
 
@@ -178,7 +186,7 @@ def systems_of(name, options):
         'baseline': options.baseline,
         'hansa': True,
         'paced': name not in ('bucket', *rollout_chains.SELECTIONS['chains']),
-        'zot': name == PLOTTED_ROW and 'ZOT_BIN' in os.environ,
+        'zot': name == PLOTTED_ROW and 'ZOT_BIN' in os.environ and not (options.tls or options.haproxy),
     }
     return [system for system in wanted if possible[system]]
 
@@ -391,6 +399,8 @@ def parse_options():
     parser.add_argument(
         '--rounds', type=int, default=rollout_cpu.ROUNDS, help='repetitions in the rows cpu and chains-lone'
     )
+    parser.add_argument('--tls', action='store_true', help='let the clients of a cluster use TLS')
+    parser.add_argument('--haproxy', action='store_true', help='put HAProxy before each cluster')
     parser.add_argument('--logs', type=pathlib.Path, help='keep the logs of the servers in this directory')
     parser.add_argument('--json', type=pathlib.Path, help='save the results in this file after each measurement')
     parser.add_argument(
@@ -409,6 +419,10 @@ def parse_options():
         parser.error(f'unknown row or system: {", ".join(sorted(unknown))}')
     if 'baseline' in options.systems and not options.baseline:
         parser.error('the system baseline needs --baseline')
+    if options.tls or options.haproxy:
+        clusters = [name for name in ROWS if name != 'bucket']
+        if options.write or not options.rows or set(options.rows) - set(clusters):
+            parser.error(f'--tls and --haproxy exclude --write, and need some of these rows: {", ".join(clusters)}')
     if options.write and options.scale != 1:
         parser.error('--write needs the full sizes; omit --scale')
     return options

@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import resource
 import shutil
 import socket
 import subprocess
@@ -111,7 +112,9 @@ class HAProxy(Proxy):
             )
         if os.environ.get('HANSA_ROLLOUT_LOGS'):  # The log then has the timers and retries of each request.
             text = text.replace('  mode http\n', '  mode http\n  log stderr format raw local0\n  option httplog\n')
-        return ['-db', '-n', '2000', '-f', self.write('haproxy.cfg', text)]
+        # A thousand workers open 3,000 connections, and HAProxy needs two files for each.
+        connections = min(8000, resource.getrlimit(resource.RLIMIT_NOFILE)[1] // 2 - 48)
+        return ['-db', '-n', str(connections), '-f', self.write('haproxy.cfg', text)]
 
 
 class Nginx(Proxy):
