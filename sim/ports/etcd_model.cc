@@ -121,14 +121,17 @@ EtcdFaults draw_etcd_faults(SimRandom& random) {
 }
 
 EtcdModel::EtcdModel(World& world, std::string_view name)
-    : world_(world), executor_(world, name), random_(world.random(std::string("model of ").append(name))) {}
+    : world_(world),
+      executor_(world, name),
+      random_(world.random(std::string("model of ").append(name))),
+      link_(world, std::string(name)) {}
 
 EtcdModel::~EtcdModel() = default;
 
-meta::etcd::ChannelFactory EtcdModel::channels(std::string client) {
-  return [this, client = std::move(client)](
+meta::etcd::ChannelFactory EtcdModel::channels(std::string client, SimLink* link) {
+  return [this, link, client = std::move(client)](
              const meta::etcd::ChannelSettings& settings) -> Result<std::shared_ptr<meta::etcd::Channel>> {
-    return std::make_shared<ModelChannel>(*this, Route{.client = client, .endpoint = settings.endpoint});
+    return std::make_shared<ModelChannel>(*this, Route{.client = client, .endpoint = settings.endpoint, .link = link});
   };
 }
 
@@ -157,7 +160,8 @@ void EtcdModel::send_request(const Route& route, std::function<void()> refuse, s
     if (random_.one_in(2)) executor_.start_timer(draw_delay(), std::move(refuse));
     return;
   }
-  executor_.start_timer(draw_delay(), [this, route, arrive = std::move(arrive)]() mutable {
+  const io::Duration on_link = route.link != nullptr ? route.link->send_message() : io::Duration::zero();
+  executor_.start_timer(on_link + draw_delay(), [this, route, arrive = std::move(arrive)]() mutable {
     if (is_cut(route)) return;
     if (paused_.contains(route.endpoint)) {
       held_.emplace_back(route.endpoint, std::move(arrive));
@@ -205,7 +209,7 @@ void EtcdModel::arrived(const Route& route, const io::Completion<Result<T>>& don
     done.complete(no_answer(route.endpoint));
     return;
   }
-  executor_.start_timer(draw_delay(), [this, route, done, reply = std::move(reply)] {
+  executor_.start_timer(link_.send_message() + draw_delay(), [this, route, done, reply = std::move(reply)] {
     if (is_cut(route)) return;
     done.complete(is_down(route) ? Result<T>(no_answer(route.endpoint)) : reply);
   });

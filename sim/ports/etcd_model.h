@@ -26,6 +26,7 @@
 
 #include "base/io/wait.h"
 #include "sim/ports/etcd_state.h"
+#include "sim/ports/link.h"
 #include "sim/ports/world.h"
 #include "store/meta/etcd/channel.h"
 
@@ -90,7 +91,9 @@ class EtcdModel {
   EtcdModel(const EtcdModel&) = delete;
   EtcdModel& operator=(const EtcdModel&) = delete;
 
-  meta::etcd::ChannelFactory channels(std::string client = "");
+  // The client's requests pass `link`, if there is one. It must outlive the channels.
+  meta::etcd::ChannelFactory channels(std::string client = "", SimLink* link = nullptr);
+  SimLink& link() { return link_; }  // All responses and watch events pass it.
 
   void set_faults(EtcdFaults faults) { faults_ = faults; }
   void next_txn(TxnFate fate) { next_txn_ = fate; }
@@ -156,6 +159,7 @@ class EtcdModel {
   struct Route {
     std::string client;
     std::string endpoint;
+    SimLink* link = nullptr;  // Of the client.
   };
 
   const std::string& version_at(const std::string& endpoint) const;
@@ -199,6 +203,7 @@ class EtcdModel {
   World& world_;
   SimExecutor executor_;
   SimRandom random_;
+  SimLink link_;
   EtcdFaults faults_;
   TxnFate next_txn_ = TxnFate::normal;
   EtcdState state_;

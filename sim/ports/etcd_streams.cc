@@ -77,7 +77,7 @@ void EtcdModel::wake_streams() {
 
 void EtcdModel::wake(const std::shared_ptr<Stream>& stream) {
   if (std::exchange(stream->waking, true)) return;
-  executor_.start_timer(draw_delay(), [this, stream] { deliver(stream); });
+  executor_.start_timer(link_.send_message() + draw_delay(), [this, stream] { deliver(stream); });
 }
 
 void EtcdModel::break_watches() {

@@ -15,13 +15,14 @@ namespace {
 constexpr io::Duration poll_interval = std::chrono::milliseconds(1);
 // The real transport sends a result in a header, and refuses a larger one (net/peer/serve.cc).
 constexpr std::size_t max_result_bytes = 32 * 1024 / 3;
+constexpr std::string_view round_trip_verb = "sim.round_trip";
 
 }  // namespace
 
 // The receiver's end of a body. Reads fail once the link is cut or the body is revoked.
 class LinkedSource final : public io::ByteSource {
  public:
-  LinkedSource(const SimNetwork& network, io::NodeId sender, io::NodeId reader, std::shared_ptr<BodyInTransit> transit)
+  LinkedSource(SimNetwork& network, io::NodeId sender, io::NodeId reader, std::shared_ptr<BodyInTransit> transit)
       : network_(network), sender_(std::move(sender)), reader_(std::move(reader)), transit_(std::move(transit)) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
@@ -35,19 +36,21 @@ class LinkedSource final : public io::ByteSource {
     body.reset();  // The sender may end during the transfer time, and the body refers to its objects.
     --transit->reading;
     const std::size_t bytes = got.value_or(0);
-    const io::Duration time = network_.transfer_time(sender_, bytes) + network_.transfer_time(reader_, bytes);
+    const io::Duration time = network_.transfer_time(sender_, bytes) + network_.transfer_time(reader_, bytes) +
+                              network_.link(sender_).send_body(bytes);
     if (time > io::Duration::zero()) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(time));
     co_return got;
   }
 
  private:
-  const SimNetwork& network_;
+  SimNetwork& network_;
   const io::NodeId sender_;
   const io::NodeId reader_;
   const std::shared_ptr<BodyInTransit> transit_;
 };
 
-SimNetwork::SimNetwork(World& world, NetworkOptions options) : options_(options), random_(world.seed(), "network") {}
+SimNetwork::SimNetwork(World& world, NetworkOptions options)
+    : world_(world), options_(options), random_(world.seed(), "network") {}
 
 void SimNetwork::heal() {
   cuts_.clear();
@@ -61,8 +64,9 @@ bool SimNetwork::connected(const io::NodeId& a, const io::NodeId& b) const {
   return !isolated_.contains(a) && !isolated_.contains(b) && !cuts_.contains(std::minmax(a, b));
 }
 
-io::Duration SimNetwork::draw_delay() {
-  return io::Duration(random_.between(static_cast<std::uint64_t>(options_.min_delay.count()),
+io::Duration SimNetwork::draw_delay(const io::NodeId& sender) {
+  return link(sender).send_message() +
+         io::Duration(random_.between(static_cast<std::uint64_t>(options_.min_delay.count()),
                                       static_cast<std::uint64_t>(options_.max_delay.count())));
 }
 
@@ -80,7 +84,7 @@ void SimNetwork::send(Message message) {
   const bool twice = !message.body && draw(options_.duplicate_per_mille);
   for (int i = 0; i < (twice ? 2 : 1); ++i) {
     if (draw(options_.drop_per_mille)) continue;
-    peers_.at(message.to)->executor_.start_timer(draw_delay(), [this, message] { deliver(message); });
+    peers_.at(message.to)->executor_.start_timer(draw_delay(message.from), [this, message] { deliver(message); });
   }
 }
 
@@ -145,10 +149,20 @@ io::Task<Result<io::PeerResponse>> SimPeer::call(io::NodeId to, io::PeerRequest 
   co_return answer;
 }
 
+io::Task<Result<void>> SimPeer::round_trip(io::NodeId to) {
+  io::PeerRequest request{.verb = std::string(round_trip_verb), .arguments = {}, .body = nullptr};
+  HANSA_CO_RETURN_IF_ERROR(co_await call(std::move(to), std::move(request)));
+  co_return {};
+}
+
 io::Task<void> SimPeer::answer(SimPeer* self, io::NodeId from, io::PeerRequest request, SimNetwork::Done done) {
   SimNetwork& network = self->network_;
   Result<io::PeerResponse> response = make_error(ErrorCode::unavailable, "the peer does not serve yet");
-  if (self->handler_) response = co_await self->handler_(from, std::move(request));
+  if (request.verb == round_trip_verb) {
+    response = io::PeerResponse();
+  } else if (self->handler_) {
+    response = co_await self->handler_(from, std::move(request));
+  }
   HANSA_ASSERT(!response || response->result.size() <= max_result_bytes, "a peer result exceeds the limit of a header");
   if (response && response->body) {
     response->body =
@@ -158,7 +172,8 @@ io::Task<void> SimPeer::answer(SimPeer* self, io::NodeId from, io::PeerRequest r
   if (network.draw(network.options_.drop_per_mille)) co_return;
   // Use the caller's executor, because a response that was sent must arrive even if its sender stops.
   network.peers_.at(from)->executor_.start_timer(
-      network.draw_delay(), [network = &network, sender = self->self_, from, done, kept = std::move(response)] {
+      network.draw_delay(self->self_),
+      [network = &network, sender = self->self_, from, done, kept = std::move(response)] {
         if (network->connected(sender, from)) done.complete(kept);
       });
 }

@@ -1,6 +1,6 @@
 // SimNetwork connects the nodes of a world. Each message gets its own random delay, so messages can be reordered.
 // Messages may also be lost, and a request without a body may be delivered twice. All choices derive from the world's
-// seed.
+// seed. Messages and bodies also pass the link of their sender, which adds delays while it is full (link.h).
 //
 //   SimNetwork network(world, {.drop_per_mille = 10});
 //   SimPeer one(network, io::NodeId("one"), executor_one);   // an io::PeerNetwork
@@ -27,6 +27,7 @@
 #include "base/io/peer_network.h"
 #include "base/io/scope.h"
 #include "base/io/wait.h"
+#include "sim/ports/link.h"
 #include "sim/ports/world.h"
 
 namespace hansa::sim {
@@ -61,6 +62,8 @@ class SimNetwork {
   void heal();
   // Limits each body from or to the node to a number of bytes per second. 0 ends the limit, which heal() does not.
   void set_rate(const io::NodeId& node, std::uint64_t rate) { rates_[node] = rate; }
+  // Returns the node's outgoing link, which all its messages and bodies share. It lasts as long as the network.
+  SimLink& link(const io::NodeId& node) { return links_.try_emplace(node, world_, node.value()).first->second; }
   // Returns true if both nodes exist and are neither isolated nor cut from each other.
   bool connected(const io::NodeId& a, const io::NodeId& b) const;
 
@@ -82,10 +85,11 @@ class SimNetwork {
   bool streams(const io::NodeId& a, const io::NodeId& b) const {
     return connected(a, b) && !loses(a, b) && !loses(b, a);
   }
-  io::Duration draw_delay();
+  io::Duration draw_delay(const io::NodeId& sender);
   io::Duration transfer_time(const io::NodeId& node, std::size_t bytes) const;
   bool draw(std::uint64_t per_mille) { return random_.below(1000) < per_mille; }
 
+  World& world_;
   NetworkOptions options_;
   SimRandom random_;
   std::map<io::NodeId, SimPeer*> peers_;
@@ -93,6 +97,7 @@ class SimNetwork {
   std::set<std::pair<io::NodeId, io::NodeId>> lossy_;  // (from, to)
   std::set<io::NodeId> isolated_;
   std::map<io::NodeId, std::uint64_t> rates_;
+  std::map<io::NodeId, SimLink> links_;
 };
 
 // The network endpoint of one node. A restarted node creates a new one with the same id.
@@ -105,6 +110,8 @@ class SimPeer final : public io::PeerNetwork {
 
   io::Task<Result<io::PeerResponse>> call(io::NodeId to, io::PeerRequest request) override;
   void serve(Handler handler) override;
+  // Like call(), but the other endpoint answers without its handler, as another server of that process would.
+  io::Task<Result<void>> round_trip(io::NodeId to);
   // Cancels running handlers and revokes the bodies being sent. Must be awaited before destruction.
   io::Task<void> close();
 

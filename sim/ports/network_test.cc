@@ -83,6 +83,26 @@ TEST_F(NetworkTest, CallToAnUnreachablePeerIsRefusedAndNotDelivered) {
   EXPECT_EQ(unknown_peer.error().code, ErrorCode::unavailable);
 }
 
+TEST_F(NetworkTest, FullLinkDelaysResponsesAndBodiesButLosesNone) {
+  SimLink& link = network.link(io::NodeId("two"));
+  link.set({.rate = 1000, .queue = 100ms, .loss_per_mille = 1000});
+  link.start_downloads(99, 1h);
+  const auto answer = call({"echo", "hello", std::make_shared<StringSource>("abc")});
+  ASSERT_TRUE(answer) << describe(answer.error());
+  const io::Duration answered = world.now();
+  EXPECT_GE(answered, 6250ms);
+  EXPECT_LE(answered, 6310ms);  // The request has passed the other link, which is free.
+  EXPECT_EQ(run(world, executor_one, read_all(answer->body)).value(), "abc");
+  EXPECT_GE(world.now() - answered, 6550ms);
+}
+
+TEST_F(NetworkTest, RoundTripNeedsThePeerButNotItsHandler) {
+  EXPECT_TRUE(run(world, executor_one, one.round_trip(io::NodeId("two"))));
+  EXPECT_TRUE(served.empty());
+  network.isolate(io::NodeId("two"));
+  EXPECT_FALSE(run(world, executor_one, one.round_trip(io::NodeId("two"))));
+}
+
 TEST_F(NetworkTest, LostRequestsAndResponsesAreAmbiguous) {
   network.set({.drop_per_mille = 300});
   int answered = 0;
