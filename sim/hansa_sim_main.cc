@@ -72,8 +72,13 @@ bool read_workload(std::string_view name, hansa::sim::Workload& out) {
   return false;
 }
 
-// Reads lines of the form "node|cluster|oracle|memory|bucket|placement SEED DESCRIPTION". Lines that start with `#` are
-// comments. Returns false if a line is malformed or the file has no seeds.
+bool disable_fault(std::string_view kind, SeedRun& run) {
+  run.without.emplace(kind);
+  return std::ranges::find(hansa::sim::fault_kinds, kind) != std::end(hansa::sim::fault_kinds);
+}
+
+// Reads lines of the form "node|cluster|oracle|memory|bucket|placement SEED [--without KIND]... DESCRIPTION". Lines
+// that start with `#` are comments. Returns false if a line is malformed or the file has no seeds.
 bool read_list(const char* path, std::vector<Job>& jobs) {
   std::ifstream file(path);
   std::string line;
@@ -83,9 +88,17 @@ bool read_list(const char* path, std::vector<Job>& jobs) {
     std::string kind;
     Job job;
     words >> kind >> job.run.seed >> std::ws;
+    bool good = read_workload(kind, job.run.workload);
+    while (good && words.peek() == '-') {
+      std::string option;
+      std::string fault;
+      words >> option >> fault >> std::ws;
+      good = option == "--without" && disable_fault(fault, job.run);
+    }
     std::getline(words, job.description);
-    if (!read_workload(kind, job.run.workload) || job.description.empty()) {
-      std::fprintf(stderr, "hansa_sim: %s: expected WORKLOAD SEED DESCRIPTION, but got: %s\n", path, line.c_str());
+    if (!good || job.description.empty()) {
+      std::fprintf(stderr, "hansa_sim: %s: expected WORKLOAD SEED [--without KIND]... DESCRIPTION, but got: %s\n", path,
+                   line.c_str());
       return false;
     }
     jobs.push_back(std::move(job));
@@ -127,8 +140,7 @@ bool read_options(int argc, char** argv, Options& options) {
     } else if (option == "--operations") {
       good = read_size(value, options.run.operations);
     } else if (option == "--without") {
-      good = std::ranges::find(hansa::sim::fault_kinds, std::string_view(value)) != std::end(hansa::sim::fault_kinds);
-      options.run.without.emplace(value);
+      good = disable_fault(value, options.run);
     } else {
       good = false;
     }
@@ -141,7 +153,7 @@ constexpr const char* usage =
     "usage: hansa_sim [--cluster | --oracle | --memory | --bucket | --placement] [--seeds N] [--from S]\n"
     "                 [--busy] [--trace] [--minimise] [--members N] [--clients N] [--operations N]\n"
     "                 [--without crashes|disks|corruption|churn|network|etcd|versions|restores|clones|bucket|\n"
-    "                            leases]...\n"
+    "                            leases|links]...\n"
     "       hansa_sim --list FILE [--trace] [--minimise]\n"
     "       hansa_sim --scale [--bucket] [--nodes N] [--seconds N] [--trace]\n";
 
@@ -184,12 +196,18 @@ int main(int argc, char** argv) {
     total.leased_reads += outcome.leased_reads;
     total.repeated_creates += outcome.repeated_creates;
     total.late_creates += outcome.late_creates;
+    total.rollout_pulls += outcome.rollout_pulls;
+    total.redirects += outcome.redirects;
     total.time += outcome.time;
   }
   if (total.repeated_creates > 0) {
     std::printf("%llu creates were repeated, and %llu copies arrived after their entry was trimmed\n",
                 static_cast<unsigned long long>(total.repeated_creates),
                 static_cast<unsigned long long>(total.late_creates));
+  }
+  if (total.rollout_pulls > 0) {
+    std::printf("%llu pulls ran during rollouts, and followed %llu redirects\n",
+                static_cast<unsigned long long>(total.rollout_pulls), static_cast<unsigned long long>(total.redirects));
   }
   const auto minutes = std::chrono::duration_cast<std::chrono::minutes>(total.time).count();
   std::printf(

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <concepts>
 
 #include "sim/workloads/bucket_oracle.h"
 #include "sim/workloads/bucket_push_pull.h"
@@ -22,6 +23,10 @@ void collect_workload_results(Outcome& outcome, const Work& workload) {
   outcome.acknowledged = workload.acknowledged();
   outcome.crashes = workload.crashes();
   outcome.violations = workload.violations();
+  if constexpr (std::derived_from<Work, ClusterPushPull>) {
+    outcome.rollout_pulls = workload.rollout_pulls();
+    outcome.redirects = workload.redirects();
+  }
 }
 
 // Called last, so that the totals include the shutdown.
@@ -95,12 +100,17 @@ Outcome run_cluster(const SeedRun& run, bool verbose) {
   ClusterPushPullOptions work;
   if (run.clients != 0) work.clients = run.clients;
   if (run.operations != 0) work.operations = run.operations;
-  work.crashes = !run.without.contains("crashes");
-  work.disk_faults = !run.without.contains("disks");
-  work.corruption = !run.without.contains("corruption");
-  work.churn = !run.without.contains("churn");
-  work.partitions = !run.without.contains("network");
-  work.etcd_faults = !run.without.contains("etcd");
+  // A third of the runs have full links. A quarter of those have no other fault, so that more can be checked.
+  auto links = world.random("full links");
+  work.full_links = links.one_in(3) && !run.without.contains("links");
+  const bool only_links = work.full_links && links.one_in(4);
+  const auto has = [&](const std::string& kind) { return !only_links && !run.without.contains(kind); };
+  work.crashes = has("crashes");
+  work.disk_faults = has("disks");
+  work.corruption = has("corruption");
+  work.churn = has("churn");
+  work.partitions = has("network");
+  work.etcd_faults = has("etcd");
   if (run.workload == Workload::placement) {
     SeedRun sized = run;
     const std::size_t drawn = draw.between(min_placement_members, min_placement_members + (draw.one_in(3) ? 2 : 0));

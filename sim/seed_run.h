@@ -20,7 +20,7 @@ namespace hansa::sim {
 
 // The kinds of fault that SeedRun::without can disable. Without "leases", every read passes a barrier.
 inline constexpr std::string_view fault_kinds[] = {"crashes",  "disks",    "corruption", "churn",  "network", "etcd",
-                                                   "versions", "restores", "clones",     "bucket", "leases"};
+                                                   "versions", "restores", "clones",     "bucket", "leases",  "links"};
 
 enum class Workload : std::uint8_t {
   node,       // Clients on one node (push_pull.h).
@@ -53,6 +53,8 @@ struct Outcome {
   std::uint64_t leased_reads = 0;
   std::uint64_t repeated_creates = 0;  // See BucketModel.
   std::uint64_t late_creates = 0;
+  std::uint64_t rollout_pulls = 0;  // See ClusterPushPull.
+  std::uint64_t redirects = 0;
   io::Duration time{};
   std::vector<std::string> violations;
 };

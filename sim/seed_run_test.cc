@@ -16,7 +16,7 @@ TEST(SeedRunTest, MinimiseRemovesWhatTheFailureDoesNotNeed) {
             "./dev sim --cluster --seeds 1 --from 42 --members 2 --clients 1 --operations 5 --without bucket "
             "--without churn "
             "--without clones --without crashes --without disks --without etcd --without leases "
-            "--without restores --without versions --trace");
+            "--without links --without restores --without versions --trace");
 }
 
 TEST(SeedRunTest, MinimiseKeepsARunThatCannotBeReduced) {

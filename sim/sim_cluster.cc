@@ -45,7 +45,8 @@ void SimCluster::before_start(Machine& machine) {
 }
 
 void SimCluster::configure(Machine& machine, node::Ports& ports, node::Options& options) {
-  ports.channels = versions_.channels(etcd_.channels(machine.client()), settings_[machine.name].newer);
+  ports.channels =
+      versions_.channels(etcd_.channels(machine.client(), &network_.link(machine.id)), settings_[machine.name].newer);
   options = options_.node;
   node::ClusterOptions cluster;
   for (std::size_t n = 0; n < endpoints; ++n) {

@@ -34,11 +34,16 @@ io::Task<void> SimMembers::start_node(Machine* machine, std::shared_ptr<Process>
                       .executor = machine->executor,
                       .log = machine->log,
                       .peers = &process->peer};
+    if (process->server) {
+      ports.traffic = &process->server->traffic();
+      ports.url_prober = &*process->server;
+    }
     node::Options options;
     configure(*machine, ports, options);
     for (std::size_t i = 0; customise_ && i < size(); ++i) {
       if (&machines_[i] == machine) customise_(i, ports, options);
     }
+    machine->client_url = options.cluster->url;
     add_history(options);
     if (busy_) add_quotas(options);
     options.root = data_root;
@@ -73,7 +78,25 @@ void SimMembers::start(Machine& machine) {
   ++machine.incarnations;
   before_start(machine);
   machine.process = std::make_shared<Process>(network_, machine.id, machine.executor);
+  if (steer_load_) start_server(machine);
   machine.process->starting.spawn("start", start_node(&machine, machine.process));
+}
+
+void SimMembers::start_server(Machine& machine) {
+  const auto find = [this](const std::string& url) -> std::optional<SimHttpServer::Listener> {
+    const auto i = member_at(url);
+    if (!i) return std::nullopt;
+    return SimHttpServer::Listener{.id = id(*i), .ready = ready(*i) && node(*i)->ready()};
+  };
+  Process& process = *machine.process;
+  process.server.emplace(process.peer, network_.link(machine.id), find);
+  process.starting.spawn("report traffic", process.server->report_traffic());
+}
+
+std::optional<std::size_t> SimMembers::member_at(const std::string& client_url) const {
+  const auto machine = std::ranges::find(machines_, client_url, &Machine::client_url);
+  if (machine == machines_.end()) return std::nullopt;
+  return static_cast<std::size_t>(machine - machines_.begin());
 }
 
 void SimMembers::start_all() {

@@ -22,6 +22,7 @@
 #include "sim/ports/disk_tree.h"
 #include "sim/ports/network.h"
 #include "sim/ports/world.h"
+#include "sim/sim_http_server.h"
 #include "sim/sim_log.h"
 
 namespace hansa::sim {
@@ -57,6 +58,8 @@ class SimMembers {
 
   // Makes the members notice and avoid slow ones. Call it before any start.
   void measure_speed() { measure_speed_ = true; }
+  // Makes the members see their traffic and redirect clients (sim_http_server.h). Call it before any start.
+  void steer_load() { steer_load_ = true; }
 
   // Starts the member's process. The member becomes ready once its node has started. REQUIRES: not running.
   void start(std::size_t i);
@@ -69,6 +72,7 @@ class SimMembers {
   void kill(std::size_t i, Loss loss);
 
   const io::NodeId& id(std::size_t i) const { return machines_[i].id; }
+  std::optional<std::size_t> member_at(const std::string& client_url) const;
   bool running(std::size_t i) const { return machines_[i].process != nullptr; }
   bool ready(std::size_t i) const { return node(i) != nullptr; }
   // Returns null until the member is ready.
@@ -129,7 +133,8 @@ class SimMembers {
     Process(SimNetwork& network, const io::NodeId& id, SimExecutor& executor)
         : peer(network, id, executor), starting(executor), requests(executor) {}
     SimPeer peer;
-    io::TaskScope starting;
+    std::optional<SimHttpServer> server;  // See steer_load().
+    io::TaskScope starting;               // Also has the task of `server`.
     io::TaskScope requests;
     std::unique_ptr<node::Node> node;
     std::string start_error;
@@ -145,6 +150,7 @@ class SimMembers {
     SimRandom random;
     SimLog log;
     io::NodeId id;
+    std::string client_url;  // Empty before the first start.
     std::uint64_t incarnations = 0;
     std::shared_ptr<Process> process;
     std::string client() const { return name + "/" + std::to_string(incarnations); }
@@ -184,12 +190,14 @@ class SimMembers {
     done.complete(process->ended ? std::nullopt : std::optional<T>(std::move(answer)));
   }
   io::Task<void> start_node(Machine* machine, std::shared_ptr<Process> process);
+  void start_server(Machine& machine);
   void end(Machine& machine);
   bool all_ready() const;
   read_lease::Settings draw_read_lease();
 
   bool busy_ = false;
   bool measure_speed_ = false;
+  bool steer_load_ = false;
   ReadLeases leases_;
   SimRandom lease_random_ = world_.random("read leases of members");
   std::uint64_t earlier_leased_reads_ = 0;  // Of the processes that have ended.

@@ -19,6 +19,7 @@ ClusterPushPull::ClusterPushPull(World& world, SimCluster& cluster, io::Duration
       etcd_random_(world.random("etcd warts")),  // Stored name.
       process_random_(world.random("processes")),
       message_random_(world.random("messages")),
+      link_random_(world.random("rollouts")),
       churn_(options_.churn && churn_random_.one_in(2) ? static_cast<Churn>(churn_random_.between(1, 5))
                                                        : Churn::none) {
   cuts_off_readers_ = options_.partitions;
@@ -40,7 +41,8 @@ void ClusterPushPull::run_all() {
   constexpr io::Duration join_timeout = std::chrono::minutes(1);
   SimRandom slowness = world_.random("slow members");
   const bool has_slow_member = slowness.one_in(4);
-  if (has_slow_member) cluster_.measure_speed();
+  if (has_slow_member || options_.full_links) cluster_.measure_speed();
+  if (options_.full_links) cluster_.steer_load();
   if (churn_ == Churn::joining && cluster_.size() > 1) churned_ = churn_random_.below(cluster_.size());
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     if (!is_absent(i)) cluster_.start(i);
@@ -58,6 +60,8 @@ void ClusterPushPull::run_all() {
     operating.spawn("operator", operate(clients_.back()));
     for (std::size_t i = 0; i < options_.clients; ++i) scope.spawn("client", client_loop(clients_[i]));
     scope.spawn("history", history_.run());
+    if (options_.full_links) scope.spawn("rollouts", run_rollouts());
+    if (has_only_full_links()) operating.spawn("watch liveness", watch_liveness());
     const auto report = [this](const std::string& what) { violation(what); };
     if (cluster_.is_busy()) scope.spawn("busy", run_busy_writers(world_, cluster_, grace_, report));
     SimRandom compactions = world_.random("early compactions");

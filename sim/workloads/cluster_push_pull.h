@@ -1,11 +1,12 @@
 // ClusterPushPull runs ClusterClients on a cluster with its own disks. Meanwhile members crash and restart, disks fail,
 // fill up or corrupt data, the network is partitioned, clocks jump and etcd misbehaves. One member may join late, be
-// drained, stay down for a long time, or lose its disk or have it rolled back.
+// drained, stay down for a long time, or lose its disk or have it rolled back. Rollouts may fill the members' links.
 //
 // In addition to the checks of the clients, the workload checks the following (see docs/design/promises.md):
 // - A push has two replicas when it is acknowledged, and all content has two when a drain finishes (P1, P5).
 // - A watermark never covers a blob that its disk lacks (P1, P5).
 // - Every view equals etcd's records, and every member is ready, has no alarm and recognises its disk.
+// - If full links are the only fault, no pull fails and no member is taken for dead (docs/design/rollouts.md).
 //
 // Restores of etcd and voters that lose data are not injected, because they necessarily lose acknowledged writes; see
 // oracle_run.h.
@@ -34,6 +35,7 @@ struct ClusterPushPullOptions {
   bool churn = true;  // Members join late, are lost, rolled back, drained or absent.
   bool partitions = true;
   bool etcd_faults = true;
+  bool full_links = false;
 };
 
 class ClusterPushPull : public ClusterClients {
@@ -43,6 +45,9 @@ class ClusterPushPull : public ClusterClients {
 
   // Starts the cluster, runs the workload, heals all faults and runs the checks.
   void run_all();
+
+  std::uint64_t rollout_pulls() const { return rollout_pulls_; }
+  std::uint64_t redirects() const { return redirects_; }  // Of the blobs of those pulls.
 
  protected:
   bool lacks_copies(const oci::Digest& digest) override { return cluster_.replica_count(digest) == 1; }
@@ -77,6 +82,14 @@ class ClusterPushPull : public ClusterClients {
   io::Task<bool> run_operator_command(Client& client, std::string verb, std::string id);
   bool has_left(const std::string& id);
   bool replace_drained();
+  // cluster_rollouts.cc
+  bool has_only_full_links() const;
+  io::Task<void> run_rollouts();
+  io::Duration fill_links();  // Returns the time at which they are free again.
+  io::Task<void> pull_until(Client& worker, std::string tag, Image image, io::Duration end);
+  io::Task<void> pull_blob(Client& worker, std::size_t member, oci::Digest digest);
+  void report_failed_pull(const std::string& what, const Error& error);
+  io::Task<void> watch_liveness();  // REQUIRES: has_only_full_links()
   // cluster_checks.cc
   virtual void check_all();
   void check_collected();
@@ -98,6 +111,7 @@ class ClusterPushPull : public ClusterClients {
   SimRandom etcd_random_;
   SimRandom process_random_;
   SimRandom message_random_;
+  SimRandom link_random_;
   const Churn churn_;
   std::optional<std::size_t> churned_;  // The affected member, once chosen.
   std::unique_ptr<SimTree> image_;      // A disk snapshot of churned_.
@@ -108,6 +122,8 @@ class ClusterPushPull : public ClusterClients {
   bool working_ = true;                 // Whether clients are still running.
   std::uint64_t losses_ = 0;            // Lost or rolled-back disks.
   io::Duration loss_at_{};              // When the last loss happened.
+  std::uint64_t rollout_pulls_ = 0;
+  std::uint64_t redirects_ = 0;
 };
 
 }  // namespace hansa::sim

@@ -66,6 +66,12 @@ Image draw_unique_image(SimRandom& random) {
   return make_image(config, {random.hex(layer_size_step), random.hex(layer_size_step)});
 }
 
+Image draw_large_image(SimRandom& random) {
+  const std::string config = draw_config(random);
+  const std::string filler(blob::chunk_size, 'x');
+  return make_image(config, {random.hex(layer_size_step) + filler, random.hex(layer_size_step) + filler});
+}
+
 Image draw_attachment(SimRandom& random, const Image& subject) {
   Image attachment;
   const std::string config = "{}";

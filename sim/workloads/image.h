@@ -34,6 +34,9 @@ Image draw_image(SimRandom& random);
 // Returns an image with two small layers that no other image has.
 Image draw_unique_image(SimRandom& random);
 
+// Returns an image with two layers that no other image has, and that are large enough for a redirect from a full link.
+Image draw_large_image(SimRandom& random);
+
 // Returns a referrer of `subject`, such as a signature. Attachments with the same subject and layer are identical.
 Image draw_attachment(SimRandom& random, const Image& subject);
 
