@@ -297,7 +297,7 @@ static std::string slow_commit_problem(io::Duration commit, const cluster::Statu
   } else if (worst.short_of_cpu) {
     advice += ", and the CPU limits of the members that are short of CPU time";
   }
-  return "etcd has a quorum but is slow: a commit takes up to " + std::to_string(io::milliseconds_in(commit)) +
+  return "etcd has a quorum but is slow: a commit takes at least " + std::to_string(io::milliseconds_in(commit)) +
          " ms; " + advice;
 }
 

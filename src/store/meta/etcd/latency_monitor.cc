@@ -1,6 +1,7 @@
 #include "store/meta/etcd/latency_monitor.h"
 
 #include <algorithm>
+#include <numeric>
 #include <set>
 #include <utility>
 
@@ -27,6 +28,11 @@ io::Task<void> send_filler_write(std::shared_ptr<Channel> channel, TxnRequest wr
 }
 
 }  // namespace
+
+io::Duration sustained_latency(const std::deque<io::Duration>& samples) {
+  if (std::accumulate(samples.begin(), samples.end(), io::Duration()) < min_measured_time) return {};
+  return std::ranges::min(samples);
+}
 
 struct LatencyMonitor::Race {
   std::shared_ptr<Channel> current;
@@ -211,6 +217,7 @@ void LatencyMonitor::lose_quorum() {
 }
 
 void LatencyMonitor::publish() {
+  sustained_ = sustained_latency(samples_);
   ports_.endpoints.set_latency(has_quorum_ && !samples_.empty() ? std::ranges::max(samples_) : io::Duration::zero());
 }
 

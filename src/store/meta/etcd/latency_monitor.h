@@ -23,6 +23,11 @@ inline constexpr io::Duration max_wait_for_latency = std::chrono::seconds(8);
 // A disk on which one fsync takes this long is frozen. These are the three seconds after which pulls may be stale (P6).
 inline constexpr io::Duration frozen_after = std::chrono::seconds(3);
 
+// Returns the lowest of the latest measurements, or 0 until they add up to min_measured_time. A slow disk delays every
+// commit, whereas a full link delays only those whose packets it loses.
+inline constexpr io::Duration min_measured_time = std::chrono::seconds(8);
+io::Duration sustained_latency(const std::deque<io::Duration>& samples);
+
 class LatencyMonitor {
  public:
   struct Ports {
@@ -43,6 +48,8 @@ class LatencyMonitor {
   bool is_undecided() const { return has_quorum_ && ports_.clock.monotonic() < undecided_until_.load(); }
   // Returns true if etcd has a quorum and is or may be slow, so that a late call is no sign of an outage.
   bool explains_delays() const { return is_undecided() || ports_.endpoints.is_slow(); }
+  // Returns sustained_latency() of the measurements. The deadlines follow the highest one instead.
+  io::Duration sustained() const { return sustained_; }
   // Returns true if frozen disks have left etcd without a quorum for at least frozen_after.
   bool is_frozen() const { return frozen_; }
 
@@ -65,6 +72,7 @@ class LatencyMonitor {
   io::Wakeup late_;
   std::atomic<bool> has_quorum_ = false;  // Known only during measurements.
   std::atomic<bool> frozen_ = false;
+  std::atomic<io::Duration> sustained_{};
   std::atomic<io::MonotonicTime> undecided_until_;
   io::MonotonicTime measured_at_;     // The last response to a measurement, or the start of the first one.
   std::deque<io::Duration> samples_;  // The newest measurements since the last fast one.

@@ -55,7 +55,7 @@ TEST_F(SlowEtcdTest, DeadlinesAndLeasesFollowTheLatencyUpToTheCeiling) {
   slow_down();
   EXPECT_TRUE(commits());
   EXPECT_TRUE(store_->health().reachable);
-  EXPECT_GE(store_->health().slow_commit, 4s);
+  EXPECT_GE(store_->health().slow_commit, 1s);
   EXPECT_EQ(store_->stretched(30s), io::max_stretched_deadline);
   EXPECT_TRUE(lease->is_outdated());
   etcd_.commit_time = {};
@@ -74,6 +74,12 @@ TEST_F(SlowEtcdTest, CommitsThatOutlastTheFirstMeasurementAreNoOutage) {
   EXPECT_TRUE(commits());
 }
 
+TEST(SustainedLatency, IgnoresTheCommitsThatLostPackets) {
+  EXPECT_EQ(sustained_latency({1s, 1s, 2s, 1s}), 0s);
+  EXPECT_EQ(sustained_latency({1s, 3s, 300ms, 2s, 1s, 1s}), 300ms);
+  EXPECT_EQ(sustained_latency({2s, 4s, 3s}), 2s);
+}
+
 TEST_F(SlowEtcdTest, RepeatedGrantCreatesOneLease) {
   etcd_.commit_time = 4s;
   const auto lease = sim::run(world_, executor_, store_->lease(10s));
@@ -85,9 +91,9 @@ TEST_F(SlowEtcdTest, FollowersMayMissTheirLeaderForOneSlowFsync) {
   slow_down();
   etcd_.set_down_endpoints({"two", "three"});
   world_.run_for(2s);
-  EXPECT_GE(store_->health().slow_commit, 4s);
+  EXPECT_GT(store_->stretched(1s), 4s);
   world_.run_for(2s);
-  EXPECT_EQ(store_->health().slow_commit, 0s);
+  EXPECT_EQ(store_->stretched(1s), 1s);
 }
 
 TEST_F(SlowEtcdTest, LostQuorumFailsABarrierWithinTheFixedDeadline) {

@@ -246,7 +246,7 @@ StoreHealth EtcdStore::health() const {
   health.db_used = space.size.used;
   health.db_limit = percent_of(space.quota, push_percent);
   health.space_problem = space_problem(space);
-  if (endpoints_.is_slow()) health.slow_commit = endpoints_.latency();
+  if (endpoints_.is_slow()) health.slow_commit = latency_.sustained();
   return health;
 }
 
