@@ -94,6 +94,20 @@ std::string_view to_string(ErrorCode code) {
   return "unknown";
 }
 
+std::string_view to_string(ErrorCause cause) {
+  switch (cause) {
+    case ErrorCause::none: return "none";
+    case ErrorCause::no_credentials: return "no_credentials";
+    case ErrorCause::voters_unsettled: return "voters_unsettled";
+    case ErrorCause::log_forked: return "log_forked";
+    case ErrorCause::metadata_full: return "metadata_full";
+    case ErrorCause::wrong_mode: return "wrong_mode";
+    case ErrorCause::policy: return "policy";
+    case ErrorCause::login_paused: return "login_paused";
+  }
+  return "none";
+}
+
 std::string_view to_string(Subject subject) {
   switch (subject) {
     case Subject::none: return "none";

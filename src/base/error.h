@@ -69,12 +69,14 @@ enum class ErrorCause : std::uint8_t {
   log_forked,        // A restore needs the operator to choose a branch of the commit log.
   metadata_full,     // etcd is out of space, as opposed to a disk. The message says how to free space.
   wrong_mode,        // The role of the site or the read-only switch forbids the operation (catalog/mode.h).
+  policy,            // A rule refuses the operation whatever the caller's permissions, so a login would not help.
+  login_paused,      // A login was not sent, because the other registry has refused it a moment ago. It is the last.
 };
 
 // Values for programs, which the API sends as members of an error's "detail" (docs/reference/api.md).
 using ErrorDetail = std::map<std::string, std::string>;
 
-// A peer receives only the code, the subject and the message.
+// A peer receives only the code, the subject, the cause and the message.
 struct [[nodiscard]] Error {
   ErrorCode code = ErrorCode::internal;
   Subject subject = Subject::none;
@@ -109,6 +111,7 @@ Error errno_error(int errno_value, std::string_view what, std::source_location w
 
 std::string_view to_string(ErrorCode code);
 std::string_view to_string(Subject subject);
+std::string_view to_string(ErrorCause cause);
 
 // Formats an error for logs as "not_found(blob): message [file:line]".
 std::string describe(const Error& error);

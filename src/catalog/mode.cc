@@ -11,9 +11,9 @@
 namespace hansa::catalog {
 namespace {
 
-// The subject makes the API send the message as it is, like that of a policy, and not ask the client to log in.
+// The cause makes the API send the message as it is, like that of a policy, and not ask the client to log in.
 Error final_refusal(std::string message) {
-  return make_error(ErrorCode::denied, Subject::reference, std::move(message))
+  return make_error(ErrorCode::denied, Subject::request, std::move(message))
       .with_cause(ErrorCause::wrong_mode)
       .with_details({{"refusedBy", "policy"}});
 }

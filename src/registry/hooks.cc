@@ -50,11 +50,14 @@ PullHook* Hooks::pull_hook(const oci::RepositoryName& repository) const {
 }
 
 Error policy_refusal(std::string reason) {
-  return make_error(ErrorCode::denied, Subject::reference, std::move(reason)).with_details({{"refusedBy", "policy"}});
+  return make_error(ErrorCode::denied, Subject::request, std::move(reason))
+      .with_cause(ErrorCause::policy)
+      .with_details({{"refusedBy", "policy"}});
 }
 
 bool is_policy_refusal(const Error& error) {
-  return error.code == ErrorCode::denied && error.subject == Subject::reference;
+  return error.code == ErrorCode::denied &&
+         (error.cause == ErrorCause::policy || error.cause == ErrorCause::wrong_mode);
 }
 
 Error quota_refusal(const std::string& explanation, QuotaUse use) {

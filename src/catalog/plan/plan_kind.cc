@@ -59,14 +59,15 @@ Result<Plan> guarded_kind_plan(const Planning& planning, const oci::RepositoryNa
 
 }  // namespace
 
-// The subject marks a refusal that no login can lift, so that an anonymous client gets 403 and no challenge.
+// The cause marks a refusal that no login can lift, so that an anonymous client gets 403 and no challenge.
 Error push_into_cache(const oci::RepositoryName& name, const std::string& upstream) {
   return make_error(
-             ErrorCode::denied, Subject::reference,
+             ErrorCode::denied, Subject::repository,
              fmt::format("{0} is a cache{1} and takes no pushes; push to another name. To keep, tag or sign a cached "
                          "image, copy it with `hansa images promote {0}:TAG OTHER:TAG`. To use this name for your own "
                          "images, an administrator runs `hansa sync set-kind {0} hosted --drop`",
                          name.text(), upstream.empty() ? "" : " of " + upstream))
+      .with_cause(ErrorCause::policy)
       .with_details({{"refusedBy", "cache"}});
 }
 

@@ -159,5 +159,11 @@ TEST(HttpPeers, HeartbeatsOverTlsDoNotWaitForTheRequestLoops) {
   check_heartbeats_pass_blocked_loops(fixture);
 }
 
+TEST(HttpPeers, AnErrorKeepsItsCause) {
+  EXPECT_EQ(read_error(error_text(make_error(ErrorCode::denied, "no").with_cause(ErrorCause::policy))).cause,
+            ErrorCause::policy);
+  EXPECT_EQ(read_error(error_text(make_error(ErrorCode::denied, "no"))).cause, ErrorCause::none);
+}
+
 }  // namespace
 }  // namespace hansa::peer::http_peers_test

@@ -158,9 +158,10 @@ bool has_valid_mac(const Reply& reply, const http::Headers& headers, std::string
 
 std::string error_text(const Error& error) {
   const ErrorCode code = error.code == ErrorCode::cancelled ? ErrorCode::ambiguous : error.code;
-  const Json json{{"code", to_string(code)},
-                  {"subject", to_string(error.subject)},
-                  {"message", error.message.substr(0, max_message_bytes)}};
+  Json json{{"code", to_string(code)},
+            {"subject", to_string(error.subject)},
+            {"message", error.message.substr(0, max_message_bytes)}};
+  if (error.cause != ErrorCause::none) json["cause"] = to_string(error.cause);
   return format_json(json);
 }
 
@@ -169,7 +170,8 @@ Error read_error(std::string_view text) {
   const std::string message = json_string(json, "message");
   return make_error(parse_enum(json_string(json, "code"), ErrorCode::internal, ErrorCode::internal),
                     parse_enum(json_string(json, "subject"), Subject::file, Subject::none),
-                    message.empty() ? "a peer sent a malformed error" : message);
+                    message.empty() ? "a peer sent a malformed error" : message)
+      .with_cause(parse_enum(json_string(json, "cause"), ErrorCause::login_paused, ErrorCause::none));
 }
 
 namespace {

@@ -96,7 +96,8 @@ Error login_fault(const io::HttpAnswer& answer, const std::string& server, Pause
 }
 
 // Returns a bearer token. Fails with ErrorCode::unauthenticated if the service refuses, and otherwise with a transient
-// error or ErrorCode::cancelled. Subject::config marks a login that was not sent. The references must outlive the task.
+// error or ErrorCode::cancelled. ErrorCause::login_paused marks a login that was not sent. The
+// references must outlive the task.
 io::Task<Result<cloud::Expiring<std::string>>> fetch_token(const Transport& transport, Pauses& pauses,
                                                            const TokenQuery& query, io::WallTime now) {
   if (query.trusted) HANSA_CO_RETURN_IF_ERROR(pauses.admit(query.login));
@@ -216,7 +217,7 @@ io::Task<Result<Authenticator::Grant>> Authenticator::add_token(const Audience& 
   }
   if (error.code == ErrorCode::cancelled) co_return error;
   // After a failure the registry may name another token service, so the next request asks it again.
-  const bool was_sent = error.subject != Subject::config;
+  const bool was_sent = error.cause != ErrorCause::login_paused;
   forget(audience, grant.token, was_sent);
   if (!was_sent) co_return pauses_.login_error();
   if (error.code != ErrorCode::unauthenticated) co_return error;

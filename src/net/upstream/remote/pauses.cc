@@ -58,7 +58,8 @@ Result<void> Pauses::admit(const credentials::Login& login) {
   if (refused_ != login) refused_.reset();
   if (!refused_) return {};
   const io::MonotonicTime now = ports_.clock.monotonic();
-  if (now < next_login_) return make_error(ErrorCode::unauthenticated, Subject::config, describe_login());
+  if (now < next_login_)
+    return make_error(ErrorCode::unauthenticated, describe_login()).with_cause(ErrorCause::login_paused);
   next_login_ = now + first_login_pause;
   return {};
 }
@@ -85,7 +86,7 @@ void Pauses::note_accepted(const credentials::Login& login) {
 
 Error Pauses::login_error() const {
   const MutexLock lock(mutex_);
-  return make_error(ErrorCode::unauthenticated, Subject::config, describe_login());
+  return make_error(ErrorCode::unauthenticated, describe_login()).with_cause(ErrorCause::login_paused);
 }
 
 // Anonymous clients see this text, so it omits the user name.

@@ -117,7 +117,7 @@ class RemoteClient final : public Client {
     if (result) co_return result;
     Error error = std::move(result).error();
     error.code = public_code(error.code);
-    if (error.subject == Subject::none || error.subject == Subject::config) error.subject = subject;
+    if (error.subject == Subject::none) error.subject = subject;
     co_return std::move(error).with_context(context);
   }
 
