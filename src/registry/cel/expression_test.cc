@@ -119,6 +119,25 @@ TEST(Expression, CostIsLimitedAndNoOperatorHidesTheFailure) {
   EXPECT_EQ(outcome(run("claims.list.all(a, a == 1)", claims)), "true");
 }
 
+TEST(Expression, AComputedPatternCostsLittleUnlessItExpands) {
+  List groups;
+  for (int i = 1; i <= 500; ++i) groups.push_back(Value::string("team" + std::to_string(i)));
+  const Value claims = Value::list(groups);
+  EXPECT_EQ(outcome(run("claims.exists(g, 'team500/app'.matches('^' + g + '/'))", claims)), "true");
+  EXPECT_EQ(outcome(run("claims.exists(g, 'team500/app'.matches('^' + g + '/[a-z0-9]+$'))", claims)), "true");
+  for (const std::string part : {"(a{1000}){0}", R"(\\pL[)", "(?i)[a-z]"}) {
+    const auto result = run("claims.exists(g, ''.matches(g + '" + part + "'))", claims);
+    ASSERT_FALSE(result) << part;
+    EXPECT_EQ(result.error().code, ErrorCode::too_large) << part;
+  }
+}
+
+TEST(Expression, ANamedGroupWorksOrItsRefusalShowsTheOtherForm) {
+  EXPECT_THAT(refusal("req.tag.matches('(?<name>a)')"), testing::AnyOf("accepted", HasSubstr("(?P<name>...)")));
+  EXPECT_EQ(refusal("req.tag.matches('(?P<name>a)')"), "accepted");
+  EXPECT_THAT(refusal("req.tag.matches('(?<=a)b')"), testing::AllOf(HasSubstr("invalid"), Not(HasSubstr("named"))));
+}
+
 TEST(Expression, ErrorsDoNotQuoteVariables) {
   const Value claims = Value::string("(secret");
   for (const char* source : {"int(claims)", "timestamp(claims)", "{'a': 1}[claims]", "''.matches(claims)"}) {

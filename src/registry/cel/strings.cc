@@ -11,7 +11,8 @@ namespace hansa::cel {
 namespace {
 
 constexpr std::int64_t max_pattern_memory = 1 << 20;  // In bytes.
-constexpr std::size_t pattern_compilation_cost = 2000;
+constexpr std::size_t simple_pattern_cost = 100;      // For compiling a computed pattern, like the next one.
+constexpr std::size_t complex_pattern_cost = 2000;
 constexpr std::size_t search_steps_per_unit = 256;  // A search takes at most text length times pattern size steps.
 
 Result<std::shared_ptr<const re2::RE2>> compile_pattern(const std::string& text) {
@@ -21,7 +22,20 @@ Result<std::shared_ptr<const re2::RE2>> compile_pattern(const std::string& text)
   auto pattern = std::make_shared<const re2::RE2>(text, options);
   if (pattern->ok()) return pattern;
   // RE2 appends the faulty part of the pattern after a colon.
-  return failure("the regular expression is invalid (" + pattern->error().substr(0, pattern->error().find(':')) + ")");
+  const std::string reason = pattern->error().substr(0, pattern->error().find(':'));
+  // Versions of RE2 before 2023 know only one form of a named group.
+  const bool may_name_group = text.contains("(?<") && !text.contains("(?<=") && !text.contains("(?<!");
+  const bool needs_prefix = may_name_group && pattern->error_code() == re2::RE2::ErrorBadPerlOp;
+  return failure("the regular expression is invalid (" + reason + ")" +
+                 (needs_prefix ? "; write a named group as (?P<name>...)" : ""));
+}
+
+// Compiling takes time in proportion to the text, unless it expands a counted repetition or a Unicode class, or folds
+// the case of a range. The size of the result does not reveal that work if the compilation fails or discards it.
+std::size_t compilation_cost(std::string_view text) {
+  const bool expands =
+      text.contains('{') || text.contains("\\p") || text.contains("\\P") || (text.contains("(?") && text.contains('['));
+  return (expands ? complex_pattern_cost : simple_pattern_cost) + text.size();
 }
 
 Result<void> prepare_matches(Node& call) {
@@ -33,7 +47,7 @@ Result<void> prepare_matches(Node& call) {
 Result<Value> matches(const Arguments& a) {
   auto pattern = a.call.pattern;
   if (!pattern) {
-    HANSA_RETURN_IF_ERROR(a.budget.spend(pattern_compilation_cost + a.text(1).size()));
+    HANSA_RETURN_IF_ERROR(a.budget.spend(compilation_cost(a.text(1))));
     HANSA_TRY(pattern, compile_pattern(a.text(1)));
     HANSA_RETURN_IF_ERROR(a.budget.spend(static_cast<std::size_t>(pattern->ProgramSize())));
   }
