@@ -14,6 +14,7 @@
 #include "net/cloud/testing/test_ports.h"
 #include "net/http/testing/certificates.h"
 #include "net/jose/issuer.h"
+#include "net/jose/sign.h"
 #include "net/jose/testing/signer.h"
 
 namespace hansa::jose::jose_test {
@@ -72,6 +73,25 @@ TEST(Signature, OfTheExampleInRfc8037IsValid) {
   EXPECT_FALSE(keys.at(0).verifies(Algorithm::eddsa, text + "x", signature.value()));
 }
 
+TEST(Signature, Ed25519HasTwoNames) {
+  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"),
+                                                                EVP_PKEY_free);
+  const std::unique_ptr<BIO, decltype(&BIO_free)> out(BIO_new(BIO_s_mem()), BIO_free);
+  PEM_write_bio_PrivateKey(out.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  std::string pem(BIO_ctrl_pending(out.get()), '\0');
+  BIO_read(out.get(), pem.data(), static_cast<int>(pem.size()));
+  std::string point(32, '\0');
+  std::size_t size = point.size();
+  EVP_PKEY_get_raw_public_key(key.get(), reinterpret_cast<unsigned char*>(point.data()), &size);
+  for (const char* of_token : {"EdDSA", "Ed25519"}) {
+    const std::string token = must(sign_token(of_token, pem, "", some_claims.dump()));
+    for (const char* of_key : {"EdDSA", "Ed25519"}) {
+      const json jwk = {{"kty", "OKP"}, {"crv", "Ed25519"}, {"alg", of_key}, {"x", base64url_encode(point)}};
+      EXPECT_EQ(verified(token, jwks({jwk})), "ok") << of_token << " " << of_key;
+    }
+  }
+}
+
 TEST(Signature, UsesOnlyAlgorithmsThatTheKeyPermits) {
   const Signer& rsa = rsa_signer();
   for (const char* name : {"none", "None", "HS256", "rs256", ""}) {
@@ -81,7 +101,7 @@ TEST(Signature, UsesOnlyAlgorithmsThatTheKeyPermits) {
                 HasSubstr("is not signed with"));
   }
   const Signer elliptic;
-  for (const char* name : {"RS256", "ES384", "EdDSA"}) {
+  for (const char* name : {"RS256", "ES384", "EdDSA", "Ed25519"}) {
     EXPECT_THAT(verified(elliptic.sign(some_claims, {{"alg", name}}), elliptic.pem()), HasSubstr("no known key"));
   }
   json restricted = rsa.jwk();

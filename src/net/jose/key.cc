@@ -55,6 +55,7 @@ bool check_signature(EVP_PKEY* key, const Scheme& scheme, std::string_view messa
 }  // namespace
 
 std::optional<Algorithm> parse_algorithm(std::string_view name) {
+  if (name == "Ed25519") return Algorithm::eddsa;  // RFC 9864. No other curve of EdDSA exists here.
   const auto found = std::ranges::find(schemes, name, &Scheme::name);
   if (found == schemes.end()) return std::nullopt;
   return static_cast<Algorithm>(found - schemes.begin());

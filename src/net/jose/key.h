@@ -29,7 +29,7 @@ inline constexpr int max_rsa_bits = 8192;
 
 enum class Algorithm : std::uint8_t { rs256, rs384, rs512, ps256, ps384, ps512, es256, es384, es512, eddsa };
 
-// Converts a name of RFC 7518 or RFC 8037, such as "RS256". Returns nullopt for every other text.
+// Converts a name of RFC 7518, 8037 or 9864, such as "RS256". Returns nullopt for every other text.
 std::optional<Algorithm> parse_algorithm(std::string_view name);
 
 struct PublicKey {

@@ -67,13 +67,13 @@ std::optional<std::string> sign_with_key(const Scheme& scheme, std::string_view 
 }  // namespace
 
 Result<std::string> sign_jws(std::string_view algorithm, std::string_view pem, std::string_view content) {
-  const auto found = std::ranges::find(schemes, algorithm, &Scheme::name);
-  if (found == schemes.end()) {
+  const auto found = parse_algorithm(algorithm);
+  if (!found) {
     std::string names;
     for (const Scheme& known : schemes) names.append(" ").append(known.name);
     return make_error(ErrorCode::invalid, "the algorithm must be one of" + names);
   }
-  auto signature = sign_with_key(*found, pem, content);
+  auto signature = sign_with_key(schemes.at(std::to_underlying(*found)), pem, content);
   ERR_clear_error();  // The queue belongs to this thread, and would confuse its next user.
   if (signature) return std::move(*signature);
   return make_error(ErrorCode::invalid, "there is no unencrypted PEM key for " + std::string(algorithm));

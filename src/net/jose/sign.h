@@ -8,8 +8,8 @@
 
 namespace hansa::jose {
 
-// Returns the raw signature of `content`. `algorithm` is RS, PS or ES followed by 256, 384 or 512, or EdDSA. Takes a
-// few milliseconds. Fails with ErrorCode::invalid unless `pem` is an unencrypted private key for that algorithm.
+// Returns the raw signature of `content`. `algorithm` is a name that parse_algorithm() accepts. Takes a few
+// milliseconds. Fails with ErrorCode::invalid unless `pem` is an unencrypted private key for that algorithm.
 Result<std::string> sign_jws(std::string_view algorithm, std::string_view pem, std::string_view content);
 
 // Returns a token in the compact serialization. `claims` is a JSON object, and `key_id` may be empty. Fails like
