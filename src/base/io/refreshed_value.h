@@ -75,6 +75,12 @@ class RefreshedValue {
     return is_valid() && now() < refresh_at_ ? value_ : nullptr;
   }
 
+  // Returns the value if it is valid, even if it is stale, and null otherwise.
+  Value valid() {
+    const MutexLock lock(mutex_);
+    return is_valid() ? value_ : nullptr;
+  }
+
   // Discards the value, unless the last fetch ended less than `min_age` ago.
   void invalidate(Duration min_age) {
     const MutexLock lock(mutex_);

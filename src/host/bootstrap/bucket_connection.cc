@@ -108,8 +108,9 @@ Result<std::unique_ptr<BucketConnection>> BucketConnection::open(Ports ports, co
   return connection;
 }
 
-cloud::DriverPorts BucketConnection::driver_ports() const {
-  return server::system_driver_ports(*http_, ports_.disk, ports_.clock, ports_.random, ports_.log);
+cloud::DriverPorts BucketConnection::driver_ports() {
+  return server::system_driver_ports(*http_, ports_.disk, ports_.clock, ports_.random, ports_.log,
+                                     &credential_fetches_);
 }
 
 Result<void> BucketConnection::open_drivers() {

@@ -24,6 +24,7 @@
 #include "host/config/config.h"
 #include "host/node/bucket/descriptor.h"
 #include "host/node/node.h"
+#include "net/cloud/background_fetches.h"
 #include "net/cloud/driver_ports.h"
 #include "store/meta/dynamodb/table_log.h"
 #include "store/meta/etcd/grpc_channel.h"
@@ -71,7 +72,7 @@ class BucketConnection {
 
  private:
   BucketConnection(Ports ports, const config::Config& config) : ports_(ports), config_(config) {}
-  cloud::DriverPorts driver_ports() const;
+  cloud::DriverPorts driver_ports();
   Result<void> open_drivers();
   io::Task<Result<void>> find_descriptor(Purpose purpose);
   io::Task<Result<void>> open_table(std::string cluster, meta::dynamodb::MissingTable missing);
@@ -86,6 +87,7 @@ class BucketConnection {
   const Ports ports_;
   const config::Config& config_;
   std::unique_ptr<io::HttpClient> http_;
+  cloud::BackgroundFetches credential_fetches_{ports_.loops.executor(0)};
   std::map<std::string, std::unique_ptr<object_store::CountingStore>> stores_;
   std::map<std::string, std::unique_ptr<BucketCredentials>> credentials_;  // Has the keys of `stores_`.
   node::Descriptor descriptor_;

@@ -30,14 +30,15 @@ io::Task<Result<io::Exit>> run_in_shell(std::string command_line) {
 }  // namespace
 
 cloud::DriverPorts system_driver_ports(io::HttpClient& http, io::Disk& disk, io::Clock& clock, io::Random& random,
-                                       Logger& log) {
+                                       Logger& log, cloud::BackgroundFetches* background) {
   return {.http = http,
           .disk = disk,
           .clock = clock,
           .random = random,
           .log = log,
           .environment = environment_variable,
-          .shell = run_in_shell};
+          .shell = run_in_shell,
+          .background = background};
 }
 
 Result<std::unique_ptr<object_store::ObjectStore>> open_object_store(cloud::DriverPorts ports,

@@ -24,7 +24,8 @@ bool is_rejection(const Reply& reply) {
 Session::Session(cloud::DriverPorts ports, SessionOptions options)
     : ports_(std::move(ports)),
       options_(std::move(options)),
-      chain_(ports_.clock, ports_.log, [this] { return fetch_credentials(ports_, options_.target.scope.region); }) {}
+      chain_(ports_,
+             [copy = ports_, region = options_.target.scope.region] { return fetch_credentials(copy, region); }) {}
 
 io::Task<Result<Reply>> Session::send(Request request) {
   HANSA_CO_TRY(const Credentials keys, co_await credentials());

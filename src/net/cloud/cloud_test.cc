@@ -152,5 +152,88 @@ TEST_F(CredentialCacheTest, WaiterFetchesWhenTheFetchingCallerIsCancelled) {
   EXPECT_EQ(second, "2");
 }
 
+// Each fetch waits for `release`, and then returns its own number, valid for an hour.
+class BackgroundRenewal : public ::testing::Test {
+ protected:
+  io::Task<Result<Expiring<int>>> fetch() {
+    const int number = ++fetches;
+    started.notify();
+    const bool released = co_await release.wait();
+    if (!released) {
+      ++cancelled;
+      co_return make_error(ErrorCode::cancelled, "cancelled");
+    }
+    if (fails) co_return make_error(ErrorCode::unavailable, "the source is away");
+    co_return Expiring<int>{.value = number, .expires = ports.clock.wall() + 1h};
+  }
+  CredentialCache<int> make_cache() {
+    DriverPorts driver = ports.ports();
+    driver.background = &*background;
+    return {driver, [this] { return fetch(); }};
+  }
+  int get() { return must(ports.run(cache->get())); }
+  void start_a_renewal() {
+    release.notify();
+    EXPECT_EQ(get(), 1);
+    ports.run(started.wait());
+    ports.clock.advance(50min);
+    EXPECT_EQ(get(), 1);
+    ports.run(started.wait());
+  }
+
+  testing::TestPorts ports;
+  io::Wakeup started;
+  io::Wakeup release;
+  std::atomic<int> fetches = 0;
+  std::atomic<int> cancelled = 0;
+  std::atomic<bool> fails = false;
+  std::optional<BackgroundFetches> background{std::in_place, ports.net.executor()};
+  std::optional<CredentialCache<int>> cache = make_cache();
+};
+
+TEST_F(BackgroundRenewal, OutlastsTheLimitOfARequestAndDelaysNone) {
+  start_a_renewal();
+  EXPECT_EQ(outcome(ports.run(io::sleep_for(renewal_timeout + 100ms))), "ok");
+  ports.clock.advance(renewal_interval);
+  EXPECT_EQ(get(), 1);
+  release.notify();
+  while (get() == 1) continue;
+  EXPECT_EQ(get(), 2);
+  EXPECT_EQ(cancelled, 0);
+}
+
+TEST_F(BackgroundRenewal, AFirstFetchOutlastsItsCaller) {
+  EXPECT_THAT(outcome(ports.run(io::with_deadline(1ms, cache->get()))), StartsWith("timeout"));
+  release.notify();
+  EXPECT_EQ(get(), 1);
+  EXPECT_EQ(cancelled, 0);
+}
+
+TEST_F(BackgroundRenewal, AFailureReachesOnlyCallersWithoutValidCredentials) {
+  start_a_renewal();
+  fails = true;
+  EXPECT_EQ(get(), 1);
+  ports.clock.advance(10min);
+  auto get_after_release = [this]() -> io::Task<Result<int>> {
+    release.notify();
+    co_return co_await cache->get();
+  };
+  EXPECT_THAT(outcome(ports.run(get_after_release())), ::testing::HasSubstr("the source is away"));
+}
+
+TEST_F(BackgroundRenewal, OutlivesItsCacheAndEndsWithItsOwner) {
+  start_a_renewal();
+  cache.reset();
+  EXPECT_EQ(cancelled, 0);
+  background.reset();
+  EXPECT_EQ(cancelled, 1);
+}
+
+TEST_F(BackgroundRenewal, CallersFetchByThemselvesAfterTheClose) {
+  ports.run(background->close());
+  release.notify();
+  EXPECT_EQ(get(), 1);
+}
+
 }  // namespace
 }  // namespace hansa::cloud::cloud_test

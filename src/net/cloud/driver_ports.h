@@ -13,6 +13,8 @@
 
 namespace hansa::cloud {
 
+class BackgroundFetches;
+
 // All references must outlive the driver.
 struct DriverPorts {
   io::HttpClient& http;
@@ -25,6 +27,8 @@ struct DriverPorts {
   // Runs a shell command line with the environment of this process, and fails like io::Process::run(). Null where
   // no program may run.
   std::function<io::Task<Result<io::Exit>>(std::string command_line)> shell = nullptr;
+  // Runs the fetches of credentials. If it is null, each one runs inside the request that needs it.
+  BackgroundFetches* background = nullptr;
 };
 
 }  // namespace hansa::cloud

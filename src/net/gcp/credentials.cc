@@ -81,43 +81,46 @@ io::Task<Result<cloud::TokenRequest>> exchange_request(const cloud::DriverPorts&
   co_return request;
 }
 
-}  // namespace
-
-Credentials::Credentials(const cloud::DriverPorts& ports, Identity identity, std::string scope)
-    : ports_(ports),
-      identity_(std::move(identity)),
-      scope_(std::move(scope)),
-      source_token_(ports.clock, ports.log, [this] { return fetch_source_token(); }),
-      token_(ports.clock, ports.log, [this] { return fetch_token(); }),
-      signer_(ports.clock, ports.log, [this] { return fetch_signer(); }) {}
-
-io::Task<Result<cloud::AccessToken>> Credentials::fetch_source_token() {
+io::Task<Result<cloud::AccessToken>> fetch_source_token(const cloud::DriverPorts& ports, const Identity& identity,
+                                                        const std::string& wanted_scope) {
   cloud::TokenRequest request;
-  if (const auto* account = std::get_if<ServiceAccount>(&identity_.source)) {
-    const char* scope = identity_.impersonation ? platform_scope : scope_.c_str();
-    HANSA_CO_TRY(request, co_await assertion_request(*account, scope, ports_.clock.wall()));
-  } else if (const auto* external = std::get_if<ExternalAccount>(&identity_.source)) {
-    HANSA_CO_TRY(request, co_await exchange_request(ports_, *external));
-  } else if (const auto* user = std::get_if<AuthorizedUser>(&identity_.source)) {
+  if (const auto* account = std::get_if<ServiceAccount>(&identity.source)) {
+    const char* scope = identity.impersonation ? platform_scope : wanted_scope.c_str();
+    HANSA_CO_TRY(request, co_await assertion_request(*account, scope, ports.clock.wall()));
+  } else if (const auto* external = std::get_if<ExternalAccount>(&identity.source)) {
+    HANSA_CO_TRY(request, co_await exchange_request(ports, *external));
+  } else if (const auto* user = std::get_if<AuthorizedUser>(&identity.source)) {
     request = cloud::form_request(user->token_url, {{"grant_type", "refresh_token"},
                                                     {"client_id", user->client_id},
                                                     {"client_secret", user->client_secret},
                                                     {"refresh_token", user->refresh_token}});
   } else {
-    request = metadata_request(std::get<MetadataServer>(identity_.source), "token");
+    request = metadata_request(std::get<MetadataServer>(identity.source), "token");
   }
-  co_return co_await cloud::request_token(ports_, std::move(request));
+  co_return co_await cloud::request_token(ports, std::move(request));
 }
 
-io::Task<Result<cloud::AccessToken>> Credentials::fetch_token() {
-  if (!identity_.impersonation) co_return co_await fetch_source_token();
-  HANSA_CO_TRY(const std::string source, co_await source_token_.get());
-  const Json body = {{"scope", Json::array({scope_})}, {"delegates", identity_.impersonation->delegates}};
-  const std::string url = identity_.impersonation->url + ":generateAccessToken";
-  auto token = co_await cloud::request_token(ports_, cloud::json_request(url, source, format_json(body)));
-  if (!token && token.error().code == ErrorCode::unauthenticated) source_token_.invalidate();
+io::Task<Result<cloud::AccessToken>> fetch_token(const cloud::DriverPorts& ports, const Identity& identity,
+                                                 const std::string& scope,
+                                                 const cloud::CredentialCache<std::string>& source_token) {
+  if (!identity.impersonation) co_return co_await fetch_source_token(ports, identity, scope);
+  HANSA_CO_TRY(const std::string source, co_await source_token.get());
+  const Json body = {{"scope", Json::array({scope})}, {"delegates", identity.impersonation->delegates}};
+  const std::string url = identity.impersonation->url + ":generateAccessToken";
+  auto token = co_await cloud::request_token(ports, cloud::json_request(url, source, format_json(body)));
+  if (!token && token.error().code == ErrorCode::unauthenticated) source_token.invalidate();
   co_return token;
 }
+
+}  // namespace
+
+Credentials::Credentials(const cloud::DriverPorts& ports, Identity identity, const std::string& scope)
+    : ports_(ports),
+      identity_(std::move(identity)),
+      source_token_(ports, [ports, who = identity_, scope] { return fetch_source_token(ports, who, scope); }),
+      token_(ports, [ports, who = identity_, scope,
+                     source = source_token_] { return fetch_token(ports, who, scope, source); }),
+      signer_(ports.clock, ports.log, [this] { return fetch_signer(); }) {}
 
 io::Task<Result<cloud::Expiring<std::string>>> Credentials::fetch_signer() {
   std::string email;

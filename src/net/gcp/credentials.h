@@ -16,7 +16,7 @@ inline constexpr const char* storage_scope = "https://www.googleapis.com/auth/de
 class Credentials {
  public:
   // `ports` must outlive this object. `scope` limits the tokens of service accounts.
-  Credentials(const cloud::DriverPorts& ports, Identity identity, std::string scope = storage_scope);
+  Credentials(const cloud::DriverPorts& ports, Identity identity, const std::string& scope = storage_scope);
 
   const Identity& identity() const { return identity_; }
   io::Task<Result<std::string>> access_token() { return token_.get(); }
@@ -30,13 +30,10 @@ class Credentials {
   io::Task<Result<std::string>> sign(std::string message);
 
  private:
-  io::Task<Result<cloud::AccessToken>> fetch_token();
-  io::Task<Result<cloud::AccessToken>> fetch_source_token();
   io::Task<Result<cloud::Expiring<std::string>>> fetch_signer();
 
   const cloud::DriverPorts& ports_;
   const Identity identity_;
-  const std::string scope_;
   cloud::CredentialCache<std::string> source_token_;  // Used only with impersonation.
   cloud::CredentialCache<std::string> token_;
   cloud::CredentialCache<std::string> signer_;

@@ -45,7 +45,9 @@ Result<std::unique_ptr<BackupPlace>> BackupPlace::open(const std::string& argume
     auto* s3 = std::get_if<object_store::S3Settings>(&settings.driver);
     if (s3 != nullptr && !s3->object_acl.starts_with("bucket-owner")) s3->object_acl = "private";
     place->http_ = http::curl::make_client(host.loops());
-    const auto driver = server::system_driver_ports(*place->http_, ports.disk, ports.clock, ports.random, ports.log);
+    auto& fetches = place->credential_fetches_.emplace(host.executor());
+    const auto driver =
+        server::system_driver_ports(*place->http_, ports.disk, ports.clock, ports.random, ports.log, &fetches);
     HANSA_TRY(place->bucket_, server::open_object_store(driver, settings));
     place->storage_ = backup::make_bucket_storage(*place->bucket_);
   } else {

@@ -12,6 +12,7 @@
 #include "extensions/backup/source.h"
 #include "extensions/backup/verify.h"
 #include "host/cli/offline_node.h"
+#include "net/cloud/background_fetches.h"
 
 namespace hansa::cli {
 
@@ -27,6 +28,7 @@ class BackupPlace {
 
  private:
   std::unique_ptr<io::HttpClient> http_;
+  std::optional<cloud::BackgroundFetches> credential_fetches_;
   std::unique_ptr<object_store::ObjectStore> bucket_;
   std::unique_ptr<backup::Storage> storage_;
   std::optional<backup::Destination> destination_;

@@ -36,6 +36,7 @@ class BearerLogin final : public Extension {
   Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& settings) override;
   void commit_logins() override;
   Result<void> start(const config::Config& config, Endpoints& endpoints) override;
+  void stop() override { io::asio::run_and_wait(host_.loops.executor(0), credential_fetches_.close()); }
 
  private:
   Result<std::vector<std::shared_ptr<bearer::TokenIssuer>>> make_issuers(const bearer::Settings& wanted);
@@ -48,6 +49,7 @@ class BearerLogin final : public Extension {
   Host& host_;
   const std::unique_ptr<io::Disk> disk_ = io::asio::posix_disk();
   std::unique_ptr<io::HttpClient> http_;  // Created on first use.
+  cloud::BackgroundFetches credential_fetches_{host_.loops.executor(0)};
   bearer::TokenCounts counts_;
   std::vector<std::weak_ptr<jose::Issuer>> providers_;  // Owned by the methods that are in force, like secret_keys_.
   bearer::SecretSettings secret_;
@@ -135,7 +137,8 @@ std::shared_ptr<jose::Issuer> BearerLogin::provider_for(const jose::IssuerOption
 
 Result<std::shared_ptr<bearer::ServerKeys>> BearerLogin::keys_in_secret(const bearer::SecretSettings& secret) {
   if (auto known = secret_keys_.lock(); known != nullptr && secret == secret_) return known;
-  const auto ports = system_driver_ports(http_client(), *disk_, host_.clock, host_.random, host_.log);
+  const auto ports =
+      system_driver_ports(http_client(), *disk_, host_.clock, host_.random, host_.log, &credential_fetches_);
   auto keys = bearer::secret_keys(ports, secret);
   if (!keys) return bearer_setting_error("awsSecretsManager", keys.error());
   secret_ = secret;

@@ -98,7 +98,9 @@ class SourceImport {
     HANSA_TRY(const object_store::Settings settings, config::read_store_argument(out_.call.text("SOURCE")));
     const node::Ports& ports = offline.ports();
     const auto client = http::curl::make_client(offline.loops());
-    const auto driver = server::system_driver_ports(*client, ports.disk, ports.clock, ports.random, ports.log);
+    cloud::BackgroundFetches fetches(offline.executor());
+    const auto driver =
+        server::system_driver_ports(*client, ports.disk, ports.clock, ports.random, ports.log, &fetches);
     HANSA_TRY(const auto bucket, server::open_object_store(driver, settings));
     return from_tree(*importer::make_bucket_tree(*bucket), std::move(options));
   }

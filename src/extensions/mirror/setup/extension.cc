@@ -57,6 +57,7 @@ class Mirroring {
   bool is_public(const oci::RepositoryName& repository) const;
   maintenance::MirrorUse use_of(const oci::RepositoryName& repository) const;
   const mirror::Upstreams& upstreams() const { return upstreams_; }
+  io::Task<void> stop() { return credential_fetches_.close(); }
 
   using Requests = std::map<std::pair<std::string, std::string>, std::uint64_t>;  // By method and status code.
   std::map<std::string, Requests> requests() const;                               // By the upstream's name.
@@ -71,6 +72,7 @@ class Mirroring {
   mutable Mutex mutex_;
   // By the upstream's name. Entries are never removed, because a download can outlast a reload.
   std::map<std::string, std::unique_ptr<CountingClient>> clients_ HANSA_GUARDED_BY(mutex_);
+  cloud::BackgroundFetches credential_fetches_{ports_.loops.executor(0)};
   std::shared_ptr<const auth::ConfiguredPolicy> policy_ HANSA_GUARDED_BY(mutex_);
   bool has_login_ HANSA_GUARDED_BY(mutex_) = true;
   config::Sync sync_;
@@ -124,7 +126,8 @@ Result<std::shared_ptr<const mirror::Upstream>> Mirroring::make_upstream(const c
     return upstreams_[static_cast<std::size_t>(previous - sync_.registries.begin())];
   }
   HANSA_TRY(const std::string name, upstream::remote::name_of(registry.connection.urls.front()));
-  const auto ports = system_driver_ports(client_for(name), ports_.disk, ports_.clock, ports_.random, ports_.log);
+  const auto ports =
+      system_driver_ports(client_for(name), ports_.disk, ports_.clock, ports_.random, ports_.log, &credential_fetches_);
   HANSA_TRY(auto client,
             upstream::remote::make_client(ports, registry.connection, upstream::remote::max_rate_limit_wait));
   HANSA_TRY(auto rules, mirror::ContentRules::compile(registry.behavior.content, registry.behavior.platforms));
@@ -282,6 +285,7 @@ struct MirrorPart final : node::Part {
   io::Task<void> stop() override {
     if (periodic_scope) co_await periodic_scope->close();
     co_await scope.close();
+    co_await upstreams->stop();
   }
   void release() override {
     periodic.reset();

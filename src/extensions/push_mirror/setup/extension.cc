@@ -80,7 +80,10 @@ class PushMirrorExtension final : public Extension {
     return {};
   }
 
-  void stop() override { io::asio::run_and_wait(host_.loops.executor(0), mirrors_.replace({})); }
+  void stop() override {
+    io::asio::run_and_wait(host_.loops.executor(0), mirrors_.replace({}));
+    io::asio::run_and_wait(host_.loops.executor(0), credential_fetches_.close());
+  }
 
  private:
   mirror::Mirror& pull_mirror() const { return *host_.services.get<mirror::Mirror*>(); }
@@ -101,7 +104,8 @@ class PushMirrorExtension final : public Extension {
 
   Result<std::shared_ptr<push_mirror::PushMirror>> make_mirror(const push_mirror::RuleSettings& settings) {
     if (!http_) http_ = http::curl::make_client(host_.loops);
-    const auto drivers = system_driver_ports(*http_, host_.disk, host_.clock, host_.random, host_.log);
+    const auto drivers =
+        system_driver_ports(*http_, host_.disk, host_.clock, host_.random, host_.log, &credential_fetches_);
     HANSA_TRY(auto target, upstream::remote::TargetRegistry::make(drivers, settings.connection));
     HANSA_TRY(auto content, mirror::ContentRules::compile(settings.content, {}));
     const MutexLock lock(mutex_);
@@ -125,6 +129,7 @@ class PushMirrorExtension final : public Extension {
   Host& host_;
   const push_mirror::Ports ports_ = push_mirror_ports(host_);
   std::unique_ptr<io::HttpClient> http_;  // Null until it is needed.
+  cloud::BackgroundFetches credential_fetches_{host_.loops.executor(0)};
   mutable Mutex mutex_;
   std::map<std::string, push_mirror::Counters> counters_ HANSA_GUARDED_BY(mutex_);  // Of every rule so far.
   push_mirror::Mirrors mirrors_;

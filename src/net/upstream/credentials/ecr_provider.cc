@@ -33,34 +33,25 @@ Result<cloud::Expiring<Login>> parse_authorization(const Json& output, io::WallT
   return cloud::Expiring<Login>{{pair.substr(0, colon), pair.substr(colon + 1)}, now + lifetime};
 }
 
-class EcrRegion {
- public:
-  EcrRegion(const cloud::DriverPorts& ports, aws::ServiceEndpoint target)
-      : clock_(ports.clock),
-        service_(ports, {.target = std::move(target)},
-                 {.version = "1.1", .target_prefix = "AmazonEC2ContainerRegistry_V20150921", .exceptions = {}}),
-        login_(ports.clock, ports.log, [this] { return fetch(); }) {}
+io::Task<Result<cloud::Expiring<Login>>> fetch_ecr_login(aws::JsonClient& service, io::Clock& clock) {
+  HANSA_CO_TRY(const auto output, co_await service.call("GetAuthorizationToken", Json::object(), {}));
+  co_return parse_authorization(output, clock.wall());
+}
 
-  cloud::CredentialCache<Login>& login() { return login_; }
+cloud::CredentialCache<Login> ecr_login(const cloud::DriverPorts& ports, aws::ServiceEndpoint target) {
+  const auto service = std::make_shared<aws::JsonClient>(
+      ports, aws::SessionOptions{.target = std::move(target)},
+      aws::JsonProtocol{.version = "1.1", .target_prefix = "AmazonEC2ContainerRegistry_V20150921", .exceptions = {}});
+  return {ports, [service, &clock = ports.clock] { return fetch_ecr_login(*service, clock); }};
+}
 
- private:
-  io::Task<Result<cloud::Expiring<Login>>> fetch() {
-    HANSA_CO_TRY(const auto output, co_await service_.call("GetAuthorizationToken", Json::object(), {}));
-    co_return parse_authorization(output, clock_.wall());
-  }
-
-  io::Clock& clock_;
-  aws::JsonClient service_;
-  cloud::CredentialCache<Login> login_;
-};
-
-using EcrRegions = std::map<std::string, std::unique_ptr<EcrRegion>>;  // By the host name of the registry.
+using EcrRegions = std::map<std::string, cloud::CredentialCache<Login>>;  // By the host name of the registry.
 
 class EcrProvider final : public Provider {
  public:
   explicit EcrProvider(EcrRegions regions) : regions_(std::move(regions)) {}
-  io::Task<Result<Login>> get(cloud::Endpoint registry) override { return regions_.at(registry.host())->login().get(); }
-  void invalidate(const cloud::Endpoint& registry) override { regions_.at(registry.host())->login().invalidate(); }
+  io::Task<Result<Login>> get(cloud::Endpoint registry) override { return regions_.at(registry.host()).get(); }
+  void invalidate(const cloud::Endpoint& registry) override { regions_.at(registry.host()).invalidate(); }
 
  private:
   const EcrRegions regions_;
@@ -79,7 +70,7 @@ Result<std::unique_ptr<Provider>> make_ecr_provider(const cloud::DriverPorts& po
     if (!target.custom_endpoint && target.endpoint.authority.starts_with("ecr.")) {
       target.endpoint.authority.insert(0, "api.");
     }
-    regions[registry.host()] = std::make_unique<EcrRegion>(ports, std::move(target));
+    regions.emplace(registry.host(), ecr_login(ports, std::move(target)));
   }
   return std::make_unique<EcrProvider>(std::move(regions));
 }

@@ -68,24 +68,18 @@ cloud::Query grant_form(const OAuth2Settings& settings, const std::string& asser
   return form;
 }
 
-class OAuth2Provider final : public Provider {
+class OAuth2Grant {
  public:
-  OAuth2Provider(const cloud::DriverPorts& ports, OAuth2Settings settings)
-      : ports_(ports), settings_(std::move(settings)), token_(ports.clock, ports.log, [this] { return fetch(); }) {}
+  OAuth2Grant(cloud::DriverPorts ports, OAuth2Settings settings)
+      : ports_(std::move(ports)), settings_(std::move(settings)) {}
 
-  io::Task<Result<Login>> get(cloud::Endpoint) override {
-    HANSA_CO_TRY(std::string token, co_await token_.get());
-    co_return Login{or_default(settings_.username, identity_token_user), std::move(token)};
-  }
-  void invalidate(const cloud::Endpoint&) override { token_.invalidate(); }
-
- private:
   // A service may accept each assertion only once, so every attempt makes its own.
-  io::Task<Result<cloud::AccessToken>> fetch() {
+  io::Task<Result<cloud::AccessToken>> operator()() const {
     return io::with_retries({}, ports_.random, [this] { return exchange(); });
   }
 
-  io::Task<Result<cloud::AccessToken>> exchange() {
+ private:
+  io::Task<Result<cloud::AccessToken>> exchange() const {
     HANSA_CO_TRY(const std::string assertion, co_await make_assertion());
     std::string secret;
     if (!settings_.client_secret_file.empty()) {
@@ -98,7 +92,7 @@ class OAuth2Provider final : public Provider {
     co_return co_await cloud::request_token(ports_, std::move(request));
   }
 
-  io::Task<Result<std::string>> make_assertion() {
+  io::Task<Result<std::string>> make_assertion() const {
     if (settings_.signing_file.empty())
       co_return co_await cloud::read_token_file(ports_.disk, settings_.assertion_file);
     auto mint = [this] { return mint_assertion(ports_, settings_); };
@@ -109,6 +103,21 @@ class OAuth2Provider final : public Provider {
 
   const cloud::DriverPorts ports_;
   const OAuth2Settings settings_;
+};
+
+class OAuth2Provider final : public Provider {
+ public:
+  OAuth2Provider(const cloud::DriverPorts& ports, const OAuth2Settings& settings)
+      : username_(or_default(settings.username, identity_token_user)), token_(ports, OAuth2Grant(ports, settings)) {}
+
+  io::Task<Result<Login>> get(cloud::Endpoint) override {
+    HANSA_CO_TRY(std::string token, co_await token_.get());
+    co_return Login{username_, std::move(token)};
+  }
+  void invalidate(const cloud::Endpoint&) override { token_.invalidate(); }
+
+ private:
+  const std::string username_;
   cloud::CredentialCache<std::string> token_;
 };
 

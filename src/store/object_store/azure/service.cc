@@ -20,6 +20,24 @@ constexpr io::Duration delegation_key_use = std::chrono::hours(6);
 constexpr io::Duration max_delegated_lifetime = std::chrono::days(1);
 constexpr io::Duration delegation_refusal_use = std::chrono::minutes(2);
 
+io::Task<Result<cloud::AccessToken>> fetch_token(const cloud::DriverPorts& ports, const Account& account) {
+  if (const auto* managed = std::get_if<ManagedIdentity>(&account.credentials)) {
+    co_return co_await cloud::request_token(ports, {.url = managed->url, .headers = managed->headers, .local = true});
+  }
+  const auto& application = std::get<Application>(account.credentials);
+  cloud::Query form = {{"grant_type", "client_credentials"},
+                       {"client_id", application.client_id},
+                       {"scope", "https://storage.azure.com/.default"}};
+  if (!application.secret.empty()) {
+    form.emplace_back("client_secret", application.secret);
+  } else {
+    HANSA_CO_TRY(std::string assertion, co_await cloud::read_token_file(ports.disk, application.token_file));
+    form.emplace_back("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer");
+    form.emplace_back("client_assertion", std::move(assertion));
+  }
+  co_return co_await cloud::request_token(ports, cloud::form_request(application.token_url, form));
+}
+
 }  // namespace
 
 Service::Service(cloud::DriverPorts ports, Account account, const Settings& settings)
@@ -27,7 +45,7 @@ Service::Service(cloud::DriverPorts ports, Account account, const Settings& sett
       account_(std::move(account)),
       section_(settings.section),
       user_agent_(settings.user_agent.empty() ? "hansa" : settings.user_agent),
-      token_(ports_.clock, ports_.log, [this] { return fetch_token(); }),
+      token_(ports_, [copy = ports_, owned = account_] { return fetch_token(copy, owned); }),
       delegation_key_(ports_.clock, ports_.log, [this] { return fetch_delegation_key(); }) {}
 
 Error Service::foreign_response(const std::string& resource) const {
@@ -137,24 +155,6 @@ io::Task<Result<std::string>> Service::signed_url(std::string resource, io::Dura
   co_return location(http::percent_encode(resource, "/")) + "?" +
       read_signature(key, account_.name + "/" + resource, now - clock_skew_allowance, now + lifetime,
                      account_.endpoint.scheme == "https");
-}
-
-io::Task<Result<cloud::AccessToken>> Service::fetch_token() {
-  if (const auto* managed = std::get_if<ManagedIdentity>(&account_.credentials)) {
-    co_return co_await cloud::request_token(ports_, {.url = managed->url, .headers = managed->headers, .local = true});
-  }
-  const auto& application = std::get<Application>(account_.credentials);
-  cloud::Query form = {{"grant_type", "client_credentials"},
-                       {"client_id", application.client_id},
-                       {"scope", "https://storage.azure.com/.default"}};
-  if (!application.secret.empty()) {
-    form.emplace_back("client_secret", application.secret);
-  } else {
-    HANSA_CO_TRY(std::string assertion, co_await cloud::read_token_file(ports_.disk, application.token_file));
-    form.emplace_back("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer");
-    form.emplace_back("client_assertion", std::move(assertion));
-  }
-  co_return co_await cloud::request_token(ports_, cloud::form_request(application.token_url, form));
 }
 
 io::Task<Result<cloud::Expiring<Service::Delegation>>> Service::fetch_delegation_key() {

@@ -50,7 +50,6 @@ class Service {
   io::Task<Result<io::HttpAnswer>> send(const Call& call);
   io::Task<Result<io::HttpAnswer>> open_once(const Call& call);
   io::Task<Error> explain(const Call& call, io::HttpAnswer answer);
-  io::Task<Result<cloud::AccessToken>> fetch_token();
   io::Task<Result<cloud::Expiring<Delegation>>> fetch_delegation_key();
 
   const cloud::DriverPorts ports_;
