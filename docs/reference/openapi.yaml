@@ -202,7 +202,7 @@ paths:
                     type: array
                     items:
                       type: object
-                      required: [method, path, needs, modes]
+                      required: [method, path, needs, modes, caching]
                       properties:
                         method: {type: string}
                         path: {type: string}
@@ -211,6 +211,10 @@ paths:
                           type: array
                           description: The roles of the site in which it runs, and `read-only` if it also runs then.
                           items: {type: string}
+                        caching:
+                          type: string
+                          enum: [never, if_public, immutable]
+                          description: Whether a shared HTTP cache may store its responses.
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/admin/read-only:
     get:

@@ -285,21 +285,23 @@ void Application::serve_api() {
     return reason.empty() ? endpoints_->closed_reason() : reason;
   };
   external_urls_->replace(config_.http.external_urls);
-  api::Services services{.registry = *endpoints_->registry,
-                         .authenticator = *logins_,
-                         .metrics = *metrics_,
-                         .log = log_.batched(),
-                         .clock = clock_,
-                         .live = {},
-                         .unready_reason = unready_or_closed,
-                         .started = [this] { return ready_.load(); },
-                         .options = {.allow_origin = config_.http.allow_origin,
-                                     .metrics_path = config_.metrics_path,
-                                     .external_urls = external_urls_,
-                                     .node = cluster_ ? cluster_->node_id() : std::string(),
-                                     .rate_limits = config_.http.rate_limits},
-                         .cluster = endpoints_->status,
-                         .audit = audit_.get()};
+  api::Services services{
+      .registry = *endpoints_->registry,
+      .authenticator = *logins_,
+      .metrics = *metrics_,
+      .log = log_.batched(),
+      .clock = clock_,
+      .live = {},
+      .unready_reason = unready_or_closed,
+      .started = [this] { return ready_.load(); },
+      .options = {.allow_origin = config_.http.allow_origin,
+                  .metrics_path = config_.metrics_path,
+                  .external_urls = external_urls_,
+                  .node = cluster_ ? cluster_->node_id() : std::string(),
+                  .rate_limits = config_.http.rate_limits,
+                  .public_blob_lifetime = std::chrono::floor<std::chrono::seconds>(config_.http.public_blob_lifetime)},
+      .cluster = endpoints_->status,
+      .audit = audit_.get()};
   services.catalog = &node_->catalog();
   services.pacer = pacer_.get();
   services.hydrate_blobs = std::bind_front(&Hydration::applies_to, &hydration_);

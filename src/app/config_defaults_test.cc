@@ -90,13 +90,13 @@ std::optional<Json> with_key(Json file, std::string_view path, const std::string
 // Returns the names of the parts that differ. The bindings stop compiling when a member is added.
 std::string differences(const Config& a, const Config& b) {
   const auto http_of = [](const Config& config) {
-    const auto& [address, port, origin, url, proxies, transfer, shutdown, tls, limits, realm, rates, logins, access] =
-        config.http;
+    const auto& [address, port, origin, url, proxies, transfer, shutdown, public_lifetime, tls, limits, realm, rates,
+                 logins, access] = config.http;
     const auto& [htpasswd, delay, mtls, fallback, only_namespaces, directory, local_users, keys, browsers, providers,
                  workloads, token_server, token_realm, service, files, settings] = logins;
-    return std::tuple(address, port, origin, url, proxies.size(), transfer, shutdown, tls.has_value(), limits, realm,
-                      rates, htpasswd, delay, mtls, fallback, only_namespaces, directory, local_users, keys,
-                      providers.size(), workloads, token_server, token_realm, service,
+    return std::tuple(address, port, origin, url, proxies.size(), transfer, shutdown, public_lifetime, tls.has_value(),
+                      limits, realm, rates, htpasswd, delay, mtls, fallback, only_namespaces, directory, local_users,
+                      keys, providers.size(), workloads, token_server, token_realm, service,
                       access ? access->canonical() : "none");
   };
   const auto rest_of = [](const Config& config) {

@@ -195,7 +195,8 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
 
   // 4. Apply the pull rules to a blob that may be a manifest. Such a blob is never redirected, so a ticket for it is
   //    older than the rule.
-  if (PullHook* hook = pull_hook(repository, *state)) {
+  PullHook* const hook = pull_hook(repository, *state);
+  if (hook != nullptr) {
     HANSA_CO_RETURN_IF_ERROR(
         co_await check_pull(*hook, {.who = std::move(who), .repository = repository, .digest = digest}, *state));
   }
@@ -220,6 +221,7 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
   BlobContent content{make_blob_head(digest, *state, stale), std::move(*opened), std::nullopt};
   // The catalog's size may come from a manifest, which can declare any size. The stored file is authoritative.
   content.head.size = content.reader->size();
+  if (hook == nullptr && !stale) content.governed_by = std::move(repository);
   co_return content;
 }
 

@@ -99,6 +99,9 @@ struct BlobContent {
   BlobHead head;
   std::shared_ptr<blob::BlobReader> reader;  // Null if the client is redirected, or for BlobPull::check_only.
   std::optional<BlobRedirect> elsewhere;
+  // Set if the permission to read this repository alone decides who gets the content: the repository certainly has the
+  // verified blob, and no pull rule applies to it. A mirror may answer from another repository than the requested one.
+  std::optional<oci::RepositoryName> governed_by = std::nullopt;
 };
 
 // ---- push -------------------------------------------------------------------------------------------------------

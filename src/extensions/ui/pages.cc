@@ -19,10 +19,9 @@ constexpr std::string_view content_security_policy =
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; connect-src 'self'; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 
-http::Response file_response(std::string_view media_type, std::string_view cache_control, std::string body) {
+http::Response file_response(std::string_view media_type, std::string body) {
   http::Response response;
   response.headers.add("Content-Type", std::string(media_type));
-  response.headers.add("Cache-Control", std::string(cache_control));
   response.headers.add("Content-Security-Policy", std::string(content_security_policy));
   response.headers.add("X-Content-Type-Options", "nosniff");
   // With "no-referrer", a browser may send "Origin: null" with the page's own writes, which would be refused.
@@ -45,8 +44,7 @@ http::Response page_response(const Call& call, Pages pages) {
   replace_in_page(html, "./assets/", prefix + std::string(asset_directory));
   replace_in_page(html, "{{prefix}}", prefix);
   replace_in_page(html, "{{pages}}", pages == Pages::all ? "all" : "cluster");
-  // A cached page would name the assets of another version.
-  return file_response("text/html; charset=utf-8", "no-store", std::move(html));
+  return file_response("text/html; charset=utf-8", std::move(html));
 }
 
 io::Task<Result<http::Response>> serve_page(Call& call, Pages pages) {
@@ -80,8 +78,7 @@ io::Task<Result<http::Response>> serve_asset(Call& call) {
     co_return make_error(ErrorCode::not_found, Subject::request, "this version has no such asset; reload the page");
   }
   const bool compressed = !asset->gzip.empty() && accepts_gzip(call.request.headers);
-  http::Response response = file_response(asset->media_type, "public, max-age=31536000, immutable",
-                                          std::string(compressed ? asset->gzip : asset->content));
+  http::Response response = file_response(asset->media_type, std::string(compressed ? asset->gzip : asset->content));
   response.headers.add("Vary", "Accept-Encoding");
   if (compressed) response.headers.add("Content-Encoding", "gzip");
   co_return response;
@@ -93,20 +90,22 @@ std::vector<Route> page_routes(Pages pages) {
   const auto page = [pages](Call& call) { return serve_page(call, pages); };
   const auto root = [pages](Call& call) { return serve_root(call, pages); };
   std::vector<Route> routes;
-  const auto add = [&routes](std::string pattern, Need need, RouteHandler handler) {
+  const auto add = [&routes](std::string pattern, Need need, Caching caching, RouteHandler handler) {
     routes.push_back({.pattern = std::move(pattern),
                       .need = need,
                       .modes = need == Need::nothing ? catalog::modes::all : catalog::modes::serving,
+                      .caching = caching,
                       .handler = std::move(handler),
                       .logged = false,
                       .rate_limited = need != Need::nothing});
   };
+  // A cached page would name the assets of another version.
   const auto add_page = [&](const std::string& path, Need need) {
-    add(path, need, page);
-    add(path + "/{*}", need, page);
+    add(path, need, Caching::never, page);
+    add(path + "/{*}", need, Caching::never, page);
   };
-  add("/", Need::nothing, root);
-  add(std::string(asset_directory) + "{file}", Need::nothing, serve_asset);
+  add("/", Need::nothing, Caching::never, root);
+  add(std::string(asset_directory) + "{file}", Need::nothing, Caching::immutable, serve_asset);
   add_page("/cluster", pages == Pages::all ? Need::nothing : Need::status);
   if (pages == Pages::all) {
     for (const char* path : page_paths) add_page(path, Need::nothing);

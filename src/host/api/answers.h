@@ -13,12 +13,14 @@ struct ListedRoute {
   std::string path = {};
   std::string needs = {};
   std::vector<std::string> modes = {};
+  std::string caching = {};
 };
 void for_fields(Is<ListedRoute> auto& self, auto field) {
   field("method", self.method);
   field("path", self.path);
   field("needs", self.needs);
   field("modes", self.modes);
+  field("caching", self.caching);
 }
 
 // Operations: listRoutes.

@@ -158,6 +158,8 @@ struct RequestInfo {
   bool cross_origin = false;  // The request is a forbidden cross-origin write.
   bool logged = true;
   bool audited = true;
+  Caching caching = Caching::never;
+  std::chrono::seconds public_lifetime = {};
 };
 
 class Api {
@@ -250,11 +252,8 @@ class Api {
     auto result = co_await run(call, *match.route, name, info);
     http::Response response = result ? *std::move(result) : failed(call, match, std::move(result).error(), info);
     for (auto& cookie : call.caller.set_cookies) response.headers.add("Set-Cookie", std::move(cookie));
-    // Shared caches skip the responses to requests with an Authorization field, but not those to requests with a cookie
-    // (RFC 9111, section 3.5).
-    if (call.access.identity().method == auth::Method::session && !response.headers.get("Cache-Control")) {
-      response.headers.add("Cache-Control", "private");
-    }
+    info.caching = match.route->caching;
+    if (call.is_public) info.public_lifetime = services_.options.public_blob_lifetime;
     co_return response;
   }
 
@@ -390,6 +389,7 @@ class Api {
 
   void finish(const http::Request& request, const RequestInfo& info, http::Response& response) const {
     add_prefix(prefix_of(info.external_url), response);
+    set_cache_control(response, info.caching, info.public_lifetime);
     const std::string_view root = request.segments.empty() ? std::string_view() : request.segments.front();
     if (root == "v2") response.headers.set("Docker-Distribution-Api-Version", "registry/2.0");
     // A web interface on the configured origin also logs out and manages keys.
@@ -421,7 +421,8 @@ Json describe_routes(const Options& options, const std::vector<Route>& routes) {
       listed.routes.push_back({.method = std::string(http::to_string(route.method)),
                                .path = route.pattern,
                                .needs = std::string(to_string(route.need)),
-                               .modes = route.modes.names()});
+                               .modes = route.modes.names(),
+                               .caching = std::string(to_string(route.caching))});
     }
   }
   return json_of(listed);
@@ -448,6 +449,7 @@ http::Handler make_local_handler(const Services& network, std::vector<Route> rou
                  .first_loop = network.first_loop,
                  .catalog = network.catalog};
   local.options.rate_limits = {};
+  local.options.public_blob_lifetime = {};
   return std::bind_front(&Api::handle_local, make_api(std::move(local), std::move(routes)));
 }
 

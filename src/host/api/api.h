@@ -6,6 +6,7 @@
 // The registry then checks permissions precisely, against the revision that it reads or commits.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
@@ -41,6 +42,7 @@ struct Options {
   std::shared_ptr<const ExternalUrls> external_urls = std::make_shared<ExternalUrls>();  // Never null.
   std::string node = {};  // The member id that /readyz reports. Empty on a single node.
   http::RateLimits rate_limits = {};
+  std::chrono::seconds public_blob_lifetime = {};  // http.publicBlobLifetime. With zero, no blob is public.
 };
 
 // The referenced objects must outlive the handler and all requests. Callbacks may run on any executor's thread.
@@ -81,7 +83,7 @@ http::Handler make_handler(Services services, std::vector<Route> routes);
 // never give it to another listener. It shares no limit and no budget with the network.
 http::Handler make_local_handler(const Services& network, std::vector<Route> routes);
 
-// Returns {"routes": [{"method": ..., "path": ..., "needs": ..., "modes": ...}]} for all routes of such a handler.
+// Returns an answers::RouteList of all routes of such a handler.
 Json describe_routes(const Options& options, const std::vector<Route>& routes);
 
 }  // namespace hansa::api

@@ -37,18 +37,19 @@ io::Task<Result<http::Response>> too_busy(Call&) {
 std::vector<Route> routes() {
   using enum Method;
   return {
-      {get, "/v2/", Need::identity, catalog::modes::all, echo},
-      {get, "/v2/_catalog", Need::identity, catalog::modes::all, echo},
-      {get, "/v2/{name}/tags/list", Need::read, catalog::modes::all, echo},
-      {get, "/v2/{name}/manifests/{reference}", Need::read, catalog::modes::all, echo},
-      {put, "/v2/{name}/manifests/{reference}", Need::push, catalog::modes::all, echo, 10, Subject::manifest},
-      {del, "/v2/{name}/manifests/{reference}", Need::remove, catalog::modes::all, echo},
-      {get, "/v2/{name}/blobs/{digest}", Need::read, catalog::modes::all, echo},
-      {post, "/v2/{name}/blobs/uploads/", Need::push, catalog::modes::all, echo, std::nullopt},
-      {get, "/v2/{name}/blobs/uploads/{session}", Need::push, catalog::modes::all, echo},
-      {get, "/broken", Need::identity, catalog::modes::all, fail_with_io_error},
-      {get, "/busy", Need::identity, catalog::modes::all, too_busy},
-      {get, "/full", Need::identity, catalog::modes::all, fail_with_full_disk},
+      {get, "/v2/", Need::identity, catalog::modes::all, Caching::never, echo},
+      {get, "/v2/_catalog", Need::identity, catalog::modes::all, Caching::never, echo},
+      {get, "/v2/{name}/tags/list", Need::read, catalog::modes::all, Caching::never, echo},
+      {get, "/v2/{name}/manifests/{reference}", Need::read, catalog::modes::all, Caching::never, echo},
+      {put, "/v2/{name}/manifests/{reference}", Need::push, catalog::modes::all, Caching::never, echo, 10,
+       Subject::manifest},
+      {del, "/v2/{name}/manifests/{reference}", Need::remove, catalog::modes::all, Caching::never, echo},
+      {get, "/v2/{name}/blobs/{digest}", Need::read, catalog::modes::all, Caching::never, echo},
+      {post, "/v2/{name}/blobs/uploads/", Need::push, catalog::modes::all, Caching::never, echo, std::nullopt},
+      {get, "/v2/{name}/blobs/uploads/{session}", Need::push, catalog::modes::all, Caching::never, echo},
+      {get, "/broken", Need::identity, catalog::modes::all, Caching::never, fail_with_io_error},
+      {get, "/busy", Need::identity, catalog::modes::all, Caching::never, too_busy},
+      {get, "/full", Need::identity, catalog::modes::all, Caching::never, fail_with_full_disk},
   };
 }
 

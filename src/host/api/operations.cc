@@ -16,7 +16,6 @@ namespace {
 Result<http::Response> health(bool good, std::string_view what) {
   http::Response response;
   response.headers.add("Content-Type", "text/plain; charset=utf-8");
-  response.headers.add("Cache-Control", "no-store");
   if (!good) {
     response.status = 503;
     response.headers.add("Retry-After", std::string(retry_after_seconds));
@@ -102,18 +101,21 @@ std::vector<Route> operation_routes(const std::string& metrics_path) {
       {.pattern = "/livez",
        .need = Need::nothing,
        .modes = catalog::modes::all,
+       .caching = Caching::never,
        .handler = check_liveness,
        .logged = false,
        .rate_limited = false},
       {.pattern = "/readyz",
        .need = Need::nothing,
        .modes = catalog::modes::all,
+       .caching = Caching::never,
        .handler = ready,
        .logged = false,
        .rate_limited = false},
       {.pattern = "/startupz",
        .need = Need::nothing,
        .modes = catalog::modes::all,
+       .caching = Caching::never,
        .handler = started,
        .logged = false,
        .rate_limited = false},
@@ -127,6 +129,7 @@ std::vector<Route> operation_routes(const std::string& metrics_path) {
     routes.push_back({.pattern = metrics_path,
                       .need = Need::metrics,
                       .modes = catalog::modes::all,
+                      .caching = Caching::never,
                       .handler = scrape,
                       .logged = false});
   }

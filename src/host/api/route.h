@@ -1,4 +1,5 @@
-// The route table maps a method and a path to the required permission, the permitted modes and a handler.
+// The route table maps a method and a path to the required permission, the permitted modes, the rule for
+// shared caches and a handler.
 //
 // A pattern consists of literal segments and parameters in braces, such as "/v2/{name}/manifests/{reference}". {name}
 // matches one or more segments. The segments after it are matched from the end of the path, so a repository name may
@@ -18,6 +19,7 @@
 #include "base/oci/name.h"
 #include "base/result.h"
 #include "catalog/mode.h"
+#include "host/api/caching.h"
 #include "net/http/protocol/message.h"
 #include "registry/auth/authenticator.h"
 
@@ -60,6 +62,7 @@ struct Call {
   oci::RepositoryName repository;  // The value of {name}, if the route has it.
   std::string parameter;           // The value of the route's other parameter or of {*}, if any.
   std::string ticket;              // For Need::read_or_ticket. Empty if the request has none.
+  bool is_public = false;          // For Caching::if_public. The handler sets it if every client may get its response.
 };
 
 // A returned error is sent in the specification's JSON format (see host/api/spec_error.h). A handler may be a closure
@@ -71,6 +74,7 @@ struct Route {
   std::string pattern;
   Need need = Need::undeclared;
   catalog::Modes modes;  // In any other mode, the request is refused before the handler runs (host/api/mode_check.h).
+  Caching caching;       // It has no default, so that a route which omits it does not compile.
   RouteHandler handler = nullptr;
   // A larger Content-Length is rejected before the handler runs. nullopt is for streamed bodies of any length.
   std::optional<std::uint64_t> body_limit = small_body;

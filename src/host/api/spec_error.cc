@@ -1,6 +1,7 @@
 #include "host/api/spec_error.h"
 
 #include "base/json.h"
+#include "host/api/caching.h"
 #include "registry/hooks.h"
 
 namespace hansa::api {
@@ -161,6 +162,7 @@ http::Response error_response(const Error& error, ErrorDetail detail, std::strin
   http::Response response;
   response.status = spec.status;
   response.headers.add("Content-Type", "application/json");
+  set_cache_control(response, Caching::never);  // A starting node and a cache node send errors without a route.
   if (spec.status == 429 || spec.status == 503) response.headers.add("Retry-After", std::string(retry_after_seconds));
   // The message may quote client input, so replace invalid UTF-8 with U+FFFD.
   response.body = format_json(body);

@@ -46,7 +46,6 @@ std::vector<std::string> token_scopes(const Call& call, std::vector<std::string>
 http::Response token_response(const auth::IssuedToken& issued) {
   http::Response response;
   response.headers.add("Content-Type", "application/json");
-  response.headers.add("Cache-Control", "no-store");
   // Without issued_at, the client measures the lifetime on its own clock.
   response.body = R"({"token":")" + issued.token + R"(","access_token":")" + issued.token + R"(","expires_in":)" +
                   std::to_string(issued.expires_in.count()) + "}";
@@ -54,7 +53,11 @@ http::Response token_response(const auth::IssuedToken& issued) {
 }
 
 Route token_route(std::string_view path) {
-  return {.pattern = std::string(path), .need = Need::identity, .modes = catalog::modes::all, .handler = issue_token};
+  return {.pattern = std::string(path),
+          .need = Need::identity,
+          .modes = catalog::modes::all,
+          .caching = Caching::never,
+          .handler = issue_token};
 }
 
 }  // namespace hansa::api

@@ -132,6 +132,8 @@ void read_http(const Keys& in, Http& out) {
   in.bind(out.shutdown_timeout, "shutdownTimeout", "30s",
           "Time that running requests get to finish when the server stops; 0 means unlimited", to_time_limit,
           Type::duration);
+  in.bind(out.public_blob_lifetime, "publicBlobLifetime", "0s",
+          "Time for which an HTTP cache or a CDN may reuse a blob that every client may read; 0 allows no reuse");
   const Setting compat =
       in.accept(Type::texts, "compat", "", "No effect, because Docker manifests (docker2s2) are always accepted");
   for (const auto& name : compat.texts()) {

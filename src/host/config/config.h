@@ -39,6 +39,7 @@ struct Http {
   std::vector<http::AddressRange> trusted_proxies;
   io::Duration transfer_timeout = std::chrono::seconds(60);
   io::Duration shutdown_timeout = std::chrono::seconds(30);
+  io::Duration public_blob_lifetime = {};
   std::optional<http::TlsFiles> tls;
   Limits limits;
   std::string realm = "Authorization Required";

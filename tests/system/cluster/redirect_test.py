@@ -22,6 +22,7 @@ import pytest
 
 import cluster_testing
 import hansa_testing
+import login_testing
 
 MIB = 1024 * 1024
 USER, PASSWORD = 'alice', 'secret'
@@ -354,6 +355,7 @@ class PrivateCluster(RecordedCluster):
             extra={
                 'http': {
                     'auth': {'htpasswd': {'path': str(file)}},
+                    'publicBlobLifetime': '1h',
                     'accessControl': {
                         'repositories': {
                             'team/**': {'policies': [{'users': [USER], 'actions': every}]},
@@ -417,6 +419,18 @@ class Private(cluster_testing.SharedCluster):
             for node in members:
                 node.expect(404 if login else 401, 'GET', '/v2/team/none/manifests/v1', None, bearer)
                 node.expect(200, 'GET', '/v2/', None, bearer)
+
+    def test_no_cache_may_store_a_redirect_or_the_answer_to_a_ticket(self):
+        (blob,) = self.cluster.push('open/cached', [2 * MIB], login_testing.basic('bob', 'word'))
+        digest, node = hansa_testing.sha256(blob), self.cluster.clients(30.0)[0]
+        path = f'/v2/open/cached/blobs/{digest}'
+        key = json.loads((self.cluster.nodes[0].data / 'cluster/cluster.json').read_text())['secret']
+        answer = node.expect(200, 'GET', f'{path}?ticket={ticket(key, "open/cached", digest, int(time.time()) + 60)}')
+        self.assertEqual(answer.headers['Cache-Control'], 'no-store')
+        for _ in range(10):
+            answer = node.request('GET', path)
+            expected = {200: 'public, max-age=3600', 307: 'no-store'}[answer.status]
+            self.assertEqual(answer.headers['Cache-Control'], expected)
 
     def test_expired_or_forged_ticket_is_rejected(self):
         cluster = self.cluster

@@ -2946,6 +2946,11 @@ export interface operations {
                             needs: string;
                             /** @description The roles of the site in which it runs, and `read-only` if it also runs then. */
                             modes: string[];
+                            /**
+                             * @description Whether a shared HTTP cache may store its responses.
+                             * @enum {string}
+                             */
+                            caching: "never" | "if_public" | "immutable";
                         }[];
                     };
                 };

@@ -59,7 +59,6 @@ io::Task<Result<http::Response>> log_out(AccountRoutes ports, Call& call) {
     }
   }
   http::Response response = json_response(format_json(body));
-  response.headers.add("Cache-Control", "no-store");
   for (std::string& cookie : ports.browsers.removal(call.credentials)) {
     response.headers.add("Set-Cookie", std::move(cookie));
   }
@@ -140,8 +139,8 @@ JsonAnswer allow_anonymous(AccountRoutes ports, AdminCall& call) {
 std::vector<Route> account_routes(AccountRoutes ports) {
   using http::Method;
   std::vector<Route> routes;
-  routes.push_back(
-      {Method::post, "/zot/auth/logout", Need::nothing, catalog::modes::all, std::bind_front(log_out, ports)});
+  routes.push_back({Method::post, "/zot/auth/logout", Need::nothing, catalog::modes::all, Caching::never,
+                    std::bind_front(log_out, ports)});
   const auto add = [&](AdminRoute route, JsonAnswer (*handler)(AccountRoutes, AdminCall&)) {
     route.body_limit = max_key_request_bytes;
     route.own_account = route.need == Need::user;

@@ -129,7 +129,6 @@ io::Task<Result<http::Response>> serve_token_endpoint(std::shared_ptr<const Toke
     response = error_response(auth::unauthenticated_error("the credentials are missing, wrong or no longer valid"));
     response->headers.add("WWW-Authenticate", "Basic realm=" + auth::quoted(endpoint->realm));
   }
-  if (response) response->headers.set("Cache-Control", "no-store");
   co_return response;
 }
 
@@ -145,6 +144,7 @@ std::vector<Route> token_endpoint_routes(std::function<std::shared_ptr<const Tok
                       .pattern = "/zot/auth/token",
                       .need = Need::nothing,
                       .modes = catalog::modes::serving,
+                      .caching = Caching::never,
                       .handler = handler});
   }
   return routes;

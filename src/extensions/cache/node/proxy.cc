@@ -200,9 +200,7 @@ io::Task<Result<http::Response>> Proxy::serve_granted(const http::Request& reque
   if (!use) co_return make_error(ErrorCode::range, Subject::blob, "the request asks for no bytes");
   HANSA_CO_TRY(content.reader, co_await cache_.open(std::move(blob), *use));
   http::Response response;
-  for (const http::Headers kept = end_to_end_fields(decision); const auto& [name, value] : kept.fields()) {
-    if (!http::same_name(name, "Vary")) response.headers.add(name, value);  // It describes only the decision.
-  }
+  response.headers = end_to_end_fields(decision);
   co_return distribution::with_content(std::move(response), request.headers, content);
 }
 

@@ -54,12 +54,11 @@ openid::Callback callback_of(const Call& call) {
   return callback;
 }
 
-// The response must not be stored, and the next page must not learn the code in this request's URL.
+// The next page must not learn the code in this request's URL.
 http::Response login_response(int status, const std::string& location = {}) {
   http::Response response;
   response.status = status;
   if (!location.empty()) response.headers.add("Location", location);
-  response.headers.add("Cache-Control", "no-store");
   response.headers.add("Referrer-Policy", "no-referrer");
   return response;
 }
@@ -217,15 +216,18 @@ std::vector<Route> openid_routes(OpenidServices services) {
   return {{.pattern = "/zot/auth/login",
            .need = Need::nothing,
            .modes = catalog::modes::serving,
+           .caching = Caching::never,
            .handler = [handlers](Call& call) { return handlers->begin(call); }},
           {.pattern = std::string(openid::callback_path) + "/{provider}",
            .need = Need::nothing,
            .modes = catalog::modes::serving,
+           .caching = Caching::never,
            .handler = [handlers](Call& call) { return handlers->finish(call); }},
           {.method = http::Method::post,
            .pattern = std::string(openid::logout_path) + "/{provider}",
            .need = Need::nothing,
            .modes = catalog::modes::all,
+           .caching = Caching::never,
            .handler = [handlers](Call& call) { return handlers->log_out(call); }}};
 }
 

@@ -35,7 +35,6 @@ http::Response graphql_response(int status, std::string json) {
   http::Response response = json_response(std::move(json));
   response.status = status;
   response.headers.add("X-Content-Type-Options", "nosniff");
-  response.headers.add("Cache-Control", "no-store");  // The answer depends on the caller.
   return response;
 }
 

@@ -108,6 +108,7 @@ std::vector<Route> routes(Ports ports) {
                  .pattern = "/v2/_oci/ext/discover",
                  .need = Need::identity,
                  .modes = catalog::modes::serving,
+                 .caching = Caching::never,
                  .handler = [json = discovery_json(ports)](Call&) { return send_json(json); }});
   if (ports.search == nullptr) return all;
   const auto endpoint = std::make_shared<Endpoint>(*ports.search, ports.verifier);
@@ -116,6 +117,7 @@ std::vector<Route> routes(Ports ports) {
                    .pattern = std::string(search_path),
                    .need = Need::identity,
                    .modes = catalog::modes::serving,
+                   .caching = Caching::never,
                    .handler = [endpoint](Call& call) { return endpoint->handle(call); },
                    .body_limit = graphql::max_request_bytes,
                    .audited = false});
@@ -124,6 +126,7 @@ std::vector<Route> routes(Ports ports) {
                  .pattern = std::string(mgmt_path),
                  .need = Need::nothing,
                  .modes = catalog::modes::all,
+                 .caching = Caching::never,
                  .handler = [info = ports.server_info](Call& call) {
                    return send_json(mgmt_json(info(), call.credentials.external_url));
                  }});
@@ -132,6 +135,7 @@ std::vector<Route> routes(Ports ports) {
                  .pattern = std::string(userprefs_path),
                  .need = Need::user,
                  .modes = catalog::modes::serving,
+                 .caching = Caching::never,
                  .handler = [ports](Call& call) { return toggle_mark(call, *ports.search, *ports.preferences); }});
   return all;
 }

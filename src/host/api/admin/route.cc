@@ -82,7 +82,6 @@ AdminResponse serve_admin_route(const AdminRoute& options, const Route& route, c
   if (is_change) answer = auth::audited_change(std::move(answer));
   Result<http::Response> response = co_await std::move(answer);
   call.caller.set_cookies = std::move(admin.caller.set_cookies);
-  if (response && !response->headers.get("Cache-Control")) response->headers.add("Cache-Control", "no-store");
   co_return response;
 }
 
@@ -128,6 +127,7 @@ Route response_route(AdminRoute route, AdminHandler handler) {
                .pattern = route.pattern,
                .need = route.need,
                .modes = route.modes,
+               .caching = Caching::never,
                .body_limit = route.body_limit,
                .logged = route.logged,
                .implies_existence = false,

@@ -1,5 +1,5 @@
 // The adapter that turns a short handler into a route of the admin API (ADR 78). The same route serves the network and
-// the admin socket.
+// the admin socket. No cache may store its responses.
 //
 //   api::JsonAnswer rename(Things& things, api::AdminCall& call) {
 //     const auto name = call.body.required<std::string>("name");

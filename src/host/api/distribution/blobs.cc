@@ -77,23 +77,18 @@ registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
   return pull;
 }
 
-// Status 307 preserves the method. The response must not be cached, because the ticket expires and the next request may
-// go to another member.
+// Status 307 preserves the method.
 http::Response redirect(const Call& call, const registry::BlobRedirect& to, const oci::Digest& digest) {
   http::Response response;
   response.status = 307;
   response.headers.add(
       "Location", to.ticket.empty() ? to.url : to.url + blob_path(call.repository, digest) + "?ticket=" + to.ticket);
-  response.headers.add("Cache-Control", "no-store");
   response.headers.add(std::string(digest_header), digest.text());
   return response;
 }
 
 http::Response decision(http::Response response, const Call& call, const registry::BlobContent& content) {
   response.status = 204;
-  // A caching proxy must not give this response to a client that wants the blob (RFC 9111, section 4.1). Cache-Control
-  // is not used for that, because the cache node passes it on to its client.
-  response.headers.add("Vary", "*");
   response.headers.add(std::string(blob_header), std::string(content.reader ? blob_arriving : blob_stored));
   response.headers.add(std::string(blob_size_header), std::to_string(content.head.size));
   response.headers.add(std::string(blob_repository_header), call.repository.text());
@@ -114,6 +109,21 @@ bool should_hydrate(const Call& call, const Error& error) {
   const auto& enabled = call.services.hydrate_blobs;
   return error.code == ErrorCode::not_found && enabled && enabled(call.repository) &&
          call.access.may(auth::Action::create, call.repository);
+}
+
+// Returns true if the answer to this request may be public, provided that every client may read the blob. A ticket
+// expires, and a cache node passes the fields of its answer on to a client.
+bool may_be_public(const Call& call, const registry::BlobContent& content) {
+  return call.services.options.public_blob_lifetime.count() > 0 && content.governed_by && call.ticket.empty() &&
+         !call.request.headers.get(blob_header);
+}
+
+// Asks for a client without a login and without the facts of a request, for which no condition of a policy holds.
+io::Task<bool> everyone_may_read(auth::Authenticator& authenticator, const oci::RepositoryName& repository) {
+  const auth::Credentials anonymous{
+      .target = {.kind = auth::Resource::Kind::repository, .repository = repository.text()}};
+  const auto admitted = co_await authenticator.authenticate(anonymous);
+  co_return admitted && admitted->access.may(auth::Action::read, repository);
 }
 
 }  // namespace
@@ -138,11 +148,16 @@ ResponseTask get_blob(Call& call) {
   if (content.elsewhere && !none_match_hits(headers, digest)) co_return redirect(call, *content.elsewhere, digest);
   auto response = blob_response(content.head);
   mark_stale(response, content.head.stale, call.services.metrics);
+  if (may_be_public(call, content)) {
+    call.is_public = co_await everyone_may_read(call.services.authenticator, *content.governed_by);
+    if (call.is_public) response.headers.add("Vary", std::string(blob_header));  // A cache node needs its own answer.
+  }
   if (none_match_hits(headers, digest)) {
     response.status = 304;
     co_return response;
   }
-  if (oci::has_quirk(call.credentials.user_agent, oci::ClientQuirk::needs_blob_location))
+  // A shared cache gives a public response to every kind of client.
+  if (call.is_public || oci::has_quirk(call.credentials.user_agent, oci::ClientQuirk::needs_blob_location))
     response.headers.add("Location", blob_path(call.repository, digest));
   if (headers.get(blob_header) == blob_check && (!content.reader || content.reader->is_partial())) {
     co_return decision(std::move(response), call, content);

@@ -118,7 +118,7 @@ class Sessions(AccountsCase):
 
     def test_shared_caches_may_not_store_what_a_session_reads(self):
         response = self.node.request('GET', MANIFEST, headers=self.log_in('ann'))
-        self.assertEqual(response.headers['Cache-Control'], 'private')
+        self.assertEqual(response.headers['Cache-Control'], 'no-store')
 
     def allow_origin(self, origin):
         self.node.stop()

@@ -302,7 +302,8 @@ class Access(Case):
         for target in ('/../other', '/%2e%2e/other', '/v2%2f..%2f..%2fother'):
             response = node.request('GET', target, headers=own)
             self.assertEqual((response.status, b'does not forward' in response.body), (400, True), target)
-        self.assertEqual(self.store.request('GET', other, headers=relayed, user='ann').headers['Vary'], '*')
+        decision = self.store.request('GET', other, headers=relayed, user='ann')
+        self.assertEqual((decision.status, decision.headers['Cache-Control']), (204, 'no-store'))
         for log in (node.complete_log(), self.store.complete_log()):
             self.assertNotIn(own['Hansa-Cache'].split('.')[1], log)
 
@@ -403,7 +404,7 @@ class Access(Case):
         cookies = node.request('GET', '/v2/', headers=browser, user='ann').headers.get_all('Set-Cookie')
         browser['Cookie'] = '; '.join(cookie.split(';')[0] for cookie in cookies)
         self.assert_serves(node, path, content, headers=browser)
-        self.assertEqual(node.request('GET', path, headers=browser).headers['Cache-Control'], 'private')
+        self.assertEqual(node.request('GET', path, headers=browser).headers['Cache-Control'], 'no-store')
         self.assertEqual(node.request('POST', '/zot/auth/logout', headers=browser).status, 200)
         self.assertEqual(node.request('GET', path, headers=browser).status, 401)
 
