@@ -137,10 +137,11 @@ bool range_applies(const http::Headers& headers, const oci::Digest& digest) {
 }
 
 // Treats a malformed byte range such as "bytes=500-0" as unsatisfiable (416). RFC 9110 allows that, and the OCI
-// conformance suite requires it. An empty list of ranges asks for the whole blob.
+// conformance suite requires it. An empty list of ranges asks for the whole blob. So does any range of an empty blob,
+// because a cache that reads in slices asks for one on its own, and would pass the 416 on to its client.
 http::Ranges ranges_of(const http::Headers& headers, const registry::BlobHead& head) {
   const auto field = headers.get("Range");
-  if (!field || !range_applies(headers, head.digest)) return {};
+  if (!field || head.size == 0 || !range_applies(headers, head.digest)) return {};
   http::Ranges ranges = http::parse_ranges(*field, head.size);
   constexpr std::string_view unit = "bytes=";
   const bool in_bytes = http::same_name(http::trimmed(*field).substr(0, unit.size()), unit);
