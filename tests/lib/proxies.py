@@ -34,7 +34,7 @@ class Proxy:
     """A proxy on `self.port` in front of the members at `urls`.
 
     `tls` is the hansa_testing.Certificates of the proxy and the members. The proxy then listens on all addresses, so
-    the test must have a network namespace of its own. Only HAProxy also runs without TLS.
+    the test must have a network namespace of its own. Traefik and Caddy do not run without TLS.
     """
 
     program = None
@@ -49,7 +49,7 @@ class Proxy:
 
     def adapted(self, name):
         text = for_members(re.sub(r'\b443\b', str(self.port), (FILES / name).read_text()), self.urls)
-        return re.sub(r'/etc/(ssl/hansa|traefik)', str(self.directory), text)
+        return re.sub(r'/etc/(ssl/hansa|traefik)|/var/cache', str(self.directory), text)
 
     def write(self, name, text=None):
         (self.directory / name).write_text(text or self.adapted(name))
@@ -72,14 +72,16 @@ class Proxy:
             self.program, path=f'{hansa_testing.CLIENTS}/traefik/bin:{os.environ.get("PATH", "")}:/usr/sbin'
         )
         if not program:
-            hansa_testing.missing_tool(f'{self.program} is not installed; ./dev test --nightly=proxies installs it')
+            hansa_testing.missing_tool(
+                f'{self.program} is not installed; ./dev test --integration or --nightly=proxies installs it'
+            )
         tls_settings = {name: value for name, value in os.environ.items() if name == 'OPENSSL_CONF'}
         with open(self.directory / 'log', 'ab') as log:
             self.process = subprocess.Popen(
                 [program, *self.configure()],
                 stdout=log,
                 stderr=log,
-                env={'HOME': str(self.directory)} | tls_settings,
+                env={'HOME': str(self.directory), 'PATH': os.defpath} | tls_settings,
                 start_new_session=True,
             )
         hansa_testing.wait_for(self.is_listening, hansa_testing.START_SECONDS, f'{self.program} listens')
@@ -118,15 +120,64 @@ class HAProxy(Proxy):
 
 
 class Nginx(Proxy):
-    program = 'nginx'
+    program, file = 'nginx', 'nginx.conf'
+
+    def site(self):
+        """Returns the contents of the http block."""
+        text = self.adapted(self.file)
+        if self.tls:
+            return text
+        text = re.sub(r'.*(ssl_certificate|proxy_ssl_).*\n', '', text).replace('https://', 'http://')
+        return re.sub(r'listen (\d+) ssl', r'listen 127.0.0.1:\1', text)
 
     def configure(self):
         main = (
             f'user root; daemon off; worker_processes 2; pid {self.directory}/pid; error_log stderr warn; events {{}}\n'
             f'http {{ access_log off; client_body_temp_path {self.directory}/body; '
-            f'include {self.write("nginx.conf")}; }}\n'
+            f'proxy_temp_path {self.directory}/temp; include {self.write("nginx.conf", self.site())}; }}\n'
         )
         return ['-e', 'stderr', '-c', self.write('main.conf', main)]
+
+
+class NginxCache(Nginx):
+    file = 'nginx-cache.conf'
+
+
+class NginxCachingEverything(Nginx):
+    """A common configuration, which stores each response unless the response itself forbids that."""
+
+    settings = 'proxy_cache_valid any 10m;'
+
+    def site(self):
+        return (
+            f'proxy_cache_path {self.directory}/cache keys_zone=all:1m; '
+            f'server {{ listen 127.0.0.1:{self.port}; location / {{ proxy_pass {self.urls[0]}; proxy_cache all; '
+            'proxy_set_header Host $http_host; client_max_body_size 0; proxy_buffer_size 16k; proxy_buffers 4 16k; '
+            f'add_header X-Cache-Status $upstream_cache_status always; {self.settings} }} }}'
+        )
+
+
+class NginxCachingByHeaders(NginxCachingEverything):
+    settings = ''
+
+
+class Varnish(Proxy):
+    """Has only the built-in rules."""
+
+    program = 'varnishd'
+
+    def configure(self):
+        backend = urllib.parse.urlsplit(self.urls[0]).netloc
+        return ['-F', '-j', 'none', '-n', self.directory / 'work', '-a', f'127.0.0.1:{self.port}', '-b', backend]
+
+    def is_listening(self):
+        """The port opens before the rules are compiled."""
+        return super().is_listening() and 'Child starts' in self.log()
+
+
+def is_cache_hit(response):
+    """Varnish names a second request, the one that stored the response."""
+    return response.headers['X-Cache-Status'] == 'HIT' or ' ' in response.headers.get('X-Varnish', '')
 
 
 class Traefik(Proxy):

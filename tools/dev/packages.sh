@@ -13,7 +13,7 @@ PYTEST_PACKAGES=(python3 python3-pytest python3-pytest-xdist python3-pytest-time
   python3-yaml python3-jsonschema)
 BASIC_TEST_PACKAGES=(openssl apache2-utils curl skopeo etcd-server etcd-client chromium docker-registry slapd ldap-utils
   chromium-driver chromium-headless-shell nats-server openapi-specification)
-TEST_PACKAGES=(podman buildah umoci haproxy iproute2 redis-server prometheus procps zstd)
+TEST_PACKAGES=(podman buildah umoci haproxy nginx-light varnish iproute2 redis-server prometheus procps zstd)
 # Docker's build of containerd also works, and installing Debian's would replace it.
 command -v containerd >/dev/null && command -v ctr >/dev/null || TEST_PACKAGES+=(containerd)
 NEMESIS_PACKAGES=(iproute2 nftables faketime)
@@ -32,7 +32,7 @@ SANITIZER_PACKAGES=(libclang-rt-19-dev llvm-19)
 BENCH_PACKAGES=(nginx-light docker-registry wrk eatmydata openssl apache2-utils)
 # Debian starts these servers when it installs them. Each entry is package=service.
 SERVICES=(docker-registry=docker-registry etcd-server=etcd haproxy=haproxy nginx-light=nginx redis-server=redis-server
-  slapd=slapd nats-server=nats-server prometheus=prometheus caddy=caddy)
+  slapd=slapd nats-server=nats-server prometheus=prometheus caddy=caddy varnish=varnish varnish=varnishncsa)
 
 is_installed() { # package, or alternatives
   local package

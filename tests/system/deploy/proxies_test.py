@@ -91,6 +91,11 @@ class Proxies(cluster_testing.TestCase):
 
     @pytest.mark.nightly
     @isolation.isolated
+    def test_nginx_with_a_cache(self, stack):
+        self.check(stack, proxies.NginxCache, members=3)
+
+    @pytest.mark.nightly
+    @isolation.isolated
     def test_traefik(self, stack):
         self.check(stack, proxies.Traefik, members=3)
 

@@ -10,6 +10,7 @@ import hansa_testing
 import login_testing
 import namespace_testing
 import openid_provider
+import proxies
 import route_callers
 import scan_testing
 import tokens
@@ -29,9 +30,9 @@ PARAMETERS = {
 LOCAL_ROUTES = {route for route, row in route_callers.ROUTES.items() if row.callers == route_callers.LOCAL}
 
 
-def call(url, method, row, credential):
+def call(url, method, row, credential, parameters=PARAMETERS):
     """Unless the row has a body, an admin route gets an unknown field, so that an admitted caller changes nothing."""
-    path = re.sub(r'{(.+?)}', lambda found: PARAMETERS.get(found[1], 'x'), row.path)
+    path = re.sub(r'{(.+?)}', lambda found: parameters.get(found[1], 'x'), row.path)
     query, body = row.query, row.body
     if path.startswith(route_callers.H) and method != 'GET' and not body:
         query, body = ('unknown=1', None) if method == 'DELETE' else ('', {'unknown': 1})
@@ -41,7 +42,7 @@ def call(url, method, row, credential):
     return login_testing.request(method, target, credential, body and json.dumps(body))
 
 
-class Routes(hansa_testing.TestCase):
+class Case(hansa_testing.TestCase):
     def start(self):
         port = hansa_testing.free_port()
         self.url = f'http://localhost:{port}'
@@ -56,6 +57,7 @@ class Routes(hansa_testing.TestCase):
             config,
             {
                 'http': {
+                    'publicBlobLifetime': '1h',
                     'auth': {
                         'apikey': True,
                         'localUsers': True,
@@ -99,6 +101,47 @@ class Routes(hansa_testing.TestCase):
             'cache node': {'Hansa-Cache': secret, 'Hansa-Client': cache_testing.field(address='127.0.0.1')},
         }
 
+
+class BehindCaches(Case):
+    def test_a_shared_cache_reuses_nothing_of_a_private_registry_but_the_assets(self):
+        server = self.start()
+        served = json.loads(bucket_testing.hansa(server, 'auth', 'routes', '--json').stdout)['routes']
+        self.assertEqual(
+            {(route['method'], route['path'], route['caching']) for route in served if route['caching'] != 'never'},
+            {
+                ('GET', '/v2/{name}/blobs/{digest}', 'if_public'),
+                ('GET', route_callers.H + '/assets/{file}', 'immutable'),
+            },
+        )
+        server.push_image(REPOSITORY, 'v1', user='writer')
+        page = server.request('GET', '/home').body.decode()
+        parameters = PARAMETERS | {
+            'reference': 'v1',
+            'digest': server.push_blob(REPOSITORY, b'private', 'writer'),
+            'file': re.search(r'/assets/([^"]+)', page)[1],
+        }
+        admin = login_testing.basic('admin', 'word')
+        # A cache cannot tell that a cookie is a login. The second anonymous request would find the first one's answer.
+        callers = [admin, login_testing.start_session(self.url, admin), {}, {}]
+        for kind in (proxies.NginxCachingEverything, proxies.Varnish, proxies.NginxCache):
+            with self.subTest(kind.__name__), kind(self.directory, [f'http://127.0.0.1:{server.port}']) as cache:
+                mistakes, reused = [], set()
+                for route in served:
+                    method, row = route['method'], route_callers.ROUTES[route['method'], route['path']]
+                    for credential in callers if method in ('GET', 'HEAD') else [{}]:
+                        direct = call(self.url, method, row, credential, parameters)
+                        cached = call(f'http://127.0.0.1:{cache.port}', method, row, credential, parameters)
+                        if proxies.is_cache_hit(cached):
+                            reused.add(route['caching'])
+                        if cached.status != direct.status:
+                            mistakes.append(f'{method} {row.path}: {cached.status} instead of {direct.status}')
+                        if route['caching'] != 'immutable' and direct.headers.get_all('Cache-Control') != ['no-store']:
+                            mistakes.append(f'{method} {row.path}: {direct.headers["Cache-Control"]}')
+                self.assertEqual(mistakes, [], '\n'.join(mistakes))
+                self.assertEqual(reused, set() if kind is proxies.NginxCache else {'immutable'})
+
+
+class Routes(Case):
     def test_every_route_admits_exactly_its_stated_callers(self):
         server = self.start()
         served = json.loads(bucket_testing.hansa(server, 'auth', 'routes', '--json').stdout)['routes']
