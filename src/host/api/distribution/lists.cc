@@ -13,10 +13,12 @@ namespace {
 
 // Without the parameter n, clients expect the whole list. Longer lists get a Link to the rest.
 constexpr std::size_t max_names = 100'000;
+// oras and Helm read no more than this of a response, so a page ends earlier and has a Link to the rest.
+constexpr std::size_t max_list_bytes = 4 * MiB;
 // Lists up to this size are sent at once. Larger ones count against a budget, because clients that do not read them
 // could exhaust memory.
 constexpr std::size_t uncounted_bytes = 64 * KiB;
-// The specification recommends responses of at most 4 MiB. A descriptor with annotations has a few hundred bytes.
+// A descriptor with annotations has a few hundred bytes.
 constexpr std::size_t max_referrers = registry::max_page;
 
 struct ListRequest {
@@ -46,8 +48,20 @@ void mark_partial(http::Response& response, bool partial) {
                        "299 - \"an upstream's list is unavailable or too long; this list may be incomplete\"");
 }
 
+// Drops the names that would make a response of `size` bytes exceed max_list_bytes, and returns its size with the rest.
+std::size_t fit_names(registry::NameList& list, std::size_t size) {
+  constexpr std::size_t punctuation = 3;  // Two quotes and a comma.
+  auto name = list.names.begin();
+  for (; name != list.names.end() && size + name->size() + punctuation <= max_list_bytes; ++name) {
+    size += name->size() + punctuation;
+  }
+  list.more = list.more || name != list.names.end();
+  list.names.erase(name, list.names.end());
+  return size;
+}
+
 // Appends a JSON array of names to `body` and returns the response. Calls `fetch(page)` until it has `wanted.limit`
-// names or the list ends, and keeps only the serialized text of each page.
+// names or max_list_bytes, or the list ends, and keeps only the serialized text of each page.
 template <class Fetch>
 ResponseTask names_response(const Call& call, std::string body, std::string path, ListRequest wanted, Fetch fetch) {
   // A string that reallocates needs its old buffer and a new one of twice the size.
@@ -61,13 +75,12 @@ ResponseTask names_response(const Call& call, std::string body, std::string path
   do {
     if (count > 0) co_await io::yield();  // A fetch may complete without suspending, so let other requests run.
     registry::Page page{.limit = std::min(wanted.limit - count, registry::max_page), .after = wanted.after};
-    HANSA_CO_TRY(const registry::NameList part, co_await fetch(std::move(page)));
+    HANSA_CO_TRY(registry::NameList part, co_await fetch(std::move(page)));
+    const std::size_t size = fit_names(part, body.size() + 2);
     more = part.more;
     stale = stale || part.stale;
     partial = partial || part.partial;
     if (part.names.empty()) break;
-    std::size_t size = body.size() + 2;
-    for (const auto& name : part.names) size += name.size() + 3;
     if (reallocation_factor * size > uncounted_bytes) {
       if (!memory) {
         memory = std::make_unique<BodyMemory::Reservation>(*call.services.responses,
@@ -128,25 +141,27 @@ ResponseTask list_referrers(Call& call) {
   HANSA_CO_TRY(const auto list, co_await call.services.registry.list_referrers(
                                     call.access, call.repository, subject, std::move(types),
                                     registry::Page{.limit = count, .after = std::move(after)}));
-  Json manifests = Json::array();
+  Json body = {{"schemaVersion", 2}, {"mediaType", oci::media_type::image_index}, {"manifests", Json::array()}};
+  std::size_t size = format_json(body).size();
+  Json& manifests = body["manifests"];
   for (const auto& referrer : list.referrers) {
     Json descriptor = {{"mediaType", referrer.descriptor.media_type},
                        {"digest", referrer.descriptor.digest.text()},
                        {"size", referrer.descriptor.size}};
     if (!referrer.artifact_type.empty()) descriptor["artifactType"] = referrer.artifact_type;
     if (!referrer.annotations.empty()) descriptor["annotations"] = referrer.annotations;
+    size += format_json(descriptor).size() + 1;
+    if (size > max_list_bytes && !manifests.empty()) break;
     manifests.push_back(std::move(descriptor));
   }
-  const Json body = {
-      {"schemaVersion", 2}, {"mediaType", oci::media_type::image_index}, {"manifests", std::move(manifests)}};
   auto response = json_response(format_json(body));
   response.headers.set("Content-Type", std::string(oci::media_type::image_index));
   mark_partial(response, list.partial);
   mark_stale(response, list.stale, call.services.metrics);
   if (filtered) response.headers.add("OCI-Filters-Applied", "artifactType");
-  if (list.more && !list.referrers.empty()) {
+  if (!manifests.empty() && (list.more || manifests.size() < list.referrers.size())) {
     const std::string path = "/v2/" + call.repository.text() + "/referrers/" + subject.text();
-    add_next_link(response, path, count, list.referrers.back().descriptor.digest.text(), rest);
+    add_next_link(response, path, count, list.referrers[manifests.size() - 1].descriptor.digest.text(), rest);
   }
   co_return response;
 }
