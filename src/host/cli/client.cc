@@ -101,8 +101,7 @@ io::Task<Result<std::string>> fetch_token(io::HttpClient& http, const Remote& re
   }
   cloud::Query query = {{"service", challenge.service}};
   for (const std::string_view scope : strings::split(challenge.scope, ' ')) {
-    // A challenge names one action, but a route for pushers may also read. The service grants what the user may do.
-    if (!scope.empty()) query.emplace_back("scope", std::string(scope) + (scope.ends_with(":push") ? ",pull" : ""));
+    if (!scope.empty()) query.emplace_back("scope", std::string(scope));
   }
   io::HttpExchange exchange;
   exchange.url = realm.text() + (realm.query.empty() ? "?" : "&") + cloud::encode_query(query);

@@ -115,8 +115,8 @@ TEST_F(ChainTest, OwnTokensAreOfferedOnlyWhereBasicWouldBlockAnonymousPulls) {
   EXPECT_EQ(challenge(ping_by("skopeo/1.9")), by_password);
   EXPECT_EQ(challenge(basic("alice:wrong")), by_password);
   const Credentials push{.authorization = "Bearer old", .target = repository("a/b", Action::create)};
-  EXPECT_EQ(challenge(push), by_token + R"(,scope="repository:a/b:push",error="invalid_token")");
-  EXPECT_EQ(chain.challenge(push, Refusal::permission), by_token + R"(,scope="repository:a/b:push")");
+  EXPECT_EQ(challenge(push), by_token + R"(,scope="repository:a/b:pull,push",error="invalid_token")");
+  EXPECT_EQ(chain.challenge(push, Refusal::permission), by_token + R"(,scope="repository:a/b:pull,push")");
   settings.policy = make_policy(false);
   apply();
   EXPECT_EQ(challenge(ping_by("docker/24")), by_password);

@@ -28,7 +28,9 @@ std::string_view take_until(std::string_view& text, char separator) {
 std::string scope_for(const Resource& target) {
   if (target.kind == Resource::Kind::catalog) return std::string(catalog_scope);
   if (target.kind != Resource::Kind::repository) return {};
-  return "repository:" + target.repository + ":" + std::string(scope_actions[scope_action_of(target.action)]);
+  const std::string_view action = scope_actions[scope_action_of(target.action)];
+  // A push also reads, and some clients use the token for their first challenge for all requests.
+  return "repository:" + target.repository + (action == "push" ? ":pull," : ":") + std::string(action);
 }
 
 void TokenScope::add(std::string_view list) {

@@ -64,7 +64,7 @@ class Library(Docker):
             self.assertEqual(status('GET', '/v2/private/app/manifests/v1', fields), private)
             self.assertEqual(status('POST', '/v2/team/app/blobs/uploads/', fields), push)
         refused = server.request('POST', '/v2/team/app/blobs/uploads/', None, anonymous)
-        self.assertEqual(refused.headers['WWW-Authenticate'], challenge + ',scope="repository:team/app:push"')
+        self.assertEqual(refused.headers['WWW-Authenticate'], challenge + ',scope="repository:team/app:pull,push"')
         self.assertEqual(server.request('GET', '/v2/_hansa/token', None, DOCKER, f'{USER}:wrong').status, 401)
         # The token survives a restart, as uploads do, but not a password change.
         server.stop()
@@ -89,7 +89,7 @@ class Library(Docker):
         token = self.fetch(server, challenge, USER, ['team/app:pull'])
         self.assertEqual(server.request('GET', '/v2/team/app/manifests/v1', None, token).status, 200)
         for method, path, scope in (
-            ('POST', 'team/app/blobs/uploads/', 'repository:team/app:push'),
+            ('POST', 'team/app/blobs/uploads/', 'repository:team/app:pull,push'),
             ('GET', 'private/app/manifests/v1', 'repository:private/app:pull'),
             ('GET', '_catalog', 'registry:catalog:*'),
         ):

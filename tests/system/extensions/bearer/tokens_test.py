@@ -87,8 +87,9 @@ class WithTokenServer(SharedRegistry):
         ]:
             with self.subTest(action):
                 scope = f'repository:{name}:{action}'
+                named = scope.replace(':push', ':pull,push')
                 answer = self.registry.request(method, f'/v2/{path}')
-                self.assertEqual((answer.status, answer.headers['WWW-Authenticate']), (401, self.challenge(scope)))
+                self.assertEqual((answer.status, answer.headers['WWW-Authenticate']), (401, self.challenge(named)))
                 others = ','.join({'pull', 'push', 'delete'} - {action})
                 for subject in ('admin', ''):  # The subject is only a label, even if the policy has the same name.
                     narrow = self.service.token(
@@ -97,7 +98,7 @@ class WithTokenServer(SharedRegistry):
                     answer = self.registry.request(method, f'/v2/{path}', headers=bearer(narrow))
                     self.assertEqual(
                         (answer.status, answer.headers['WWW-Authenticate']),
-                        (401, self.challenge(scope, ',error="insufficient_scope"')),
+                        (401, self.challenge(named, ',error="insufficient_scope"')),
                     )
                 answer = self.registry.request(method, f'/v2/{path}', headers=bearer(self.service.token(scope)))
                 self.assertEqual(answer.status, status)
