@@ -2154,7 +2154,7 @@ paths:
       summary: Tells an import what a repository has, and changes nothing. It needs the rights to pull and to push.
       description: A request with only `purged` does not need the right to pull.
       parameters:
-        - {name: name, in: path, required: true, description: May contain slashes., example: app, schema: {type: string}}
+        - {name: name, in: path, required: true, description: May contain plain or encoded slashes., example: app, schema: {type: string}}
       requestBody:
         required: true
         content:
@@ -2219,7 +2219,7 @@ paths:
       tags: [content]
       summary: Whether an image has reached the push mirrors, with all its attachments.
       parameters:
-        - {name: name, in: path, required: true, description: May contain slashes., example: app, schema: {type: string}}
+        - {name: name, in: path, required: true, description: May contain plain or encoded slashes., example: app, schema: {type: string}}
         - {name: reference, in: path, required: true, description: A tag or digest., example: v1, schema: {type: string}}
         - {name: digest, in: query, description: The value that the tag must have., schema: {type: string}}
       responses:
@@ -2248,7 +2248,7 @@ paths:
       tags: [content]
       summary: The vulnerabilities of an image. It needs extensions.search.cve.
       parameters:
-        - {name: name, in: path, required: true, description: May contain slashes., example: app, schema: {type: string}}
+        - {name: name, in: path, required: true, description: May contain plain or encoded slashes., example: app, schema: {type: string}}
         - {name: reference, in: path, required: true, description: A tag or digest., example: v1, schema: {type: string}}
       responses:
         '200':

@@ -134,10 +134,11 @@ class DenyAll final : public auth::AccessPolicy {
   bool is_admin(const auth::Identity&) const override { return false; }
 };
 
-Result<oci::RepositoryName> repository_of(const std::vector<std::string_view>& segments) {
+Result<oci::RepositoryName> repository_of(const RouteTable::Match& match) {
+  if (has_encoded_name(match)) return oci::RepositoryName::parse(match.name.front());
   std::string name;
   bool first = true;
-  for (const auto segment : segments) {
+  for (const auto segment : match.name) {
     // An encoded slash does not separate name components.
     if (segment.find('/') != std::string_view::npos) {
       return make_error(ErrorCode::invalid, Subject::name, "a repository name must not contain encoded slashes (%2F)");
@@ -227,7 +228,7 @@ class Api {
       strip_prefix(prefix, request.segments);
     }
     const auto match = table_.match(request.method, request.segments);
-    if (!match.path_is_known() || !is_clean_path(request.segments)) {
+    if (!match.path_is_known() || (!is_clean_path(request.segments) && !has_encoded_name(match))) {
       const auto path = canonical_path(table_, prefix, request.method, request.segments);
       if (path) co_return redirect_to_path(request, *path);
     }
@@ -240,7 +241,7 @@ class Api {
     if (match.route == nullptr) co_return unmatched(request, match);
     info.logged = match.route->logged && !is_exempt;
     info.audited = match.route->audited;
-    const Result<oci::RepositoryName> name = match.name.empty() ? oci::RepositoryName() : repository_of(match.name);
+    const Result<oci::RepositoryName> name = match.name.empty() ? oci::RepositoryName() : repository_of(match);
     Call call = call_for(request, match, name.value_or(oci::RepositoryName()));
     call.credentials.external_url = info.external_url;
     if (match.route->pattern.ends_with("{session}")) call.credentials.target.upload = match.parameter;

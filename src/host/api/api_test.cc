@@ -94,7 +94,7 @@ TEST_F(ApiTest, OtherSpellingsOfAPathAreRedirected) {
   EXPECT_EQ(header(fixture.get("/v2"), "Location"), "/v2/");
   EXPECT_EQ(header(fixture.get("/v2//a/manifests/%0d%3f"), "Location"), "/v2/a/manifests/%0D%3F");
   const auto write = fixture.send(Method::post, "/v2//a/blobs/uploads/");
-  EXPECT_EQ(write.status, 308);
+  EXPECT_EQ(write.status, 307);
   EXPECT_EQ(header(write, "Location"), "/v2/a/blobs/uploads/");
 }
 

@@ -40,6 +40,11 @@ bool is_clean_path(const std::vector<std::string>& segments) {
   });
 }
 
+bool has_encoded_name(const RouteTable::Match& match) {
+  return match.route != nullptr && match.name.size() == 1 && match.name.front().contains('/') &&
+         match.route->pattern.contains("/_hansa/") && oci::RepositoryName::parse(match.name.front());
+}
+
 std::optional<std::string> canonical_path(const RouteTable& table, std::string_view prefix, http::Method method,
                                           const std::vector<std::string>& segments) {
   std::vector<std::string> candidate = cleaned_segments(segments);
@@ -52,8 +57,8 @@ std::optional<std::string> canonical_path(const RouteTable& table, std::string_v
 
 http::Response redirect_to_path(const http::Request& request, const std::string& path) {
   http::Response response;
-  // Every client knows 301, but most follow it with GET.
-  response.status = request.method == http::Method::get || request.method == http::Method::head ? 301 : 308;
+  // Every client knows 301, but most follow it with GET. Azure's JavaScript SDK follows 307, but not 308.
+  response.status = request.method == http::Method::get || request.method == http::Method::head ? 301 : 307;
   response.headers.add("Location", path + request.target.substr(request.path().size()));
   return response;
 }

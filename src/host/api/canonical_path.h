@@ -17,12 +17,17 @@ namespace hansa::api {
 // Returns false if the path has a repeated slash, an encoded slash, or a segment "." or "..".
 bool is_clean_path(const std::vector<std::string>& segments);
 
+// Returns true if the request gives {name} to one of Hansa's own routes as one segment with encoded slashes, as the
+// clients that are generated from openapi.yaml do. Such a request is served. The rules of a proxy cannot confine those
+// routes to repositories anyway, because most of them take the name in the query or the body.
+bool has_encoded_name(const RouteTable::Match& match);
+
 // Cleans the path, and adds or removes a final slash if necessary. Returns the encoded result without `prefix`, or
 // nullopt if `table` has no such route for `method`.
 std::optional<std::string> canonical_path(const RouteTable& table, std::string_view prefix, http::Method method,
                                           const std::vector<std::string>& segments);
 
-// Returns a permanent redirect to `path` that keeps the request's method and query.
+// Returns a redirect to `path` that keeps the request's method and query.
 http::Response redirect_to_path(const http::Request& request, const std::string& path);
 
 }  // namespace hansa::api

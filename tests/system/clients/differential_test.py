@@ -126,7 +126,7 @@ def send(server, request):
         request = in_new_session(server, request)
     response = exchange(server, request)
     for _ in range(MAX_REDIRECTS):
-        if response.status != 308 and not (response.status == 301 and request.method in ('GET', 'HEAD')):
+        if response.status not in (307, 308) and not (response.status == 301 and request.method in ('GET', 'HEAD')):
             break
         response = exchange(server, request.but(target=response.headers['Location']))
     return response

@@ -5924,7 +5924,7 @@ export interface operations {
             header?: never;
             path: {
                 /**
-                 * @description May contain slashes.
+                 * @description May contain plain or encoded slashes.
                  * @example app
                  */
                 name: string;
@@ -5998,7 +5998,7 @@ export interface operations {
             header?: never;
             path: {
                 /**
-                 * @description May contain slashes.
+                 * @description May contain plain or encoded slashes.
                  * @example app
                  */
                 name: string;
@@ -6038,7 +6038,7 @@ export interface operations {
             header?: never;
             path: {
                 /**
-                 * @description May contain slashes.
+                 * @description May contain plain or encoded slashes.
                  * @example app
                  */
                 name: string;
