@@ -227,7 +227,11 @@ class Api {
     if (!prefix.empty() && !table_.match(request.method, request.segments).path_is_known()) {
       strip_prefix(prefix, request.segments);
     }
-    const auto match = table_.match(request.method, request.segments);
+    auto match = table_.match(request.method, request.segments);
+    if (match.parameter.contains('&') && match.route != nullptr && match.route->pattern.ends_with("{session}")) {
+      move_appended_parameters(request);
+      match = table_.match(request.method, request.segments);
+    }
     if (!match.path_is_known() || (!is_clean_path(request.segments) && !has_encoded_name(match))) {
       const auto path = canonical_path(table_, prefix, request.method, request.segments);
       if (path) co_return redirect_to_path(request, *path);

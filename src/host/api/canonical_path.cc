@@ -55,6 +55,16 @@ std::optional<std::string> canonical_path(const RouteTable& table, std::string_v
   return std::nullopt;
 }
 
+void move_appended_parameters(http::Request& request) {
+  const std::string_view path = request.path();
+  const std::size_t start = path.find('&', path.rfind('/'));
+  if (start == std::string_view::npos) return;
+  if (path.size() < request.target.size()) request.target[path.size()] = '&';
+  request.target[start] = '?';
+  request.query = http::Query::parse(std::string_view(request.target).substr(start + 1));
+  request.segments.back().resize(request.segments.back().find('&'));
+}
+
 http::Response redirect_to_path(const http::Request& request, const std::string& path) {
   http::Response response;
   // Every client knows 301, but most follow it with GET. Azure's JavaScript SDK follows 307, but not 308.

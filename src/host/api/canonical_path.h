@@ -27,6 +27,10 @@ bool has_encoded_name(const RouteTable::Match& match);
 std::optional<std::string> canonical_path(const RouteTable& table, std::string_view prefix, http::Method method,
                                           const std::vector<std::string>& segments);
 
+// Treats the text after the first '&' of the path's last segment as part of the query. The Location of an upload at
+// docker-registry always has a query, so some clients append "&digest=..." to every Location.
+void move_appended_parameters(http::Request& request);
+
 // Returns a redirect to `path` that keeps the request's method and query.
 http::Response redirect_to_path(const http::Request& request, const std::string& path);
 
