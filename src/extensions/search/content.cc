@@ -284,7 +284,10 @@ void read_manifest_body(std::string_view body, ManifestFields& fields) {
     if (!fields.is_index || fields.is_build_cache) {
       fields.layers.push_back(std::move(descriptor));
     } else if (oci::manifest_kind(descriptor.media_type)) {  // An index may also list blobs.
-      fields.children.push_back({.digest = std::move(descriptor.digest), .platform = platform_of(item["platform"])});
+      // SOCI's tables for lazy loading name the platform of the image that they describe.
+      const bool is_soci = text_of(item["artifactType"]).starts_with("application/vnd.amazon.soci.index.");
+      fields.children.push_back(
+          {.digest = std::move(descriptor.digest), .platform = is_soci ? Platform() : platform_of(item["platform"])});
     }
   });
 }
