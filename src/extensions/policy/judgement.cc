@@ -123,6 +123,22 @@ struct Judgement::Pulled {
 
   // BuildKit lists its attestations among the platforms of an image.
   bool is_attestation() const { return shape->only_documents && has_only_attachment_layers(shape->references); }
+  bool is_image() const { return shape->runnable || shape->has_system_files; }
+};
+
+// The verdict on an index, from the verdicts on its entries. If it has images, only they count. Otherwise an allowed
+// artifact beside a refused image, such as the tables of SOCI, would let the index pass.
+struct Judgement::Platforms {
+  bool has_images = false;
+  bool any_allowed = false;
+  std::optional<Objection> objection = std::nullopt;  // The first one, while no entry is allowed.
+
+  void add(bool is_image, std::optional<Objection> against) {
+    if (is_image && !has_images) *this = {.has_images = true};
+    if (is_image != has_images || any_allowed) return;
+    any_allowed = !against;
+    if (any_allowed || !objection) objection = std::move(against);
+  }
 };
 
 io::Task<Outcome> Judgement::decide() {
@@ -196,7 +212,9 @@ io::Task<Outcome> Judgement::judge(const Pulled& pulled) {
     if (!outcome || *outcome) co_return outcome;
   }
   if (!rule_.limits_vulnerabilities()) co_return std::nullopt;
-  co_return co_await limit_vulnerabilities(pulled, 0);
+  if (!pulled.is_index) co_return co_await limit_vulnerabilities(pulled);
+  HANSA_CO_TRY(Platforms platforms, co_await limit_platforms(pulled, 0));
+  co_return std::move(platforms.objection);
 }
 
 io::Task<Outcome> Judgement::require_signature(const Pulled& pulled) {
@@ -283,8 +301,7 @@ io::Task<Outcome> Judgement::find_signature(const Pulled& pulled, std::vector<oc
                       explanation + "; sign it with a key that the registry trusts for this repository");
 }
 
-io::Task<Outcome> Judgement::limit_vulnerabilities(const Pulled& pulled, int depth) {
-  if (pulled.is_index) co_return co_await limit_platforms(pulled, depth);
+io::Task<Outcome> Judgement::limit_vulnerabilities(const Pulled& pulled) {
   const VulnerabilityLimit& limit = rule_.vulnerabilities;
   if (pulled.is_attestation() || is_allowed_artifact(rule_, pulled.artifact_type, *pulled.shape))
     co_return std::nullopt;
@@ -293,10 +310,9 @@ io::Task<Outcome> Judgement::limit_vulnerabilities(const Pulled& pulled, int dep
     co_return unscanned(limit, status.reason, "try again after the scan");
   }
   if (status.state == scan::State::not_scannable) {
-    const bool is_image = pulled.shape->runnable || pulled.shape->has_system_files;
     co_return unscanned(limit, status.reason,
-                        is_image ? "push it in a format that can be scanned"
-                                 : "ask an administrator to list its kind in allowedArtifacts");
+                        pulled.is_image() ? "push it in a format that can be scanned"
+                                          : "ask an administrator to list its kind in allowedArtifacts");
   }
   const scan::Severity lowest = scan::parse_severity(limit.severity).value_or(scan::Severity::unknown);
   if (may_exceed(status.counts, lowest, limit.only_fixable)) {
@@ -315,33 +331,39 @@ io::Task<Outcome> Judgement::limit_vulnerabilities(const Pulled& pulled, int dep
 
 // Each platform is judged when it is pulled, so that a vulnerable one does not block the others. A host that has them
 // asks only for the index, which is therefore refused if none of them is allowed.
-io::Task<Outcome> Judgement::limit_platforms(const Pulled& index, int depth) {
+io::Task<Result<Judgement::Platforms>> Judgement::limit_platforms(const Pulled& index, int depth) {
   const Shape& shape = *index.shape;
+  // Content that cannot be examined may be an image.
   const auto odd = [this](const std::string& why) {
-    return unscanned(rule_.vulnerabilities, why, "push an ordinary index");
+    return Platforms{.has_images = true, .objection = *unscanned(rule_.vulnerabilities, why, "push an ordinary index")};
   };
   if (shape.lists_other_content) co_return odd("it lists content that is not a manifest");
-  std::optional<Objection> first;
-  bool any_allowed = false;
+  Platforms all;
   for (const catalog::ReferenceItem& item : shape.references) {
     const bool embedded = is_among(shape.embedded, item.descriptor.digest);
-    if (any_allowed && !embedded) continue;
+    // After an allowed artifact, the search for images goes on as far as the limit permits.
+    if (all.any_allowed && !embedded && (all.has_images || judged_children_ >= max_judged_children)) continue;
     // allowUnscanned does not apply here, because the manifests beyond the limit may be known to be vulnerable.
-    if (std::cmp_greater_equal(depth, oci::max_image_depth) || ++judged_children_ > max_judged_children)
-      co_return objection(
-          Ground::unscanned,
+    if (std::cmp_greater_equal(depth, oci::max_image_depth) || ++judged_children_ > max_judged_children) {
+      std::string reason =
           fmt::format("it has too many manifests or levels: the limits are {} and {}; pull a platform by its digest",
-                      max_judged_children, oci::max_image_depth));
+                      max_judged_children, oci::max_image_depth);
+      co_return Platforms{.has_images = true, .objection = Objection{Ground::unscanned, std::move(reason)}};
+    }
     HANSA_CO_TRY(const auto child, co_await examine(item.descriptor.digest));
     if (child && child->is_attestation()) continue;
-    Outcome outcome = std::nullopt;
-    if (child) outcome = co_await limit_vulnerabilities(*child, depth + 1);
-    if (!child && embedded) outcome = odd("it embeds a manifest that the repository lacks");
-    if (!outcome || (embedded && *outcome)) co_return outcome;
-    any_allowed = any_allowed || !*outcome;
-    if (!first) first = *std::move(outcome);
+    Platforms entry{.has_images = !child || child->is_image()};
+    if (!child) {
+      if (embedded) entry = odd("it embeds a manifest that the repository lacks");
+    } else if (child->is_index) {
+      HANSA_CO_TRY(entry, co_await limit_platforms(*child, depth + 1));
+    } else {
+      HANSA_CO_TRY(entry.objection, co_await limit_vulnerabilities(*child));
+    }
+    if (embedded && entry.objection) co_return entry;
+    all.add(entry.has_images, std::move(entry.objection));
   }
-  co_return any_allowed ? std::nullopt : first;
+  co_return all;
 }
 
 // Without the wait, the first pull of every new image would fail.

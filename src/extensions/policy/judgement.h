@@ -51,6 +51,7 @@ class Judgement {
 
  private:
   struct Pulled;
+  struct Platforms;
   using Examined = Result<std::optional<Pulled>>;  // Nullopt if the repository lacks the manifest.
 
   io::Task<Examined> examine(oci::Digest digest);
@@ -60,8 +61,8 @@ class Judgement {
   io::Task<Outcome> find_signature(const Pulled& pulled, std::vector<oci::Digest>& candidates);
   // Appends indexes that list `digest`. Returns false if it had to leave some out.
   Result<bool> add_indexes(const oci::Digest& digest, std::vector<oci::Digest>& candidates) const;
-  io::Task<Outcome> limit_vulnerabilities(const Pulled& pulled, int depth);
-  io::Task<Outcome> limit_platforms(const Pulled& index, int depth);
+  io::Task<Outcome> limit_vulnerabilities(const Pulled& pulled);
+  io::Task<Result<Platforms>> limit_platforms(const Pulled& index, int depth);
   io::Task<Result<scan::Status>> await_scan(const oci::Digest& digest);
 
   const Evidence& evidence_;

@@ -6,6 +6,7 @@ import hansa_testing
 import policy_testing
 import real_clients
 import scan_testing
+import search_catalog
 import signers
 import tool_testing
 import trust_testing
@@ -322,6 +323,38 @@ class Vulnerabilities(Case):
         self.assert_refused(
             self.registry.push_blob('prod/app', json.dumps(image, indent=1).encode()), 'plain blob', route='blobs'
         )
+
+    def test_an_allowed_artifact_does_not_let_the_index_of_a_refused_image_pass(self):
+        self.start(scanWait='4m')
+        soci = 'application/vnd.amazon.soci.index.v2+json'
+        repository = search_catalog.Repository(self.registry, 'prod/app')
+        tables = repository.artifact([], None, ('application/octet-stream', b'\0ztoc'), (soci, b'{}'))
+        tables |= {'artifactType': soci, 'platform': {'os': 'linux', 'architecture': 'amd64'}}
+        clean, vulnerable = (
+            scan_testing.push(self.registry, 'prod/app', None, *scan_testing.image(packages))
+            for packages in (tool_testing.CLEAN, tool_testing.VULNERABLE)
+        )
+        only_tables = repository.index([], [tables])
+        indexes = {
+            'clean': ([clean, tables], 200),
+            'mixed': ([tables, vulnerable, clean], 200),
+            'artifacts': ([tables] * 300, 200),
+            'vulnerable': ([vulnerable, tables], 403),
+            'reversed': ([tables, vulnerable], 403),
+            'nested-tables': ([only_tables, vulnerable], 403),
+            'nested-image': ([tables, repository.index([], [vulnerable, tables])], 403),
+        }
+        for tag, (entries, _) in indexes.items():
+            repository.index([tag], entries)
+        self.assert_refused('vulnerable', 'CVE-2030-0001')
+        self.assert_served('clean')
+        self.assert_refused(tables['digest'], 'allowedArtifacts')
+        for options in ({'allowedArtifacts': [soci]}, {'allowUnscanned': True}):
+            self.limit(denySeverity='HIGH', **options)
+            self.assert_served(tables['digest'])
+            self.assertEqual(
+                {tag: self.get(tag).status for tag in indexes}, {tag: status for tag, (_, status) in indexes.items()}
+            )
 
     def test_only_the_listed_kinds_of_artifact_need_no_scan(self):
         self.start()
