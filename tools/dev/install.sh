@@ -210,11 +210,22 @@ install_renovate() {
   echo "$RENOVATE_PACKAGE" >"$directory.version"
 }
 
+install_node_clients() {
+  local directory=$CLIENTS/node-clients
+  if [ -d "$directory" ] && [ "$(cat "$directory.version" 2>/dev/null)" = "${NODE_CLIENTS[*]}" ]; then return; fi
+  need_node
+  say "installing ${NODE_CLIENTS[*]}"
+  npm install --prefix "$directory" --ignore-scripts --no-audit --no-fund --loglevel=error "${NODE_CLIENTS[@]}" \
+    || die "npm could not install ${NODE_CLIENTS[*]}"
+  echo "${NODE_CLIENTS[*]}" >"$directory.version"
+}
+
 install_rare_clients() {
   need "Charliecloud and the Python clients" charliecloud-builders charliecloud-runtime python3-venv
   conda_program apptainer apptainer "$APPTAINER_PACKAGE"
   install_python_clients
   install_renovate
+  install_node_clients
   if ! go_is_new_enough; then return; fi
   (cd tests/tools/stargz-reader && go_compile build -o "$CLIENTS/stargz-reader" .) || die "go build stargz-reader failed"
 }

@@ -26,7 +26,9 @@ COSIGN_PACKAGE='cosign=3.0.4'        # From conda-forge.
 APPTAINER_PACKAGE='apptainer=1.4.5'  # From conda-forge.
 # From PyPI. Their dependencies conflict, so each gets its own environment.
 PYTHON_CLIENTS=(oras==0.2.43 oci-modelcar==1.3.0 modelpack-client==0.1.0 olot==1.2.1 conda-oci-mirror==0.3.0 crpy==0.4.0
-  python-dxf==12.1.1 docker-registry-client-async==1.0.3)
+  python-dxf==12.1.1 docker-registry-client-async==1.0.3 pyoci==0.2.1 appendlayer==2.2 registry-api-v2-client==1.2.0
+  openapi-python-client==0.29.0)
+NODE_CLIENTS=(@sigstore/oci@0.7.2 @azure/container-registry@1.1.2)  # From npm.
 RENOVATE_PACKAGE='renovate@44.121.2'  # From npm.
 RENOVATE_NODE_PACKAGE='nodejs=24'     # From conda-forge. Debian's is too old for Renovate.
 TRIVY_PACKAGE='trivy=0.70.0'        # From conda-forge.

@@ -1,9 +1,10 @@
-"""Renovate, model tools and Python libraries: their requests in CI, and the real clients in the nightly tier."""
+"""Renovate, model tools and libraries: their requests in CI, and the real clients in the nightly tier."""
 
 import http.server
 import json
 import os
 import pathlib
+import re
 import tempfile
 import textwrap
 import threading
@@ -11,6 +12,7 @@ import threading
 import pytest
 
 import hansa_testing
+import scan_testing
 import search_catalog
 
 ACCESS = {
@@ -115,6 +117,82 @@ class Requests(Case):
             {'Kind': 'artifact', 'Size': str(len(DATA) + manifest['size'])},
         )
 
+    def test_the_token_for_the_challenge_of_a_write_also_reads(self):
+        self.bearer.push_image('web/attested', '1', user='ci')
+        challenge = self.bearer.request('POST', '/v2/web/attested/blobs/uploads/').headers['WWW-Authenticate']
+        scope = re.search('scope="(.*?)"', challenge)[1]
+        self.assertEqual(scope, 'repository:web/attested:pull,push')
+        token = json.loads(self.bearer.request('GET', f'/zot/auth/token?scope={scope}', user='ci').body)['token']
+        answer = self.bearer.request('HEAD', '/v2/web/attested/manifests/1', None, {'Authorization': f'Bearer {token}'})
+        self.assertEqual(answer.status, 200)
+
+    def test_parameters_may_follow_the_location_of_an_upload_after_an_ampersand(self):
+        digest = hansa_testing.sha256(DATA)
+        for appended, status in [
+            (f'&digest={digest}', 201),
+            (f'&a=b&digest={digest.replace(":", "%3A")}', 201),
+            (f'&a=b?digest={digest}', 201),
+            (f'&digest={hansa_testing.sha256(b"other")}', 400),
+            (f'&digest={digest}?digest={hansa_testing.sha256(b"other")}', 400),
+            (f'%26digest={digest}', 400),
+        ]:
+            session = UPLOADS + self.basic.request('POST', UPLOADS, user='ci').headers['Docker-Upload-UUID']
+            self.assertEqual(self.basic.request('PUT', session + appended, DATA, user='ci').status, status, appended)
+
+    def test_a_manifest_list_is_sent_whatever_the_client_accepts(self):
+        repository = search_catalog.Repository(self.basic, 'web/list', 'ci')
+        image = repository.image([], ['base'], '2026-01-01', types=search_catalog.DOCKER)
+        pushed = repository.index(['1'], [image], types=search_catalog.DOCKER)
+        answer = self.basic.request('GET', '/v2/web/list/manifests/1', None, {'Accept': image['mediaType']}, 'ci')
+        self.assertEqual(hansa_testing.sha256(answer.body), pushed['digest'])
+
+    def test_a_write_to_an_encoded_name_is_redirected_with_307(self):
+        answer = self.basic.request('POST', '/v2/web%2Fapp/blobs/uploads/', user='ci')
+        self.assertEqual((answer.status, answer.headers['Location']), (307, UPLOADS))
+
+    def test_own_routes_take_an_encoded_name_and_check_the_permission_for_it(self):
+        for name, user, status in [
+            ('web%2Fapp', 'ci', 200),
+            ('pub%2Fdeep%2Fapp', None, 200),
+            ('web%2Fapp', None, 401),
+            ('pub%2F..%2Fweb%2Fapp', None, 301),
+        ]:
+            answer = self.basic.request('GET', f'/v2/{name}/_hansa/push-mirrors/1', user=user)
+            self.assertEqual(answer.status, status, (name, user, answer.body))
+
+    def test_search_gives_the_tables_of_soci_no_platform(self):
+        soci = 'application/vnd.amazon.soci.index.v2+json'
+        repository = search_catalog.Repository(self.basic, 'web/lazy', 'ci')
+        image = repository.image([], ['base'], '2026-01-01')
+        tables = repository.artifact([], None, ('application/octet-stream', b'\0ztoc'), (soci, b'{}'))
+        repository.index(['1'], [image, tables | {'artifactType': soci, 'platform': image['platform']}])
+        found = self.described(self.basic, 'web/lazy:1', 'Manifests {Platform {Os Arch}}')['Manifests']
+        self.assertEqual([one['Platform'] for one in found], [{'Os': 'linux', 'Arch': 'amd64'}, {'Os': '', 'Arch': ''}])
+
+
+class LongLists(hansa_testing.TestCase):
+    """oras reads at most 4 MiB of a page."""
+
+    def test_oras_lists_more_than_4_mib_of_tags(self):
+        server, tags = self.server(), [f'{number:0128}' for number in range(33_000)]
+        digest = server.push_image('app', tags[0])
+        manifest = server.request('GET', f'/v2/app/manifests/{digest}').body
+        for start in range(0, len(tags), 100):
+            server.push_manifest('app', f'{digest}?tag={",".join(tags[start : start + 100])}', manifest)
+        listed = hansa_testing.run(installed('oras'), 'repo', 'tags', '--plain-http', f'{server.name}/app')
+        self.assertTrue(listed.stdout.split() == tags)
+
+    def test_oras_lists_more_than_4_mib_of_referrers(self):
+        repository = search_catalog.Repository(self.server(), 'app')
+        image = repository.image(['1'], ['base'], '2026-01-01')
+        pushed = {
+            repository.artifact([], 'a/b', ('a/b', b'1'), subject=image, notes={'n': letter * 1_500_000})['digest']
+            for letter in 'abcd'
+        }
+        name = f'{repository.server.name}/app:1'
+        listed = hansa_testing.run(installed('oras'), 'discover', '--plain-http', '--format=json', name)
+        self.assertCountEqual([one['digest'] for one in json.loads(listed.stdout)['referrers']], pushed)
+
 
 class ModelHub(http.server.BaseHTTPRequestHandler):
     """Serves one model with one file in the API of Hugging Face."""
@@ -151,6 +229,10 @@ class RealClients(Case):
         # oras-py would repeat a failed request for two minutes.
         script = 'import time; time.sleep = lambda _: None\n' + textwrap.dedent(script)
         return self.run_client(installed(f'python/{package}/bin/python'), '-c', script, **variables)
+
+    def run_node(self, script):
+        script = f'(async () => {{ {script} }})()'
+        return self.run_client('node', '-e', script, NODE_PATH=str(installed('node-clients/node_modules')))
 
     def push_layout(self, image):
         self.run_client(
@@ -292,3 +374,85 @@ class RealClients(Case):
             OCI_PASSWORD='secret',
         )
         self.assertEqual(self.described(self.basic, 'web/car:1', 'Kind'), {'Kind': 'image'})
+
+    def test_sigstore_attaches_an_attestation_after_a_bearer_challenge(self):
+        port = hansa_testing.free_port()  # The library uses no TLS for localhost.
+        auth = {'apikey': True, 'bearer': {'realm': f'http://localhost:{port}/zot/auth/token', 'service': 'hansa'}}
+        server = self.server(port=port, users={'ci': 'secret'}, config={'http': {'auth': auth}})
+        digest = server.push_image('web/signed', '1', user='ci')
+        self.run_node(f"""
+            const oci = require('@sigstore/oci');
+            const credentials = {{username: 'ci', password: 'secret'}};
+            const image = {{imageName: '{server.name}/web/signed', credentials}};
+            const imageDigest = await oci.getImageDigest({{...image, imageTag: '1'}});
+            const artifact = Buffer.from('{{}}');
+            await oci.attachArtifactToImage({{...image, imageDigest, artifact, mediaType: 'a/b'}});""")
+        referrers = json.loads(server.request('GET', f'/v2/web/signed/referrers/{digest}', user='ci').body)
+        self.assertEqual([one['artifactType'] for one in referrers['manifests']], ['a/b'])
+
+    def test_the_javascript_sdk_of_azure_pushes_to_a_name_with_a_slash(self):
+        server = self.server(tls=self.tls)
+        self.run_node(f"""
+            const {{ContainerRegistryContentClient}} = require('@azure/container-registry');
+            const client = new ContainerRegistryContentClient('https://{server.name}', 'web/base', undefined);
+            const {{digest, sizeInBytes}} = await client.uploadBlob(Buffer.from('{{}}'));
+            const config = {{mediaType: '{hansa_testing.OCI_CONFIG}', digest, size: sizeInBytes}};
+            await client.setManifest({{schemaVersion: 2, config, layers: []}}, {{tag: '1'}});""")
+        self.assertEqual(server.request('GET', '/v2/web/base/manifests/1').status, 200)
+
+    def test_pyoci_builds_and_pushes(self):
+        hansa_testing.make_layout(self.directory / 'layout')
+        self.push_layout('web/python:1')
+        (self.directory / 'app').mkdir()
+        (self.directory / 'app/main.py').write_text('print(1)')
+        self.run_client(
+            installed('python/pyoci/bin/pyoci'),
+            *f'build --context app --base-image {self.bearer.name}/web/python:1 --push'.split(),
+            *f'--tag {self.bearer.name}/web/built:1 --username ci --password secret'.split(),
+            REGISTRY_USERNAME='ci',
+            REGISTRY_PASSWORD='secret',
+        )
+        self.assertEqual(self.bearer.request('GET', '/v2/web/built/manifests/1', user='ci').status, 200)
+
+    def test_registry_api_v2_client_uploads_a_blob(self):
+        server, digest = self.server(), hansa_testing.sha256(DATA)
+        self.run_python(
+            'registry-api-v2-client',
+            f"""
+            import asyncio, aiohttp
+            from registry_api_v2_client.core.types import RegistryConfig
+            from registry_api_v2_client.operations.blobs import upload_blob_chunked
+            async def main():
+                async with aiohttp.ClientSession() as session:
+                    config = RegistryConfig(url='http://{server.name}')
+                    await upload_blob_chunked(session, config, 'app', open('data', 'rb').read(), '{digest}')
+            asyncio.run(main())""",
+        )
+        self.assertEqual(server.request('GET', f'/v2/app/blobs/{digest}').body, DATA)
+
+    def test_appendlayer_uploads_a_blob(self):
+        server = self.server(tls=self.tls)
+        self.run_python(
+            'appendlayer',
+            f"import appendlayer; appendlayer.upload('{server.name}', 'app', None, open('data', 'rb').read())",
+        )
+        self.assertEqual(server.request('GET', f'/v2/app/blobs/{hansa_testing.sha256(DATA)}').body, DATA)
+
+    def test_a_generated_client_reads_the_routes_of_a_repository_with_a_slash(self):
+        server = self.server(config=scan_testing.config(path=str(self.directory / 'no-trivy')))
+        server.push_image('payments/api', '1')
+        (self.directory / 'generator.yaml').write_text('post_hooks: []')
+        self.run_client(
+            installed('python/openapi-python-client/bin/openapi-python-client'),
+            *'generate --meta none --output-path generated --config generator.yaml --path'.split(),
+            hansa_testing.ROOT / 'docs/reference/openapi.yaml',
+        )
+        self.run_python(
+            'openapi-python-client',
+            f"""
+            from generated import Client
+            from generated.api.content import push_mirror_arrival, scan_result
+            for operation in (push_mirror_arrival, scan_result):
+                answer = operation.sync_detailed('payments/api', '1', client=Client('http://{server.name}'))
+                assert answer.status_code == 200 and answer.parsed, answer""",
+        )
