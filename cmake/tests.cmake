@@ -65,6 +65,7 @@ foreach(module IN LISTS HANSA_MODULES)
     hansa_add_test_program(${module} "${files}" ${libraries})
   endif()
 endforeach()
+target_compile_definitions(net_cloud_test PRIVATE HANSA_SOURCE_DIRECTORY="${CMAKE_SOURCE_DIR}")
 target_compile_definitions(registry_cel_test PRIVATE HANSA_SOURCE_DIRECTORY="${CMAKE_SOURCE_DIR}")
 target_compile_definitions(extensions_migrate_zot_test PRIVATE HANSA_SOURCE_DIRECTORY="${CMAKE_SOURCE_DIR}")
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/json.h"
+#include "net/aws/credential_plan.h"
 #include "net/aws/json_client.h"
 #include "net/jose/refreshing_cache.h"
 
@@ -93,6 +94,7 @@ Result<std::shared_ptr<ServerKeys>> secret_keys(const cloud::DriverPorts& ports,
   const aws::Setting region{settings.region, "http.auth.bearer.awsSecretsManager.region"};
   HANSA_TRY(aws::ServiceEndpoint target,
             aws::resolve_target({.service = "secretsmanager", .region = region}, environment));
+  HANSA_RETURN_IF_ERROR(aws::plan_credentials(environment, target));
   return std::make_shared<SecretKeys>(ports, std::move(target), settings);
 }
 

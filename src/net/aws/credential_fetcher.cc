@@ -74,8 +74,7 @@ io::HttpExchange local_request(std::string method, std::string url, io::Duration
 
 class Fetcher {
  public:
-  Fetcher(const cloud::DriverPorts& ports, const Environment& environment, std::string region)
-      : ports_(ports), environment_(environment), region_(std::move(region)) {}
+  Fetcher(const cloud::DriverPorts& ports, const CredentialPlan& plan) : ports_(ports), plan_(plan) {}
 
   io::Task<Fetched> fetch(Credentials keys) {
     co_return cloud::Expiring<Credentials>{.value = std::move(keys), .expires = std::nullopt};
@@ -160,8 +159,7 @@ class Fetcher {
   }
 
   io::Task<Fetched> call_sts(std::string action, Role role, cloud::Query form, std::optional<Credentials> caller) {
-    HANSA_CO_TRY(const ServiceEndpoint sts,
-                 resolve_target({.service = "sts", .region = {region_, "the region"}}, environment_));
+    const ServiceEndpoint& sts = *plan_.sts;
     form.emplace_back("Action", action);
     form.emplace_back("Version", "2011-06-15");
     form.emplace_back("RoleArn", role.arn);
@@ -174,7 +172,8 @@ class Fetcher {
                           .body = io::share_bytes(cloud::encode_query(form))};
     auto exchange = caller ? sign(request, *caller, sts.scope, ports_.clock.wall()) : anonymous(request);
     exchange.tls = sts.tls;
-    const std::string what = action + " for " + role.arn + " at " + sts.endpoint.url();
+    const std::string setting = sts.custom_endpoint ? sts.endpoint_setting : "AWS_ENDPOINT_URL_STS is not set";
+    const std::string what = action + " for " + role.arn + " at " + sts.endpoint.url() + " (" + setting + ")";
     HANSA_CO_TRY(const auto body, co_await send(std::move(exchange), request.body, what));
     co_return parse_sts_credentials(body, action, role);
   }
@@ -200,17 +199,16 @@ class Fetcher {
   }
 
   const cloud::DriverPorts& ports_;
-  const Environment& environment_;
-  const std::string region_;
+  const CredentialPlan& plan_;
 };
 
 }  // namespace
 
-io::Task<Fetched> fetch_credentials(cloud::DriverPorts ports, std::string region) {
+io::Task<Fetched> fetch_credentials(cloud::DriverPorts ports, ServiceEndpoint service) {
   auto load = [&ports] { return Environment::load(ports); };
   HANSA_CO_TRY(const Environment environment, co_await io::blocking(io::Pool::disk, load));
-  HANSA_CO_TRY(const CredentialPlan plan, plan_credentials(environment));
-  Fetcher fetcher(ports, environment, std::move(region));
+  HANSA_CO_TRY(const CredentialPlan plan, plan_credentials(environment, service));
+  Fetcher fetcher(ports, plan);
   auto first = std::visit([&fetcher](const auto& source) { return fetcher.fetch(source); }, plan.source);
   HANSA_CO_TRY(auto current, co_await std::move(first));
   for (const Role& role : plan.roles) {

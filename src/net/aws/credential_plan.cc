@@ -16,7 +16,7 @@ constexpr std::size_t max_role_chain = 8;
 using OptionalSource = Result<std::optional<CredentialSource>>;
 
 Error unusable(std::string message) {
-  return make_error(ErrorCode::unauthenticated, std::move(message));
+  return make_error(ErrorCode::invalid, std::move(message));
 }
 
 OptionalSource from_keys(Credentials keys) {
@@ -74,27 +74,24 @@ OptionalSource container_endpoint(const Environment& environment) {
 
 OptionalSource instance_metadata(const Environment& environment) {
   if (http::same_name(environment.variable("AWS_EC2_METADATA_DISABLED"), "true")) return std::nullopt;
-  Setting url = environment.setting("AWS_EC2_METADATA_SERVICE_ENDPOINT", "ec2_metadata_service_endpoint");
+  Setting url = environment.setting("AWS_EC2_METADATA_SERVICE_ENDPOINT");
   if (url.value.empty()) {
-    const auto mode =
-        environment.setting("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", "ec2_metadata_service_endpoint_mode");
+    const Setting mode = environment.setting("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE");
+    HANSA_RETURN_IF_ERROR(environment.check({"AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"}));
+    if (mode.value.empty()) HANSA_RETURN_IF_ERROR(environment.check({"AWS_IMDS_USE_IPV6"}));
     url.value = http::same_name(mode.value, "IPv6") ? "[fd00:ec2::254]" : "169.254.169.254";
   }
   const auto endpoint = cloud::parse_endpoint(url.value, "http");
   if (!endpoint) return unusable(url.name + ": " + endpoint.error().message);
-  return CredentialSource(InstanceMetadata{
-      .url = endpoint->url(),
-      .require_token = environment.is_enabled("AWS_EC2_METADATA_V1_DISABLED", "ec2_metadata_v1_disabled")});
-}
-
-std::string profile_text(const std::string& name) {
-  return "the AWS profile \"" + name + "\"";
+  HANSA_TRY(const bool require_token, environment.is_enabled("AWS_EC2_METADATA_V1_DISABLED"));
+  return CredentialSource(InstanceMetadata{.url = endpoint->url(), .require_token = require_token});
 }
 
 OptionalSource profile_keys(const Profile& profile, const std::string& name) {
+  const std::string token = value_of(profile, "aws_session_token");
   return from_keys({.access_key = value_of(profile, "aws_access_key_id"),
                     .secret_key = value_of(profile, "aws_secret_access_key"),
-                    .session_token = value_of(profile, "aws_session_token"),
+                    .session_token = token.empty() ? value_of(profile, "aws_security_token") : token,
                     .origin = profile_text(name)});
 }
 
@@ -105,22 +102,33 @@ OptionalSource named_source(const Environment& environment, const std::string& c
   return std::nullopt;
 }
 
-Result<void> check_supported(const Profile& profile, const std::string& name) {
-  for (const char* key : {"sso_session", "sso_start_url", "login_session", "mfa_serial"}) {
-    if (value_of(profile, key).empty()) continue;
-    return unusable(
-        profile_text(name) + " uses " + key +
-        ", which Hansa does not support; use access keys, credential_process, role_arn, or the role of the machine");
+Result<void> check_keys(const Profile& profile, const std::string& name,
+                        std::initializer_list<cloud::SettingName> settings) {
+  for (const cloud::SettingName setting : settings) {
+    const std::string key(setting.row.key);
+    HANSA_RETURN_IF_ERROR(cloud::check_setting(setting, value_of(profile, key), key + " in " + profile_text(name)));
   }
   return {};
 }
 
+// A role has at most one source, and a source has a role. Otherwise Hansa would have to ignore a key.
+Result<void> check_role_source(const Profile& profile, const std::string& name) {
+  std::vector<std::string> sources = {"source_profile", "credential_source", "web_identity_token_file"};
+  std::erase_if(sources, [&profile](const std::string& key) { return value_of(profile, key).empty(); });
+  if (sources.size() > 1) {
+    return unusable(profile_text(name) + " has both " + sources[0] + " and " + sources[1] + "; remove one of them");
+  }
+  if (sources.empty() || !value_of(profile, "role_arn").empty()) return {};
+  return unusable(profile_text(name) + " has " + sources[0] + " without role_arn; set both");
+}
+
 // Follows source_profile to the profile that has credentials of its own, and adds the roles on the way to `roles`.
 OptionalSource profile_source(const Environment& environment, const std::string& name, std::vector<Role>& roles) {
+  HANSA_RETURN_IF_ERROR(environment.check_profile(name));
   const auto found = environment.profiles.find(name);
   if (found == environment.profiles.end()) {
-    if (name == "default" && roles.empty()) return std::nullopt;
-    return unusable(profile_text(name) + " does not exist; check AWS_PROFILE and the files in ~/.aws");
+    if (roles.empty()) return std::nullopt;
+    return unusable(profile_text(name) + " is a source_profile but does not exist");
   }
   const Profile& profile = found->second;
   const Role role{.arn = value_of(profile, "role_arn"),
@@ -130,7 +138,9 @@ OptionalSource profile_source(const Environment& environment, const std::string&
   // The keys of a source profile end the chain even if it has a role, so that a profile can be its own source.
   HANSA_TRY(auto keys, profile_keys(profile, name));
   if (keys && (role.arn.empty() || !roles.empty())) return keys;
-  HANSA_RETURN_IF_ERROR(check_supported(profile, name));
+  HANSA_RETURN_IF_ERROR(
+      check_keys(profile, name, {"sso_session", "sso_start_url", "sso_account_id", "sso_role_name", "login_session"}));
+  HANSA_RETURN_IF_ERROR(check_role_source(profile, name));
   if (auto command = value_of(profile, "credential_process"); !command.empty() && role.arn.empty()) {
     return CredentialSource(CredentialProcess{std::move(command), "the credential_process of " + profile_text(name)});
   }
@@ -141,6 +151,7 @@ OptionalSource profile_source(const Environment& environment, const std::string&
   if (auto file = value_of(profile, "web_identity_token_file"); !file.empty()) {
     return CredentialSource(WebIdentity{.token_file = std::move(file), .role = role});
   }
+  HANSA_RETURN_IF_ERROR(check_keys(profile, name, {"mfa_serial"}));
   if (roles.size() == max_role_chain) return unusable("source_profile forms a cycle through " + profile_text(name));
   roles.insert(roles.begin(), role);
   if (const auto next = value_of(profile, "source_profile"); !next.empty()) {
@@ -154,16 +165,21 @@ OptionalSource profile_source(const Environment& environment, const std::string&
 
 }  // namespace
 
-Result<CredentialPlan> plan_credentials(const Environment& environment) {
+Result<CredentialPlan> plan_credentials(const Environment& environment, const ServiceEndpoint& service) {
   std::vector<Role> roles;
   OptionalSource source = environment_keys(environment);
   if (source && !*source) source = environment_web_identity(environment);
   if (source && !*source) source = profile_source(environment, environment.profile_name(), roles);
+  if (source && !*source) HANSA_RETURN_IF_ERROR(environment.check({"AWS_CREDENTIAL_FILE"}));
   if (source && !*source) source = container_endpoint(environment);
   if (source && !*source) source = instance_metadata(environment);
   if (!source) return std::move(source).error();
   if (!*source) return unusable(std::string(no_credentials_message) + " (AWS_EC2_METADATA_DISABLED is set)");
-  return CredentialPlan{.source = std::move(**source), .roles = std::move(roles)};
+  CredentialPlan plan{.source = std::move(**source), .roles = std::move(roles)};
+  if (!plan.roles.empty() || std::holds_alternative<WebIdentity>(plan.source)) {
+    HANSA_TRY(plan.sts, resolve_sts(service, environment));
+  }
+  return plan;
 }
 
 std::string without_line_end(std::string text) {

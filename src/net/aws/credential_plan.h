@@ -10,6 +10,7 @@
 // A source that is configured but unusable is an error, because a later source would be a different identity.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -17,6 +18,7 @@
 #include "base/result.h"
 #include "net/aws/environment.h"
 #include "net/aws/signature.h"
+#include "net/aws/target.h"
 
 namespace hansa::aws {
 
@@ -53,11 +55,13 @@ using CredentialSource = std::variant<Credentials, WebIdentity, CredentialProces
 
 struct CredentialPlan {
   CredentialSource source;
-  std::vector<Role> roles = {};  // Each is assumed with the credentials of the step before it.
+  std::vector<Role> roles = {};             // Each is assumed with the credentials of the step before it.
+  std::optional<ServiceEndpoint> sts = {};  // Set if there is a role or a web identity.
 };
 
-// Fails with ErrorCode::unauthenticated.
-Result<CredentialPlan> plan_credentials(const Environment& environment);
+// Plans the credentials for `service`. Fails with ErrorCode::invalid. A client whose first request may come long after
+// the start calls this at the start, so that unusable settings are refused there.
+Result<CredentialPlan> plan_credentials(const Environment& environment, const ServiceEndpoint& service);
 
 inline constexpr const char* no_credentials_message =
     "found no AWS credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, select a profile with AWS_PROFILE, or "

@@ -24,11 +24,17 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
 
+ServiceEndpoint service_in(std::string region) {
+  ServiceEndpoint service;
+  service.scope.region = std::move(region);
+  return service;
+}
+
 class CredentialChain : public ::testing::Test {
  protected:
   // Returns "ACCESS SECRET TOKEN", or the description of the error.
   std::string fetch() {
-    const auto found = ports.run(fetch_credentials(ports.ports(), "eu-west-1"));
+    const auto found = ports.run(fetch_credentials(ports.ports(), service_in("eu-west-1")));
     if (!found) return outcome(found);
     return found->value.access_key + " " + found->value.secret_key + " " + found->value.session_token;
   }
@@ -54,7 +60,7 @@ class CredentialChain : public ::testing::Test {
 };
 
 TEST_F(CredentialChain, EnvironmentComesBeforeProfilesAndMustBeComplete) {
-  EXPECT_THAT(fetch(), AllOf(StartsWith("unauthenticated"), HasSubstr("found no AWS credentials")));
+  EXPECT_THAT(fetch(), HasSubstr("found no AWS credentials"));
   configure("[default]\naws_access_key_id = profile\naws_secret_access_key = p\n");
   EXPECT_EQ(fetch(), "profile p ");
   env["AWS_ACCESS_KEY_ID"] = "variable";
@@ -78,14 +84,51 @@ TEST_F(CredentialChain, CredentialsFileOverridesTheConfigFile) {
 TEST_F(CredentialChain, UnusableProfileIsAnErrorInsteadOfAnotherIdentity) {
   env["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = server.url();
   configure("[default]\nsso_session = work\n");
-  EXPECT_THAT(fetch(), HasSubstr("uses sso_session"));
+  EXPECT_THAT(fetch(), HasSubstr("sso_session in the AWS profile \"default\" is not supported"));
   configure("[default]\ncredential_process = /bin/true\n");
   EXPECT_THAT(fetch(), HasSubstr("credential_process of the AWS profile"));
   configure("[default]\nrole_arn = a\nsource_profile = default\n");
   EXPECT_THAT(fetch(), HasSubstr("cycle"));
   configure("[default]\nrole_arn = a\n");
   EXPECT_THAT(fetch(), HasSubstr("needs source_profile"));
+  for (const std::string key : {"source_profile", "credential_source", "web_identity_token_file"}) {
+    configure("[default]\n" + key + " = a\n");
+    EXPECT_THAT(fetch(), HasSubstr(key + " without role_arn"));
+  }
+  configure("[default]\nrole_arn = a\nsource_profile = b\ncredential_source = EcsContainer\n");
+  EXPECT_THAT(fetch(), HasSubstr("both source_profile and credential_source"));
+  configure("[profile other]\nmalformed\n[default]\naws_access_key_id hidden\n");
+  EXPECT_THAT(fetch(), AllOf(HasSubstr("line 4 of the AWS config file"), Not(HasSubstr("hidden"))));
+  configure("[default\n");
+  EXPECT_THAT(fetch(), HasSubstr("line 1 of the AWS config file"));
   EXPECT_TRUE(server.requests().empty());
+}
+
+TEST_F(CredentialChain, ProfilesAreReadAsTheSdkForGoReadsThem) {
+  for (const char* text : {
+           "[default]\naws_access_key_id: a\naws_secret_access_key:b=\n",
+           "[default]\naws_access_key_id = \"a\"\naws_secret_access_key = 'b='\t# comment\n",
+           "\xEF\xBB\xBF[ profile\tdefault ]\naws_access_key_id = a\naws_secret_access_key = b=\n",
+           "[default]\naws_session_token = old\n[profile default]\naws_access_key_id = a\naws_secret_access_key = b=\n"
+           "[default]\naws_access_key_id = old\n[profile other]\nmalformed\n",
+       }) {
+    configure(text);
+    EXPECT_EQ(fetch(), "a b= ") << text;
+  }
+}
+
+TEST_F(CredentialChain, MfaMattersOnlyIfHansaAssumesTheRole) {
+  configure("[default]\nmfa_serial = m\ncredential_process = \"/a b/login\" \"c\"\n");
+  cloud::DriverPorts driver = ports.ports();
+  std::string command;
+  driver.shell = [&command](std::string line) -> io::Task<Result<io::Exit>> {
+    command = line;
+    co_return io::Exit{.output = R"({"Version":1,"AccessKeyId":"RUN","SecretAccessKey":"s"})", .diagnostics = {}};
+  };
+  EXPECT_EQ(must(ports.run(fetch_credentials(driver, service_in("eu-west-1")))).value.access_key, "RUN");
+  EXPECT_EQ(command, "\"/a b/login\" \"c\"");
+  configure("[default]\nmfa_serial = m\nrole_arn = a\nsource_profile = b\n");
+  EXPECT_THAT(fetch(), HasSubstr("mfa_serial in the AWS profile"));
 }
 
 TEST_F(CredentialChain, RolesAreAssumedFromTheSourceOutwards) {
@@ -212,6 +255,58 @@ TEST(ServiceEndpoint, OwnSettingsComeBeforeTheEnvironment) {
   EXPECT_EQ(url(), "https://own:8000");
   variables["AWS_CA_BUNDLE"] = "/ca.pem";
   EXPECT_THAT(must(resolve_target(settings, environment)).tls.ca_files, ElementsAre("/ca.pem"));
+}
+
+class Endpoints : public CredentialChain {
+ protected:
+  std::string url_of(const std::string& service, const std::string& region = "eu-west-1") {
+    const auto target =
+        resolve_target({.service = service, .region = {region, "region"}}, must(Environment::load(ports.ports())));
+    return target ? target->endpoint.url() : outcome(target);
+  }
+};
+
+TEST_F(Endpoints, AServicesSectionComesBetweenTheVariablesAndTheProfilesEndpoint) {
+  configure(
+      "[default]\nendpoint_url = http://all\nservices = own\n[services own]\ns3 =\n  endpoint_url = http://minio:9000\n"
+      "secrets_manager =\n  endpoint_url = http://vault\n");
+  EXPECT_EQ(url_of("s3"), "http://minio:9000");
+  EXPECT_EQ(url_of("secretsmanager"), "http://vault");
+  EXPECT_EQ(url_of("sts"), "http://all");
+  env["AWS_ENDPOINT_URL"] = "http://shared";
+  env["AWS_ENDPOINT_URL_SECRETS_MANAGER"] = "http://secrets";
+  EXPECT_EQ(url_of("s3"), "http://shared");
+  EXPECT_EQ(url_of("secretsmanager"), "http://secrets");
+  env["AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"] = "true";
+  EXPECT_EQ(url_of("s3"), "https://s3.eu-west-1.amazonaws.com");
+}
+
+TEST_F(Endpoints, AMistakeIsRefusedInsteadOfLeadingToAmazon) {
+  configure("[default]\nservices = own\n");
+  EXPECT_THAT(url_of("s3"), HasSubstr("needs the section [services own]"));
+  configure("[default]\nservices = own\n[services own]\ns3\n");
+  EXPECT_THAT(url_of("s3"), HasSubstr("line 4 of the AWS config file"));
+  configure("[default]\nuse_fips_endpoint = yes\n");
+  EXPECT_THAT(url_of("s3"), AllOf(HasSubstr("use_fips_endpoint"), HasSubstr("true, false")));
+  env["AWS_PROFILE"] = "mistyped";
+  EXPECT_THAT(url_of("sts"), HasSubstr("\"mistyped\" does not exist"));
+  env["AWS_ENDPOINT_URL"] = "http://shared";
+  EXPECT_EQ(url_of("sts"), "http://shared");
+}
+
+// The expected hosts are those of the AWS SDK for Go.
+TEST_F(Endpoints, DualStackAndFipsApplyToEveryService) {
+  env["AWS_USE_DUALSTACK_ENDPOINT"] = "true";
+  EXPECT_EQ(url_of("sts"), "https://sts.eu-west-1.api.aws");
+  EXPECT_EQ(url_of("dynamodb", "cn-north-1"), "https://dynamodb.cn-north-1.api.amazonwebservices.com.cn");
+  EXPECT_EQ(url_of("ecr", "us-east-1"), "https://ecr.us-east-1.api.aws");
+  EXPECT_EQ(url_of("secretsmanager", "us-east-1"), "https://secretsmanager.us-east-1.amazonaws.com");
+  env["AWS_USE_FIPS_ENDPOINT"] = "true";
+  EXPECT_EQ(url_of("sts", "us-gov-east-1"), "https://sts-fips.us-gov-east-1.api.aws");
+  EXPECT_EQ(url_of("ecr", "us-east-1"), "https://ecr-fips.us-east-1.api.aws");
+  env["AWS_USE_DUALSTACK_ENDPOINT"] = "false";
+  EXPECT_EQ(url_of("sts", "us-gov-east-1"), "https://sts.us-gov-east-1.amazonaws.com");
+  EXPECT_EQ(url_of("ecr", "us-east-1"), "https://api.ecr-fips.us-east-1.amazonaws.com");
 }
 
 }  // namespace

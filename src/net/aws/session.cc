@@ -24,8 +24,7 @@ bool is_rejection(const Reply& reply) {
 Session::Session(cloud::DriverPorts ports, SessionOptions options)
     : ports_(std::move(ports)),
       options_(std::move(options)),
-      chain_(ports_,
-             [copy = ports_, region = options_.target.scope.region] { return fetch_credentials(copy, region); }) {}
+      chain_(ports_, [copy = ports_, target = options_.target] { return fetch_credentials(copy, target); }) {}
 
 io::Task<Result<Reply>> Session::send(Request request) {
   HANSA_CO_TRY(const Credentials keys, co_await credentials());

@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "net/cloud/exchange.h"
+#include "net/cloud/provider_settings.h"
 
 namespace hansa::gcp {
 namespace {
@@ -20,6 +21,18 @@ std::string text_or(const Json& json, const std::string& name, const char* fallb
 Result<void> require_fields(const Json& json, std::initializer_list<std::string> names) {
   for (const std::string& name : names) {
     if (json_text(json, name).empty()) return make_error(ErrorCode::invalid, "the field " + name + " is missing");
+  }
+  return {};
+}
+
+// Applies cloud::check_setting() to fields of a key file. `json` is the object that has the last part of their keys.
+Result<void> check_fields(const Json& json, std::initializer_list<cloud::SettingName> names) {
+  for (const cloud::SettingName name : names) {
+    const std::string key(name.row.key);
+    const Json& value = json_member(json, key.substr(key.rfind('.') + 1));
+    if (value.is_null()) continue;
+    const std::string text = value.is_string() ? value.get<std::string>() : format_json(value);
+    HANSA_RETURN_IF_ERROR(cloud::check_setting(name, text, "the field " + key));
   }
   return {};
 }
@@ -50,10 +63,10 @@ Result<Identity> parse_external_account(const Json& json) {
                           .subject_url = json_text(source, "url"),
                           .subject_headers = {},
                           .subject_field = {}};
-  if (source.contains("environment_id") || (account.subject_file.empty() && account.subject_url.empty())) {
-    return make_error(ErrorCode::invalid,
-                      "credential_source must name a file or a url that supplies a token; the sources for AWS, "
-                      "executables and certificates are not supported");
+  HANSA_RETURN_IF_ERROR(check_fields(
+      source, {"credential_source.environment_id", "credential_source.executable", "credential_source.certificate"}));
+  if (account.subject_file.empty() && account.subject_url.empty()) {
+    return make_error(ErrorCode::invalid, "credential_source must name a file or a url that supplies a token");
   }
   const Json& headers = json_member(source, "headers");
   for (const auto& header : headers.items()) {
@@ -67,23 +80,24 @@ Result<Identity> parse_external_account(const Json& json) {
 }
 
 Result<Identity> parse_source(const Json& json) {
-  if (text_or(json, "universe_domain", "googleapis.com") != "googleapis.com") {
-    return make_error(ErrorCode::invalid, "a universe_domain other than googleapis.com is not supported");
-  }
+  HANSA_RETURN_IF_ERROR(check_fields(json, {"universe_domain"}));
   const std::string type = json_text(json, "type");
   if (type == "service_account") return parse_service_account(json);
   if (type == "authorized_user") return parse_authorized_user(json);
   if (type == "external_account") return parse_external_account(json);
   return make_error(ErrorCode::invalid, "the type \"" + cloud::quote_provider(type) +
-                                            "\" is not supported; use service_account, authorized_user, "
-                                            "external_account or impersonated_service_account");
+                                            "\" is not supported here; use service_account, authorized_user or "
+                                            "external_account");
 }
 
 Result<Identity> parse_identity(std::string_view text) {
   const Json json = parse_json(text);
   if (!json.is_object()) return make_error(ErrorCode::invalid, "the credentials are not a JSON object");
   const bool impersonated = json_text(json, "type") == "impersonated_service_account";
-  HANSA_TRY(Identity identity, parse_source(impersonated ? json_member(json, "source_credentials") : json));
+  const Json& inner = json_member(json, "source_credentials");
+  HANSA_RETURN_IF_ERROR(check_fields(json, {"type", "universe_domain"}));
+  HANSA_RETURN_IF_ERROR(check_fields(inner, {"source_credentials.service_account_impersonation_url"}));
+  HANSA_TRY(Identity identity, parse_source(impersonated ? inner : json));
   identity.quota_project = json_text(json, "quota_project_id");
   const std::string url = json_text(json, "service_account_impersonation_url");
   if (url.empty() && !impersonated) return identity;
@@ -128,7 +142,10 @@ Result<Identity> find_identity(const cloud::DriverPorts& ports, const Configured
   }
   if (!settings.credentials.empty()) return identity_from(settings.credentials, section + ".credentials");
   std::string host = ports.environment("GCE_METADATA_HOST");
-  if (host.empty()) host = "169.254.169.254";
+  if (host.empty()) {
+    HANSA_RETURN_IF_ERROR(cloud::check_variables(ports, {"GCE_METADATA_ROOT", "GCE_METADATA_IP"}));
+    host = "169.254.169.254";
+  }
   return Identity{.source = MetadataServer{"http://" + host + "/computeMetadata/v1/instance/service-accounts/default/"},
                   .origin = "the metadata server (used because neither " + section +
                             ".keyfile nor GOOGLE_APPLICATION_CREDENTIALS is set)"};

@@ -10,6 +10,7 @@
 
 #include "base/log.h"
 #include "net/cloud/driver_ports.h"
+#include "net/cloud/provider_settings.h"
 #include "net/http/curl/testing/client_fixture.h"
 #include "sim/ports/testing/harnesses.h"
 
@@ -36,6 +37,7 @@ class TestPorts {
             .random = net.random(),
             .log = log_,
             .environment = [this](const std::string& name) {
+              HANSA_ASSERT(name == "HOME" || find_setting(name) != nullptr, "provider_settings.h lists each variable");
               return environment.contains(name) ? environment.at(name) : std::string();
             }};
   }

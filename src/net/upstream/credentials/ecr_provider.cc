@@ -7,6 +7,7 @@
 
 #include "base/crypto/base64.h"
 #include "base/json.h"
+#include "net/aws/credential_plan.h"
 #include "net/aws/environment.h"
 #include "net/aws/json_client.h"
 #include "net/aws/target.h"
@@ -66,10 +67,7 @@ Result<std::unique_ptr<Provider>> make_ecr_provider(const cloud::DriverPorts& po
   for (const cloud::Endpoint& registry : registries) {
     const aws::Setting region{ecr_region(registry.host()).value_or(""), section + ".urls"};
     HANSA_TRY(aws::ServiceEndpoint target, aws::resolve_target({.service = "ecr", .region = region}, environment));
-    // Unlike other services, ECR has a host name that differs from its signing name.
-    if (!target.custom_endpoint && target.endpoint.authority.starts_with("ecr.")) {
-      target.endpoint.authority.insert(0, "api.");
-    }
+    HANSA_RETURN_IF_ERROR(aws::plan_credentials(environment, target));
     regions.emplace(registry.host(), ecr_login(ports, std::move(target)));
   }
   return std::make_unique<EcrProvider>(std::move(regions));

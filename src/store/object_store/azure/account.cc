@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
+#include "net/cloud/provider_settings.h"
 #include "net/http/protocol/text.h"
 
 #include "base/strings.h"
@@ -73,6 +74,7 @@ Result<void> apply_connection_string(Account& account, const AzureSettings& sett
 
 Result<std::string> entra_token_url(const cloud::DriverPorts& ports, const std::string& realm,
                                     const std::string& tenant) {
+  HANSA_RETURN_IF_ERROR(cloud::check_variables(ports, {"AZURE_REGIONAL_AUTHORITY_NAME", "MSAL_FORCE_REGION"}));
   std::string authority = ports.environment("AZURE_AUTHORITY_HOST");
   if (authority.empty()) {
     authority = "login.microsoftonline.com";
@@ -89,17 +91,20 @@ Result<void> apply_managed_identity(Account& account, const cloud::DriverPorts& 
   if (const std::string id = ports.environment("AZURE_CLIENT_ID"); !id.empty()) query.emplace_back("client_id", id);
   const std::string endpoint = ports.environment("IDENTITY_ENDPOINT");
   const std::string secret = ports.environment("IDENTITY_HEADER");
-  if (endpoint.empty() && ports.environment("MSI_ENDPOINT").empty()) {
-    account.origin = "the managed identity (used because neither " + section + " nor the environment has credentials)";
+  if (endpoint.empty()) {
+    HANSA_RETURN_IF_ERROR(cloud::check_variables(ports, {"MSI_ENDPOINT", "AZURE_POD_IDENTITY_AUTHORITY_HOST"}));
+    account.origin =
+        "the managed identity (used because neither " + section + " nor the environment selects other credentials)";
     account.credentials = ManagedIdentity{
         "http://169.254.169.254/metadata/identity/oauth2/token?" + cloud::encode_query(query), {{"Metadata", "true"}}};
     return {};
   }
-  if (endpoint.empty() || secret.empty() || !ports.environment("IDENTITY_SERVER_THUMBPRINT").empty()) {
-    return bad_setting(
-        "the managed identities of Azure Arc, Service Fabric, Cloud Shell and Azure ML are not supported; set " +
-        section + ".credentials");
+  if (secret.empty()) {
+    HANSA_RETURN_IF_ERROR(cloud::check_variables(ports, {"MSI_ENDPOINT", "IMDS_ENDPOINT"}));
+    return bad_setting("IDENTITY_ENDPOINT is set without IDENTITY_HEADER; set both, or set " + section +
+                       ".credentials");
   }
+  HANSA_RETURN_IF_ERROR(cloud::check_variables(ports, {"IDENTITY_SERVER_THUMBPRINT"}));
   query.front().second = "2019-08-01";  // App Service and Container Apps.
   account.origin = "the managed identity at IDENTITY_ENDPOINT";
   account.credentials = ManagedIdentity{endpoint + "?" + cloud::encode_query(query), {{"X-IDENTITY-HEADER", secret}}};
@@ -108,15 +113,27 @@ Result<void> apply_managed_identity(Account& account, const cloud::DriverPorts& 
 
 Result<void> apply_default_chain(Account& account, const cloud::DriverPorts& ports, const AzureSettings& settings,
                                  const std::string& section) {
-  Application application{.token_url = {},
-                          .client_id = ports.environment("AZURE_CLIENT_ID"),
-                          .secret = ports.environment("AZURE_CLIENT_SECRET"),
-                          .token_file = ports.environment("AZURE_FEDERATED_TOKEN_FILE")};
-  if (application.secret.empty() && !ports.environment("AZURE_CLIENT_CERTIFICATE_PATH").empty()) {
-    return bad_setting("AZURE_CLIENT_CERTIFICATE_PATH is not supported; use a client secret or a workload identity");
+  HANSA_RETURN_IF_ERROR(cloud::check_variables(ports, {"AZURE_TOKEN_CREDENTIALS"}));
+  const std::string selected = ports.environment("AZURE_TOKEN_CREDENTIALS");
+  const auto permits = [&selected](std::string_view step) {
+    return selected.empty() || http::same_name(selected, "prod") || http::same_name(selected, step);
+  };
+  Application application{
+      .token_url = {}, .client_id = ports.environment("AZURE_CLIENT_ID"), .secret = {}, .token_file = {}};
+  if (permits("EnvironmentCredential")) {
+    application.secret = ports.environment("AZURE_CLIENT_SECRET");
+    if (application.secret.empty()) {
+      HANSA_RETURN_IF_ERROR(cloud::check_variables(ports, {"AZURE_CLIENT_CERTIFICATE_PATH", "AZURE_PASSWORD"}));
+    }
+  }
+  if (application.secret.empty() && permits("WorkloadIdentityCredential")) {
+    HANSA_RETURN_IF_ERROR(cloud::check_variables(ports, {"AZURE_KUBERNETES_TOKEN_PROXY"}));
+    application.token_file = ports.environment("AZURE_FEDERATED_TOKEN_FILE");
   }
   if (application.secret.empty() && application.token_file.empty()) {
-    return apply_managed_identity(account, ports, section);
+    if (permits("ManagedIdentityCredential")) return apply_managed_identity(account, ports, section);
+    const char* missing = permits("EnvironmentCredential") ? "AZURE_CLIENT_SECRET" : "AZURE_FEDERATED_TOKEN_FILE";
+    return bad_setting("AZURE_TOKEN_CREDENTIALS is " + selected + ", so " + missing + " must be set too");
   }
   account.origin = application.secret.empty() ? "AZURE_FEDERATED_TOKEN_FILE" : "AZURE_CLIENT_SECRET";
   const std::string tenant = ports.environment("AZURE_TENANT_ID");

@@ -42,7 +42,8 @@ struct Account {
 };
 
 // The default chain uses the first of these that is present: AZURE_CLIENT_SECRET, AZURE_FEDERATED_TOKEN_FILE,
-// IDENTITY_ENDPOINT and the instance metadata service. Fails with ErrorCode::invalid.
+// IDENTITY_ENDPOINT and the instance metadata service. AZURE_TOKEN_CREDENTIALS can limit it to one step. Fails with
+// ErrorCode::invalid.
 Result<Account> resolve_account(const cloud::DriverPorts& ports, const AzureSettings& settings,
                                 const std::string& section);
 

@@ -1,5 +1,6 @@
 #include "store/object_store/azure/azure_store.h"
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -209,6 +210,63 @@ TEST_F(AzureCredentialsTest, TheDefaultChainPrefersASecretThenAWorkloadIdentityT
 
   driver.environment["AZURE_CLIENT_SECRET"] = "secret";
   EXPECT_EQ(first_request().form("client_secret"), "secret");
+}
+
+TEST_F(AzureCredentialsTest, TheChainCanBeLimitedToOneStep) {
+  const auto limited_to = [this](const char* step) {
+    driver.environment["AZURE_TOKEN_CREDENTIALS"] = step;
+    auto opened = azure::open(driver.ports(), settings_of(settings));
+    if (!opened) return outcome(opened);
+    store = std::move(*opened);
+    const SeenRequest request = requests_of_create().at(0);
+    return request.form("client_secret") + request.form("client_assertion") + request.header("Metadata");
+  };
+  driver.environment = {{"AZURE_CLIENT_ID", "client"}, {"AZURE_TENANT_ID", "tenant"}};
+  EXPECT_THAT(limited_to("WorkloadIdentityCredential"), HasSubstr("AZURE_FEDERATED_TOKEN_FILE must be set"));
+  driver.environment["AZURE_FEDERATED_TOKEN_FILE"] = driver.write_file("token", "workload");
+  EXPECT_THAT(limited_to("EnvironmentCredential"), HasSubstr("AZURE_CLIENT_SECRET must be set"));
+  driver.environment["AZURE_CLIENT_SECRET"] = "secret";
+  driver.environment["AZURE_CLIENT_CERTIFICATE_PATH"] = "/never/reached";
+  EXPECT_EQ(limited_to("prod"), "secret");
+  EXPECT_EQ(limited_to("EnvironmentCredential"), "secret");
+  EXPECT_EQ(limited_to("workloadidentitycredential"), "workload");
+  EXPECT_EQ(limited_to("ManagedIdentityCredential"), "true");
+  for (const char* step : {"dev", "AzureCLICredential"}) {
+    EXPECT_THAT(limited_to(step), AllOf(HasSubstr("AZURE_TOKEN_CREDENTIALS"), HasSubstr("use one of: prod")));
+  }
+}
+
+TEST_F(AzureCredentialsTest, EveryRefusedSettingIsNamedUnlessTheConfigurationOverridesIt) {
+  using Variables = std::map<std::string, std::string>;
+  AzureSettings with_key = settings;
+  with_key.credentials = AzureSettings::Credentials::shared_key;
+  with_key.account_key = "a2V5";
+  for (const cloud::ProviderSetting& row : cloud::azure_settings) {
+    if (row.is_followed) continue;
+    const std::string name(row.variable);
+    std::string outcomes;
+    for (const Variables& others :
+         {Variables{}, Variables{{"IDENTITY_ENDPOINT", "e"}},
+          Variables{{"IDENTITY_ENDPOINT", "e"}, {"IDENTITY_HEADER", "h"}},
+          Variables{{"AZURE_CLIENT_ID", "c"}, {"AZURE_TENANT_ID", "t"}, {"AZURE_CLIENT_SECRET", "s"}}}) {
+      driver.environment = others;
+      driver.environment[name] = "x";
+      outcomes += outcome(azure::open(driver.ports(), settings_of(settings)));
+      EXPECT_EQ(outcome(azure::open(driver.ports(), settings_of(with_key))), "ok") << name;
+    }
+    EXPECT_THAT(outcomes, ::testing::ContainsRegex(name + "( is .x., which)? is not supported; "));
+  }
+  // App Service sets the variables of an older protocol too.
+  driver.environment = {{"IDENTITY_ENDPOINT", "e"}, {"IDENTITY_HEADER", "h"}, {"MSI_ENDPOINT", "e"}};
+  open();
+}
+
+TEST_F(AzureCredentialsTest, ATokenCanBeFetchedInTheBackground) {
+  cloud::BackgroundFetches background(driver.net.executor());
+  cloud::DriverPorts ports = driver.ports();
+  ports.background = &background;
+  store = must(azure::open(ports, settings_of(settings)));
+  EXPECT_THAT(requests_of_create().at(1).header("Authorization"), StartsWith("Bearer "));
 }
 
 TEST_F(AzureCredentialsTest, ACachedTokenOfTheMetadataServiceIsRenewedBeforeItsRealExpiry) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/io/scope.h"
+#include "net/cloud/provider_settings.h"
 #include "net/http/protocol/text.h"
 #include "store/object_store/gcs/api.h"
 
@@ -158,6 +159,10 @@ Result<std::unique_ptr<ObjectStore>> open(cloud::DriverPorts ports, const Settin
     return make_error(ErrorCode::invalid, Subject::config, settings.section + ".bucket is not the name of a bucket");
   }
   const std::string emulator = gcs.endpoint.empty() ? ports.environment("STORAGE_EMULATOR_HOST") : "";
+  if (gcs.endpoint.empty() && emulator.empty()) {
+    HANSA_RETURN_IF_ERROR(cloud::check_variables(ports, {"GOOGLE_CLOUD_UNIVERSE_DOMAIN", "GOOGLE_API_USE_MTLS_ENDPOINT",
+                                                         "GOOGLE_API_USE_MTLS", "EXPERIMENTAL_GOOGLE_API_USE_S2A"}));
+  }
   auto endpoint = emulator.empty()
                       ? cloud::parse_endpoint(gcs.endpoint.empty() ? "storage.googleapis.com" : gcs.endpoint)
                       : cloud::parse_endpoint(emulator, "http");
@@ -178,6 +183,10 @@ Result<std::unique_ptr<ObjectStore>> open(cloud::DriverPorts ports, const Settin
   const bool has_key = !gcs.key_file.empty() || !gcs.credentials.empty();
   if (emulator.empty() && (has_key || connection.endpoint.scheme == "https")) {
     HANSA_TRY(connection.identity, gcp::find_identity(ports, {gcs.key_file, gcs.credentials}, settings.section));
+    HANSA_RETURN_IF_ERROR(cloud::check_variables(ports, {"GOOGLE_API_USE_CLIENT_CERTIFICATE"}));
+    if (std::string project = ports.environment("GOOGLE_CLOUD_QUOTA_PROJECT"); !project.empty()) {
+      connection.identity->quota_project = std::move(project);
+    }
   } else {
     ports.log.warn("using a Cloud Storage emulator without access control", {{"url", connection.endpoint.url()}});
   }

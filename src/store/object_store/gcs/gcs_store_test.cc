@@ -9,6 +9,7 @@
 
 #include "base/crypto/base64.h"
 #include "base/json.h"
+#include "base/strings.h"
 #include "net/cloud/testing/driver_fixture.h"
 #include "net/cloud/timestamp.h"
 #include "net/gcp/signing.h"
@@ -247,6 +248,34 @@ TEST_F(GcsCredentialsTest, UnusableCredentialsNameTheirSetting) {
   }
   EXPECT_THAT(outcome(gcs::open(driver.ports(), settings_of({"images", "/absent.json", "", ""}))),
               AllOf(StartsWith("invalid"), HasSubstr("storageDriver.keyfile"), HasSubstr("/absent.json")));
+}
+
+TEST_F(GcsCredentialsTest, EveryRefusedSettingIsNamed) {
+  const auto opened = [this](const std::string& key) {
+    return outcome(gcs::open(driver.ports(), settings_of({"images", "", key, ""})));
+  };
+  for (const cloud::ProviderSetting& row : cloud::google_settings) {
+    if (row.is_followed) continue;
+    if (const std::string name(row.variable); !name.empty()) {
+      driver.environment = {{name, "x"}};
+      EXPECT_THAT(opened(""), AllOf(HasSubstr(name + " is"), HasSubstr("is not supported; ")));
+    }
+    if (const std::string name(row.key); !name.empty()) {
+      driver.environment.clear();
+      json key = external_account({{"file", "/token"}});
+      key[json::json_pointer("/" + strings::replace_all(name, ".", "/"))] = "x";
+      EXPECT_THAT(opened(key.dump()), AllOf(HasSubstr(name + " is"), HasSubstr("is not supported; ")));
+    }
+  }
+  driver.environment = {{"GCE_METADATA_ROOT", "x"}, {"GOOGLE_CLOUD_UNIVERSE_DOMAIN", "googleapis.com"}};
+  EXPECT_EQ(opened(user.dump()), "ok");
+  EXPECT_THAT(opened(R"({"type":"external_account_authorized_user"})"), HasSubstr("use one of: service_account"));
+}
+
+TEST_F(GcsCredentialsTest, TheQuotaProjectOfTheEnvironmentComesFirst) {
+  driver.environment["GOOGLE_CLOUD_QUOTA_PROJECT"] = "other";
+  open(user.dump());
+  EXPECT_EQ(requests_of_head().at(1).header("X-Goog-User-Project"), "other");
 }
 
 TEST_F(GcsCredentialsTest, RefusalsQuoteTheProviderAndARejectedTokenIsReplaced) {

@@ -49,14 +49,14 @@ Result<void> check_supported(const S3Settings& s3, const std::string& section) {
 Result<std::string> amazon_host(const S3Settings& s3, const std::string& section, const aws::ServiceEndpoint& target,
                                 const aws::Environment& environment) {
   const std::string& region = target.scope.region;
-  const bool fips = s3.fips || environment.is_enabled("AWS_USE_FIPS_ENDPOINT", "use_fips_endpoint");
-  const bool dual_stack =
-      s3.dual_stack || environment.is_enabled("AWS_USE_DUALSTACK_ENDPOINT", "use_dualstack_endpoint");
+  const bool fips = target.fips;
+  if (!target.dual_stack) HANSA_RETURN_IF_ERROR(environment.check({"s3.use_dualstack_endpoint"}));
+  if (!s3.accelerate) HANSA_RETURN_IF_ERROR(environment.check({"s3.use_accelerate_endpoint"}));
   const std::string suffix = aws::dns_suffix(region);
   if (fips && region.starts_with("cn-")) {
     return make_error(ErrorCode::invalid, region + " has no FIPS endpoint; turn off " + section + ".usefipsendpoint");
   }
-  const std::string stack = dual_stack ? ".dualstack." : ".";
+  const std::string stack = target.dual_stack ? ".dualstack." : ".";
   if (!s3.accelerate) return (fips ? "s3-fips" : "s3") + stack + region + "." + suffix;
   if (fips || s3.path_style || s3.bucket.contains('.') || !fits_in_host_name(s3.bucket, target.endpoint) ||
       suffix != "amazonaws.com" || region.starts_with("us-gov-")) {
@@ -76,7 +76,9 @@ Result<aws::SessionOptions> session_options(const Settings& settings, const aws:
   HANSA_TRY(aws::ServiceEndpoint target, aws::resolve_target({.service = "s3",
                                                               .region = {s3.region, section + ".region"},
                                                               .endpoint = {s3.endpoint, section + ".regionendpoint"},
-                                                              .default_scheme = s3.secure ? "https" : "http"},
+                                                              .default_scheme = s3.secure ? "https" : "http",
+                                                              .fips = s3.fips,
+                                                              .dual_stack = s3.dual_stack},
                                                              environment));
   if (!target.custom_endpoint) {
     HANSA_TRY(target.endpoint.authority, amazon_host(s3, section, target, environment));
@@ -84,6 +86,7 @@ Result<aws::SessionOptions> session_options(const Settings& settings, const aws:
   if (s3.path_style || !fits_in_host_name(s3.bucket, target.endpoint)) {
     target.endpoint.path += "/" + http::percent_encode(s3.bucket, "");
   } else {
+    if (s3.endpoint.empty()) HANSA_RETURN_IF_ERROR(environment.check({"s3.addressing_style"}));
     target.endpoint.authority = s3.bucket + "." + target.endpoint.authority;
     if (target.custom_endpoint) target.endpoint_setting += " and " + section + ".forcepathstyle";
   }

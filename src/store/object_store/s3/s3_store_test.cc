@@ -8,6 +8,10 @@
 #include <utility>
 #include <variant>
 
+#include "base/strings.h"
+#include "net/aws/credential_plan.h"
+#include "net/cloud/background_fetches.h"
+#include "net/cloud/testing/driver_fixture.h"
 #include "net/cloud/testing/scripted_server.h"
 #include "net/cloud/testing/test_ports.h"
 #include "store/object_store/s3/addressing.h"
@@ -77,6 +81,7 @@ TEST(S3Server, WrongSettingsAreNamedAndNeverLookLikeAMissingObject) {
                            HasSubstr("storageDriver.secretkey"), Not(HasSubstr("wrong-secret"))));
   s3.driver().access_key = s3.driver().secret_key = "";
   s3.ports.environment["AWS_WEB_IDENTITY_TOKEN_FILE"] = "/no/such/token";
+  s3.ports.environment["AWS_ENDPOINT_URL_STS"] = "http://127.0.0.1:1";
   s3.ports.environment["AWS_ROLE_ARN"] = "role";
   expect_all_to_fail(AllOf(StartsWith("unauthenticated"), HasSubstr("/no/such/token")));
 }
@@ -235,6 +240,91 @@ TEST(S3Addressing, SelectsTheEndpointAndThePlaceOfTheBucket) {
   EXPECT_THAT(bucket_url([](S3Settings& s) { s.accelerate = s.fips = true; }), HasSubstr("storageDriver.accelerate"));
   EXPECT_THAT(bucket_url([](S3Settings& s) { s.signature_v4 = false; }), HasSubstr("storageDriver.v4auth"));
   EXPECT_THAT(bucket_url([](S3Settings& s) { s.region = "a/b"; }), HasSubstr("storageDriver.region"));
+}
+
+// A web identity, and one server that stands in for every host.
+class S3Identity : public ::testing::Test {
+ protected:
+  S3Identity() {
+    driver.environment["AWS_ROLE_ARN"] = "role";
+    driver.environment["AWS_WEB_IDENTITY_TOKEN_FILE"] = driver.write_file("token", "a.b.c");
+    driver.respond_with([](const cloud::testing::SeenRequest&) {
+      return cloud::Response{
+          200,
+          {},
+          "<R><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>a</AccessKeyId>"
+          "<SecretAccessKey>b</SecretAccessKey></Credentials></AssumeRoleWithWebIdentityResult></R>"};
+    });
+    s3.bucket = "images";
+    s3.region = "us-east-1";
+  }
+  // Returns the URL that has received the token, or the description of the error if nothing was sent.
+  std::string sts() {
+    cloud::DriverPorts ports = driver.ports();
+    ports.background = &background;
+    const auto signed_url = driver.run(must(s3::open(ports, settings))->presign_get("key", std::chrono::minutes(1)));
+    const auto seen = driver.take_requests();
+    return seen.empty() ? outcome(signed_url) : seen[0].url;
+  }
+
+  cloud::testing::DriverFixture driver;
+  cloud::BackgroundFetches background{driver.net.executor()};
+  Settings settings;
+  S3Settings& s3 = std::get<S3Settings>(settings.driver);
+};
+
+TEST_F(S3Identity, TheTokenForAPrivateStoreStaysHereUntilItsStsIsNamed) {
+  for (const char* store :
+       {"http://minio.test:9000", "s3.amazonaws.com.example.org", "s3-1.us-east-1.elb.amazonaws.com"}) {
+    s3.endpoint = store;
+    EXPECT_THAT(sts(), AllOf(StartsWith("unauthenticated"), HasSubstr("set AWS_ENDPOINT_URL_STS"))) << store;
+  }
+  for (const char* amazon : {"https://bucket.vpce-1a2b.s3.us-east-1.vpce.amazonaws.com", "s3.amazonaws.com"}) {
+    s3.endpoint = amazon;
+    EXPECT_EQ(sts(), "https://sts.us-east-1.amazonaws.com/");
+  }
+  s3.endpoint = driver.environment["AWS_ENDPOINT_URL_STS"] = "http://minio.test:9000";
+  EXPECT_EQ(sts(), "http://minio.test:9000/");
+}
+
+TEST_F(S3Identity, TheKeysForFipsAndDualStackApplyToSts) {
+  s3.fips = true;
+  EXPECT_EQ(sts(), "https://sts-fips.us-east-1.amazonaws.com/");
+  s3.fips = false;
+  s3.dual_stack = true;
+  EXPECT_EQ(sts(), "https://sts.us-east-1.api.aws/");
+}
+
+// Returns the outcomes for a node with S3 and DynamoDB, which sends nothing before it has passed these steps.
+std::string start_with(const Settings& settings, const std::string& variable, const std::string& profile) {
+  aws::Environment environment{.variable = [&](const std::string& name) { return name == variable ? "x" : ""; },
+                               .profiles = {}};
+  environment.parse("[default]\n" + profile, aws::ProfileFile::config);
+  const auto options = s3::session_options(settings, environment);
+  if (!options) return outcome(options);
+  const aws::Setting endpoint{std::get<S3Settings>(settings.driver).endpoint, "endpoint"};
+  const auto table =
+      aws::resolve_target({.service = "dynamodb", .region = {"us-east-1", ""}, .endpoint = endpoint}, environment);
+  if (!table || options->keys) return outcome(table);
+  return outcome(aws::plan_credentials(environment, options->target));
+}
+
+TEST_F(S3Identity, EveryRefusedSettingIsNamedUnlessTheConfigurationOverridesIt) {
+  Settings complete = settings;
+  auto& own = std::get<S3Settings>(complete.driver);
+  own.endpoint = own.access_key = own.secret_key = "own";
+  const std::string role = "role_arn = a\ncredential_source = Ec2InstanceMetadata\n";
+  const auto expect_refusal = [&](std::string_view name, const std::string& variable, const std::string& line) {
+    EXPECT_THAT(start_with(settings, variable, line) + start_with(settings, variable, role + line),
+                AllOf(HasSubstr(std::string(name) + " "), HasSubstr("is not supported; ")));
+    EXPECT_EQ(start_with(complete, variable, role + line), "ok") << name;
+  };
+  EXPECT_EQ(start_with(settings, "", "") + start_with(settings, "", role), "okok");
+  for (const cloud::ProviderSetting& row : cloud::aws_settings) {
+    if (row.is_followed) continue;
+    if (!row.variable.empty()) expect_refusal(row.variable, std::string(row.variable), "");
+    if (!row.key.empty()) expect_refusal(row.key, "", strings::replace_all(row.key, ".", " =\n  ") + " = x\n");
+  }
 }
 
 }  // namespace
