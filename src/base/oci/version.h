@@ -1,5 +1,5 @@
 // Tags that are versions (semver.org, version 2.0.0). As in zot, the "v" is optional, and so are the second and the
-// third number. A tag cannot contain build metadata.
+// third number. Build metadata follows all three numbers, with "_" in place of "+", as Helm writes it in a tag.
 //
 // Thread safety: the functions are pure.
 #pragma once

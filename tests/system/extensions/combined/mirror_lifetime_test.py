@@ -88,6 +88,13 @@ class Sync(Case):
         self.assertEqual([self.run_round(), self.run_round()], [3, 0])
         self.assertEqual(self.tags(), {'1.11.0', '1.12.0', '1.13.0'})
 
+    def test_helms_tags_with_build_metadata_are_versions(self):
+        for seed, tag in enumerate(('1.2.0', '1.9.0_up1.9', '1.10.0_up1.10', '20240105_1200')):
+            self.upstream.push_image('app', tag, seed)
+        self.start({'pollInterval': '24h', 'content': [{'prefix': '**', 'tags': {'newest': 2}}]})
+        self.run_round()
+        self.assertEqual(self.tags(), {'1.9.0_up1.9', '1.10.0_up1.10'})
+
     def test_the_newest_versions_and_the_deletions_of_the_upstream_are_followed(self):
         self.publish(8, 9, 10)
         self.start(
