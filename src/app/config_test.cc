@@ -129,7 +129,6 @@ TEST(Config, ErrorsNameTheKeyAndTheRemedy) {
       {with(R"(,"http":{"limits":{"uploadsPerClient":-1}})"), {"http.limits.uploadsPerClient", "0 to 100000"}},
       {with(R"(,"http":{"limits":{"uploadBytes":-5}})"), {"http.limits.uploadBytes", "not -5"}},
       {with(R"(,"http":{"limits":{"connectionsPerUser":5}})"), {"connectionsPerUser", "connectionsPerClient"}},
-      {with(R"(,"http":{"compat":["docker3"]})"), {"http.compat", "docker3", "docker2s2"}},
       {with(R"(,"http":{"tls":{"cert":"a"}})"), {"http.tls.key", "missing"}},
       {with(R"(,"http":{"tls":{"key":"a"}})"), {"http.tls.cert", "missing"}},
       {with(R"(,"http":{"auth":{"mtls":{}}})"), {"http.auth.mtls", "http.tls.cacert"}},

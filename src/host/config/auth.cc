@@ -55,10 +55,8 @@ void accept_session_keys(const Keys& in) {
   in.ignore(Type::free, "sessionHashKey", "a session cookie is a random secret and needs no key");
   in.ignore(Type::free, "sessionEncryptKey", "a session cookie is a random secret and needs no key");
   const Keys driver = in.accept(Type::free, "sessionDriver", "", "No effect, because sessions are in the metadata");
-  if (const std::string name = driver.at("name").text(); name == "redis") {
+  if (driver.at("name").text() == "redis") {
     driver.warn("has no effect, because Redis may lose data; Hansa keeps sessions in its own metadata");
-  } else if (driver.present() && name != "local") {
-    driver.error("must be an object whose name is redis or local");
   }
 }
 

@@ -43,6 +43,11 @@ std::string known_elsewhere(std::string_view key) {
   return {};
 }
 
+// storage.dedupe has no effect of its own, but it decides whether storage.cacheDriver holds the metadata.
+bool has_no_effect(const Key& key) {
+  return (key.state == State::accepted || key.state == State::ignored) && key.path != "storage.dedupe";
+}
+
 class Checker {
  public:
   explicit Checker(Problems& problems) : problems_(problems) {}
@@ -66,6 +71,18 @@ class Checker {
   Value any(const Value& value, const Schema& schema, const std::string& path) {
     const Key& key = *schema.key;
     if (key.state == State::ignored) problems_.warn(path, "has no effect: " + std::string(key.help));
+    // No value of a key without effect is a reason to refuse the file. In a section, each key decides for itself.
+    const bool is_section = key.type == Type::object && value.kind == Value::Kind::map;
+    if (!has_no_effect(key) || is_section) return typed(value, schema, path);
+    Problems found;
+    Value checked = Checker(found).typed(value, schema, path);
+    if (key.state == State::ignored) return checked;
+    for (const std::string& error : found.errors) problems_.warnings.push_back(error + " (the key has no effect)");
+    return checked;
+  }
+
+  Value typed(const Value& value, const Schema& schema, const std::string& path) {
+    const Key& key = *schema.key;
     if (value.kind == Value::Kind::null) return {};
     if (key.type == Type::free) return key.state == State::ignored ? Value{} : value;
     switch (key.type) {

@@ -134,11 +134,7 @@ void read_http(const Keys& in, Http& out) {
           Type::duration);
   in.bind(out.public_blob_lifetime, "publicBlobLifetime", "0s",
           "Time for which an HTTP cache or a CDN may reuse a blob that every client may read; 0 allows no reuse");
-  const Setting compat =
-      in.accept(Type::texts, "compat", "", "No effect, because Docker manifests (docker2s2) are always accepted");
-  for (const auto& name : compat.texts()) {
-    if (name != "docker2s2") compat.error("\"" + name + "\" is unknown; the only value is docker2s2");
-  }
+  in.accept(Type::texts, "compat", "", "No effect, because Docker manifests (docker2s2) are always accepted");
   out.tls = read_tls(in.section("tls", "Serve HTTPS").if_present());
   out.limits =
       read_limits(in.section("limits", "Limits on concurrent use; excess requests get 429 or 503 immediately"));

@@ -59,7 +59,7 @@ TEST(References, ErrorsNameTheKeyAndTheSource) {
 
 TEST(References, MessagesHideTheirValues) {
   for (const std::string rest : {"log: {level: '${env:SECRET}'}", "http: {port: '${env:SECRET}'}",
-                                 "http: {compat: ['x${env:SECRET}']}", "http: {tls: '${env:SECRET}'}"}) {
+                                 "http: {trustedProxies: ['x${env:SECRET}']}", "http: {tls: '${env:SECRET}'}"}) {
     EXPECT_THAT(refusal_of(rest), testing::HasSubstr("${env:SECRET}"));
     EXPECT_THAT(lower(refusal_of(rest)), testing::Not(testing::HasSubstr("horse")));
   }

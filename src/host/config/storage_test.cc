@@ -202,7 +202,6 @@ TEST(StorageConfig, ErrorsNameTheKeyAndNoSecret) {
        "/b.storageDriver.rootdirectory: overlaps"},
       {"{'cluster':{'metadata':{'managed':{}}}}", "cluster.metadata.managed: needs durable local disks"},
       {"{'storage':{'storageDriver':null},'cluster':{'secretFile':'/s'}}", "cluster.secretFile: applies only"},
-      {"{'http':{'auth':{'sessionDriver':'redis://:canary@h'}}}", "sessionDriver: must be an object"},
   };
   for (const auto& [patch, expected] : cases) {
     const auto config = patched(patch);

@@ -50,6 +50,22 @@ class ZotConfigs(hansa_testing.TestCase):
                 done = self.hansa('verify', path)
                 self.assertEqual(done.returncode, 0, done.stderr)
 
+    def test_any_value_of_a_key_without_effect_causes_only_a_warning(self):
+        path = self.directory / 'c.json'
+        config = {
+            'storage': {'rootDirectory': 'data', 'commit': 'always'},
+            'http': {'Compat': True, 'auth': {'sessionDriver': 'redis://:canary@host', 'sessionKeysFile': []}},
+            'scheduler': {'numWorkers': 'many'},
+        }
+        path.write_text(json.dumps(config))
+        done = self.hansa('verify', path)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        for key in ('storage.commit', 'http.compat', 'sessionDriver', 'sessionKeysFile', 'scheduler.numWorkers'):
+            self.assertRegex(done.stdout + done.stderr, f'{key}: .*no effect')
+        self.assertNotIn('canary', done.stdout + done.stderr)
+        path.write_text(json.dumps({'storage': {'rootDirectory': 'data', 'dedupe': 'no!'}}))
+        self.assertEqual(self.hansa('verify', path).returncode, 1)  # It decides whether cacheDriver is used.
+
     def test_serve_rejects_what_verify_rejects(self):
         """`hansa serve` prints the same errors as `hansa verify`, before it writes to the disk."""
         path = self.directory / 'c.json'
