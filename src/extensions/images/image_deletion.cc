@@ -112,6 +112,26 @@ Result<std::uint64_t> bytes_of_manifests(catalog::Snapshot& view, const oci::Rep
   return bytes;
 }
 
+// Says how to delete a manifest that `index` lists. The deletion of the index spares a manifest that has another use,
+// such as an attachment of an image that stays.
+Result<std::string> advice_for_listed(catalog::Snapshot& view, const oci::RepositoryName& name,
+                                      const oci::Digest& manifest, const oci::Digest& index) {
+  HANSA_TRY(const auto going, ImageScope(view, name).find(index));
+  if (std::ranges::count(going, manifest) > 0)
+    return "is a part of the index " + index.text() + "; delete that instead";
+  HANSA_TRY(const auto tags, view.tags_of(name, index, catalog::max_examined_owners));
+  HANSA_TRY(const auto subjects, present_subjects(view, name, manifest));
+  const auto is_referrers_tag = [&](const oci::Tag& tag) {
+    return std::ranges::any_of(subjects, [&](const oci::Digest& one) { return oci::attachment_tag(one, "") == tag; });
+  };
+  if (!tags.empty() && std::ranges::all_of(tags, is_referrers_tag)) {
+    return "is listed in the index of referrers " + index.text() +
+           "; delete that index first, and then repeat this command. The attachments do not need the index here";
+  }
+  return "is a part of the index " + index.text() +
+         " and is also used elsewhere; delete that index first, and then repeat this command";
+}
+
 struct ImagePlan {
   std::vector<oci::Digest> manifests = {};  // The root is the first.
   catalog::Revision revision = 0;
@@ -125,7 +145,10 @@ Result<ImagePlan> plan_image(catalog::Snapshot& view, const ImageDeletion& reque
     return make_error(ErrorCode::wrong_state, Subject::manifest, name.text() + "@" + root.text() + " " + why);
   };
   HANSA_TRY(const auto indexes, catalog::Reachability(view).indexes_of(name, root, 1));
-  if (!indexes.empty()) return refusal("is a part of the index " + indexes[0].text() + "; delete that instead");
+  if (!indexes.empty()) {
+    HANSA_TRY(const std::string advice, advice_for_listed(view, name, root, indexes[0]));
+    return refusal(advice);
+  }
   HANSA_TRY(const auto tags, view.tags_of(name, root, catalog::max_examined_tags));
   if (request.untagged && !tags.empty()) return refusal("now has the tag " + tags[0].text() + "; delete that first");
   if (tags.size() > 1 && (detects_collisions || std::holds_alternative<oci::Tag>(request.reference))) {

@@ -75,6 +75,14 @@ class Attestations(WithTeam):
         self.assertCountEqual(purged['parts'], REBUILD.attestations)
         self.assertFalse({one['digest'] for one in purged['images']} & {*ATTESTATIONS})
 
+    def test_the_deletion_of_an_index_replaces_that_of_a_part_only_if_it_takes_the_part(self):
+        push_both(self.start(), 'web/app')
+        for digest, advice in (
+            (REBUILD.attestations[0], f'{REBUILD.digest}; delete that instead'),
+            (PLATFORM['digest'], 'is also used elsewhere; delete that index first, and then repeat'),
+        ):
+            self.assertIn(advice, self.command(f'images delete web/app@{digest}', check=False).stderr)
+
     def test_a_restore_brings_back_only_those_of_its_build(self):
         client = self.start()
         push_both(client, 'web/app')

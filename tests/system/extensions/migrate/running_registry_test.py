@@ -193,6 +193,23 @@ class FirstRun(Move):
         self.run_import()
         self.assertEqual(stored(self.new, 'app', import_tag(signed)), signed['digest'])
 
+    def test_the_advice_for_an_attachment_in_an_index_of_referrers_deletes_only_that_attachment(self):
+        def delete(digest):
+            words = ('images', 'delete', f'app@{digest}', '--confirm', self.new.config_file)
+            return hansa_testing.run(hansa_testing.BINARY, *words, check=False)
+
+        image = self.push('app:1')
+        bills = [self.push('app', seed, subject=image, artifactType='application/spdx+json') for seed in 'ab']
+        listing = {'schemaVersion': 2, 'mediaType': hansa_testing.OCI_INDEX, 'manifests': bills}
+        index = self.content.push('app', [image['digest'].replace(':', '-')], listing)['digest']
+        self.run_import()
+        advice = delete(bills[0]['digest']).stderr
+        self.assertIn(f'index of referrers {index}; delete that index first, and then repeat this command', advice)
+        self.assertEqual([delete(one).returncode for one in (index, bills[0]['digest'])], [0, 0])
+        referrers = json.loads(self.new.request('GET', f'/v2/app/referrers/{image["digest"]}').body)['manifests']
+        self.assertEqual([one['digest'] for one in referrers], [bills[1]['digest']])
+        self.assertEqual(tags_of(self.new, 'app'), ['1'])
+
     def test_a_tag_list_with_404_is_empty_in_a_catalog_and_a_mistake_in_a_list(self):
         self.push('untagged'), self.push('app:1')
         self.assertIn('lists no tags in untagged', self.run_import())
