@@ -59,6 +59,17 @@ void add_differences(const oci::RepositoryName& name, const oci::Digest& digest,
   for (const auto& [tag, replaced] : image.tags) problems.push_back(name.text() + ":" + tag.text() + reason);
 }
 
+// Returns true if one of the patterns matches the name, and counts the match.
+bool count_exclusion(const std::vector<oci::Glob>& patterns, std::string_view name, RegistryPlan& plan) {
+  bool is_excluded = false;
+  for (const oci::Glob& pattern : patterns) {
+    if (!pattern.matches(name)) continue;
+    ++plan.excluded[pattern.text()];
+    is_excluded = true;
+  }
+  return is_excluded;
+}
+
 }  // namespace
 
 io::Task<Result<RegistryPlan>> RegistryImport::plan() {
@@ -99,22 +110,18 @@ io::Task<Result<void>> RegistryImport::check_running() {
   co_return source_.health();
 }
 
-io::Task<Result<Selection>> RegistryImport::read_catalog(std::vector<std::string>& problems) {
+io::Task<Result<Selection>> RegistryImport::read_catalog(std::set<std::string>& invalid) {
   const upstream::remote::Address& address = source_.settings().address;
   const std::string remedy = "\nRun `docker login " + address.name +
                              "` as a user who sees the repositories, or list them in a file for --names";
-  std::set<std::string> invalid;
   const auto names = co_await source_.repositories(invalid);
   if (!names) co_return make_error(names.error().code, "failed to read the catalog: " + names.error().message + remedy);
   Selection selection;
   for (const oci::RepositoryName& name : *names) {
     if (is_below_prefix(name.text(), address)) selection[name].all_tags = true;
   }
-  for (const std::string& name : invalid) {
-    if (is_below_prefix(name, address))
-      problems.push_back(cloud::quote_provider(name) + ": the name is invalid; rename it at the source");
-  }
-  if (!selection.empty() || !problems.empty()) co_return selection;
+  std::erase_if(invalid, [&](const std::string& name) { return !is_below_prefix(name, address); });
+  if (!selection.empty() || !invalid.empty()) co_return selection;
   co_return make_error(ErrorCode::not_found, "the catalog has no repository at " + address.configured.url() + remedy);
 }
 
@@ -138,15 +145,37 @@ io::Task<Result<std::vector<oci::RepositoryName>>> RegistryImport::unlisted_repo
   }
 }
 
-io::Task<Result<RegistryPlan>> RegistryImport::survey(std::string step, PlanScope scope) {
-  progress_.begin(step + ": listing the repositories");
-  RegistryPlan result;
+// Returns the repositories to import. The plan learns of the invalid and the excluded ones.
+io::Task<Result<Selection>> RegistryImport::select(RegistryPlan& plan) {
   Selection selection = options_.names.value_or(Selection());
+  std::set<std::string> invalid;
   if (!options_.names) {
-    HANSA_CO_TRY(selection, co_await read_catalog(result.problems));
+    HANSA_CO_TRY(selection, co_await read_catalog(invalid));
     HANSA_CO_TRY(const auto unlisted, co_await unlisted_repositories(selection));
     for (const oci::RepositoryName& name : unlisted) selection[name].all_tags = true;
   }
+  for (const std::string& name : invalid) {
+    if (count_exclusion(options_.excluded, name, plan)) continue;
+    plan.problems.push_back(cloud::quote_provider(name) + ": the name is invalid; rename it at the source");
+  }
+  std::erase_if(selection, [&](const auto& one) { return count_exclusion(options_.excluded, one.first.text(), plan); });
+  if (!selection.empty() || !plan.problems.empty()) co_return selection;
+  co_return make_error(ErrorCode::invalid, "--exclude matches every repository; use a narrower pattern");
+}
+
+// Adds the repository to `caches_` if it is a cache at the destination.
+io::Task<Result<void>> RegistryImport::check_kind(oci::RepositoryName name) {
+  if (!checked_.insert(name).second) co_return {};
+  const Result<void> admitted = co_await destination_.admit(name);
+  if (admitted || admitted.error().code != ErrorCode::denied) co_return admitted;
+  caches_.insert(name);
+  co_return {};
+}
+
+io::Task<Result<RegistryPlan>> RegistryImport::survey(std::string step, PlanScope scope) {
+  progress_.begin(step + ": listing the repositories");
+  RegistryPlan result;
+  HANSA_CO_TRY(const Selection selection, co_await select(result));
   for (const auto& [name, selected] : selection) result.repositories.push_back({name});
 
   io::Semaphore turns("requests of the plan", source_.settings().concurrent_plan_requests());
@@ -155,15 +184,20 @@ io::Task<Result<RegistryPlan>> RegistryImport::survey(std::string step, PlanScop
   const jobs::Step plan_one = [&](std::size_t i) -> io::Task<Result<void>> {
     RepositoryPlan& one = result.repositories[i];
     const RepositorySelection& selected = selection.at(one.name);
-    if (admitted_.insert(one.name).second) HANSA_CO_RETURN_IF_ERROR(co_await destination_.admit(one.name));
+    HANSA_CO_RETURN_IF_ERROR(co_await check_kind(one.name));
     progress_.begin(fmt::format("{}: {} of {}", step, done, total));
-    one = co_await plan_repository({source_, destination_, options_, turns}, one.name, selected, scope);
+    if (caches_.contains(one.name)) {
+      one.problems.push_back(one.name.text() + ": it is a cache here, and a cache takes no imports");
+    } else {
+      one = co_await plan_repository({source_, destination_, options_, turns}, one.name, selected, scope);
+    }
     progress_.begin(fmt::format("{}: {} of {}", step, ++done, total));
     if (one.source_tags == 0 && selected.digests.empty() && one.problems.empty())
       result.without_tags.push_back(one.name.text());
     co_return co_await check_running();
   };
   HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(selection.size(), source_.settings().jobs, plan_one));
+  result.cache_patterns = patterns_for(caches_, selection);
   add_totals(result);
   co_return result;
 }
@@ -180,6 +214,9 @@ io::Task<Result<ImportReport>> RegistryImport::transfer(const RegistryPlan& plan
       const RepositoryPlan& repository = *queue[i].repository;
       ImportReport one =
           co_await import_remote_image({source_, destination_, blobs, log_}, repository, queue[i].digest);
+      // The images of a repository that was given up all have this one problem, which run() lists once.
+      if (const auto health = source_.health_of(repository.name); !health && !one.problems.empty())
+        one.problems = {repository.name.text() + ": " + health.error().message};
       if (one.manifests > 0) written.insert(repository.name);
       if (!one.problems.empty()) failed.emplace(repository.name, queue[i].digest);
       report.manifests += one.manifests;

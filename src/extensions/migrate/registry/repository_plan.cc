@@ -68,6 +68,12 @@ Error wider_access_error(const oci::RepositoryName& name, const std::string& vis
                                 visibility == "public" ? "anyone" : "every user", auth::namespace_of(name)));
 }
 
+Error unknown_access_error(const oci::RepositoryName& name, const Error& cause) {
+  return make_error(cause.code, fmt::format("failed to check whether it is public at the source: {}; run the command "
+                                            "again, or make {} a private namespace, which needs no such check",
+                                            cause.message, auth::namespace_of(name)));
+}
+
 class RepositoryPlanner {
  public:
   RepositoryPlanner(PlanPorts ports, RepositoryPlan& plan, RepositorySelection selection, PlanScope scope)
@@ -99,8 +105,9 @@ class RepositoryPlanner {
 
     // 5. Check who could read the images here, and find the blobs that need no transfer.
     if (present_.visibility != "private" && !ports_.options.accepts_wider_access) {
-      const bool is_public = co_await ports_.source.is_public(name_, plan_.images.begin()->first);
-      if (!is_public) co_return wider_access_error(name_, present_.visibility);
+      const auto is_public = co_await ports_.source.is_public(name_, plan_.images.begin()->first);
+      if (!is_public) co_return unknown_access_error(name_, is_public.error());
+      if (!*is_public) co_return wider_access_error(name_, present_.visibility);
     }
     co_return co_await find_locations();
   }
@@ -385,7 +392,9 @@ io::Task<RepositoryPlan> plan_repository(PlanPorts ports, oci::RepositoryName na
                                          PlanScope scope) {
   RepositoryPlan plan{name};
   RepositoryPlanner planner(ports, plan, std::move(selection), scope);
-  const auto planned = co_await planner.run();
+  Result<void> planned = co_await planner.run();
+  // A repository that was given up is one problem, and not one for each of its tags.
+  if (const auto health = ports.source.health_of(name); !health) planned = health;
   if (planned) co_return plan;
   co_return RepositoryPlan{.name = name,
                            .source_tags = plan.source_tags,

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/oci/glob.h"
 #include "extensions/migrate/importer/destination.h"
 #include "extensions/migrate/registry/selection.h"
 #include "extensions/migrate/registry/source_registry.h"
@@ -20,8 +21,9 @@ inline constexpr io::Duration max_import_turn_wait = std::chrono::days(30);
 inline constexpr std::size_t max_planned_manifests = 2'000'000;  // In one repository.
 
 struct RegistryImportOptions {
-  std::optional<Selection> names = {};  // Replaces the catalog.
-  bool overwrite = false;               // Also write what a client has pushed or deleted at the destination.
+  std::optional<Selection> names = {};   // Replaces the catalog.
+  std::vector<oci::Glob> excluded = {};  // Repositories to leave out.
+  bool overwrite = false;                // Also write what a client has pushed or deleted at the destination.
   bool accepts_wider_access = false;
   bool collects_untagged = false;  // Omit the images that only the tag of their signature names.
 };

@@ -1,6 +1,8 @@
 #include "extensions/migrate/registry/selection.h"
 
+#include <algorithm>
 #include <string>
+#include <vector>
 
 #include "base/strings.h"
 
@@ -27,10 +29,34 @@ Result<void> add_listed_name(std::string_view line, const upstream::remote::Addr
   return {};
 }
 
+// Returns "a", "a/b" and "a/b/c" for "a/b/c".
+std::vector<std::string_view> paths_above(std::string_view name) {
+  std::vector<std::string_view> paths;
+  for (std::size_t end = name.find('/'); end != std::string_view::npos; end = name.find('/', end + 1))
+    paths.push_back(name.substr(0, end));
+  paths.push_back(name);
+  return paths;
+}
+
 }  // namespace
 
 bool is_below_prefix(std::string_view name, const upstream::remote::Address& source) {
   return (std::string(name) + "/").starts_with(source.prefix);
+}
+
+std::set<std::string> patterns_for(const std::set<oci::RepositoryName>& names, const Selection& selection) {
+  std::set<std::string_view> needed;  // The paths of the other repositories, and those above them.
+  for (const auto& [name, selected] : selection) {
+    if (names.contains(name)) continue;
+    for (const std::string_view path : paths_above(name.text())) needed.insert(path);
+  }
+  std::set<std::string> patterns;
+  for (const oci::RepositoryName& name : names) {
+    const auto paths = paths_above(name.text());
+    const auto top = std::ranges::find_if(paths, [&](std::string_view path) { return !needed.contains(path); });
+    patterns.insert(top == paths.end() ? name.text() : std::string(*top) + "/**");
+  }
+  return patterns;
 }
 
 Result<Selection> parse_name_list(std::string_view text, const upstream::remote::Address& source) {

@@ -1,5 +1,7 @@
 #include "extensions/migrate/registry/source_registry.h"
 
+#include <fmt/core.h>
+
 #include <utility>
 
 #include "base/crypto/digest.h"
@@ -64,20 +66,43 @@ bool SourceRegistry::is_paused() const {
   return !session_->failover.pauses().empty() || !anonymous_->failover.pauses().empty();
 }
 
+Result<void> SourceRegistry::health_of(const oci::RepositoryName& name) const {
+  const auto found = repository_faults_.find(name);
+  return found == repository_faults_.end() ? Result<void>() : found->second.health;
+}
+
 template <class Attempt>
-auto SourceRegistry::call(Attempt attempt) -> decltype(attempt()) {
+auto SourceRegistry::call(oci::RepositoryName name, Attempt attempt) -> decltype(attempt()) {
   if (!health_) co_return health_.error();
+  HANSA_CO_RETURN_IF_ERROR(health_of(name));
   auto result = co_await attempt();
   // A credential helper may have a newer login by now. The client does not send the refused one again.
   if (!result && result.error().code == ErrorCode::unauthenticated) result = co_await attempt();
-  const bool is_fault =
-      !result && (io::is_transient(result.error().code) || result.error().code == ErrorCode::unauthenticated);
-  faults_ = is_fault ? faults_ + 1 : 0;
-  if (faults_ == max_source_faults) {
-    health_ = make_error(ErrorCode::unavailable,
-                         "the source keeps failing: " + result.error().message + "; run the command again to continue");
+  if (!result && (io::is_transient(result.error().code) || result.error().code == ErrorCode::unauthenticated)) {
+    co_await count_fault(name, result.error());
+  } else {
+    faults_ = 0;
+    if (health_of(name)) repository_faults_.erase(name);
   }
   co_return result;
+}
+
+io::Task<void> SourceRegistry::count_fault(oci::RepositoryName name, Error fault) {
+  if (RepositoryFaults& own = repository_faults_[name]; ++own.in_a_row == max_source_faults) {
+    own.health = make_error(ErrorCode::unavailable,
+                            fmt::format("skipped after {} failed requests in a row: {}; repair it at the source and "
+                                        "run the command again, or leave it out with --exclude {}",
+                                        max_source_faults, fault.message, name.text()));
+  }
+  if (++faults_ < max_source_faults) co_return;
+  faults_ = 0;
+  // The faults may all come from damaged repositories. A refused login, however, concerns the whole source.
+  if (fault.code != ErrorCode::unauthenticated) {
+    const Result<void> greeted = co_await session_->operations.greet(has_login_);
+    if (greeted) co_return;
+  }
+  health_ = make_error(ErrorCode::unavailable,
+                       "the source keeps failing: " + fault.message + "; run the command again to continue");
 }
 
 io::Task<Result<void>> SourceRegistry::connect() {
@@ -96,45 +121,50 @@ io::Task<Result<void>> SourceRegistry::connect() {
 }
 
 io::Task<Result<std::vector<oci::RepositoryName>>> SourceRegistry::repositories(std::set<std::string>& invalid) {
-  co_return co_await call([&] { return session_->operations.list_repositories(stored_in({}).via, &invalid); });
+  co_return co_await call({}, [&] { return session_->operations.list_repositories(stored_in({}).via, &invalid); });
 }
 
 io::Task<Result<std::vector<oci::Tag>>> SourceRegistry::tags(oci::RepositoryName name, std::set<std::string>& invalid) {
-  co_return co_await call([&] { return session_->operations.list_tags(stored_in(name), &invalid); });
+  co_return co_await call(name, [&] { return session_->operations.list_tags(stored_in(name), &invalid); });
 }
 
 io::Task<Result<std::optional<std::vector<upstream::ListedReferrer>>>> SourceRegistry::referrers(
     oci::RepositoryName name, oci::Digest subject) {
-  co_return co_await call([&] { return session_->operations.referrers_by_api(stored_in(name), subject); });
+  co_return co_await call(name, [&] { return session_->operations.referrers_by_api(stored_in(name), subject); });
 }
 
 io::Task<Result<oci::Digest>> SourceRegistry::resolve(oci::RepositoryName name, oci::Tag tag) {
-  co_return co_await call([&] { return session_->operations.resolve(stored_in(name), tag); });
+  co_return co_await call(name, [&] { return session_->operations.resolve(stored_in(name), tag); });
 }
 
 io::Task<Result<SharedManifest>> SourceRegistry::manifest(oci::RepositoryName name, oci::Reference reference) {
   if (SharedManifest kept = manifests_.find(name.text() + "@" + oci::to_string(reference))) co_return kept;
   const auto get = [&] { return session_->operations.get_manifest(stored_in(name), reference); };
-  HANSA_CO_TRY(auto fetched, co_await call(get));
+  HANSA_CO_TRY(auto fetched, co_await call(name, get));
   HANSA_CO_TRY(auto parsed, oci::parse_manifest(fetched.media_type, as_bytes(fetched.body)));
   const auto read = std::make_shared<const RemoteManifest>(fetched.digest, std::move(fetched.body), std::move(parsed));
   manifests_.put(name.text() + "@" + read->digest.text(), read, read->body.size());
   co_return read;
 }
 
-io::Task<bool> SourceRegistry::is_public(oci::RepositoryName name, oci::Digest digest) {
+io::Task<Result<bool>> SourceRegistry::is_public(oci::RepositoryName name, oci::Digest digest) {
   if (!source_.tls.certificate_file.empty()) co_return false;
   if (!has_login_) co_return true;
-  co_return (co_await anonymous_->operations.resolve(stored_in(name), digest)).has_value();
+  const auto resolved = co_await anonymous_->operations.resolve(stored_in(name), digest);
+  if (resolved) co_return true;
+  // Some registries hide a private repository behind 404.
+  const ErrorCode code = resolved.error().code;
+  if (code == ErrorCode::denied || code == ErrorCode::unauthenticated || code == ErrorCode::not_found) co_return false;
+  co_return resolved.error();
 }
 
 io::Task<Result<std::uint64_t>> SourceRegistry::head_blob(oci::RepositoryName name, oci::Digest digest) {
-  co_return co_await call([&] { return session_->operations.head_blob(stored_in(name), digest); });
+  co_return co_await call(name, [&] { return session_->operations.head_blob(stored_in(name), digest); });
 }
 
 io::Task<Result<upstream::BlobDownload>> SourceRegistry::open_blob(oci::RepositoryName name, oci::Digest digest,
                                                                    std::uint64_t offset) {
-  co_return co_await call([&] {
+  co_return co_await call(name, [&] {
     const io::MonotonicTime deadline = ports_.clock.monotonic() + max_source_download_time;
     return session_->operations.open_blob(stored_in(name), digest, offset, deadline, "the source");
   });

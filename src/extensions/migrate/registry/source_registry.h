@@ -7,6 +7,7 @@
 #pragma once
 
 #include <chrono>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -51,8 +52,11 @@ class SourceRegistry {
   const SourceSettings& settings() const { return source_; }
   const std::string& id() const { return id_; }  // See oci::imported_from_header. It does not depend on the prefix.
   bool is_paused() const;
-  // Fails after max_source_faults, and from then on so does every call.
+  // Fails after max_source_faults if the source then refuses the login or does not answer at /v2/. From then on, so
+  // does every call.
   const Result<void>& health() const { return health_; }
+  // Fails after max_source_faults within this repository. From then on, so does every call for it.
+  Result<void> health_of(const oci::RepositoryName& name) const;
 
   // Checks that a registry answers and accepts the login. Call it first.
   io::Task<Result<void>> connect();
@@ -64,16 +68,22 @@ class SourceRegistry {
                                                                                    oci::Digest subject);
   io::Task<Result<oci::Digest>> resolve(oci::RepositoryName name, oci::Tag tag);
   io::Task<Result<SharedManifest>> manifest(oci::RepositoryName name, oci::Reference reference);
-  // Returns true only if a client without any login can read the manifest.
-  io::Task<bool> is_public(oci::RepositoryName name, oci::Digest digest);
+  // Returns true if a client without any login can read the manifest, and false if the source refuses such a client.
+  io::Task<Result<bool>> is_public(oci::RepositoryName name, oci::Digest digest);
   io::Task<Result<std::uint64_t>> head_blob(oci::RepositoryName name, oci::Digest digest);
   io::Task<Result<upstream::BlobDownload>> open_blob(oci::RepositoryName name, oci::Digest digest,
                                                      std::uint64_t offset);
 
  private:
   struct Session;
+  struct RepositoryFaults {
+    std::size_t in_a_row = 0;
+    Result<void> health = {};
+  };
+  // `name` is empty for the catalog.
   template <class Attempt>
-  auto call(Attempt attempt) -> decltype(attempt());
+  auto call(oci::RepositoryName name, Attempt attempt) -> decltype(attempt());
+  io::Task<void> count_fault(oci::RepositoryName name, Error fault);
 
   const cloud::DriverPorts ports_;
   const SourceSettings source_;
@@ -86,6 +96,7 @@ class SourceRegistry {
   bool has_login_ = false;
   std::size_t faults_ = 0;
   Result<void> health_;
+  std::map<oci::RepositoryName, RepositoryFaults> repository_faults_;
   // The key includes the repository, because an index may list a manifest that only another, private one has.
   LruCache<std::string, const RemoteManifest> manifests_{{.weight = max_kept_manifest_bytes}};
 };

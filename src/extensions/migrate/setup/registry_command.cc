@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <fstream>
+#include <set>
 #include <utility>
 
 #include "base/crypto/base64.h"
@@ -96,10 +97,40 @@ Result<importer::Selection> read_name_list(const std::string& path, const upstre
   return names;
 }
 
+Result<std::vector<oci::Glob>> read_exclusions(const Call& call) {
+  std::vector<oci::Glob> patterns;
+  const std::vector<std::string> given = call.texts("--exclude");
+  for (const std::string& text : std::set(given.begin(), given.end())) {
+    auto pattern = oci::Glob::compile(text);
+    if (!pattern) return std::move(pattern).error().with_context("--exclude");
+    patterns.push_back(*std::move(pattern));
+  }
+  return patterns;
+}
+
+void report_exclusions(OfflineReport& out, const importer::RegistryPlan& plan) {
+  for (const std::string& pattern : out.call.texts("--exclude")) {
+    if (!plan.excluded.contains(pattern)) print_note("hansa: warning: no repository matches --exclude " + pattern);
+  }
+  for (const auto& [pattern, count] : plan.excluded)
+    out.add(fmt::format("excluded {} by {}", format_count(count, "repository", "repositories"), pattern));
+}
+
+// It follows the problems, which name each cache.
+void advise_on_caches(const importer::RegistryPlan& plan) {
+  if (plan.cache_patterns.empty()) return;
+  std::string options;
+  for (const std::string& pattern : plan.cache_patterns) options += " --exclude '" + pattern + "'";
+  print_note("hansa: if the source has only cached these repositories too, leave them out with" + options +
+             "\nhansa: if one of them has your own images, first run `hansa sync set-kind NAME hosted --drop`, which "
+             "removes its cached images here and ends its caching");
+}
+
 void report_registry_plan(OfflineReport& out, const importer::RegistryPlan& plan) {
   print_note(
       "hansa: warning: a registry does not list its images without a tag; name those that you deploy by digest as "
       "NAME@DIGEST in a file for --names");
+  report_exclusions(out, plan);
   for (const std::string& name : plan.without_tags) print_note("hansa: warning: the source lists no tags in " + name);
   const Json counts = {{"repositories", plan.repositories.size()},
                        {"sourceTags", plan.source_tags},
@@ -123,6 +154,7 @@ void report_source_deletions(OfflineReport& out, const importer::RegistryPlan& p
 void report_dry_import(OfflineReport& out, const importer::RegistryPlan& plan) {
   report_source_deletions(out, plan);
   for (const std::string& problem : plan.problems) print_note("hansa: would not be imported: " + problem);
+  advise_on_caches(plan);
   out.answer["problems"] = plan.problems;
   if (!plan.problems.empty()) out.call.set_exit_code(command_failed);
 }
@@ -156,6 +188,7 @@ Options registry_import_options() {
   return {
       flag("--dry-run", "With a URL: only count what would be transferred"),
       text_option("--names", "FILE", "With a URL: import these lines of NAME or NAME@DIGEST instead of the catalog"),
+      text_option("--exclude", "PATTERN", "With a URL: leave out these repositories, such as 'hub/**'").repeated(),
       flag("--accept-wider-access", "With a URL: import private images although all users could pull them here"),
       file_option("--source-ca-file", "With a URL: the certificate authority of the source"),
       text_option("--allow-host", "HOST:PORT", "With a URL: a private server to which the source may refer").repeated(),
@@ -177,6 +210,7 @@ Result<void> import_running_registry(OfflineReport& out, importer::Destination& 
   importer::RegistryImportOptions options{.overwrite = call.has("--overwrite"),
                                           .accepts_wider_access = call.has("--accept-wider-access"),
                                           .collects_untagged = call.has("--collect-untagged")};
+  HANSA_TRY(options.excluded, read_exclusions(call));
   if (call.has("--names")) {
     HANSA_TRY(options.names, read_name_list(call.text("--names"), settings.address));
   }
@@ -199,6 +233,7 @@ Result<void> import_running_registry(OfflineReport& out, importer::Destination& 
   const importer::RegistryPlan& last = report.comparison;
   report_source_deletions(out, last);
   report_import(out, report.imported);
+  advise_on_caches(last);
   out.add(fmt::format("compared {} with the source: {} the same digest", format_count(last.source_tags, "tag", "tags"),
                       format_count(last.equal_tags, "has", "have")),
           {{"comparedTags", last.source_tags}, {"equalTags", last.equal_tags}});

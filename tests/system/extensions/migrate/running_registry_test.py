@@ -35,6 +35,11 @@ def at(ending, fault):
     return store_proxy.only(lambda request: request.path.endswith(ending), fault)
 
 
+def failure(status):
+    """The import does not repeat a request for which it would have to wait this long."""
+    return answer(status, **{'Retry-After': '3600'})
+
+
 def import_tag(image):
     return 'imported-' + image['digest'][7:19]
 
@@ -227,14 +232,31 @@ class FirstRun(Move):
         self.assertIn('--dry-run needs', self.run_import('--dry-run', code=1))
         self.assertEqual(self.catalog(), [])
 
-    def test_a_cache_refuses_the_whole_import(self):
-        self.push('app:1'), self.push('hub/app:1')
-        rule = {'urls': [self.client.url], 'onDemand': True, 'content': [{'prefix': '**', 'destination': '/hub'}]}
-        self.restart(self.new, mirror_testing.sync_config(rule))
-        for _ in ('running', 'stopped'):
-            self.assertRegex(self.run_import(code=1), 'hub/app.* cache')
-            self.assertEqual(self.blobs_read(), {})
+    def test_all_caches_are_named_with_the_patterns_that_exclude_them_and_the_others_arrive(self):
+        caches = ['hub/library/alpine', 'hub/library/redis', 'web/proxy/tool']
+        for name in ('web/app', *caches):
+            self.push(f'{name}:1')
+        rules = [
+            {'urls': [self.client.url], 'onDemand': True, 'content': [{'prefix': '**', 'destination': path}]}
+            for path in ('/hub', '/web/proxy')
+        ]
+        self.restart(self.new, mirror_testing.sync_config(*rules))
+        for tags in (1, 0):  # The server is stopped in the second round.
+            preview = self.run_import('--dry-run', code=1)
+            self.assertIn(f'to transfer: {tags} tag', preview)
+            self.assertIn("with --exclude 'hub/**' --exclude 'web/proxy/**'\n", preview)
+            self.assertEqual(self.failed_names(), caches)
+            self.assertFalse([one.path for one in self.link.requests if one.path.startswith('/v2/hub/')])
+            excluding = self.run_import('--exclude', 'hub/**', '--exclude', 'web/proxy/**')
+            self.assertIn('excluded 2 repositories by hub/**', excluding)
+            self.assertIn('compared 1 tag with the source: 1 has', excluding)
             self.new.stop()
+
+    def test_a_mistaken_exclusion_is_reported(self):
+        self.push('app:1')
+        self.assertIn('--exclude: ', self.run_import('--exclude', '{app', code=1))
+        self.assertIn('matches every repository', self.run_import('--exclude', '**', code=1))
+        self.assertIn('no repository matches --exclude ap', self.run_import('--exclude', 'ap', '--dry-run'))
 
     def test_a_read_only_registry_gives_its_reason_before_any_blob_is_read(self):
         self.push('app:1')
@@ -280,6 +302,54 @@ class FaultySource(Move):
         self.source_path('repositories/Upper/_layers').mkdir(parents=True)
         self.source_path('repositories/app/_manifests/tags/1+build').mkdir()
         self.assertEqual(self.failed_names(), ['Upper', 'app:1+build'])
+        self.assertEqual(self.failed_names('--exclude', 'Upper'), ['app:1+build'])
+
+    def break_repository(self, part):
+        """Gives the repository `legacy` 250 tags, whose manifests or blobs fail."""
+
+        def serve(handler, request):
+            if f'/{part}/' in request.path:
+                return failure(500)(handler, request)
+            if '/tags/' in request.path:
+                return answer(200, json.dumps({'tags': list(manifests)}).encode())(handler, request)
+            body = manifests.get(request.path.rpartition('/')[2])
+            return answer(200 if body else 404, body or b'', **{'Content-Type': model['mediaType']})(handler, request)
+
+        model = json.loads(self.content.manifests['legacy', self.push('legacy:1')['digest']][1])
+        manifests = {
+            str(tag): json.dumps(model | {'config': model['config'] | {'digest': sha256(b'%d' % tag)}}).encode()
+            for tag in range(250)
+        }
+        self.link.fault = store_proxy.only(lambda request: request.path.startswith('/v2/legacy/'), serve)
+
+    def check_broken_repository_is_skipped(self, part):
+        self.push('web:1')
+        self.break_repository(part)
+        problems = self.report('--jobs', '1', code=1)['problems']
+        self.assertRegex(problems[0], '^legacy: skipped after 200 failed requests.*HTTP 500.*--exclude legacy$')
+        self.assertEqual((self.catalog(), tags_of(self.new, 'web')), (['web'], ['1']))
+        self.assertLess(sum(f'/legacy/{part}/' in request.path for request in self.link.requests), 250)
+        self.run_import('--exclude', 'legacy')
+        return problems
+
+    def test_a_repository_whose_manifests_fail_is_named_once_and_the_others_arrive(self):
+        self.assertEqual(len(self.check_broken_repository_is_skipped('manifests')), 1)
+
+    def test_a_repository_whose_blobs_fail_is_skipped_too(self):
+        self.check_broken_repository_is_skipped('blobs')
+
+    def test_failures_in_many_repositories_end_the_import_only_if_the_whole_source_fails(self):
+        def fail_from_now_on(handler, request):
+            self.link.fault = failure(503)
+            self.link.fault(handler, request)
+
+        self.push('web:1')
+        names = '\n'.join([*(f'app{number}' for number in range(250)), 'web'])
+        self.link.fault = at('/tags/list', fail_from_now_on)
+        self.assertIn('the source keeps failing', self.run_import('--jobs', '4', code=1, names=names))
+        self.link.fault = store_proxy.only(lambda request: request.path.startswith('/v2/app'), failure(500))
+        self.assertEqual(len(self.failed_names('--jobs', '4', names=names)), 250)
+        self.assertEqual(self.catalog(), ['web'])
 
     def test_a_repository_gets_no_layer_that_only_another_one_has_at_the_source(self):
         self.push('private:1', 'secret'), self.push('public:1', 'secret')
@@ -555,6 +625,15 @@ class PrivateSource(Move):
         self.assertIn('anyone could pull', self.run_import(code=1))
         self.assertEqual(self.catalog(), ['open/app'])
         self.assertEqual(self.report('--accept-wider-access')['equalTags'], 2)
+
+    def test_a_failed_check_of_the_access_is_not_taken_for_a_refusal(self):
+        self.link.fault = store_proxy.only(
+            lambda request: request.method == 'HEAD' and '/open/app/manifests/' in request.path, failure(503)
+        )
+        problem = self.report(code=1)['problems'][0]
+        self.assertRegex(problem, '^open/app: failed to check whether it is public.*HTTP 503.*run the command again')
+        self.assertNotIn('--accept-wider-access', problem)
+        self.assertEqual(self.catalog(), [])
 
     def test_only_a_private_namespace_needs_no_consent(self):
         self.restart(self.new, {'http': {'auth': {'localUsers': True}}})
