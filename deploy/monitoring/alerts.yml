@@ -84,6 +84,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has been short of CPU time for more than half an hour.'
           runbook_url: docs/how-to/runbook.md#hansashortofcpu
+      - alert: HansaReadOnly
+        expr: max by (namespace, job) (hansa_read_only) == 1
+        for: 12h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} has been read-only for 12 hours.'
+          runbook_url: docs/how-to/runbook.md#hansareadonly
       - alert: HansaCertificateExpiring
         expr: hansa_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

@@ -63,6 +63,12 @@ io::Task<http::Response> refuse_peer_request() {
   co_return response;
 }
 
+// A node that cannot read its view keeps the last value.
+void export_read_only_switch(catalog::Catalog& catalog, metrics::Registry& registry) {
+  const auto gauge = registry.gauge("hansa_read_only", "1 while the read-only switch is on, otherwise 0");
+  if (const auto mode = catalog.mode().current()) gauge.set(mode->read_only ? 1 : 0);
+}
+
 }  // namespace
 
 Application::Application(config::Config config, io::Clock& clock, ServerLog& log, std::string join)
@@ -125,6 +131,8 @@ Result<void> Application::start_extensions() {
   metrics_->registry().before_scrape([this] { metrics::export_downloads(metrics_->registry(), traffic_); });
   endpoints_.emplace(metrics_->registry(), &node_->registry(),
                      std::bind_front(&node::Node::cluster_status, node_.get()), api::distribution::routes());
+  endpoints_->metrics.before_scrape(
+      std::bind_front(export_read_only_switch, std::ref(node_->catalog()), std::ref(endpoints_->metrics)));
   for (const auto& [type, extension] : extensions_) HANSA_RETURN_IF_ERROR(extension->start(config_, *endpoints_));
   // These come later, because their cluster/{operation} would hide an extension's route such as cluster/adopt.
   const auto join_url = [this] { return cluster_ ? cluster_->join_url() : node::not_in_a_cluster(); };

@@ -24,7 +24,7 @@ GAUGES = {'zot_up', 'zot_info', 'process_resident_memory_bytes'} | {
     metadata_used_bytes metadata_limit_bytes downloads download_pending_bytes link_full short_of_cpu
     replicas unavailable_blobs assigned_bytes surplus_bytes member_full extra_copy_bytes read_lease_held
     read_lease_readers view_lag_revisions health_check_failing certificate_expiry_timestamp_seconds cluster_slow
-    robots_expiring sites_copy_age_seconds sites_epoch sites_healthy sites_primary""".split()
+    read_only robots_expiring sites_copy_age_seconds sites_epoch sites_healthy sites_primary""".split()
 }
 
 

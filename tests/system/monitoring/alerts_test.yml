@@ -714,6 +714,24 @@ tests:
       - {series: 'hansa_push_mirror_lag_seconds{job="hansa",instance="a",mirror="west"}', values: 30+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaPushMirrorBehind}
+  - name: HansaReadOnly fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_read_only{job="hansa",instance="a"}', values: 1+0x800}
+    alert_rule_test:
+      - eval_time: 13h
+        alertname: HansaReadOnly
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa}
+            exp_annotations:
+              summary: 'hansa has been read-only for 12 hours.'
+              runbook_url: docs/how-to/runbook.md#hansareadonly
+  - name: HansaReadOnly is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_read_only{job="hansa",instance="a"}', values: 1+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaReadOnly}
   - name: HansaStandbyUnhealthy fires
     interval: 1m
     input_series:

@@ -185,6 +185,18 @@ class Standby(site_testing.Sites, hansa_testing.TestCase):
         ledger.check(west.direct)
 
 
+class ReadOnly(site_testing.Sites, hansa_testing.TestCase):
+    def test_a_forgotten_switch_survives_a_crash_until_it_is_turned_off(self):
+        site = self.paired(['east'], METRICS)[0]
+        site.hansa('read-only', 'on', '--reason', 'maintenance')
+        site.server.stop(signal.SIGKILL)
+        site.server.start()
+        with Alerts(self, [site.direct], **AS_ROOT).resolved('HansaReadOnly'):
+            self.assertIn('maintenance', site.hansa(*RUNBOOK.words('hansa read-only status')))
+            site.hansa(*RUNBOOK.words('hansa read-only off'))
+        site.push('1')
+
+
 class CacheNodes(hansa_testing.TestCase):
     def crash_site(self, stack, *configs):
         """Starts a registry and a cache node for each of `configs`, and kills and starts all of them."""
