@@ -1752,8 +1752,8 @@ paths:
                   allowed: {type: boolean}
                   rule:
                     type: string
-                    enum: [role, public, administrator, pattern, scope, open, immutable, none]
-                    description: A caller without any right in the repository gets `none`, whether or not a namespace exists.
+                    enum: [role, public, administrator, pattern, scope, open, immutable, mode, cache, none]
+                    description: A caller without any right in the repository gets `none`, whether or not a namespace exists. `mode` is the read-only switch or the role of the site.
                   explanation: {type: string}
         default: {$ref: '#/components/responses/Error'}
   /v2/_zot/ext/cosign:

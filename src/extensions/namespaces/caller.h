@@ -20,6 +20,7 @@
 #include "registry/maintenance/options.h"
 #include "registry/maintenance/stats/counters.h"
 #include "registry/permissions.h"
+#include "registry/registry.h"
 
 namespace hansa::namespaces {
 
@@ -90,6 +91,7 @@ class Caller {
 // A request of the REST API.
 struct Request {
   const Ports& ports;
+  registry::Registry& registry;  // The one behind the distribution API.
   Caller caller;
   std::string name;   // The namespace in the path, or empty.
   std::string robot;  // The robot in the path, or empty.

@@ -77,10 +77,31 @@ Result<Question> parse_question(RequestFields& query) {
   return question;
 }
 
-// The tag is looked up only if the action is allowed in the repository, so that an outsider learns nothing about it.
-Answer decide(const Ports& ports, const Question& question, const auth::Access& access, bool sees_everything) {
+// Returns the refusal that the action would get from the registry's mode or from the repository's kind, or null.
+Answer refusal_by_state(const Request& request, const Question& question, const auth::Access& access) {
+  catalog::Catalog& catalog = request.ports.catalog;
+  const bool is_pull = question.action == auth::Action::read;
+  const auto read_mode = [&catalog](catalog::Snapshot& view) { return catalog.mode().in(view); };
+  if (!is_pull) HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
+  HANSA_CO_TRY(const catalog::Mode mode, catalog.read(read_mode));
+  const catalog::Modes needed = is_pull ? catalog::modes::serving : catalog::modes::writable;
+  if (!needed.contains(mode)) co_return refusal_json(catalog::refusal_in(mode, needed).message, "mode");
+  if (is_pull || question.action == auth::Action::remove) co_return Json();
+  const Result<void> admitted = co_await request.registry.admit_push(access, question.repository);
+  if (admitted) co_return Json();
+  if (admitted.error().code != ErrorCode::denied) co_return admitted.error();
+  co_return refusal_json(admitted.error().message, "cache");
+}
+
+// The kind and the tag are looked up only if the action is allowed, so that an outsider learns nothing about them.
+Answer decide(const Request& request, const Question& question, const auth::Access& access, bool sees_everything) {
+  const Ports& ports = request.ports;
   const oci::RepositoryName& repository = question.repository;
   auth::Action action = question.action;
+  if (access.may(action, repository)) {
+    HANSA_CO_TRY(Json refusal, co_await refusal_by_state(request, question, access));
+    if (!refusal.is_null()) co_return refusal;
+  }
   if (question.tag && action != auth::Action::read && access.may(action, repository)) {
     auto read_tag = [&](catalog::Snapshot& view) { return view.tag(repository, *question.tag); };
     HANSA_CO_TRY(const auto current,
@@ -135,7 +156,7 @@ Answer decide_as(const Request& request, const Question& question) {
   }
   const auth::Admission admitted =
       auth::admit(configured->logins, request.caller.credentials(), std::move(login), current.table);
-  co_return co_await decide(request.ports, question, admitted.access, true);
+  co_return co_await decide(request, question, admitted.access, true);
 }
 
 }  // namespace
@@ -144,7 +165,7 @@ Answer can_i(const Request& request) {
   HANSA_CO_TRY(const Question question, parse_question(request.query));
   const Caller& caller = request.caller;
   if (question.user.empty() && !caller.is_local_operator()) {
-    co_return co_await decide(request.ports, question, caller.admission().access, caller.is_admin());
+    co_return co_await decide(request, question, caller.admission().access, caller.is_admin());
   }
   if (question.user.empty()) co_return field_error(ErrorCode::invalid, "as", "must name a user or a robot");
   co_return co_await decide_as(request, question);

@@ -7,6 +7,7 @@ import json
 import backup_testing
 import cluster_testing
 import hansa_testing
+import login_testing
 import namespace_testing
 import push_mirror_testing
 import site_testing
@@ -36,6 +37,31 @@ class SingleNode(site_testing.Sites, hansa_testing.TestCase):
         self.assertIn(f'read-only: {REASON}', site.hansa('cluster', 'status'))
         site.hansa('read-only', 'off')
         site.push('v2', credential=self.robot)
+
+    def test_can_i_gives_the_answer_of_a_push_and_a_metric_shows_the_switch(self):
+        def ask(site, action, repository=APP, user='eve'):
+            answer = site.ok('GET', f'/v2/_hansa/can-i?action={action}&repository={repository}&as={user}')
+            return answer['allowed'] or (answer['rule'], answer['explanation'])
+
+        def refusal_of_push(site, repository=APP):
+            return json.loads(site.call('POST', f'/v2/{repository}/blobs/uploads/').body)['errors'][0]['message']
+
+        def metrics():
+            return login_testing.request('GET', east.direct + '/metrics', namespace_testing.ROOT).body
+
+        rule = {'urls': ['http://127.0.0.1:1'], 'onDemand': True, 'content': [{'prefix': '**', 'destination': '/hub'}]}
+        east, west = self.paired(config={'extensions': {'metrics': {'enable': True}, 'sync': {'registries': [rule]}}})
+        self.assertIs(ask(east, 'push'), True)
+        self.assertEqual(ask(east, 'push', 'hub/app', 'root'), ('cache', refusal_of_push(east, 'hub/app')))
+        self.assertIs(ask(east, 'delete', 'hub/app', 'root'), True)
+        self.assertIn(b'\nhansa_read_only 0\n', metrics())
+        east.hansa(*TURN_ON)
+        self.assertIn(b'\nhansa_read_only 1\n', metrics())
+        for site in (east, west):
+            self.assertIs(ask(site, 'pull'), True)
+            for action in ('push', 'overwrite', 'delete'):
+                self.assertEqual(ask(site, action), ('mode', refusal_of_push(site)))
+        self.assertIn(f'no: {REFUSAL}', east.hansa('can-i', 'push', APP, '--as', 'eve', code=1))
 
     def test_a_reason_must_be_one_short_line(self):
         site = self.registry()

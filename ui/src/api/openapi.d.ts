@@ -5390,10 +5390,10 @@ export interface operations {
                     "application/json": {
                         allowed: boolean;
                         /**
-                         * @description A caller without any right in the repository gets `none`, whether or not a namespace exists.
+                         * @description A caller without any right in the repository gets `none`, whether or not a namespace exists. `mode` is the read-only switch or the role of the site.
                          * @enum {string}
                          */
-                        rule: "role" | "public" | "administrator" | "pattern" | "scope" | "open" | "immutable" | "none";
+                        rule: "role" | "public" | "administrator" | "pattern" | "scope" | "open" | "immutable" | "mode" | "cache" | "none";
                         explanation: string;
                     };
                 };

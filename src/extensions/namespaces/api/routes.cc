@@ -51,6 +51,7 @@ constexpr Operation operations[] = {
 
 Answer serve(const Ports& ports, const Operation& operation, api::AdminCall& call) {
   const Request request{.ports = ports,
+                        .registry = call.services.registry,
                         .caller = Caller(call.caller, call.credentials),
                         .name = call.pattern.contains("{namespace}") ? call.path("namespace") : "",
                         .robot = call.pattern.contains("{robot}") ? call.path("robot") : "",

@@ -21,8 +21,9 @@ Examples:
   hansa namespaces add-member team --group dev --source ldap --role writer config.json
   hansa namespaces export team > team.yaml)";
 
-constexpr const char* can_i_help = R"(The exit code is 0 if the action is allowed. With a tag, the answer considers
-whether that tag exists and is immutable. Pull rules and quotas may still refuse a request.
+constexpr const char* can_i_help = R"(The exit code is 0 if the action is allowed. The answer considers the rights,
+the read-only switch, the role of the site, and whether the repository is a cache. With a tag, it also
+considers whether that tag exists and is immutable. Pull rules and quotas may still refuse a request.
 Administrators may ask about anyone, and owners about their members and robots. On a node, --as is needed.)";
 
 Request namespace_request(const Call& call, const char* method, Json body = nullptr,
