@@ -32,6 +32,12 @@ Result<RestoredCount> count_restored(catalog::Snapshot& view, meta::Revision rev
   return count;
 }
 
+// Returns the last restore if a top-up may still follow it, and otherwise a default record at revision 0.
+Result<catalog::Stored<RestoredFrom>> read_open_restore(catalog::Snapshot& view) {
+  HANSA_TRY(auto last, catalog::find_or_default<RestoredFrom>(view, restored_from_key));
+  return last.record.has_run ? catalog::Stored<RestoredFrom>{} : std::move(last);
+}
+
 // Commands such as `hansa users` and `hansa import` change a registry without a server. A top-up would undo that.
 Result<void> check_only_restored(catalog::Snapshot& view, const catalog::Stored<RestoredFrom>& last, bool on_bucket) {
   HANSA_TRY(const RestoredCount count, count_restored(view, last.mod));
@@ -51,6 +57,7 @@ void for_fields(Is<RestoredFrom> auto& record, auto field) {
   field("created", record.created);
   field("generation", record.generation);
   field("records", record.records);
+  field.sparse("hasRun", record.has_run);
 }
 
 constinit const catalog::Codec<RestoredFrom> RestoredFrom::codec = catalog::json::codec<RestoredFrom>("last restore");
@@ -78,7 +85,7 @@ Result<void> check_top_up(const RestoredFrom& last, const Generation& next) {
 
 Result<TargetState> check_target(catalog::Snapshot& view, const Generation& generation, bool on_bucket) {
   HANSA_TRY(const bool is_unfinished, catalog::has_record(view, catalog::restore_key));
-  HANSA_TRY(const auto last, catalog::find_or_default<RestoredFrom>(view, restored_from_key));
+  HANSA_TRY(const auto last, read_open_restore(view));
   if (!is_unfinished) HANSA_RETURN_IF_ERROR(check_only_restored(view, last, on_bucket));
   if (last.mod != 0) HANSA_RETURN_IF_ERROR(check_top_up(last.record, generation));
   HANSA_TRY(const auto nodes, view.nodes());
@@ -91,13 +98,14 @@ Result<TargetState> check_target(catalog::Snapshot& view, const Generation& gene
 }
 
 io::Task<Result<void>> end_top_ups(catalog::Catalog& catalog) {
-  HANSA_CO_TRY(const auto known, catalog.read(&catalog::Snapshot::mod_of, restored_from_key));
-  if (known == 0) co_return {};
+  HANSA_CO_TRY(const auto known, catalog.read(read_open_restore));
+  if (known.mod == 0) co_return {};
   catalog::Planner plan = [](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    HANSA_TRY(const auto mod, planning.view.mod_of(restored_from_key));
-    if (mod == 0) return catalog::Plan{};
+    HANSA_TRY(auto last, read_open_restore(planning.view));
+    if (last.mod == 0) return catalog::Plan{};
+    last.record.has_run = true;
     catalog::Draft draft(planning.operation);
-    draft.erase(std::string(restored_from_key), mod);
+    draft.replace(std::string(restored_from_key), last.mod, last.record);
     return std::move(draft).plan();
   };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog.submit(std::move(plan)));

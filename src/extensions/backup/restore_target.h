@@ -16,13 +16,14 @@ namespace hansa::backup {
 
 inline constexpr std::string_view restored_from_key = catalog::key_name::restored_from;
 
-// Describes the last finished restore. It exists until a server starts on the registry.
+// Describes the last finished restore.
 struct RestoredFrom : catalog::RecordBase {
   static const catalog::Codec<RestoredFrom> codec;
   std::string registry;  // This and the next two fields are those of the Generation.
   std::string created;
   std::uint64_t generation = 0;
   std::uint64_t records = 0;  // The number of records for which is_restored() is true.
+  bool has_run = false;       // A server has started on the registry since, so no top-up is possible.
 };
 
 // Returns the record for a registry into which `generation` has just been written. Reads all records.
@@ -37,7 +38,7 @@ enum class TargetState : std::uint8_t { empty, unfinished, restored };
 // node is registered on its bucket. Reads all records.
 Result<TargetState> check_target(catalog::Snapshot& view, const Generation& generation, bool on_bucket);
 
-// Removes the record RestoredFrom, if the local view has it. A server calls this as it starts.
+// Sets RestoredFrom::has_run, if the local view has that record. A server calls this as it starts.
 io::Task<Result<void>> end_top_ups(catalog::Catalog& catalog);
 
 }  // namespace hansa::backup

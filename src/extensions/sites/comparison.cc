@@ -59,7 +59,9 @@ std::string shown_beside(const Json& value, const Json& other) {
   return format_json(own);
 }
 
-std::string describe_values(const Json& own, const Json& other, const std::string& site) {
+std::string describe_values(const Json& own_value, const Json& other_value, const std::string& site) {
+  const Json own = with_readable_times(own_value);
+  const Json other = with_readable_times(other_value);
   if (own.is_null() || other.is_null()) return own.is_null() ? "only at " + site : "only here";
   Json both = own;
   both.update(other);
@@ -125,17 +127,31 @@ Result<bool> is_changed_there(catalog::Snapshot& view, const Item& own, const It
   return std::max(stored->create, hosted_at) <= sent_until;
 }
 
+// Returns true if this site was restored from a backup whose changes have all reached the primary. Only a forced
+// promotion loses changes.
+bool is_restored_from_sent_backup(const Self& self) {
+  return self.backup_ms != 0 && (self.term.forced_ms == 0 || self.backup_ms <= self.term.base.time_ms);
+}
+
 Result<Difference> read_difference(catalog::Snapshot& view, const Self& self, meta::Revision sent_until,
-                                   const Source& source, const Item& other) {
-  HANSA_TRY(const Item own, read_item(view, other.key, hash_of(other.value)));
+                                   const Source& source, Item other) {
+  HANSA_TRY(Item own, read_item(view, other.key, hash_of(other.value)));
   const std::string& site = source.link.site.name;
-  Difference difference{site, label_of(own.key),
-                        describe_values(with_readable_times(own.value), with_readable_times(other.value), site)};
+  Difference difference{site, label_of(own.key), describe_values(own.value, other.value, site)};
   const std::string user = json_string(own.value.is_null() ? other.value : own.value, "user");
   if (own.kind() == Shared::revocation) difference.item = "sessions and tokens";
   if (!user.empty()) difference.item += " of " + user;
   if (source.term.empty()) return difference;
+  if (is_access(own.kind())) {
+    // A suspension is a precaution of a restore, and not a change that the primary should get.
+    own.value = without_suspensions(own.kind(), std::move(own.value));
+    other.value = without_suspensions(own.kind(), std::move(other.value));
+    if (own.value == other.value) return difference;
+    difference.detail = describe_values(own.value, other.value, site);
+  }
   difference.unsent = unsent_kind(own, other, sent_until);
+  // The clocks of the sites may differ, so the images of a backup are exported in any case.
+  if (is_restored_from_sent_backup(self) && difference.unsent != unsent_image) difference.unsent.clear();
   // At a newly joined site, no difference counts as a revocation, because the site never had the primary's records.
   if (self.is_newcomer && difference.unsent != unsent_image)
     difference.unsent = own.value.is_null() ? "" : unsent_change;

@@ -9,9 +9,11 @@
 #include "base/crypto/digest.h"
 #include "base/io/wait.h"
 #include "base/strings.h"
+#include "extensions/backup/restore_target.h"
 #include "extensions/namespaces/directory.h"
 #include "extensions/namespaces/records.h"
 #include "extensions/sites/state/items.h"
+#include "net/cloud/timestamp.h"
 
 namespace hansa::sites {
 namespace {
@@ -102,6 +104,13 @@ Result<std::string> first_item(catalog::Snapshot& view) {
     }
   }
   return std::string();
+}
+
+// Returns a time before which the backup of the last restore was made, or 0 if that is unknown.
+Result<std::int64_t> read_backup_time(catalog::Snapshot& view) {
+  HANSA_TRY(const auto last, catalog::find_or_default<backup::RestoredFrom>(view, backup::restored_from_key));
+  const auto created = cloud::parse_rfc3339(last.record.created);
+  return created ? io::unix_ms(*created + std::chrono::seconds(1)) : 0;  // The text has whole seconds.
 }
 
 Result<void> check_may_join(const Pairing& own, const Offer& offer, const std::string& item, bool replace) {
@@ -234,6 +243,7 @@ io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Me
   HANSA_CO_TRY(own, checked_member({offer.site, own.url, own.authorities, public_key_of(fenced.self.secret)}));
   fenced.group = {{}, offer.group, own.name, 0, {offer.primary, own}};
   HANSA_CO_TRY(std::string item, co_await ports.catalog.read(catalog::Freshness::current, io::Pool::query, first_item));
+  HANSA_CO_TRY(const std::int64_t backup_ms, ports.catalog.read(read_backup_time));
 
   // The pairing is stored first, so that the primary can check with the new credential that the URL leads here.
   Pairing former;
@@ -242,6 +252,8 @@ io::Task<Result<void>> join_sites(const Ports& ports, std::string invitation, Me
     pairing.self.led_term = former.self.led_term;  // The rejoin needs these two to tell which images were sent.
     pairing.progress.last_sent = former.progress.last_sent;
     pairing.self.is_newcomer = former.group.id.empty() || former.self.is_newcomer;
+    const bool was_restored = !former.group.id.empty() && former.self.secret.empty();
+    pairing.self.backup_ms = was_restored ? backup_ms : former.self.backup_ms;
     return check_may_join(former, offer, item, options.replace);
   };
   HANSA_CO_RETURN_IF_ERROR(co_await change_pairing(ports.catalog, begin));

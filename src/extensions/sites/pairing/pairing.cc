@@ -104,6 +104,7 @@ void for_fields(Is<Self> auto& self, auto field) {
   field.sparse("invitations", self.invitations);
   field.sparse("unpairedBy", self.unpaired_by);
   field.sparse("newcomer", self.is_newcomer);
+  field.sparse("backupAt", self.backup_ms);
 }
 
 constinit const catalog::Codec<Group> Group::codec = catalog::json::codec<Group>("paired sites");

@@ -103,6 +103,8 @@ struct Self : catalog::RecordBase {
   std::vector<Invitation> invitations;
   std::string unpaired_by;   // The primary that has unpaired this site, which is then fenced. Otherwise it is empty.
   bool is_newcomer = false;  // The site has joined with content of its own, and has not rejoined yet.
+  // If the site has joined after a restore and has not rejoined yet, the time before which its backup was made.
+  std::int64_t backup_ms = 0;
 
   bool takes_writes() const { return role == Role::primary && switch_id.empty(); }
   bool follows() const { return role == Role::standby || role == Role::joining; }

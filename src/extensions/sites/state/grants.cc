@@ -57,6 +57,20 @@ Json without_new_grants(Shared kind, const Json& own, Json wanted) {
   return wanted;
 }
 
+Json without_suspensions(Shared kind, Json value) {
+  if (!is_access(kind) || !value.is_object()) return value;
+  if (kind == Shared::user && json_flag(value, "suspended")) value["disabled"] = false;
+  value.erase("suspended");
+  if (kind != Shared::name_space) return value;
+  const auth::Visibility suspended = namespaces::stored_visibility(json_string(value, "suspendedVisibility"));
+  value["visibility"] = to_string(std::max(visibility_in(value), suspended));
+  value.erase("suspendedVisibility");
+  for (Json& member : value["members"]) {
+    if (member.is_object()) member.erase("suspended");
+  }
+  return value;
+}
+
 bool revokes(Shared kind, const Json& before, const Json& after) {
   if (kind == Shared::revocation) return true;
   if (before.is_null()) return false;

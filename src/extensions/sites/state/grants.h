@@ -15,6 +15,9 @@ bool is_same_object(const Json& one, const Json& other);
 // apply to its repositories if the record were absent.
 Json without_new_grants(Shared kind, const Json& own, Json wanted);
 
+// Returns the value as it was before a restore or a recovery suspended its grants.
+Json without_suspensions(Shared kind, Json value);
+
 // Returns true if the change from `before` to `after` may end a right or a credential.
 bool revokes(Shared kind, const Json& before, const Json& after);
 

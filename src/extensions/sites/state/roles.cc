@@ -38,6 +38,7 @@ void enter_term(Pairing& own, Term term, Role role) {
   self.timeline = self.term.timeline;
   self.led_term = self.term.id;
   self.is_newcomer = false;
+  self.backup_ms = 0;
   reset_progress(own.progress);
   own.progress.sent = self.term.serials;
 }
@@ -170,6 +171,7 @@ void adopt_timeline(Pairing& own) {
   own.self.timeline = own.self.term.timeline;
   own.self.led_term.clear();
   own.self.is_newcomer = false;
+  own.self.backup_ms = 0;
   reset_progress(own.progress);
 }
 

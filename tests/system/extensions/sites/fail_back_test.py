@@ -1,13 +1,16 @@
 """What a fail-back exports and imports, and what the history knows after a promotion (ADR 117)."""
 
 import datetime
+import shutil
 import signal
+import time
 
 import hansa_testing
+import login_testing
 import namespace_testing
 import push_mirror_testing
 import site_testing
-from site_testing import APP, EVE
+from site_testing import ANN, APP, EVE, USERS
 
 
 class FailBack(site_testing.Sites, hansa_testing.TestCase):
@@ -148,6 +151,43 @@ class FailBack(site_testing.Sites, hansa_testing.TestCase):
             east.hansa('history', 'restore', APP, '--to', before, '--remove-newer')
             self.lose_east()
         self.assertIn(f'tag {APP}:bad: deleted here', self.take_east_back().with_name('changes.txt').read_text())
+
+    def changes_after_restore(self):
+        """Replaces east by its backup, and returns the lines of changes.txt."""
+        east, west = self.sites
+        shutil.rmtree(east.server.root)
+        east.hansa('restore', '--credentials', 'suspend', self.directory / 'backup')
+        east.server.start()
+        site_testing.command(east, 'join', site_testing.invite(west, 'east'), '--url', east.url)
+        site_testing.command(east, 'rejoin', self.directory / 'unsent')
+        return (self.directory / 'unsent/changes.txt').read_text().splitlines()
+
+    def test_a_restored_site_lists_neither_its_suspensions_nor_the_changes_since_its_backup(self):
+        east, west = self.paired()
+        east.hansa('backup', self.directory / 'backup')
+        second = int(time.time())
+        hansa_testing.wait_for(lambda: time.time() > second + 2, site_testing.SECONDS, 'a later time than the backup')
+        east.ok('POST', USERS, {'name': 'bob', 'password': 'bob-secret'})
+        east.hansa('robots', 'rotate', 'web/ci')
+        site_testing.settle(west)
+        self.lose_east()
+        self.assertEqual(self.changes_after_restore(), [])
+
+    def test_a_restored_site_lists_the_revocations_that_only_its_backup_has(self):
+        east, west = self.paired(visibility='public')
+        login_testing.create_key(east.direct, 'ann', ANN)
+        site_testing.settle(west)
+        with self.cut():
+            east.ok('DELETE', USERS + '/eve')
+            east.hansa('robots', 'disable', 'web/ci')
+            east.hansa('backup', self.directory / 'backup')
+            self.lose_east()
+        changes = self.changes_after_restore()
+        self.assertCountEqual(
+            [line.split(': ')[:2] for line in changes],
+            [['revocation', item] for item in ('user eve', 'robot web/ci')],
+        )
+        self.assertNotIn('suspended', ' '.join(changes))
 
     def check_quarantine(self, purged_digest_of):
         east, west = self.paired()
