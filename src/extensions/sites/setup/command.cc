@@ -1,6 +1,7 @@
 #include <fmt/core.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "extensions/sites/answers.h"
 #include "extensions/sites/setup/commands.h"
 #include "extensions/sites/unsent_export.h"
+#include "host/api/external_url.h"
 #include "host/cli/commands.h"
 #include "host/cli/offline_report.h"
 #include "host/cli/progress_bar.h"
@@ -108,13 +110,31 @@ Result<Json> fields_with_authorities(Call& call) {
   return fields;
 }
 
+// A client at an unlisted name is sent to the first listed URL for its token. That URL may lead to another site, whose
+// tokens this site refuses.
+void warn_about_unlisted_url(const Call& call) {
+  const auto config = call.config();
+  if (!call.has("--url") || !config || config->http.external_urls.empty()) return;
+  const std::string url = call.text("--url");
+  const auto has_its_host = [&](const std::string& listed) {
+    return api::url_has_host(listed, api::authority_of(url));
+  };
+  if (std::ranges::any_of(config->http.external_urls, has_its_host)) return;
+  print_note(
+      fmt::format("hansa: warning: clients may fail to log in at {}, because http.externalUrl lacks it and they "
+                  "are sent to {} for their tokens; add it to the end of that list",
+                  url, config->http.first_external_url()));
+}
+
 Result<void> invite_a_site(Call& call) {
   HANSA_TRY(Json fields, fields_with_authorities(call));
-  return call.show<answers::SiteInvitation>(
-      sites_request("/invite", std::move(fields)), [&](const answers::SiteInvitation& answer) {
-        print_note("Within an hour, pass this secret to `hansa sites join` at " + call.text("SITE") + ":");
-        print_line(answer.invitation);
-      });
+  const auto print = [&](const answers::SiteInvitation& answer) {
+    print_note("Within an hour, pass this secret to `hansa sites join` at " + call.text("SITE") + ":");
+    print_line(answer.invitation);
+  };
+  HANSA_RETURN_IF_ERROR(call.show<answers::SiteInvitation>(sites_request("/invite", std::move(fields)), print));
+  warn_about_unlisted_url(call);
+  return {};
 }
 
 Result<void> join_the_sites(Call& call) {
@@ -122,7 +142,9 @@ Result<void> join_the_sites(Call& call) {
   if (call.text("INVITATION") == "-") {
     HANSA_TRY(fields["invitation"], read_password("Invitation"));
   }
-  return call.show<answers::SiteStatus>(sites_request("/join", std::move(fields)), print_site_role);
+  HANSA_RETURN_IF_ERROR(call.show<answers::SiteStatus>(sites_request("/join", std::move(fields)), print_site_role));
+  warn_about_unlisted_url(call);
+  return {};
 }
 
 Result<void> wait_for_sites(Call& call) {

@@ -26,6 +26,30 @@ class Settings(hansa_testing.TestCase):
         self.assertEqual((status(west)['role'], status(east)['sites']), ('unpaired', []))
         command(west, *join, ALLOW_DIFFERENT)
 
+    def test_a_site_that_lists_its_own_url_issues_the_tokens_for_that_name(self):
+        def token_service(site):
+            refusal = login_testing.request('GET', site.url + '/v2/', {'User-Agent': 'docker/27.0.0'})
+            return refusal.headers['WWW-Authenticate'].split('"')[1]
+
+        common = 'http://registry.invalid'
+        east, west = self.sites(*[{'http': {'externalUrl': common}}] * 2)
+        namespace_testing.create_root(east.config_file)
+        namespace_testing.create_namespace(east.url, 'library', visibility='public')
+        invited = command(east, 'invite', 'west', '--name', 'east', '--url', east.url)
+        joined = command(west, 'join', invited.split()[0], '--url', west.url)
+        for site, output in ((east, invited), (west, joined)):
+            self.assertIn(f'fail to log in at {site.url}, because http.externalUrl lacks it', output)
+        for site in (east, west):
+            site.server.stop()
+            site.server.config['http']['externalUrl'] = [common, site.url]
+            site.server.start()
+        site_testing.settle(west)
+        self.assertTrue(token_service(west).startswith(west.url + '/'))
+        token = login_testing.fetch_token(west.url, namespace_testing.ROOT, 'repository:library/app:pull')
+        self.assertEqual(west.admits(token), [True])
+        self.assertNotIn('warning', command(east, 'invite', 'north', '--url', east.url))
+        self.assertNotIn('externalUrl', command(west, 'compare'))
+
     def test_the_refusal_names_each_setting_that_differs(self):
         east, west = self.sites(
             west={
