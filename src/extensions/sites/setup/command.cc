@@ -27,7 +27,7 @@ constexpr const char* different_settings_flag = "--allow-different-settings";
 
 constexpr const char* sites_help =
     R"(A standby is a copy of its primary, with all images and all access. It serves pulls and logins, and refuses
-changes. See docs/how-to/recover-from-the-loss-of-a-site.md.
+changes. Standbys are experimental. See docs/how-to/recover-from-the-loss-of-a-site.md.
 
   hansa sites invite west --name east --url https://east.example.com east.json
   hansa sites join INVITATION --url https://west.example.com west.json
