@@ -13,6 +13,7 @@
 // it is not.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -155,6 +156,11 @@ struct KindClaim {
   RepositoryKind kind = RepositoryKind::hosted;
   std::string upstream = {};  // The upstream::Client::name() of the rule that delivers the content.
   bool by_wildcard = false;   // That rule does not name the repository, and so must stay out of a namespace.
+  std::vector<std::string> addresses = {};  // Further names under which records may know the same upstream.
+
+  bool has_address(const std::string& name) const {
+    return name == upstream || std::ranges::count(addresses, name) > 0;
+  }
 };
 
 // Stores a manifest and its tags. Fails with

@@ -40,7 +40,7 @@ Result<std::vector<PendingEntry>> pending_tags_for(Snapshot& view, const oci::Re
 // Returns the current state of the claimed tag, or fails if the claim is lost.
 Result<MirrorTag> check_claim(const Planning& planning, const MirrorChange& change) {
   HANSA_TRY(MirrorTag state, mirror_tag(planning.view, change.repository, change.claim->tag));
-  const bool is_own = state.follows(change.source.upstream);
+  const bool is_own = follows(state, change.source);
   if (is_own && (state.version == change.claim->seen || state.digest == change.digest)) return state;
   return make_error(ErrorCode::precondition, Subject::tag,
                     "tag " + change.claim->tag.text() + " of repository " + change.repository.text() +
@@ -48,7 +48,7 @@ Result<MirrorTag> check_claim(const Planning& planning, const MirrorChange& chan
 }
 
 bool is_as_claimed(const MirrorTag& state, const MirrorChange& change) {
-  return state.digest == change.digest && (state.upstream.empty() || state.upstream == change.source.upstream);
+  return state.digest == change.digest && (state.upstream.empty() || change.source.has_address(state.upstream));
 }
 
 void draft_mirrored_tag(const Planning& planning, const MirrorChange& change, const std::string& media_type,
@@ -222,14 +222,14 @@ Result<Plan> plan_evict(const Planning& planning, const oci::RepositoryName& nam
 
 // A push of the manifest or of a tag writes the push guard, which the delete compares.
 Result<Plan> plan_remove_mirrored_attachment(const Planning& planning, const oci::RepositoryName& name,
-                                             const oci::Digest& digest, const std::string& upstream) {
+                                             const oci::Digest& digest, const KindClaim& source) {
   HANSA_TRY(const auto manifest, planning.view.manifest_record(name, digest));
-  if (!manifest || manifest->record.upstream != upstream) return Plan{};
+  if (!manifest || !source.has_address(manifest->record.upstream)) return Plan{};
   HANSA_TRY(const auto tags, planning.view.tags_of(name, digest, max_examined_tags));
   if (tags.size() == max_examined_tags) return Plan{};  // A further tag may be an ordinary one.
   for (const oci::Tag& tag : tags) {
     HANSA_TRY(const MirrorTag state, mirror_tag(planning.view, name, tag));
-    if (!state.follows(upstream) || !oci::subject_of(tag.text(), digest)) return Plan{};
+    if (!follows(state, source) || !oci::subject_of(tag.text(), digest)) return Plan{};
   }
   HANSA_TRY(Plan plan, plan_delete_manifest(planning, name, digest));
   plan.cause = cause::mirror;
@@ -268,7 +268,7 @@ Result<Plan> plan_remove_mirrored_tag(const Planning& planning, const oci::Repos
                                       const KindClaim& source) {
   HANSA_TRY(const auto kind, kind_record(planning.view, name));
   HANSA_TRY(const MirrorTag state, mirror_tag(planning.view, name, tag));
-  if (!state.digest || state.upstream != source.upstream || kind.record.kind != source.kind) return Plan{};
+  if (!state.digest || !source.has_address(state.upstream) || kind.record.kind != source.kind) return Plan{};
   if (state.pending) return plan_remove_pending_tag(planning, name, tag);
   HANSA_TRY(Plan plan, plan_delete_tag(planning, name, tag));
   plan.commit->compares.push_back({keys::repository_kind(name), kind.mod});

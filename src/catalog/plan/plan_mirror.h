@@ -9,6 +9,12 @@
 
 namespace hansa::catalog {
 
+// Returns true if `source` may set the tag. An upstream moves only the tags that came from it. In a repository that was
+// turned into a cache, a tag without an upstream follows the first one that has it.
+inline bool follows(const MirrorTag& tag, const KindClaim& source) {
+  return !tag.pushed && (tag.upstream.empty() || source.has_address(tag.upstream));
+}
+
 // A tag to set, and its version before the upstream was asked. A planner fails with ErrorCode::precondition if the tag
 // came from a client or another upstream, or if it has changed since and does not point to the wanted manifest.
 struct TagClaim {
@@ -47,10 +53,10 @@ Result<Plan> plan_remove_pending_tag(const Planning& planning, const oci::Reposi
 Result<Plan> plan_evict(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
                         const std::optional<TaskLeadership>& task = std::nullopt);
 
-// Deletes a manifest because `upstream` no longer has it. The plan is empty unless the manifest and all its tags came
+// Deletes a manifest because `source` no longer has it. The plan is empty unless the manifest and all its tags came
 // from that upstream, and the tags are those of attachments. Fails like plan_delete_manifest().
 Result<Plan> plan_remove_mirrored_attachment(const Planning& planning, const oci::RepositoryName& name,
-                                             const oci::Digest& digest, const std::string& upstream);
+                                             const oci::Digest& digest, const KindClaim& source);
 
 // Rewrites the link of a mirrored blob that no manifest needs, so that its age is the time since its last use. The plan
 // is empty for any other blob, and if the link is younger than `min_age` ticks.

@@ -74,10 +74,6 @@ struct MirrorTag {
   std::string upstream;               // Empty if the tag was pushed or imported.
   bool pushed = false;                // It has no upstream, and its repository is hosted.
   bool pending = false;               // `digest` comes from a PendingTag, so Snapshot::tag() does not know it.
-
-  // Returns true if the upstream may set the tag. An upstream moves only the tags that came from it. In a repository
-  // that was turned into a cache, a tag without an upstream follows the first one that has it.
-  bool follows(const std::string& name) const { return !pushed && (upstream.empty() || upstream == name); }
 };
 Result<MirrorTag> mirror_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Tag& tag);
 

@@ -26,6 +26,7 @@ struct MirroredRepository {
 
   upstream::Client& client() const { return *upstream->client; }
   const std::string& name() const { return upstream->client->name(); }
+  bool has_address(const std::string& address) const { return upstream->has_address(address); }
   catalog::KindClaim claim() const { return claim_of(*upstream, local); }
 };
 

@@ -89,7 +89,8 @@ std::string describe_skip(Skip skip, const oci::RepositoryName& name) {
 catalog::KindClaim claim_of(const Upstream& upstream, const oci::RepositoryName& name) {
   return {.kind = kind_filled_by(upstream),
           .upstream = upstream.client->name(),
-          .by_wildcard = !upstream.rules.names(name)};
+          .by_wildcard = !upstream.rules.names(name),
+          .addresses = upstream.addresses};
 }
 
 }  // namespace hansa::mirror

@@ -2,6 +2,7 @@
 // say how to reach the upstream (URLs, TLS, credentials, retries and rate limits) belong to its upstream::Client.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -43,6 +44,12 @@ struct Upstream {
   UpstreamSettings settings;
   ContentRules rules;  // Compiled from settings.content and settings.platforms.
   std::shared_ptr<upstream::Client> client;
+  // The names of all its `urls`. Content that came from any of them belongs to this rule, so their order may change.
+  std::vector<std::string> addresses = {};
+
+  bool has_address(const std::string& name) const {
+    return name == client->name() || std::ranges::count(addresses, name) > 0;
+  }
 };
 
 // Returns true for a *polling rule*, which fills hosted repositories. A rule that has only `onDemand` fills caches.

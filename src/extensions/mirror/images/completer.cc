@@ -92,7 +92,7 @@ io::Task<Result<void>> Completer::complete(catalog::IncompleteId id, Demand dema
       make_error(ErrorCode::unavailable, "the upstream " + record.upstream + " no longer reaches this repository");
   HANSA_CO_TRY(const Resolution resolution, context_.resolve(id.repository));
   for (const auto& [upstream, remote, skip] : resolution.rules) {
-    if (skip != Skip::none || upstream->client->name() != record.upstream) continue;
+    if (skip != Skip::none || !upstream->has_address(record.upstream)) continue;
     const MirroredRepository target =
         context_.make_target(upstream, id.repository, {.repository = remote, .via = {context_.id}, .background = true});
     done = co_await io::with_deadline(upstream->settings.sync_timeout, manifests_.complete(target, document, demand));

@@ -87,7 +87,7 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
   }
   catalog::TagClaim claim{local_tag.value_or(*tag), {}};
   HANSA_CO_TRY(const auto before, context_.ports.catalog.read(catalog::mirror_tag, target_.local, claim.tag));
-  if (!before.follows(target_.name())) co_return before.pushed ? CopyResult::pushed_tag : CopyResult::foreign_tag;
+  if (!follows(before, target_.claim())) co_return before.pushed ? CopyResult::pushed_tag : CopyResult::foreign_tag;
   claim.seen = before.version;
   HANSA_CO_TRY(digest, co_await target_.client().resolve(target_.source, reference));
   if (digest == unless) co_return CopyResult::not_retained;

@@ -242,7 +242,7 @@ io::Task<Result<void>> MirroredManifests::remove_attachment(MirroredRepository t
   HANSA_CO_TRY(const auto stored,
                context_.ports.catalog.read(&catalog::Snapshot::manifest_record, target.local, digest));
   // The bills of materials that the scanner attaches to mirrored images have an author.
-  if (!stored || stored->record.upstream != target.name() || !stored->record.pushed_by.empty()) co_return {};
+  if (!stored || !target.has_address(stored->record.upstream) || !stored->record.pushed_by.empty()) co_return {};
   const auto find_indexes = [&](catalog::Snapshot& view) {
     return catalog::Reachability(view).indexes_of(target.local, digest, catalog::max_examined_owners);
   };
@@ -250,7 +250,7 @@ io::Task<Result<void>> MirroredManifests::remove_attachment(MirroredRepository t
   doomed.push_back(digest);
   for (const oci::Digest& one : doomed) {
     const catalog::Planner plan = [&](const catalog::Planning& planning) {
-      return plan_remove_mirrored_attachment(planning, target.local, one, target.name());
+      return plan_remove_mirrored_attachment(planning, target.local, one, target.claim());
     };
     const auto removed = co_await context_.ports.catalog.submit(plan);
     if (!removed && removed.error().code != ErrorCode::referenced) co_return removed.error();

@@ -61,7 +61,7 @@ Result<std::string> problem_of_cache(catalog::Snapshot& view, const Upstreams& u
   if (state.is_dropped) return std::string("it is being removed");
   std::set<std::string> asked;
   for (const RuleMatch& match : resolve_name(upstreams, name, state).reaching()) {
-    asked.insert(match.upstream->client->name());
+    asked.insert(match.upstream->addresses.begin(), match.upstream->addresses.end());
   }
   if (asked.empty()) return std::string("no rule fills it");
   HANSA_TRY(const auto tags, view.tag_details(name, "", max_tags_per_summary));

@@ -34,10 +34,12 @@ Result<BlobSources> find_blob_sources(catalog::Snapshot& view, const Route& rout
   HANSA_TRY(auto awaited, catalog::find_awaited_blob(view, route.local, digest));
   HANSA_TRY(const auto present, view.blob(route.local, digest));
   BlobSources sources{.awaited = std::move(awaited), .present = present.has_value()};
-  const bool one_upstream = sources.awaited && std::ranges::find(route.targets, sources.awaited->upstream,
-                                                                 &MirroredRepository::name) != route.targets.end();
+  const auto awaits = [&sources](const MirroredRepository& from) {
+    return from.has_address(sources.awaited->upstream);
+  };
+  const bool one_upstream = sources.awaited && std::ranges::any_of(route.targets, awaits);
   for (const MirroredRepository& target : route.targets) {
-    if (one_upstream && target.name() != sources.awaited->upstream) continue;
+    if (one_upstream && !awaits(target)) continue;
     // containerd asks for a manifest as a blob after a 404, which must not get around onlySigned.
     const bool restricted = route.background || target.upstream->settings.only_signed;
     if (restricted && !one_upstream && !sources.present) continue;

@@ -30,8 +30,8 @@ Error not_signed_error(const oci::Digest& digest) {
 bool ends_search(const catalog::MirrorTag& tag, const MirroredRepository& failed, const Error& error,
                  std::span<const MirroredRepository> later) {
   if (is_outage(error)) return true;
-  return tag.digest && tag.upstream == failed.name() &&
-         std::ranges::find(later, tag.upstream, &MirroredRepository::name) == later.end();
+  const auto has_supplied_it = [&tag](const MirroredRepository& target) { return target.has_address(tag.upstream); };
+  return tag.digest && has_supplied_it(failed) && std::ranges::none_of(later, has_supplied_it);
 }
 
 // The client's request is not at fault if the upstream's content cannot be stored.
@@ -101,7 +101,7 @@ io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oc
   Failures failures;
   for (std::size_t i = 0; i < route.targets.size(); ++i) {
     const MirroredRepository& target = route.targets[i];
-    if (!before.state.follows(target.name()) || context_.current_rule(target) == nullptr) continue;
+    if (!follows(before.state, target.claim()) || context_.current_rule(target) == nullptr) continue;
     const io::Duration interval = target.upstream->settings.manifest_check_interval;
     auto answer = co_await ask_for_tag(target, tag, before.state);
     const UpstreamSettings& settings = target.upstream->settings;

@@ -42,12 +42,13 @@ std::string canonical_registry(std::string name) {
 
 bool stands_for(const Upstream& upstream, const std::string& registry) {
   const auto same = [&registry](const std::string& name) { return canonical_registry(name) == registry; };
-  return same(upstream.client->name()) || std::ranges::any_of(upstream.settings.namespaces, same);
+  return same(upstream.client->name()) || std::ranges::any_of(upstream.addresses, same) ||
+         std::ranges::any_of(upstream.settings.namespaces, same);
 }
 
 bool may_be_any_proxy(const Upstream& upstream) {
-  return upstream.settings.namespaces.empty() &&
-         std::ranges::find(public_registries, upstream.client->name()) == public_registries.end();
+  const auto is_asked = [&upstream](std::string_view name) { return upstream.has_address(std::string(name)); };
+  return upstream.settings.namespaces.empty() && std::ranges::none_of(public_registries, is_asked);
 }
 
 oci::Tag scoped_tag(const std::string& upstream, const oci::Tag& tag) {
@@ -59,9 +60,9 @@ oci::Tag scoped_tag(const std::string& upstream, const oci::Tag& tag) {
 
 Result<bool> came_from_upstream(catalog::Snapshot& view, const MirroredRepository& target, const oci::Digest& digest) {
   HANSA_TRY(const auto stored, view.manifest_record(target.local, digest));
-  if (stored) return stored->record.upstream == target.name();
+  if (stored) return target.has_address(stored->record.upstream);
   HANSA_TRY(const auto incomplete, catalog::incomplete_manifest(view, target.local, digest));
-  return !incomplete || incomplete->record.upstream == target.name();  // Without a record, any upstream may have it.
+  return !incomplete || target.has_address(incomplete->record.upstream);  // Without a record, any one may have it.
 }
 
 }  // namespace
@@ -116,6 +117,7 @@ std::optional<Route> find_route(const Context& context, const oci::RepositoryNam
       continue;
     }
     route.selected.insert(upstream->client->name());
+    route.selected.insert(upstream->addresses.begin(), upstream->addresses.end());
     if (!upstream->settings.on_demand) continue;
     route.background = route.background || (upstream->settings.on_demand_in_background && !hints.waits);
     route.targets.push_back(context.make_target(upstream, route.local, {.repository = remote}));

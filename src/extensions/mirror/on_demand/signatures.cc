@@ -24,7 +24,7 @@ io::Task<Result<void>> Signatures::fetch_signatures(registry::ManifestRead read)
   const std::string& origin = stored->record.upstream;
   for (const MirroredRepository& target : route->targets) {
     std::string key = signatures_key(target, read.digest);
-    if ((!origin.empty() && target.name() != origin) || checks_.contains(key)) continue;
+    if ((!origin.empty() && !target.has_address(origin)) || checks_.contains(key)) continue;
     auto call = calls_.run(target.name(), std::move(key),
                            [this, target, digest = read.digest] { return fetch(target, digest); });
     HANSA_CO_RETURN_IF_ERROR(co_await io::with_deadline(max_signature_wait, std::move(call)));

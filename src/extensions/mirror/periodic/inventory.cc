@@ -78,16 +78,23 @@ class InventoryScan {
   }
 
  private:
+  // Returns the name of the rule to which content from this address belongs, or empty text.
+  std::string rule_name_of(const std::string& address) const {
+    if (limits_.contains(address)) return address;
+    const auto rule = std::ranges::find_if(upstreams_, [&](const auto& one) { return one->has_address(address); });
+    return rule != upstreams_.end() ? (*rule)->client->name() : std::string();
+  }
+
   // A copy is evicted only while a pull can fetch it again.
   bool can_fetch_again(const std::string& upstream) const {
     return std::ranges::any_of(rules_, [&](const RuleMatch& rule) {
-      return !is_periodic(*rule.upstream) && rule.upstream->client->name() == upstream;
+      return !is_periodic(*rule.upstream) && rule.upstream->has_address(upstream);
     });
   }
 
   Result<void> add(catalog::Snapshot& view, const catalog::PullCounts& pulls, catalog::MirroredManifest manifest) {
-    const std::string name = manifest.upstream;
-    if (!limits_.contains(name)) return {};
+    const std::string name = rule_name_of(manifest.upstream);
+    if (name.empty()) return {};
     std::vector<Candidate>& candidates = inventories_[name].candidates;
     if (candidates.size() == max_inventory_manifests) {
       // Without the rest of this repository, the signatures of a kept image could pass for images of their own.
@@ -100,7 +107,7 @@ class InventoryScan {
     if (pulled != pulls.end()) candidate.used_ms = std::max(candidate.used_ms, pulled->second.last_ms);
     if (last_pull_) candidate.used_ms = std::max(candidate.used_ms, last_pull_(manifest.digest));
     HANSA_TRY(candidate.is_child, view.is_child(*repository_, manifest.digest));
-    candidate.kept = !can_fetch_again(name);
+    candidate.kept = !can_fetch_again(manifest.upstream);
     candidate.manifest = std::move(manifest);
     candidates.push_back(std::move(candidate));
     return {};

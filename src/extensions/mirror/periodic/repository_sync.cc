@@ -36,7 +36,7 @@ std::string printable_line(std::string_view text) {
 // Returns the tags in one of the catalog's lists that came from `upstream`.
 template <class List>
 io::Task<Result<std::vector<oci::Tag>>> mirrored_tags(catalog::Catalog& catalog, const oci::RepositoryName& local,
-                                                      const std::string& upstream, List list) {
+                                                      const Upstream& upstream, List list) {
   constexpr std::size_t page_size = 1000;
   std::vector<oci::Tag> tags;
   std::string after;
@@ -45,7 +45,7 @@ io::Task<Result<std::vector<oci::Tag>>> mirrored_tags(catalog::Catalog& catalog,
       HANSA_TRY(const auto page, (view.*list)(local, after, page_size));
       for (const catalog::TagDetail& entry : page) {
         after = entry.tag.text();
-        if (entry.record.upstream == upstream) tags.push_back(entry.tag);
+        if (upstream.has_address(entry.record.upstream)) tags.push_back(entry.tag);
       }
       return page.size() < page_size;
     });
@@ -143,8 +143,8 @@ io::Task<Result<RepositoryPlan>> RepositorySync::plan(oci::RepositoryName remote
 io::Task<Result<bool>> RepositorySync::may_be_empty(const oci::RepositoryName& remote,
                                                     const oci::RepositoryName& local) {
   if (std::ranges::count(upstream_->rules.literal_names(), remote) != 0) co_return false;
-  const std::string& name = upstream_->client->name();
-  HANSA_CO_TRY(const auto copies, co_await mirrored_tags(ports_.catalog, local, name, &catalog::Snapshot::tag_details));
+  HANSA_CO_TRY(const auto copies,
+               co_await mirrored_tags(ports_.catalog, local, *upstream_, &catalog::Snapshot::tag_details));
   co_return copies.empty();
 }
 
@@ -269,9 +269,9 @@ io::Task<Result<void>> RepositorySync::remove_obsolete(const oci::RepositoryName
                                                        const std::vector<oci::Tag>& listed,
                                                        const std::vector<oci::Tag>& selected) {
   const UpstreamSettings& settings = upstream_->settings;
-  const std::string& name = upstream_->client->name();
   const auto is_listed = [&listed](const oci::Tag& tag) { return std::ranges::binary_search(listed, tag); };
-  HANSA_CO_TRY(auto expired, co_await mirrored_tags(ports_.catalog, local, name, &catalog::Snapshot::expired_tags));
+  HANSA_CO_TRY(auto expired,
+               co_await mirrored_tags(ports_.catalog, local, *upstream_, &catalog::Snapshot::expired_tags));
   std::erase_if(expired, is_listed);
   const catalog::Planner forget = [&](const catalog::Planning& planning) {
     return plan_forget_expired(planning, local, expired);
@@ -279,7 +279,8 @@ io::Task<Result<void>> RepositorySync::remove_obsolete(const oci::RepositoryName
   if (!expired.empty()) HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.submit(forget));
   if (!settings.follow_deletions) co_return {};
   const std::set<oci::Tag> wanted(selected.begin(), selected.end());
-  HANSA_CO_TRY(const auto stored, co_await mirrored_tags(ports_.catalog, local, name, &catalog::Snapshot::tag_details));
+  HANSA_CO_TRY(const auto stored,
+               co_await mirrored_tags(ports_.catalog, local, *upstream_, &catalog::Snapshot::tag_details));
   for (const oci::Tag& tag : stored) {
     const bool superseded = !settings.on_demand && !oci::has_digest_form(tag) && !wanted.contains(tag) &&
                             upstream_->rules.selects_tag(remote, tag);

@@ -125,14 +125,19 @@ Result<std::shared_ptr<const mirror::Upstream>> Mirroring::make_upstream(const c
   if (previous != sync_.registries.end() && registry.connection.cert_dir.empty()) {
     return upstreams_[static_cast<std::size_t>(previous - sync_.registries.begin())];
   }
-  HANSA_TRY(const std::string name, upstream::remote::name_of(registry.connection.urls.front()));
-  const auto ports =
-      system_driver_ports(client_for(name), ports_.disk, ports_.clock, ports_.random, ports_.log, &credential_fetches_);
+  std::vector<std::string> addresses;
+  for (const std::string& url : registry.connection.urls) {
+    HANSA_TRY(addresses.emplace_back(), upstream::remote::name_of(url));
+  }
+  const auto ports = system_driver_ports(client_for(addresses.front()), ports_.disk, ports_.clock, ports_.random,
+                                         ports_.log, &credential_fetches_);
   HANSA_TRY(auto client,
             upstream::remote::make_client(ports, registry.connection, upstream::remote::max_rate_limit_wait));
   HANSA_TRY(auto rules, mirror::ContentRules::compile(registry.behavior.content, registry.behavior.platforms));
-  return std::make_shared<const mirror::Upstream>(
-      mirror::Upstream{.settings = registry.behavior, .rules = std::move(rules), .client = std::move(client)});
+  return std::make_shared<const mirror::Upstream>(mirror::Upstream{.settings = registry.behavior,
+                                                                   .rules = std::move(rules),
+                                                                   .client = std::move(client),
+                                                                   .addresses = std::move(addresses)});
 }
 
 Result<void> Mirroring::configure(const config::Sync& sync) {

@@ -76,7 +76,7 @@ bool is_from_target(const Rule& rule, const Item& item, const Result<std::option
   if (from.empty() || !item.record.location.starts_with(from + "/")) return false;
   for (const auto& upstream : rule.upstreams) {
     const auto remote = upstream->rules.upstream_name(item.id.repository);
-    if (remote && upstream->client->name() == from) return item.record.location == from + "/" + remote->text();
+    if (remote && upstream->has_address(from)) return item.record.location == from + "/" + remote->text();
   }
   return true;
 }
