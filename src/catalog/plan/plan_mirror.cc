@@ -9,6 +9,7 @@
 #include "catalog/plan/plan_kind.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/image_parts.h"
+#include "catalog/query/purges.h"
 #include "catalog/query/reachability.h"
 #include "catalog/records/push_order.h"
 
@@ -120,6 +121,12 @@ Result<void> draft_pending_tag(const Planning& planning, const MirrorChange& cha
   return {};
 }
 
+Result<void> claim_mirrored(const Planning& planning, const MirrorChange& change, Draft& draft) {
+  HANSA_RETURN_IF_ERROR(claim_kind(planning, change.repository, change.source, draft));
+  if (change.source.kind == RepositoryKind::cache) return {};
+  return require_unpurged(planning.view, change.repository, change.digest, nullptr);
+}
+
 // Planning one of these commits again is harmless, because it compares what the caller saw or only evicts.
 Plan mirror_plan(Draft draft) {
   if (draft.writes() == 0) return Plan{};
@@ -143,7 +150,7 @@ Result<Plan> plan_add_incomplete(const Planning& planning, const MirrorChange& c
   Draft draft(planning.operation);
   if (change.claim) HANSA_RETURN_IF_ERROR(draft_pending_tag(planning, change, draft));
   if (mod != 0 && draft.writes() == 0) return Plan{};
-  HANSA_RETURN_IF_ERROR(claim_kind(planning, name, change.source, draft));
+  HANSA_RETURN_IF_ERROR(claim_mirrored(planning, change, draft));
   IncompleteManifest record;
   record.upstream = change.source.upstream;
   record.media_type = media_type;
@@ -178,7 +185,7 @@ Result<Plan> plan_mirror_tag(const Planning& planning, const MirrorChange& chang
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(draft_completion(planning, change, manifest->media_type, draft));
   if (draft.writes() == 0) return Plan{};
-  HANSA_RETURN_IF_ERROR(claim_kind(planning, change.repository, change.source, draft));
+  HANSA_RETURN_IF_ERROR(claim_mirrored(planning, change, draft));
   draft.same(keys::manifest(change.repository, change.digest), manifest->mod);
   HANSA_RETURN_IF_ERROR(add_push_guards(planning, change.repository, draft));
   return mirror_plan(std::move(draft));

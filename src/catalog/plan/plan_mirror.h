@@ -26,7 +26,7 @@ struct TagClaim {
 struct MirrorChange {
   oci::RepositoryName repository;
   oci::Digest digest;
-  KindClaim source;  // A planner that adds content also fails as claim_kind() does.
+  KindClaim source;  // A planner that adds content also fails as claim_kind() and require_unpurged() do.
   std::optional<TagClaim> claim = std::nullopt;
 };
 

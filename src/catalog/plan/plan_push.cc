@@ -5,11 +5,13 @@
 
 #include "base/mutant.h"
 #include "base/oci/attachment.h"
+#include "catalog/plan/plan_adoption.h"
 #include "catalog/plan/plan_kind.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/covered_links.h"
 #include "catalog/query/former_order.h"
 #include "catalog/query/history.h"
+#include "catalog/query/purges.h"
 #include "catalog/query/reachability.h"
 #include "catalog/records/mirror_records.h"
 
@@ -372,6 +374,12 @@ void set_stated_time(Record& record, PushTime stated, const std::optional<Stored
   set_push_time(record, oci::time_on_arrival(stated, record.pushed_ms, stored_time));
 }
 
+// Returns true if a polling rule or an import delivers the manifest to a hosted repository.
+bool is_fetched_for_hosting(const ManifestPut& put) {
+  if (put.source.kind != RepositoryKind::hosted || put.is_standby_copy || put.from_history) return false;
+  return !put.source.upstream.empty() || !put.imported_from.empty() || put.user == adoption_user;
+}
+
 // Checks the permissions and preconditions for one tag, then compares and writes its record.
 Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const std::string& media_type,
                        const oci::Tag& tag, Draft& draft) {
@@ -416,6 +424,9 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   // 1. Check the repository's kind, the permissions, the preconditions, and that the layers are there.
   Draft draft(planning.operation);
   HANSA_RETURN_IF_ERROR(claim_kind(planning, put.repository, put.source, draft));
+  if (is_fetched_for_hosting(put)) {
+    HANSA_RETURN_IF_ERROR(require_unpurged(planning.view, put.repository, put.digest, put.manifest.get()));
+  }
   std::vector<oci::Tag> tags = put.tags;
   std::ranges::sort(tags);
   const auto repeated = std::ranges::unique(tags);

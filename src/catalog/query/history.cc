@@ -155,6 +155,12 @@ Result<void> History::visit_oldest(EntryKind kind, const std::function<Result<bo
   }
 }
 
+Result<std::vector<EntryRow>> History::purges_of(const oci::RepositoryName& name) {
+  const std::string sql = std::string(entry_columns) + "WHERE action='purge' AND scope=?1";
+  HANSA_TRY(auto list, view_.read_->connection().prepare(sql));
+  return collect_rows<EntryRow>(list.bind(1, name.text()), entry_row);
+}
+
 Result<std::vector<EntryRow>> History::oldest_keeping(std::string_view repository, std::size_t limit) {
   const std::string sql = std::string(entry_columns) + "WHERE kind=2 AND scope=?1 ORDER BY created LIMIT ?2";
   HANSA_TRY(auto list, view_.read_->connection().prepare(sql));

@@ -91,6 +91,8 @@ class History {
   Result<std::string> key_before(const ActivityFilter& filter, std::size_t count);
   // Passes the entries of a kind that keeps nothing to `visit`, the oldest first, until it returns false.
   Result<void> visit_oldest(EntryKind kind, const std::function<Result<bool>(const EntryRow&)>& visit);
+  // Lists the entries of the repository's purges. The limits of the activity log bound their number.
+  Result<std::vector<EntryRow>> purges_of(const oci::RepositoryName& name);
   // Lists the oldest entries of a repository that keep content.
   Result<std::vector<EntryRow>> oldest_keeping(std::string_view repository, std::size_t limit);
   // Returns the weight of all entries of a kind, reading a row for each. For EntryKind::keeping it returns 0; use

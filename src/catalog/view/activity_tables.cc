@@ -23,6 +23,7 @@ CREATE INDEX catalog_activity_age ON catalog_activity(kind, created, weight) WHE
 CREATE INDEX catalog_activity_keeping ON catalog_activity(scope, created) WHERE kind=2;
 CREATE INDEX catalog_activity_oldest ON catalog_activity(created) WHERE kind=2;
 CREATE INDEX catalog_activity_group ON catalog_activity(grp, created) WHERE kind=2;
+CREATE INDEX catalog_activity_purges ON catalog_activity(scope) WHERE action='purge';
 CREATE TABLE catalog_change(scope TEXT NOT NULL, name TEXT NOT NULL, key TEXT NOT NULL, old TEXT NOT NULL,
   keeps INTEGER NOT NULL, time INTEGER NOT NULL, PRIMARY KEY(scope, name, key)) WITHOUT ROWID;
 CREATE INDEX catalog_change_keeps ON catalog_change(scope, old) WHERE keeps=1;

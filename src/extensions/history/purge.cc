@@ -9,10 +9,10 @@
 
 #include "base/json_fields.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/purges.h"
 #include "catalog/query/record_reads.h"
 #include "catalog/query/usage.h"
 #include "catalog/records/key_names.h"
-#include "extensions/history/logged_purges.h"
 #include "extensions/history/traced_content.h"
 #include "registry/hooks.h"
 #include "registry/permissions.h"
@@ -317,7 +317,7 @@ class Purge {
   // The first commit of the purge also has its entry in the activity log.
   io::Task<Result<void>> commit_until_empty(const oci::RepositoryName& name, catalog::Planner step) {
     const catalog::Activity activity{.author = registry::author_of(caller_.access.identity(), caller_.access.client()),
-                                     .action = std::string(purge_action),
+                                     .action = std::string(catalog::purge_action),
                                      .scope = request_.repository.text(),
                                      .object = request_.digest ? request_.digest->text() : "all",
                                      .detail = request_.is_namespace ? "the whole namespace" : ""};

@@ -1,6 +1,7 @@
 #include "extensions/mirror/context.h"
 
 #include "base/crypto/mac.h"
+#include "catalog/query/purges.h"
 #include "extensions/mirror/send_guard.h"
 
 namespace hansa::mirror {
@@ -75,6 +76,7 @@ void Context::count(const std::string& upstream, std::uint64_t Counters::* count
 
 void Context::note_failure(const MirroredRepository& target, const Error& error) {
   if (error.code == ErrorCode::not_found || error.code == ErrorCode::cancelled || upstream::is_withheld(error)) return;
+  if (catalog::is_purge_refusal(error)) return;
   count(target.name(), &Counters::failures);
   ports.log.warn("failed to fetch from an upstream",
                  {{"endpoint", target.name()}, {"repository", target.local.text()}, {"error", error.message}});

@@ -40,6 +40,7 @@ enum class CopyResult : std::uint8_t {
   foreign_tag,   // The tag came from another upstream, and was left alone.
   not_signed,    // Skipped because of UpstreamSettings::only_signed.
   not_retained,  // Skipped because of CopyRequest::unless.
+  purged,        // Skipped because of catalog::is_purge_refusal().
 };
 
 struct CopyOutcome {

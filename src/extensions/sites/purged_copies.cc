@@ -6,7 +6,7 @@
 
 #include "catalog/query/history.h"
 #include "catalog/query/image_parts.h"
-#include "extensions/history/logged_purges.h"
+#include "catalog/query/purges.h"
 #include "extensions/history/traced_content.h"
 
 namespace hansa::sites {
@@ -58,7 +58,7 @@ Result<std::map<std::string, std::string>> find_purged_copies(catalog::Snapshot&
                                                               const std::set<oci::Digest>& purged,
                                                               const std::set<std::string>& only_here) {
   // 1. List the content of each purge.
-  HANSA_TRY(auto roots, history::logged_purges(view, name));
+  HANSA_TRY(auto roots, catalog::logged_purges(view, name));
   roots.insert(purged.begin(), purged.end());
   std::map<oci::Digest, history::TracedContent> contents;
   std::set<std::string> purged_parts;

@@ -10,6 +10,7 @@
 #include "bucket/verify.h"
 #include "catalog/jobs/parallel.h"
 #include "catalog/plan/plan_adoption.h"
+#include "catalog/query/purges.h"
 #include "catalog/query/repository_kind.h"
 #include "extensions/migrate/adoption/zot_key.h"
 #include "extensions/migrate/layout/importer.h"
@@ -19,6 +20,7 @@ namespace hansa::adoption {
 Error BucketLayouts::classify(Error error) {
   using enum ErrorCode;
   if (error.code == not_found || error.code == too_large || error.code == corrupt) return error;
+  if (catalog::is_purge_refusal(error)) return error;
   if (!outage_) outage_ = object_store::as_outage(std::move(error));
   return *outage_;
 }
@@ -162,6 +164,12 @@ io::Task<Result<std::optional<oci::Digest>>> BucketLayouts::fixed_target(oci::Re
   auto target = work_.ports.catalog.read(pushed_target, repository, tag);
   if (!target) co_return classify(target.error());
   co_return target;
+}
+
+io::Task<Result<std::vector<oci::Digest>>> BucketLayouts::purged_from(oci::RepositoryName repository) {
+  const auto purged = work_.ports.catalog.read(catalog::purged_digests, repository);
+  if (!purged) co_return classify(purged.error());
+  co_return std::vector<oci::Digest>(purged->begin(), purged->end());
 }
 
 io::Task<Result<void>> BucketLayouts::put_manifest(oci::RepositoryName repository, importer::SourceManifest source) {

@@ -48,6 +48,7 @@ class BucketLayouts final : public importer::LayoutAccess {
                                       std::size_t& added) override;
   io::Task<Result<void>> confirm_manifest(oci::RepositoryName repository, oci::Digest digest) override;
   io::Task<Result<std::optional<oci::Digest>>> fixed_target(oci::RepositoryName repository, oci::Tag tag) override;
+  io::Task<Result<std::vector<oci::Digest>>> purged_from(oci::RepositoryName repository) override;
   io::Task<Result<oci::NamespaceAccess>> namespace_of(std::string name_space) override {
     co_return make_error(ErrorCode::unsupported, "it belongs to the namespace " + name_space +
                                                      "; import it from a directory with `hansa import DIRECTORY`");

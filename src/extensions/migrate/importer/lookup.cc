@@ -5,7 +5,7 @@
 #include <set>
 
 #include "catalog/query/history.h"
-#include "extensions/history/logged_purges.h"
+#include "catalog/query/purges.h"
 #include "extensions/namespaces/readers.h"
 #include "registry/permissions.h"
 #include "registry/registry.h"
@@ -33,23 +33,6 @@ Result<std::optional<oci::Digest>> value_before_deletion(catalog::Snapshot& view
 bool asks_only_for_purges(const Lookup& lookup) {
   return lookup.purged && !lookup.tags_after && lookup.absent_tags.empty() && lookup.blobs.empty() &&
          lookup.manifests.empty();
-}
-
-Result<bool> is_in_use(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
-  HANSA_TRY(const auto blob, view.blob(name, digest));
-  if (blob && !blob->manifest) return blob->referenced;
-  return view.is_manifest_retained(name, digest);
-}
-
-// See LookupAnswer::purged.
-Result<std::set<oci::Digest>> purged_digests(catalog::Snapshot& view, const oci::RepositoryName& name) {
-  HANSA_TRY(const auto logged, history::logged_purges(view, name));
-  std::set<oci::Digest> digests;
-  for (const oci::Digest& digest : logged) {
-    HANSA_TRY(const bool is_used, is_in_use(view, name, digest));
-    if (!is_used) digests.insert(digest);
-  }
-  return digests;
 }
 
 Result<bool> is_deleted_by_client(catalog::Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest,
@@ -133,7 +116,7 @@ io::Task<Result<LookupAnswer>> answer_lookup(catalog::Catalog& catalog, const au
       if (location) answer.locations.emplace(digest.text(), *location);
     }
     if (lookup.manifests.empty() && !lookup.purged) return answer;
-    HANSA_TRY(const auto purged, purged_digests(view, repository));
+    HANSA_TRY(const auto purged, catalog::purged_digests(view, repository));
     if (lookup.purged) answer.purged.assign(purged.begin(), purged.end());
     for (const oci::Digest& digest : lookup.manifests) {
       HANSA_TRY(const bool is_deleted, is_deleted_by_client(view, repository, digest, purged));

@@ -16,7 +16,7 @@ namespace hansa::importer {
 namespace {
 
 constexpr const char* deleted_here =
-    " was deleted here; delete it at the source too, or --overwrite would bring it back";
+    " was deleted here; delete it at the source too, or --overwrite would bring it back unless it was purged";
 
 // Divides `digests` among requests, as their member `list`.
 std::vector<Lookup> lookups_of(const auto& digests, std::vector<oci::Digest> Lookup::* list) {

@@ -7,6 +7,7 @@
 #include "base/io/backoff.h"
 #include "base/io/wait.h"
 #include "catalog/jobs/runner.h"
+#include "catalog/query/purges.h"
 
 namespace hansa::mirror {
 namespace {
@@ -98,7 +99,8 @@ io::Task<Result<void>> Completer::complete(catalog::IncompleteId id, Demand dema
     done = co_await io::with_deadline(upstream->settings.sync_timeout, manifests_.complete(target, document, demand));
     if (done || done.error().code == ErrorCode::precondition || done.error().code == ErrorCode::cancelled) break;
     // The checks of a push have rejected the manifest, and always will.
-    if (done.error().code == ErrorCode::invalid) co_return co_await remove(id, done.error().message);
+    if (done.error().code == ErrorCode::invalid || catalog::is_purge_refusal(done.error()))
+      co_return co_await remove(id, done.error().message);
   }
   co_return done;
 }

@@ -6,6 +6,7 @@
 
 #include "base/oci/attachment.h"
 #include "catalog/query/image_parts.h"
+#include "catalog/query/purges.h"
 #include "catalog/query/reachability.h"
 #include "registry/hooks.h"
 #include "registry/manifest_loader.h"
@@ -97,6 +98,11 @@ io::Task<Result<Document>> MirroredManifests::fetch(MirroredRepository target, o
   HANSA_CO_TRY(auto document, co_await parse_document(wanted != nullptr ? *wanted : fetched.digest,
                                                       std::move(fetched.media_type), std::move(fetched.body)));
   document.reservation = std::move(reservation);
+  // The commit would refuse it too, but only after its platforms and layers have been stored.
+  if (is_periodic(*target.upstream)) {
+    HANSA_CO_RETURN_IF_ERROR(
+        context_.ports.catalog.read(catalog::require_unpurged, target.local, document.digest, document.manifest.get()));
+  }
   co_return document;
 }
 

@@ -47,7 +47,8 @@ class MirroredManifests {
 
   MirroredManifests(Context& context, MirroredBlobs& blobs) : context_(context), blobs_(blobs) {}
 
-  // Fails with ErrorCode::too_many if the documents of the upstream would exceed max_held_manifest_bytes.
+  // Fails with ErrorCode::too_many if the documents of the upstream would exceed max_held_manifest_bytes, and like
+  // catalog::require_unpurged() for a polling rule.
   io::Task<Result<Document>> fetch(MirroredRepository target, oci::Reference reference);
   // Returns the manifest from the repository's incomplete record, or nullopt if there is none.
   io::Task<Result<std::optional<Document>>> find_incomplete(oci::RepositoryName repository, oci::Digest digest);

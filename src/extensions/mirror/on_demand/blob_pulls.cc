@@ -9,6 +9,7 @@
 
 #include "catalog/plan/plan_eviction.h"
 #include "catalog/plan/plan_mirror.h"
+#include "catalog/query/purges.h"
 #include "extensions/mirror/blobs/forwarded_ranges.h"
 #include "store/blob/fetch/deferred_reader.h"
 #include "store/blob/fetch/transfer.h"
@@ -34,6 +35,10 @@ Result<BlobSources> find_blob_sources(catalog::Snapshot& view, const Route& rout
   HANSA_TRY(auto awaited, catalog::find_awaited_blob(view, route.local, digest));
   HANSA_TRY(const auto present, view.blob(route.local, digest));
   BlobSources sources{.awaited = std::move(awaited), .present = present.has_value()};
+  if (route.kind == RepositoryKind::hosted) {
+    HANSA_TRY(const auto purged, catalog::purged_digests(view, route.local));
+    if (purged.contains(digest)) return sources;
+  }
   const auto awaits = [&sources](const MirroredRepository& from) {
     return from.has_address(sources.awaited->upstream);
   };

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/mutant.h"
+#include "catalog/query/purges.h"
 #include "extensions/mirror/images/attachments.h"
 #include "extensions/mirror/images/image_copy.h"
 
@@ -37,6 +38,7 @@ bool ends_search(const catalog::MirrorTag& tag, const MirroredRepository& failed
 // The client's request is not at fault if the upstream's content cannot be stored.
 Error as_storing_error(const MirroredRepository& target, Error error) {
   if (error.code == ErrorCode::cancelled || may_be_full_disk(error)) return error;
+  if (catalog::is_purge_refusal(error)) return make_error(ErrorCode::not_found, Subject::manifest, error.message);
   // The checks of a push have rejected the manifest, or the upstream lacks or refuses one of its blobs.
   const bool lasts =
       is_permanent(error) || error.code == ErrorCode::invalid || (!is_outage(error) && error.subject == Subject::blob);

@@ -9,6 +9,7 @@
 #include "base/mutant.h"
 #include "base/oci/attachment.h"
 #include "catalog/plan/plan_mirror.h"
+#include "catalog/query/purges.h"
 #include "extensions/mirror/name_resolution.h"
 #include "extensions/mirror/on_demand/route.h"
 #include "extensions/mirror/send_guard.h"
@@ -336,6 +337,7 @@ io::Task<Result<Tally>> RepositorySync::sync_tag(oci::RepositoryName remote, oci
   if (!outcome && outcome.error().code == ErrorCode::unsupported && outcome.error().subject == Subject::media_type) {
     co_return unsupported(what, outcome.error());
   }
+  if (!outcome && catalog::is_purge_refusal(outcome.error())) co_return success(what, {.result = CopyResult::purged});
   if (!outcome) co_return failure(what, outcome.error());
   co_return success(what, *outcome);
 }
@@ -354,6 +356,10 @@ Tally RepositorySync::success(const std::string& what, const CopyOutcome& outcom
     if (outcome.result == CopyResult::pushed_tag) reason = ": a client pushed this tag here";
     if (outcome.result == CopyResult::foreign_tag) {
       reason = ": the tag came from another upstream; to let this one supply it, delete the tag here";
+      tally.skips.push_back(what + reason);
+    }
+    if (outcome.result == CopyResult::purged) {
+      reason = ": its content was purged here; delete it at the upstream too";
       tally.skips.push_back(what + reason);
     }
     if (outcome.result == CopyResult::not_retained) reason = ": the retention policy would remove it";

@@ -11,10 +11,10 @@
 #include "catalog/plan/plan_parts.h"
 #include "catalog/plan/plan_retention.h"
 #include "catalog/query/history.h"
+#include "catalog/query/purges.h"
 #include "catalog/query/reachability.h"
 #include "catalog/query/repository_kind.h"
 #include "catalog/records/key_names.h"
-#include "extensions/history/logged_purges.h"
 #include "extensions/history/traced_content.h"
 #include "extensions/sites/copy/access.h"
 #include "extensions/sites/state/grants.h"
@@ -175,7 +175,7 @@ io::Task<Result<void>> Removals::purge(const Change& stamp) {
   // 1. Find the purges that this site has not logged yet.
   HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(repository_in(stamp.item->key)));
   HANSA_CO_TRY(auto purged, co_await primary_.ask_purged(name));
-  const auto read_log = [&](catalog::Snapshot& view) { return history::logged_purges(view, name); };
+  const auto read_log = [&](catalog::Snapshot& view) { return catalog::logged_purges(view, name); };
   HANSA_CO_TRY(const auto logged, co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, read_log));
   std::erase_if(purged, [&](const oci::Digest& digest) { return logged.contains(digest); });
 
@@ -195,7 +195,7 @@ io::Task<Result<void>> Removals::purge(const Change& stamp) {
   // 4. Log the purges, so that an import after a switch of sites omits the same content. Then store the stamp.
   for (const oci::Digest& digest : purged) {
     const catalog::Activity purge{.author = {.via = writer_.term.primary},
-                                  .action = std::string(history::purge_action),
+                                  .action = std::string(catalog::purge_action),
                                   .scope = name.text(),
                                   .object = digest.text()};
     HANSA_CO_RETURN_IF_ERROR(co_await writer_.submit({&stamp, 1}, std::bind_front(plan_log_entry, purge)));

@@ -6,8 +6,8 @@
 
 #include "base/io/wait.h"
 #include "catalog/query/history.h"
+#include "catalog/query/purges.h"
 #include "catalog/records/kind_record.h"
-#include "extensions/history/logged_purges.h"
 #include "extensions/history/traced_content.h"
 #include "extensions/namespaces/records.h"
 
@@ -97,7 +97,7 @@ Result<Page> read_gone(catalog::Snapshot& view, const Question& question) {
 
 Result<Page> read_purged(catalog::Snapshot& view, const Question& question) {
   HANSA_TRY(const auto name, oci::RepositoryName::parse(question.repository));
-  HANSA_TRY(const auto purged, history::logged_purges(view, name));
+  HANSA_TRY(const auto purged, catalog::logged_purges(view, name));
   Page page;
   auto next = question.digests.empty() ? purged.begin() : purged.upper_bound(question.digests.back());
   while (next != purged.end() && page.digests.size() < items_per_page) page.digests.push_back(*next++);

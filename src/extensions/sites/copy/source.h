@@ -32,7 +32,7 @@ struct Question {
   std::string until = {};
   std::map<std::string, std::string> hashes = {};
   // "gone": which of these does the repository's history (Shared::purge) or the repository itself no longer have?
-  // "purged": which digests above these were purged from the repository? See history::logged_purges().
+  // "purged": which digests above these were purged from the repository? See catalog::logged_purges().
   std::string repository = {};
   std::vector<oci::Digest> digests = {};
 };

@@ -562,9 +562,15 @@ class DeletedHere(Move):
         self.assertIn(f'{self.digest} was deleted here', self.stdout)
         self.assertIsNone(stored(self.new, 'app', self.digest))
         self.assertEqual(tags_of(self.new, 'app')[:2], ['good', 'later'])
-        self.run_import('--overwrite', **options)
+        self.run_import('--overwrite', code=1, **options)
+        self.assertIsNone(stored(self.new, 'app', self.digest))
+
+    def test_overwrite_brings_back_an_image_that_is_not_purged(self):
+        self.push('app:other', 'app:leak')
+        self.delete(self.new, self.digest)
+        self.run_import('--overwrite')
         self.assertTrue(stored(self.new, 'app', self.digest))
-        self.run_import(**options)
+        self.run_import()
 
     def test_another_tag_does_not_bring_it_back(self):
         self.push('app:other', 'app:leak')
