@@ -1081,6 +1081,7 @@ paths:
                   caches: {type: array, items: {type: string}, description: The sites with cache nodes.}
                   targets: {type: array, items: {type: string}, description: The registries that get copies.}
                   sentToTargets: {type: boolean, description: A push mirror deletes the image at its target once it is gone here.}
+                  upstreams: {type: array, items: {type: string}, description: The repositories from which polling rules copy.}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/tags:
     get:

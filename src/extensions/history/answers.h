@@ -190,6 +190,7 @@ struct Purge {
   std::vector<std::string> caches = {};
   std::vector<std::string> targets = {};
   bool sent_to_targets = false;
+  std::vector<std::string> upstreams = {};
 };
 void for_fields(Is<Purge> auto& self, auto field) {
   field("dryRun", self.dry_run);
@@ -205,6 +206,7 @@ void for_fields(Is<Purge> auto& self, auto field) {
   field("caches", self.caches);
   field("targets", self.targets);
   field.sparse("sentToTargets", self.sent_to_targets);
+  field.sparse("upstreams", self.upstreams);
 }
 
 }  // namespace hansa::answers

@@ -38,6 +38,10 @@ class Manager final : public Service {
   std::uint64_t changes_ended_early() const override { return ended_early_; }
   void set_targets(Targets& targets) override { targets_ = &targets; }
   Targets* targets() const override { return targets_; }
+  void set_upstreams(FindUpstreams find) override { find_upstreams_ = std::move(find); }
+  std::vector<std::string> upstreams_of(const oci::RepositoryName& repository) const {
+    return find_upstreams_ ? find_upstreams_(repository) : std::vector<std::string>();
+  }
   // Writes a line to `log` for each change that this node commits from now on. `log` may be null.
   void set_audit(Logger* log) { audit_ = log; }
   // Sets the log for the warnings about limits.
@@ -72,6 +76,7 @@ class Manager final : public Service {
   const Admission admission_{settings_};
   const catalog::HistoryRules rules_;
   Targets* targets_ = nullptr;
+  FindUpstreams find_upstreams_;
   std::atomic<const Owners*> owners_ = nullptr;
   std::atomic<Logger*> audit_ = nullptr;
   std::atomic<Logger*> log_ = nullptr;

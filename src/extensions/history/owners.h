@@ -77,6 +77,10 @@ class Service {
   // Call it before the first request. `targets` must stay valid until the node has stopped.
   virtual void set_targets(Targets& targets) = 0;
   virtual Targets* targets() const = 0;  // Null in a program without push mirrors.
+  // Returns the repositories of other registries from which polling rules fill a repository. It must not block.
+  using FindUpstreams = std::function<std::vector<std::string>(const oci::RepositoryName&)>;
+  // Call it before the first request. The answer of a purge names these repositories.
+  virtual void set_upstreams(FindUpstreams find) = 0;
 };
 
 }  // namespace hansa::history

@@ -224,6 +224,7 @@ class Purge {
       if (manager_.targets() != nullptr) {
         for (std::string& target : manager_.targets()->locations_of(name)) targets.insert(std::move(target));
       }
+      std::ranges::move(manager_.upstreams_of(name), std::back_inserter(answer_.upstreams));
       const bool all_protected = selection.manifests == 0 && selection.protected_holds > 0;
       if (!request_.dry_run && !all_protected) HANSA_CO_RETURN_IF_ERROR(co_await commit(name, std::move(selection)));
     }

@@ -172,6 +172,7 @@ void print_remaining_copies(const answers::Purge& answer) {
   if (answer.hidden_images) print_line("  images that you may not see; ask an administrator");
   for (const std::string& site : answer.caches) print_line("  the cache nodes of " + site);
   for (const std::string& url : answer.targets) print_line("  the replication target " + url);
+  for (const std::string& name : answer.upstreams) print_line("  the upstream " + name);
   print_line("  backups and exports since its push, and every client or mirror that pulled it");
 }
 

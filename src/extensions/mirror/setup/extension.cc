@@ -14,6 +14,7 @@
 #include "base/io/scope.h"
 #include "base/io/task.h"
 #include "base/mutex.h"
+#include "extensions/history/owners.h"
 #include "extensions/mirror/kinds/dropped_caches.h"
 #include "extensions/mirror/kinds/explain.h"
 #include "extensions/mirror/mirror.h"
@@ -349,10 +350,22 @@ Result<void> configure_mirror_node(const config::Config& config, const SystemPor
   return {};
 }
 
+std::vector<std::string> polled_repositories(const mirror::Mirror& mirror, const oci::RepositoryName& local) {
+  const catalog::NameState hosted{.kind = catalog::RepositoryKind::hosted};
+  std::vector<std::string> names;
+  for (const mirror::RuleMatch& match : mirror::resolve_name(*mirror.upstreams(), local, hosted).reaching()) {
+    names.push_back(match.upstream->client->name() + "/" + match.remote.text());
+  }
+  return names;
+}
+
 class MirrorExtension final : public Extension {
  public:
   explicit MirrorExtension(Host& host) : host_(host), part_(node::part_of<MirrorPart>(host.node)) {
     host.services.set<mirror::Mirror*>(part_.mirror.get());
+    if (history::Service* const history = host.services.get<history::Service*>()) {
+      history->set_upstreams(std::bind_front(polled_repositories, std::cref(*part_.mirror)));
+    }
   }
 
   Result<void> prepare_logins(const config::Config& config, auth::AuthSettings& /*settings*/) override {

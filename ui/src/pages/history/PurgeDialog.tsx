@@ -14,6 +14,7 @@ function Copies({ result }: { result: PurgeResult }) {
     result.hiddenImages && 'Images that you may not see',
     ...result.caches.map((site) => `The cache nodes of ${site}`),
     ...result.targets.map((target) => `The replication target ${target}`),
+    ...(result.upstreams ?? []).map((upstream) => `The upstream ${upstream}`),
     'Backups and exports since its push, and every client that pulled it',
   ];
   return (
