@@ -157,7 +157,7 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
     HANSA_CO_RETURN_IF_ERROR(co_await deps_.reader.once_stable(hook->check(std::move(read))));
   }
   // After a 200 this client would send nothing, and its push could not repair the image.
-  if (who.options.head_decides_push && found.renewable && who.may_be_pushing(repository)) {
+  if (oci::decides_push(who.options.head_purpose) && found.renewable && who.may_be_pushing(repository)) {
     const auto lost =
         co_await find_lost_part(deps_.catalog, deps_.plane, repository, found.state->digest, ImageParts::all);
     if (lost) co_return lost_part_error(ErrorCode::not_found, *lost);

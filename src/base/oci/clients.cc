@@ -36,6 +36,8 @@ constexpr auto client_cases = std::to_array<ClientCase>({
     // crane 0.22.1, oras 1.3.6 and regctl 0.11.5 ask for no blob if the manifest exists, and they pull with GET. Their
     // libraries are not listed, because controllers resolve the tags of a deployment with them.
     {ClientQuirk::skips_existing_images, "crane oras regclient"},
+    // crane 0.22.1 looks up a tag with GET if its HEAD has failed, so a 404 cannot mislead it.
+    {ClientQuirk::repeats_head_as_get, "crane"},
     // Every browser names a download after the URL of a redirect, and reads with the user's login for any web page.
     {ClientQuirk::is_browser, "Mozilla"},
     // go-containerregistry 0.22.1 refuses a redirect to a private address. Programs that embed it can replace its
@@ -60,9 +62,10 @@ bool has_quirk(std::string_view user_agent, ClientQuirk quirk) {
 }
 
 // containerd 1.6.20 accepts "MEDIA_TYPE, */*" before a push, and lists all types of manifests before a pull.
-bool head_decides_push(std::string_view user_agent, std::string_view accept) {
-  const bool names_one_type = accept.ends_with(", */*") && std::ranges::count(accept, ',') == 1;
-  return names_one_type || has_quirk(user_agent, ClientQuirk::skips_existing_images);
+HeadPurpose head_purpose(std::string_view user_agent, std::string_view accept) {
+  if (accept.ends_with(", */*")) return std::ranges::count(accept, ',') == 1 ? HeadPurpose::push : HeadPurpose::pull;
+  if (has_quirk(user_agent, ClientQuirk::repeats_head_as_get)) return HeadPurpose::push;
+  return has_quirk(user_agent, ClientQuirk::skips_existing_images) ? HeadPurpose::push_or_lookup : HeadPurpose::unknown;
 }
 
 }  // namespace hansa::oci

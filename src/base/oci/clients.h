@@ -18,6 +18,7 @@ enum class ClientQuirk : std::uint8_t {
   needs_blob_location,        // A blob has its own path as Location, and is not redirected.
   reads_lazily,               // A range with "Accept-Encoding: identity" is not redirected.
   skips_existing_images,      // Its HEAD of a manifest with lost data gets 404 if it may push.
+  repeats_head_as_get,        // Its HEAD of a manifest is not sent to an upstream if the name is free.
   is_browser,                 // A blob is neither redirected nor mounted by a read.
   follows_private_redirects,  // It may be redirected to a private IP address.
   refuses_private_redirects,  // This overrides the previous one.
@@ -25,8 +26,17 @@ enum class ClientQuirk : std::uint8_t {
 
 bool has_quirk(std::string_view user_agent, ClientQuirk quirk);
 
-// Returns true if the HEAD of a manifest with these headers is one by which a client decides what it must push. It is
-// false for the HEAD with which a container runtime begins a pull.
-bool head_decides_push(std::string_view user_agent, std::string_view accept);
+// What the headers of a manifest's HEAD say about the consequence of a 404.
+enum class HeadPurpose : std::uint8_t {
+  unknown,
+  pull,            // A container runtime fails its pull.
+  push,            // The client uploads the manifest, or asks again with GET.
+  push_or_lookup,  // The client uploads the manifest, or reports that it does not exist.
+};
+HeadPurpose head_purpose(std::string_view user_agent, std::string_view accept);
+// Returns true for a HEAD by which a known client may decide what it must push.
+constexpr bool decides_push(HeadPurpose purpose) {
+  return purpose == HeadPurpose::push || purpose == HeadPurpose::push_or_lookup;
+}
 
 }  // namespace hansa::oci

@@ -45,6 +45,8 @@ struct Ports {
   std::function<bool(const oci::RepositoryName&)> is_public = nullptr;
   const registry::Hooks* hooks = nullptr;    // May be null.
   registry::SpaceRequests* space = nullptr;  // Null unless the blobs are on disks.
+  // Returns true if a round of this polling rule has ever ended without an outage. Null stands for false.
+  std::function<bool(const Upstream&)> has_completed_round = nullptr;
 };
 
 struct Options {

@@ -10,6 +10,7 @@
 
 #include "base/io/clock.h"
 #include "base/log.h"
+#include "base/oci/clients.h"
 #include "base/oci/name.h"
 
 namespace hansa::auth {
@@ -136,8 +137,8 @@ struct RequestOptions {
   // The reads of a preview obey all rules of a pull, but are not recorded as a use. Otherwise a dry run would change
   // the download counts, and thereby the images that retention keeps.
   bool is_preview = false;
-  bool reads_cache = false;        // The repository is a cache, which takes no pushes.
-  bool head_decides_push = false;  // See oci::head_decides_push().
+  bool reads_cache = false;                                   // The repository is a cache, which takes no pushes.
+  oci::HeadPurpose head_purpose = oci::HeadPurpose::unknown;  // Set for the HEAD of a manifest.
 };
 
 // A caller's identity, together with the policy that was in force when its request arrived. Permission checks take this

@@ -121,6 +121,9 @@ io::Task<Result<registry::ReferrerList>> Lists::referrers(auth::Access who, Rout
   // The key is hashed, because the client chooses its length.
   key = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(key)).hex();
   const bool ask = state != SubjectState::pushed && page.after.empty() && !checks_.contains(key);
+  // A client that signs an image reads this list to learn whether the registry supports referrers.
+  const bool may_omit_upstream =
+      ask && may_belong_to_push(context_, who, route) && has_known_attachments(context_, route, subject);
   Result<void> copied;
   if (ask && route.background) {
     copies_.add(route.group(), key,
@@ -128,14 +131,14 @@ io::Task<Result<registry::ReferrerList>> Lists::referrers(auth::Access who, Rout
   } else if (ask) {
     auto copy = calls_.run(route.group(), key,
                            [this, route, subject, types, key] { return copy_referrers(route, subject, types, key); });
-    copied = co_await io::with_deadline(max_list_wait, std::move(copy));
+    copied = co_await io::with_deadline(may_omit_upstream ? max_pusher_wait : max_list_wait, std::move(copy));
   }
   who.options.barrier.reset();  // Referrers may have been fetched since.
   HANSA_CO_TRY(auto list, co_await context_.ports.registry.list_referrers(who, route.local, subject, types, page));
   if (copied || copied.error().code == ErrorCode::not_found) co_return list;
   if (route.needs_all_parts && copied.error().code == ErrorCode::wrong_state) co_return copied.error();
   // A list that is still being copied would make a signed image look unsigned.
-  if (copied.error().code == ErrorCode::timeout && list.referrers.empty()) {
+  if (copied.error().code == ErrorCode::timeout && list.referrers.empty() && !may_omit_upstream) {
     co_return make_error(ErrorCode::unavailable, Subject::manifest,
                          "the referrers are still being fetched from " + route.targets.front().name() + "; try again");
   }

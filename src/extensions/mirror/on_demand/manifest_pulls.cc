@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/stall_timeout.h"
+#include "base/oci/attachment.h"
 #include "registry/consistent_reader.h"
 #include "registry/hooks.h"
 #include "registry/permissions.h"
@@ -33,7 +34,8 @@ void ManifestPulls::count(const Route& route, const std::string& upstream, std::
 
 io::Task<Result<registry::ManifestContent>> ManifestPulls::find(Pull pull, oci::Reference reference) {
   HANSA_CO_RETURN_IF_ERROR(registry::require(pull.who, auth::Action::read, pull.route.local));
-  HANSA_CO_TRY(auto found, co_await by_reference(pull, reference));
+  auto lookup = is_check_of_push(pull, reference) ? for_pusher(pull, reference) : by_reference(pull, reference);
+  HANSA_CO_TRY(auto found, co_await std::move(lookup));
   last_pulls_.put(found.head.digest, std::make_shared<std::int64_t>(io::unix_ms(context_.ports.clock.wall())), 1);
   co_return found;
 }
@@ -60,6 +62,41 @@ ManifestPulls::Found ManifestPulls::unstored(const Pull& pull, const oci::Refere
   if (std::ranges::none_of(pull.route.targets, reaches)) return failure;  // A first push has taken the name meanwhile.
   if (const auto content = refresher_.unstored(pull.route, reference)) return *content;
   return failure;
+}
+
+bool ManifestPulls::is_check_of_push(const Pull& pull, const oci::Reference& reference) const {
+  const auto* tag = std::get_if<oci::Tag>(&reference);
+  // cosign reads the tag of a signature with GET, and adds to what it finds there.
+  const auto subject = tag != nullptr ? oci::subject_in_tag(tag->text()) : std::nullopt;
+  if ((pull.with_body && !subject) || !may_belong_to_push(context_, pull.who, pull.route)) return false;
+  if (pull.with_body && !has_known_attachments(context_, pull.route, *subject)) return false;
+  if (tag == nullptr) {
+    const auto& digest = std::get<oci::Digest>(reference);
+    const auto present = context_.ports.catalog.read(&catalog::Snapshot::manifest, pull.route.local, digest);
+    return present && !*present;
+  }
+  const auto local = current_tag(context_, pull.route, *tag);
+  return local && !local->state.digest;
+}
+
+io::Task<ManifestPulls::Found> ManifestPulls::for_pusher(const Pull& pull, const oci::Reference& reference) {
+  const bool keeps_name_free = !pull.route.kind && oci::decides_push(pull.who.options.head_purpose);
+  auto lookup = keeps_name_free ? leave_name_free(pull, reference) : by_reference(pull, reference);
+  Found found = co_await io::with_deadline(max_pusher_wait, std::move(lookup));
+  if (found || found.error().code == ErrorCode::cancelled || found.error().code == ErrorCode::denied) co_return found;
+  if (is_absent(found)) co_return found;
+  co_return co_await stored(pull, reference);
+}
+
+io::Task<ManifestPulls::Found> ManifestPulls::leave_name_free(const Pull& pull, const oci::Reference& reference) {
+  // A pusher skips what it finds, so the upstream is asked only where a 404 could mislead a look-up. A digest is never
+  // confirmed, because the pushed index would then lack that platform.
+  const auto* tag = std::get_if<oci::Tag>(&reference);
+  if (tag == nullptr || pull.who.options.head_purpose == oci::HeadPurpose::push) {
+    co_return co_await stored(pull, reference);
+  }
+  HANSA_CO_TRY(auto head, co_await refresher_.look_up(pull.route, *tag));
+  co_return registry::ManifestContent{.head = std::move(head), .body = nullptr};
 }
 
 io::Task<ManifestPulls::Found> ManifestPulls::by_reference(const Pull& pull, const oci::Reference& reference) {

@@ -24,6 +24,12 @@ class ManifestPulls {
  private:
   using Found = Result<registry::ManifestContent>;
 
+  // Returns true if the request may be the check with which a push begins, and this registry lacks the tag.
+  bool is_check_of_push(const Pull& pull, const oci::Reference& reference) const;
+  // Works like by_reference(), but answers from stored content if the upstream fails or is slow.
+  io::Task<Found> for_pusher(const Pull& pull, const oci::Reference& reference);
+  // Answers a pusher's HEAD of a free name, and stores nothing, so that the push decides the kind.
+  io::Task<Found> leave_name_free(const Pull& pull, const oci::Reference& reference);
   io::Task<Found> by_reference(const Pull& pull, const oci::Reference& reference);
   // Fails with ErrorCode::timeout as soon as unstored() can answer in place of a slow refresh, which continues.
   io::Task<Result<void>> refresh_uncached(const Pull& pull, oci::Reference reference);

@@ -22,6 +22,10 @@ std::string manifest_text(const Route& route, const oci::Reference& reference) {
   return "the manifest " + oci::to_string(reference) + " of " + route.local.text();
 }
 
+registry::ManifestHead head_of_document(const Document& document) {
+  return {.digest = document.digest, .media_type = document.manifest->media_type, .size = document.body->size()};
+}
+
 Error not_signed_error(const oci::Digest& digest) {
   return make_error(ErrorCode::not_found, Subject::manifest, digest.text() + " has no signature (onlySigned)");
 }
@@ -67,8 +71,7 @@ io::Task<Result<void>> ManifestRefresher::offer_until_stored(const MirroredRepos
   unstored_.drop(key);
   // With onlySigned, only the blobs of a recorded manifest are fetched.
   if (document && !target.upstream->settings.only_signed) {
-    const registry::ManifestHead head{
-        .digest = document->digest, .media_type = document->manifest->media_type, .size = document->body->size()};
+    const registry::ManifestHead head = head_of_document(*document);
     unstored_.put(key, std::make_shared<const registry::ManifestContent>(head, document->body), head.size);
   }
   const auto stored = co_await std::move(store);
@@ -84,6 +87,20 @@ io::Task<Result<void>> ManifestRefresher::refresh(Route route, oci::Reference re
         const auto* tag = std::get_if<oci::Tag>(&reference);
         return tag != nullptr ? refresh_tag(route, *tag) : fetch_digest(route, std::get<oci::Digest>(reference));
       });
+}
+
+io::Task<Result<registry::ManifestHead>> ManifestRefresher::look_up(Route route, oci::Tag tag) {
+  const catalog::MirrorTag absent;
+  Failures failures;
+  for (const MirroredRepository& target : route.targets) {
+    const auto answer = co_await ask_for_tag(target, tag, absent);
+    if (answer) co_return head_of_document(*answer->document);
+    if (answer.error().code == ErrorCode::cancelled) co_return answer.error();
+    context_.note_failure(target, answer.error());
+    failures.add(target, answer.error());
+    if (is_outage(answer.error())) break;
+  }
+  co_return failures.for_client(Subject::manifest, manifest_text(route, tag));
 }
 
 // A conflict does not show that the tag is current: the view may have been outdated, or the previous image may just

@@ -33,6 +33,8 @@ class ManifestRefresher {
   // Asks the upstreams in order, and records the manifest and its tag. A tag that a client has pushed is left alone.
   // Also succeeds if a client changed the tag in the meantime.
   io::Task<Result<void>> refresh(Route route, oci::Reference reference);
+  // Asks the upstreams in order, like refresh() for an absent tag, and records nothing.
+  io::Task<Result<registry::ManifestHead>> look_up(Route route, oci::Tag tag);
   // Returns the manifest that refresh() is still storing or has found no space for, or null.
   std::shared_ptr<const registry::ManifestContent> unstored(const Route& route, const oci::Reference& reference);
   io::Task<Result<void>> complete(catalog::IncompleteId id) { return completer_.complete(std::move(id)); }

@@ -132,7 +132,26 @@ std::optional<Route> find_route(const Context& context, const oci::RepositoryNam
 bool needs_stored_content(const auth::Access& who, const Route& route) {
   const auth::MirrorHints& hints = who.options.mirror;
   if (route.kind == RepositoryKind::cache || !hints.via.empty() || !hints.registry.empty()) return false;
+  if (who.options.head_purpose == oci::HeadPurpose::pull) return false;
   return who.may_push(route.local) || who.identity().anonymous();
+}
+
+bool may_belong_to_push(const Context& context, const auth::Access& who, const Route& route) {
+  if (route.needs_all_parts || !needs_stored_content(who, route)) return false;
+  const auto mode = context.ports.catalog.mode().current();
+  return mode && catalog::modes::writable.contains(*mode);
+}
+
+bool has_known_attachments(const Context& context, const Route& route, const oci::Digest& subject) {
+  if (route.kind != RepositoryKind::hosted) return false;
+  const auto stored =
+      context.ports.catalog.read(&catalog::Snapshot::manifest_record, route.local, subject).value_or(std::nullopt);
+  if (!stored) return false;
+  const auto has_copied_them = [&ports = context.ports](const MirroredRepository& target) {
+    return target.upstream->settings.legacy_cosign_tags && ports.has_completed_round &&
+           ports.has_completed_round(*target.upstream);
+  };
+  return stored->record.upstream.empty() || std::ranges::all_of(route.targets, has_copied_them);
 }
 
 Result<LocalTag> locate_tag(catalog::Snapshot& view, const Route& route, const oci::Tag& tag) {

@@ -59,6 +59,17 @@ std::optional<Route> find_route(const Context& context, const oci::RepositoryNam
 // true in a cache, which takes no pushes, or for containerd's pulls and other mirrors.
 bool needs_stored_content(const auth::Access& who, const Route& route);
 
+// The longest time that a request of a push waits for an upstream.
+inline constexpr io::Duration max_pusher_wait = std::chrono::seconds(4);
+
+// Returns true if the request may belong to a push that the registry would accept. Such a request must not fail because
+// of an upstream.
+bool may_belong_to_push(const Context& context, const auth::Access& who, const Route& route);
+
+// Returns true if a hosted repository has the manifest, and no polling rule can have missed any of its attachments: a
+// client has pushed the manifest, or each rule has completed a round that copies attachments.
+bool has_known_attachments(const Context& context, const Route& route, const oci::Digest& subject);
+
 struct LocalTag {
   oci::Tag name;
   catalog::MirrorTag state;

@@ -63,6 +63,10 @@ std::optional<RoundRecord> merge_report(RoundRecord record, const RoundReport& r
 
 // Returns the default value if the record is absent or malformed, because a repeated round does no harm.
 Result<RoundRecord> read_round(catalog::Snapshot& view, const std::string& key);
+// Returns true if any round has ended without a temporary failure.
+inline bool has_completed_round(const RoundRecord& record) {
+  return record.number > record.retries;
+}
 // Commits merge_report() and deletes some expired records. It may be repeated.
 Result<catalog::Plan> plan_report(const catalog::Planning& planning, const std::string& key, io::Duration interval,
                                   const RoundReport& report);

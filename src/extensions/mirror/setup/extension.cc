@@ -20,6 +20,7 @@
 #include "extensions/mirror/mirror.h"
 #include "extensions/mirror/periodic/periodic.h"
 #include "extensions/mirror/periodic/report_json.h"
+#include "extensions/mirror/periodic/rounds.h"
 #include "extensions/mirror/settings.h"
 #include "extensions/mirror/setup/answers.h"
 #include "extensions/mirror/setup/commands.h"
@@ -284,6 +285,11 @@ void export_upstream(metrics::Registry& registry, const std::string& name, const
         upstream.periodic.last_round_failures);
 }
 
+bool has_polled_once(catalog::Catalog& catalog, const mirror::Upstream& rule) {
+  const auto record = catalog.read(mirror::periodic::read_round, mirror::periodic::round_key(rule));
+  return record && mirror::periodic::has_completed_round(*record);
+}
+
 // The mirror is a part of the node, because it fetches for the other members from the moment that they can call it.
 struct MirrorPart final : node::Part {
   MirrorPart(node::Node& node, std::shared_ptr<Mirroring> configured);
@@ -319,7 +325,8 @@ MirrorPart::MirrorPart(node::Node& node, std::shared_ptr<Mirroring> configured)
                                 .pulls = &parts.pulls,
                                 .is_public = std::bind_front(&Mirroring::is_public, upstreams.get()),
                                 .hooks = &parts.hooks,
-                                .space = parts.space},
+                                .space = parts.space,
+                                .has_completed_round = std::bind_front(has_polled_once, std::ref(node.catalog()))},
                                {.secret = parts.lasting_secret});
   mirror->set_upstreams(upstreams->upstreams());
   periodic = mirror::periodic::make_periodic(

@@ -116,8 +116,8 @@ ResponseTask get_manifest(Call& call) {
 }
 
 ResponseTask head_manifest(Call& call) {
-  call.access.options.head_decides_push = oci::head_decides_push(call.request.headers.get("User-Agent").value_or(""),
-                                                                 call.request.headers.get("Accept").value_or(""));
+  call.access.options.head_purpose = oci::head_purpose(call.request.headers.get("User-Agent").value_or(""),
+                                                       call.request.headers.get("Accept").value_or(""));
   HANSA_CO_TRY(auto reference, existing_reference(call.parameter));
   HANSA_CO_TRY(const auto head,
                co_await call.services.registry.head_manifest(call.access, call.repository, std::move(reference)));

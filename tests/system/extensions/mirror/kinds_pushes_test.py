@@ -95,20 +95,6 @@ class Refusals(SignedIndex):
         self.assertEqual(pull(registry, 'base'), ours)
         self.assert_whole_without_upstream(registry, 'kept')
 
-    def test_the_head_of_a_first_push_makes_a_cache_only_if_the_upstream_has_that_tag(self):
-        real_clients.require()
-        push(self.public, 'other')
-        registry = self.registry(self.on_demand())
-        ours = hansa_testing.make_layout(self.directory / 'layout')
-        crane = (hansa_testing.CLIENTS / 'crane', 'push', self.directory / 'layout')
-        hansa_testing.run(*crane, f'{registry.name}/other:v2')
-        self.assertFalse(is_cache(registry, 'other'))
-        refusal = hansa_testing.run(*crane, f'{registry.name}/base:v1', check=False).stderr
-        self.assertIn('DENIED: base is a cache', refusal)
-        hansa(registry, *advised(refusal, 'sync set-kind'), '--confirm')
-        hansa_testing.run(*crane, f'{registry.name}/base:v1')
-        self.assertEqual(pull(registry, 'base'), ours)
-
     def test_a_cached_index_takes_no_tag_and_its_platforms_are_still_fetched(self):
         registry = self.registry(self.on_demand())
         self.assertEqual(registry.request('GET', f'/v2/base/manifests/{digest(self.index)}').status, 200)
