@@ -42,7 +42,7 @@ Result<Resolution> Context::resolve(const oci::RepositoryName& name, const catal
   Resolution resolution = resolve_name(*upstreams(), name, state, mode);
   // A free name still goes to a polling rule first, although its commit is refused. Otherwise a later, public upstream
   // could supply a name that the polled registry has.
-  if (catalog::modes::writable.contains(mode) || !resolution.kind) return resolution;
+  if (catalog::modes::primary.contains(mode) || !resolution.kind) return resolution;
   std::erase_if(resolution.rules, [](const RuleMatch& match) { return is_periodic(*match.upstream); });
   return resolution;
 }
@@ -54,6 +54,16 @@ std::shared_ptr<const Upstream> Context::current_rule(const MirroredRepository& 
            match.remote == target.source.repository && is_periodic(*match.upstream) == is_periodic(*target.upstream);
   });
   return same != rules.end() ? same->upstream : nullptr;
+}
+
+Result<void> Context::require_storable(const MirroredRepository& target) const {
+  if (!is_periodic(*target.upstream)) return {};
+  HANSA_TRY(const catalog::Mode mode, ports.catalog.mode().current());
+  if (!mode.read_only || !catalog::modes::primary.contains(mode)) return {};
+  return make_error(ErrorCode::unavailable, Subject::manifest,
+                    "an image of " + target.name() +
+                        " cannot be stored, because this registry is read-only: " + mode.read_only_reason)
+      .with_cause(ErrorCause::wrong_mode);
 }
 
 MirroredRepository Context::make_target(std::shared_ptr<const Upstream> rule, oci::RepositoryName local,
@@ -76,7 +86,7 @@ void Context::count(const std::string& upstream, std::uint64_t Counters::* count
 
 void Context::note_failure(const MirroredRepository& target, const Error& error) {
   if (error.code == ErrorCode::not_found || error.code == ErrorCode::cancelled || upstream::is_withheld(error)) return;
-  if (catalog::is_purge_refusal(error)) return;
+  if (catalog::is_purge_refusal(error) || is_read_only_refusal(error)) return;
   count(target.name(), &Counters::failures);
   ports.log.warn("failed to fetch from an upstream",
                  {{"endpoint", target.name()}, {"repository", target.local.text()}, {"error", error.message}});

@@ -44,12 +44,14 @@ class Context {
   bool has_upstreams() const { return has_upstreams_.load(std::memory_order_relaxed); }  // Takes no lock.
 
   // Applies resolve_name() to the current rules and this node's view. No rule reaches a hosted repository
-  // unless the registry is a writable primary.
+  // unless the site is a primary.
   Result<Resolution> resolve(const oci::RepositoryName& name) const;
   Result<Resolution> resolve(const oci::RepositoryName& name, const catalog::NameState& state) const;
   // Returns the current rule for `target`, or null if a push, a namespace or a reload has ended its reach. Work that
   // has waited is then skipped.
   std::shared_ptr<const Upstream> current_rule(const MirroredRepository& target) const;
+  // Fails if the target is a polling rule's and the registry is read-only. A pull then gets the manifest from memory.
+  Result<void> require_storable(const MirroredRepository& target) const;
   // Returns the target with the guard of make_send_guard(). Every target must be made here.
   MirroredRepository make_target(std::shared_ptr<const Upstream> rule, oci::RepositoryName local,
                                  upstream::Source source) const;
@@ -82,6 +84,11 @@ bool is_permanent(const Error& error);
 // Returns true if the local store is full or has failed.
 inline bool is_store_failure(const Error& error) {
   return error.code == ErrorCode::out_of_space || error.code == ErrorCode::io;
+}
+
+// Returns true for the error of Context::require_storable().
+inline bool is_read_only_refusal(const Error& error) {
+  return error.code == ErrorCode::unavailable && error.cause == ErrorCause::wrong_mode;
 }
 
 // Returns the ids as one string, for use in keys.

@@ -69,6 +69,7 @@ io::Task<void> Completer::attempt(catalog::IncompleteId id, Demand demand) {
     backoffs_.erase(key_of(id));
     co_return;
   }
+  if (is_read_only_refusal(done.error())) co_return;
   Backoff& backoff = backoffs_[key_of(id)];
   // The first failure causes no delay.
   const io::Duration delay = backoff.failures == 0

@@ -137,6 +137,7 @@ Result<std::vector<oci::Descriptor>> MirroredManifests::missing_blobs(const Mirr
 // Returns false if no blob is missing, or if the catalog refuses the record because of a limit.
 io::Task<Result<bool>> MirroredManifests::add_incomplete(const MirroredRepository& target, const Document& document,
                                                          const Claim& claim) {
+  HANSA_CO_RETURN_IF_ERROR(context_.require_storable(target));
   HANSA_CO_TRY(const auto missing, missing_blobs(target, document));
   if (missing.empty()) co_return false;
   const catalog::MirrorChange change{target.local, document.digest, target.claim(), claim};
@@ -211,6 +212,7 @@ io::Task<Result<void>> MirroredManifests::fetch_into_free_space(const MirroredRe
 }
 
 io::Task<Result<void>> MirroredManifests::complete(MirroredRepository target, Document document, Demand demand) {
+  HANSA_CO_RETURN_IF_ERROR(context_.require_storable(target));
   HANSA_CO_TRY(const auto missing, missing_blobs(target, document));
   registry::SpaceRequests* const space = missing.empty() ? nullptr : context_.ports.space;
   // Otherwise each attempt would evict the whole cache, and then the first layers of this image.

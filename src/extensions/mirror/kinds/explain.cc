@@ -45,8 +45,12 @@ RuleVerdict judge_rule(const std::shared_ptr<const Upstream>& rule, const oci::R
   } else if (is_periodic(*rule) && !catalog::modes::writable.contains(mode)) {
     verdict.reason = fmt::format("a polling rule runs only at a writable primary, and the mode of this site is {}",
                                  mode.read_only ? "read-only" : to_string(mode.role));
-    verdict.on_pull = rule->settings.on_demand && !resolution.kind;
-    if (verdict.on_pull) verdict.reason += "; a pull still asks it, so that no later rule supplies a name that it has";
+    const bool is_primary = catalog::modes::primary.contains(mode);
+    verdict.on_pull = rule->settings.on_demand && (is_primary || !resolution.kind);
+    if (verdict.on_pull) {
+      verdict.reason += is_primary ? "; a pull still gets a missing image from it, which is not stored"
+                                   : "; a pull still asks it, so that no later rule supplies a name that it has";
+    }
   } else {
     verdict.on_pull = rule->settings.on_demand;
     verdict.polled = is_periodic(*rule);

@@ -57,7 +57,7 @@ io::Task<Result<void>> ManifestPulls::refresh_uncached(const Pull& pull, oci::Re
 ManifestPulls::Found ManifestPulls::unstored(const Pull& pull, const oci::Reference& reference, const Error& failure) {
   const registry::Hooks* hooks = context_.ports.hooks;
   const bool is_checked = hooks != nullptr && hooks->pull_hook(pull.route.local) != nullptr;
-  if ((!may_be_full_disk(failure) && failure.code != ErrorCode::timeout) || is_checked) return failure;
+  if ((!prevents_only_storing(failure) && failure.code != ErrorCode::timeout) || is_checked) return failure;
   const auto reaches = [this](const MirroredRepository& target) { return context_.current_rule(target) != nullptr; };
   if (std::ranges::none_of(pull.route.targets, reaches)) return failure;  // A first push has taken the name meanwhile.
   if (const auto content = refresher_.unstored(pull.route, reference)) return *content;
@@ -176,6 +176,8 @@ io::Task<ManifestPulls::Found> ManifestPulls::complete_by_digest(const Pull& pul
   HANSA_CO_TRY(const Resolution now, context_.resolve(pull.route.local));
   if (now.kind != RepositoryKind::hosted)
     co_return found;  // The name was free, and the upstream of a cache has answered.
+  HANSA_CO_TRY(const catalog::Mode mode, context_.ports.catalog.mode().current());
+  if (mode.read_only && !oci::decides_push(pull.who.options.head_purpose)) co_return found;  // It stays unstored.
   HANSA_CO_TRY(const auto complete,
                context_.ports.catalog.read(&catalog::Snapshot::manifest, pull.route.local, digest));
   if (complete) co_return found;

@@ -41,7 +41,7 @@ bool ends_search(const catalog::MirrorTag& tag, const MirroredRepository& failed
 
 // The client's request is not at fault if the upstream's content cannot be stored.
 Error as_storing_error(const MirroredRepository& target, Error error) {
-  if (error.code == ErrorCode::cancelled || may_be_full_disk(error)) return error;
+  if (error.code == ErrorCode::cancelled || prevents_only_storing(error)) return error;
   if (catalog::is_purge_refusal(error)) return make_error(ErrorCode::not_found, Subject::manifest, error.message);
   // The checks of a push have rejected the manifest, or the upstream lacks or refuses one of its blobs.
   const bool lasts =
@@ -75,7 +75,7 @@ io::Task<Result<void>> ManifestRefresher::offer_until_stored(const MirroredRepos
     unstored_.put(key, std::make_shared<const registry::ManifestContent>(head, document->body), head.size);
   }
   const auto stored = co_await std::move(store);
-  if (stored || !may_be_full_disk(stored.error())) unstored_.drop(key);
+  if (stored || !prevents_only_storing(stored.error())) unstored_.drop(key);
   co_return stored;
 }
 
@@ -121,6 +121,7 @@ io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oc
   for (std::size_t i = 0; i < route.targets.size(); ++i) {
     const MirroredRepository& target = route.targets[i];
     if (!follows(before.state, target.claim()) || context_.current_rule(target) == nullptr) continue;
+    if (before.state.digest && !context_.require_storable(target)) continue;  // A read-only registry moves no tag.
     const io::Duration interval = target.upstream->settings.manifest_check_interval;
     auto answer = co_await ask_for_tag(target, tag, before.state);
     const UpstreamSettings& settings = target.upstream->settings;
@@ -186,6 +187,7 @@ io::Task<Result<void>> ManifestRefresher::record_tag(const MirroredRepository& t
 
 io::Task<Result<void>> ManifestRefresher::admit(const MirroredRepository& target, Document document,
                                                 MirroredManifests::Claim claim) {
+  HANSA_CO_RETURN_IF_ERROR(context_.require_storable(target));
   // A hosted image must outlast its upstream, so an index is stored only after its platforms.
   if (is_periodic(*target.upstream) && !document.manifest->children.empty() &&
       !mutant(Mutant::polled_index_lacks_platforms)) {

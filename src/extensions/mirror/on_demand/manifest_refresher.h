@@ -71,9 +71,10 @@ class ManifestRefresher {
       {.weight = max_held_manifest_bytes, .entries = max_shared_calls}};
 };
 
-// Returns true for the errors of a commit on a full disk, on which SQLite may be unable to settle the outcome.
-inline bool may_be_full_disk(const Error& error) {
-  return is_store_failure(error) || error.code == ErrorCode::ambiguous;
+// Returns true if a manifest is served from memory after this error of its commit: the registry is read-only, or the
+// disk is full. SQLite may then be unable to settle the outcome.
+inline bool prevents_only_storing(const Error& error) {
+  return is_store_failure(error) || error.code == ErrorCode::ambiguous || is_read_only_refusal(error);
 }
 
 // Returns the local tag according to this node's view, without a barrier.

@@ -172,6 +172,11 @@ class PeriodicService final : public Periodic {
     status.pauses = upstream.client->pauses();
     status.on_demand = upstream.settings.on_demand;
     if (!is_periodic(upstream)) return status;
+    HANSA_TRY(const catalog::Mode mode, ports_.catalog.mode().current());
+    if (!catalog::modes::writable.contains(mode)) {
+      status.pauses.push_back(fmt::format("{} is not polled while the mode of this site is {}", status.name,
+                                          mode.read_only ? "read-only" : to_string(mode.role)));
+    }
     const io::Duration interval = upstream.settings.poll_interval;
     status.poll_interval_ms = io::milliseconds_in(interval);
     HANSA_TRY(const RoundRecord record, ports_.catalog.read(read_round, round_key(upstream)));
