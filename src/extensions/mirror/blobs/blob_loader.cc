@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/io/wait.h"
 #include "catalog/internal_repository.h"
 #include "catalog/plan/plan_eviction.h"
 #include "catalog/records/key_names.h"
@@ -18,6 +19,13 @@ constexpr std::size_t max_downloads = 256;  // Per queue_of(). Each has a buffer
 constexpr std::uint64_t max_unchecked_size = 1 * MiB;
 constexpr io::Duration max_capacity_wait = std::chrono::milliseconds(500);
 constexpr std::size_t staged_id_bytes = 16;
+// A verified download waits this long for an outage of the metadata to end, and tries again at this interval.
+constexpr io::Duration max_link_delay = std::chrono::seconds(30);
+constexpr io::Duration link_retry_interval = std::chrono::seconds(1);
+
+bool may_be_metadata_outage(const Error& error) {
+  return error.code == ErrorCode::unavailable || error.code == ErrorCode::ambiguous || error.code == ErrorCode::timeout;
+}
 
 // Returns the mount that would give the repository a stored copy to which it may be entitled.
 Result<std::optional<catalog::Mount>> find_reusable(catalog::Snapshot& view, const Ports& ports,
@@ -137,7 +145,16 @@ io::Task<Result<void>> BlobLoader::load(BlobRequest request, std::shared_ptr<Arr
   }
   arrival->set_verified();
   ++unlinked_[key];
-  const auto linked = co_await link_downloaded(attempt);
+  auto linked = co_await link_downloaded(attempt);
+  // A stored file proves nothing to a later attempt, which would therefore download the blob again.
+  const io::MonotonicTime give_up_at = context_.ports.clock.monotonic() + max_link_delay;
+  // The first commits after an outage may fail too. If the metadata can be read, two more attempts are enough.
+  for (int left = 2; !linked && may_be_metadata_outage(linked.error()) && left > 0;) {
+    if (context_.ports.clock.monotonic() >= give_up_at || !co_await io::sleep_for(link_retry_interval)) break;
+    if (!co_await context_.ports.catalog.barrier()) continue;
+    --left;
+    linked = co_await link_downloaded(attempt);
+  }
   if (--unlinked_[key] == 0) unlinked_.erase(key);
   if (!linked && linked.error().code == ErrorCode::out_of_space && context_.ports.space != nullptr) {
     // No peer has taken a replica. The file would otherwise occupy this disk until the next garbage collection.
