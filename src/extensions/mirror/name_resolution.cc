@@ -42,7 +42,8 @@ Resolution resolve_name(const Upstreams& upstreams, const oci::RepositoryName& n
 
   // 3. Judge each rule whose pattern matches.
   const auto skip_of = [&](Upstreams::const_iterator rule) {
-    if (rule > naming) return Skip::named_earlier;
+    if (rule > naming)
+      return is_periodic(**naming) && !is_periodic(**rule) ? Skip::polled_earlier : Skip::named_earlier;
     if (state.in_namespace && rule != naming) return Skip::in_namespace;
     if (state.is_dropped) return Skip::dropped;
     const bool caches_by_wildcard = !resolution.kind && rule != naming && !is_periodic(**rule);
@@ -68,6 +69,9 @@ std::string describe_skip(Skip skip, const oci::RepositoryName& name) {
     case Skip::named_earlier:
       return "an earlier rule names the repository; to change that, list this rule first or give it another "
              "destination";
+    case Skip::polled_earlier:
+      return "an earlier rule names the repository and polls it; to let pulls fetch other tags, that rule needs "
+             "onDemand";
     case Skip::hosted:
       return fmt::format(
           "the repository is hosted, and a rule with only onDemand fills only caches; to change that, see "
@@ -75,8 +79,8 @@ std::string describe_skip(Skip skip, const oci::RepositoryName& name) {
           name.text());
     case Skip::cache:
       return fmt::format(
-          "the repository is a cache, and a polling rule fills only hosted ones; to change that, see "
-          "`hansa sync set-kind {} hosted --drop`",
+          "the repository is a cache, and a polling rule fills only hosted ones; to poll it and keep its images, run "
+          "`hansa sync set-kind {} hosted`",
           name.text());
     case Skip::dropped: return "the repository is a cache that is being removed; try again soon";
     case Skip::maybe_hosted:

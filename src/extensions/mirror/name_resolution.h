@@ -25,12 +25,13 @@ using catalog::RepositoryKind;
 // Why a rule whose pattern matches a name does not reach it.
 enum class Skip : std::uint8_t {
   none,
-  in_namespace,   // The name is in a namespace that the rule does not name.
-  named_earlier,  // An earlier rule names it.
-  hosted,         // The repository is hosted, and the rule fills only caches.
-  cache,          // The repository is a cache, and the rule polls.
-  dropped,        // The repository is a cache that is being removed.
-  maybe_hosted,   // Another site may host the free name, and the rule would cache it without naming it.
+  in_namespace,    // The name is in a namespace that the rule does not name.
+  named_earlier,   // An earlier rule names it.
+  polled_earlier,  // An earlier polling rule names it, and this rule fills only caches.
+  hosted,          // The repository is hosted, and the rule fills only caches.
+  cache,           // The repository is a cache, and the rule polls.
+  dropped,         // The repository is a cache that is being removed.
+  maybe_hosted,    // Another site may host the free name, and the rule would cache it without naming it.
 };
 
 struct RuleMatch {

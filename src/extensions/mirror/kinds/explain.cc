@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -102,7 +103,7 @@ Result<std::vector<std::string>> namespace_names(catalog::Snapshot& view) {
 
 std::vector<std::string> skips_of_rules(const Upstreams& upstreams, const std::vector<std::string>& namespaces) {
   std::vector<std::string> skips;
-  std::set<std::string> named_earlier;
+  std::map<std::string, bool> named_earlier;  // The value is true if the first rule that names the path polls.
   for (const auto& rule : upstreams) {
     const std::vector<std::string> own = rule->rules.named_paths();
     const auto report = [&](std::vector<std::string> names, std::string_view what, std::string_view remedy) {
@@ -118,12 +119,16 @@ std::vector<std::string> skips_of_rules(const Upstreams& upstreams, const std::v
           "to let it into one, add the prefix NAMESPACE/** to its content, beside ** if the rule has no content yet");
     }
     std::vector<std::string> taken;
-    for (const std::string& path : named_earlier) {
-      if (rule->rules.overlaps(path)) taken.push_back(path);
+    std::vector<std::string> polled;
+    for (const auto& [path, is_polled] : named_earlier) {
+      if (rule->rules.overlaps(path)) (is_polled && !is_periodic(*rule) ? polled : taken).push_back(path);
     }
+    report(std::move(polled), "what earlier rules poll",
+           "to let pulls fetch other tags there, those rules need onDemand");
     report(std::move(taken), "what earlier rules name",
            "to change that, list its rule first or give it another destination");
-    if (rule->settings.on_demand || is_periodic(*rule)) named_earlier.insert(own.begin(), own.end());
+    if (!rule->settings.on_demand && !is_periodic(*rule)) continue;
+    for (const std::string& path : own) named_earlier.emplace(path, is_periodic(*rule));
   }
   return skips;
 }

@@ -28,6 +28,19 @@ Error explain_miss(const Context& context, const oci::RepositoryName& name, bool
                     name.text() + " is not cached, and no new cache is created: " + reason);
 }
 
+// Says so if the rules match the name but none of them may answer a pull, which operators often do not intend.
+Error explain_skipped_rules(const Context& context, const oci::RepositoryName& name, Error miss) {
+  const Resolution resolution = context.resolve(name).value_or(Resolution());
+  bool is_skipped = false;
+  for (const RuleMatch& match : resolution.rules) {
+    if (!match.upstream->settings.on_demand) continue;
+    if (match.skip == Skip::none) return miss;
+    is_skipped = is_skipped || match.skip == Skip::polled_earlier || match.skip == Skip::cache;
+  }
+  if (is_skipped) miss.message += "; no upstream was asked, and `hansa sync explain " + name.text() + "` says why";
+  return miss;
+}
+
 }  // namespace
 
 oci::RepositoryName MirroredRegistry::local_name(const auth::Access& who, const oci::RepositoryName& requested) const {
@@ -59,8 +72,11 @@ template <class T>
 io::Task<Result<T>> MirroredRegistry::read_local(auth::Access who, oci::RepositoryName local, const Reader<T>& reader) {
   const bool for_mirror = !who.options.mirror.via.empty() && who.options.mirror.via != upstream::stored_only_via;
   HANSA_CO_TRY(Read prepared, co_await prepare_read(std::move(who), local));
+  const bool has_route = prepared.route.has_value();
   Result<T> found = co_await reader(std::move(prepared));
   if (found || found.error().code != ErrorCode::not_found) co_return found;
+  if (!has_route && found.error().subject != Subject::blob)
+    found = explain_skipped_rules(context_, local, found.error());
   co_return explain_miss(context_, local, for_mirror, std::move(found).error());
 }
 

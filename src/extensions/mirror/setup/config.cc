@@ -6,6 +6,7 @@
 #include <cmath>
 #include <cstdlib>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "base/strings.h"
@@ -186,6 +187,21 @@ void warn_about_unreachable_content(const Keys& in, const mirror::UpstreamSettin
   }
 }
 
+// Operators who keep some tags warm beside a cache expect the cache to supply the other tags.
+void warn_about_unserved_tags(const Keys& in, const SyncRegistry& rule, std::span<const SyncRegistry> earlier) {
+  const auto own = mirror::ContentRules::compile(rule.behavior.content, {});
+  if (!own || !rule.behavior.on_demand || mirror::is_periodic(rule.behavior)) return;
+  for (const SyncRegistry& polling : earlier) {
+    if (polling.behavior.on_demand || polling.connection.urls != rule.connection.urls) continue;
+    std::vector<std::string> paths = paths_named_by(polling.behavior);
+    std::erase_if(paths, [&own](const std::string& path) { return !own->overlaps(path); });
+    in.warn_if(!paths.empty(),
+               fmt::format("is not asked for {}, which an earlier rule polls, so a pull of any tag that was not copied "
+                           "gets 404; add \"onDemand\": true to that rule",
+                           strings::join(paths, ", ")));
+  }
+}
+
 std::string bracketed(const std::vector<std::string>& words) {
   std::string out = "[";
   for (const std::string& word : words) out += fmt::format("{}:{}", word.size(), word);
@@ -209,6 +225,7 @@ void read_mirror_feature(const Keys& file, Config& config) {
     out.registries.back().connection.credentials_file = credentials.text();
     const mirror::UpstreamSettings& rule = out.registries.back().behavior;
     warn_about_unreachable_content(entry, rule, named_earlier);
+    warn_about_unserved_tags(entry, out.registries.back(), std::span(out.registries).first(out.registries.size() - 1));
     for (std::string& path : paths_named_by(rule)) named_earlier.push_back(std::move(path));
   }
   const auto has_helper = [](const SyncRegistry& registry) {
