@@ -14,8 +14,6 @@
 namespace hansa::catalog {
 
 inline constexpr std::size_t max_adopted_per_commit = 20;  // Each blob takes up to five compares.
-// The user who appears to have pushed adopted content. A later adoption moves only the tags that still have this user.
-inline constexpr std::string_view adoption_user = "(imported from zot)";
 
 // Returns nullopt if the adoption of the store has not begun.
 Result<std::optional<AdoptionState>> adoption_state(Snapshot& view, std::string_view store);

@@ -191,6 +191,34 @@ Result<Plan> plan_mirror_tag(const Planning& planning, const MirrorChange& chang
   return mirror_plan(std::move(draft));
 }
 
+Result<Plan> plan_set_tag_origins(const Planning& planning, const oci::RepositoryName& name,
+                                  std::span<const TagOrigin> origins) {
+  Draft draft(planning.operation);
+  for (const TagOrigin& origin : origins) {
+    HANSA_TRY(const auto visible, planning.view.tag(name, origin.tag));
+    HANSA_TRY(auto stored, planning.view.tag_record(name, origin.tag));
+    if (visible && stored && stored->record.upstream == origin.upstream && stored->record.conflict == origin.conflict &&
+        stored->record.kept == origin.kept) {
+      continue;
+    }
+    if (!visible || !stored || stored->mod != origin.mod) {
+      return make_error(ErrorCode::precondition, Subject::tag,
+                        "tag " + origin.tag.text() + " of repository " + name.text() + " has just changed");
+    }
+    TagRecord& record = stored->record;
+    record.pushed_mod = record.pushed_at(stored->mod);
+    record.upstream = origin.upstream;
+    record.conflict = origin.conflict;
+    record.kept = origin.kept;
+    draft.replace(keys::tag(name, origin.tag), stored->mod, record);
+  }
+  if (draft.writes() == 0) return Plan{};
+  HANSA_RETURN_IF_ERROR(add_push_guards(planning, name, draft));
+  Plan plan = std::move(draft).plan();
+  plan.repeatable = true;
+  return plan;
+}
+
 Result<Plan> plan_remove_incomplete(const Planning& planning, const oci::RepositoryName& name,
                                     const oci::Digest& digest) {
   const std::string key = keys::incomplete(name, digest);

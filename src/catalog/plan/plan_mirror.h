@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 
 #include "catalog/plan/plan.h"
@@ -41,6 +42,19 @@ Result<Plan> plan_mirror_manifest(const Planning& planning, const MirrorChange& 
 
 // Works like plan_mirror_manifest() for a manifest that exists, and fails with ErrorCode::not_found otherwise.
 Result<Plan> plan_mirror_tag(const Planning& planning, const MirrorChange& change);
+
+// New values for the fields of TagRecord that say which upstream a tag follows.
+struct TagOrigin {
+  oci::Tag tag;
+  Revision mod = 0;  // Of the record that the caller has judged.
+  std::string upstream = {};
+  std::string conflict = {};
+  bool kept = false;
+};
+// Rewrites the tags without changing their digests, times or order. Fails with ErrorCode::precondition if one of them
+// has changed or was deleted. REQUIRES: there are at most max_sweep_records tags.
+Result<Plan> plan_set_tag_origins(const Planning& planning, const oci::RepositoryName& name,
+                                  std::span<const TagOrigin> origins);
 
 // Remove an incomplete manifest with its pending tags, or one pending tag. The plan is empty if there is none.
 Result<Plan> plan_remove_incomplete(const Planning& planning, const oci::RepositoryName& name,

@@ -5,7 +5,6 @@
 
 #include "base/mutant.h"
 #include "base/oci/attachment.h"
-#include "catalog/plan/plan_adoption.h"
 #include "catalog/plan/plan_kind.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/covered_links.h"
@@ -13,6 +12,7 @@
 #include "catalog/query/history.h"
 #include "catalog/query/purges.h"
 #include "catalog/query/reachability.h"
+#include "catalog/records/adoption_records.h"
 #include "catalog/records/mirror_records.h"
 
 namespace hansa::catalog {

@@ -4,6 +4,7 @@
 
 #include "base/mutant.h"
 #include "catalog/query/repository_kind.h"
+#include "catalog/records/adoption_records.h"
 
 namespace hansa::catalog {
 namespace {
@@ -88,6 +89,9 @@ Result<MirrorTag> mirror_tag(Snapshot& view, const oci::RepositoryName& name, co
     state.upstream = stored->record.upstream;
     HANSA_TRY(const bool has_upstream, state.upstream.empty() ? is_cache(view, name) : true);
     state.pushed = !has_upstream && !mutant(Mutant::upstream_moves_pushed_tag);
+    const TagRecord& record = stored->record;
+    const bool is_imported = record.pushed_by == adoption_user || !record.imported_from.empty();
+    state.has_unknown_origin = state.pushed && is_imported && !record.kept;
   }
   HANSA_TRY(auto row, find_stored<PendingTag>(view, keys::pending_tag(name, tag)));
   if (!row) return state;

@@ -73,7 +73,9 @@ struct MirrorTag {
   std::optional<oci::Digest> digest;  // Unset if there is no such tag.
   std::string upstream;               // Empty if the tag was pushed or imported.
   bool pushed = false;                // It has no upstream, and its repository is hosted.
-  bool pending = false;               // `digest` comes from a PendingTag, so Snapshot::tag() does not know it.
+  // It counts as pushed, but an import wrote it, so the former registry may have copied it from an upstream.
+  bool has_unknown_origin = false;
+  bool pending = false;  // `digest` comes from a PendingTag, so Snapshot::tag() does not know it.
 };
 Result<MirrorTag> mirror_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Tag& tag);
 

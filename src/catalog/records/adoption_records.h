@@ -10,6 +10,9 @@
 
 namespace hansa::catalog {
 
+// The user who appears to have pushed adopted content. A later adoption moves only the tags that still have this user.
+inline constexpr std::string_view adoption_user = "(imported from zot)";
+
 enum class AdoptionState : std::uint8_t {
   running,   // No node with this store becomes ready, and no node collects garbage.
   complete,  // Hansa deletes none of zot's objects.

@@ -191,6 +191,9 @@ struct TagRecord : RecordBase {
   Revision pushed_mod = 0;
   std::string upstream;       // As in ManifestRecord.
   std::string imported_from;  // See oci::imported_from_header. Any other push of the tag clears it.
+  // The upstream of a polling rule that has this imported tag with another digest. Empty if none is known.
+  std::string conflict;
+  bool kept = false;  // An administrator has accepted that the tag follows no upstream.
   Revision pushed_at(Revision mod) const { return pushed_mod != 0 ? pushed_mod : mod; }
 };
 

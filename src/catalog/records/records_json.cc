@@ -107,6 +107,8 @@ void for_fields(Is<TagRecord> auto& record, auto field) {
   field.sparse("pushed", record.pushed_mod);
   field.sparse("from", record.upstream);
   field.sparse("imported", record.imported_from);
+  field.sparse("conflict", record.conflict);
+  field.sparse("kept", record.kept);
 }
 
 constinit const Codec<TagRecord> TagRecord::codec = json::codec<TagRecord>("tag");

@@ -31,6 +31,8 @@ struct CopyRequest {
   // All tags of `remote`, sorted, if the caller has just listed them. Absent cosign tags then cost no request.
   std::shared_ptr<const std::vector<oci::Tag>> listed_tags = nullptr;
   std::optional<oci::Digest> unless = {};  // Nothing is copied if the upstream's tag points to this digest.
+  // Returns true if an imported tag with this digest may begin to follow the upstream. Null stands for false.
+  std::function<bool(const oci::Tag&, const oci::Digest&)> may_adopt = nullptr;
 };
 
 enum class CopyResult : std::uint8_t {
@@ -38,6 +40,7 @@ enum class CopyResult : std::uint8_t {
   unchanged,     // Everything was here already, and nothing was committed.
   pushed_tag,    // A client pushed the tag here, or changed it during the copy. It was left alone.
   foreign_tag,   // The tag came from another upstream, and was left alone.
+  conflict,      // The tag was imported with another digest than the upstream has. It was marked, and not moved.
   not_signed,    // Skipped because of UpstreamSettings::only_signed.
   not_retained,  // Skipped because of CopyRequest::unless.
   purged,        // Skipped because of catalog::is_purge_refusal().

@@ -35,6 +35,7 @@ class AssembledMirror final : public Mirror {
     ImageCopy image(context_, manifests_, target, request.on_progress);
     image.listed_tags = request.listed_tags;
     image.unless = request.unless;
+    image.may_adopt = request.may_adopt;
     if (request.listed_tags) {
       co_await times_.note_listing(target, request.listed_tags);
       image.times = &times_;

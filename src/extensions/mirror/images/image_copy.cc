@@ -86,7 +86,12 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
     co_return CopyResult::unchanged;
   }
   catalog::TagClaim claim{local_tag.value_or(*tag), {}};
-  HANSA_CO_TRY(const auto before, context_.ports.catalog.read(catalog::mirror_tag, target_.local, claim.tag));
+  HANSA_CO_TRY(auto before, context_.ports.catalog.read(catalog::mirror_tag, target_.local, claim.tag));
+  if (before.has_unknown_origin && may_adopt && may_adopt(claim.tag, *before.digest)) {
+    HANSA_CO_TRY(const CopyResult adopted, co_await adopt_tag(claim.tag, before));
+    if (adopted != CopyResult::unchanged) co_return adopted;
+    HANSA_CO_TRY(before, context_.ports.catalog.read(catalog::mirror_tag, target_.local, claim.tag));
+  }
   if (!follows(before, target_.claim())) co_return before.pushed ? CopyResult::pushed_tag : CopyResult::foreign_tag;
   claim.seen = before.version;
   HANSA_CO_TRY(digest, co_await target_.client().resolve(target_.source, reference));
@@ -104,6 +109,22 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
   if (!moved && moved.error().code == ErrorCode::precondition) co_return CopyResult::pushed_tag;
   if (!moved) co_return moved.error();
   tag_moved_ = tag_moved_ || *moved;
+  co_return CopyResult::unchanged;
+}
+
+io::Task<Result<CopyResult>> ImageCopy::adopt_tag(oci::Tag tag, catalog::MirrorTag state) {
+  HANSA_CO_TRY(const oci::Digest theirs, co_await target_.client().resolve(target_.source, tag));
+  const bool is_same = theirs == state.digest;
+  catalog::TagOrigin origin{.tag = std::move(tag), .mod = state.version.tag};
+  (is_same ? origin.upstream : origin.conflict) = target_.name();
+  const catalog::Planner plan = [&](const catalog::Planning& planning) {
+    return plan_set_tag_origins(planning, target_.local, {&origin, 1});
+  };
+  const auto marked = co_await context_.ports.catalog.submit(plan);
+  if (!marked && marked.error().code == ErrorCode::precondition) co_return CopyResult::pushed_tag;
+  if (!marked) co_return marked.error();
+  if (!is_same) co_return CopyResult::conflict;
+  HANSA_CO_RETURN_IF_ERROR(co_await context_.ports.catalog.barrier());
   co_return CopyResult::unchanged;
 }
 

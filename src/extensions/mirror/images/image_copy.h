@@ -26,8 +26,9 @@ class ImageCopy {
             MirroredManifests::Progress on_progress = nullptr)
       : context_(context), manifests_(manifests), target_(std::move(target)), on_progress_(std::move(on_progress)) {}
 
-  std::shared_ptr<const std::vector<oci::Tag>> listed_tags;  // As in CopyRequest, like the next one.
+  std::shared_ptr<const std::vector<oci::Tag>> listed_tags;  // As in CopyRequest, like the next two.
   std::optional<oci::Digest> unless;
+  decltype(CopyRequest::may_adopt) may_adopt;
   SyncedTimes* times = nullptr;  // If null, a new tag counts as pushed at its arrival.
 
   // `local_tag` replaces the tag in `reference` as the tag to set.
@@ -45,6 +46,9 @@ class ImageCopy {
  private:
   io::Task<Result<CopyResult>> copy_root(oci::Reference reference, std::optional<oci::Tag> local_tag,
                                          const PlatformFilter& platforms, oci::Digest& digest);
+  // Lets a tag of unknown origin follow the upstream if both have the same digest, and otherwise marks the conflict.
+  // Returns CopyResult::unchanged if the tag now follows.
+  io::Task<Result<CopyResult>> adopt_tag(oci::Tag tag, catalog::MirrorTag state);
   // Does nothing if `subject` is set and is not the subject of the manifest.
   io::Task<Result<void>> copy_tree(oci::Digest digest, const PlatformFilter& platforms, std::size_t depth,
                                    std::optional<oci::Digest> subject = std::nullopt);

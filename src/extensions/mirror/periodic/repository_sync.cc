@@ -55,6 +55,24 @@ io::Task<Result<std::vector<oci::Tag>>> mirrored_tags(catalog::Catalog& catalog,
   co_return tags;
 }
 
+const char* reason_for_skipping(CopyResult result) {
+  switch (result) {
+    case CopyResult::pushed_tag: return "a client pushed this tag here, or it was imported and is immutable or kept";
+    case CopyResult::foreign_tag: return "the tag came from another upstream; see `hansa sync resolve --help`";
+    case CopyResult::conflict: return "the tag was imported with another image; see `hansa sync resolve --help`";
+    case CopyResult::not_signed: return "it is not signed";
+    case CopyResult::not_retained: return "the retention policy would remove it";
+    case CopyResult::purged: return "its content was purged here; delete it at the upstream too";
+    case CopyResult::copied:
+    case CopyResult::unchanged: break;
+  }
+  return "";
+}
+
+bool needs_an_operator(CopyResult result) {
+  return result == CopyResult::foreign_tag || result == CopyResult::conflict || result == CopyResult::purged;
+}
+
 // Returns false if the view cannot be read. The check of the tag then reports that.
 bool lacks_tag(catalog::Catalog& catalog, const RepositoryPlan& work, const oci::Tag& tag) {
   const auto stored = catalog.read(&catalog::Snapshot::tag, work.local, tag);
@@ -315,6 +333,10 @@ io::Task<Result<Tally>> RepositorySync::sync_tag(oci::RepositoryName remote, oci
                       .platforms = upstream_->rules.platforms(remote)};
   request.listed_tags = std::move(listed);
   request.unless = unless;
+  request.may_adopt = [this, name = request.local](const oci::Tag& imported, const oci::Digest& digest) {
+    const maintenance::IsImmutable& is_immutable = ports_.maintenance.is_immutable;
+    return is_periodic(*upstream_) && !(is_immutable && is_immutable(name, imported, digest));
+  };
   CopyProgress bytes;
   double credited = 0;
   if (watch_ != nullptr) {
@@ -352,18 +374,9 @@ Tally RepositorySync::success(const std::string& what, const CopyOutcome& outcom
     tally.unchanged = 1;
   } else {
     tally.skipped = 1;
-    const char* reason = ": it is not signed";
-    if (outcome.result == CopyResult::pushed_tag) reason = ": a client pushed this tag here";
-    if (outcome.result == CopyResult::foreign_tag) {
-      reason = ": the tag came from another upstream; to let this one supply it, delete the tag here";
-      tally.skips.push_back(what + reason);
-    }
-    if (outcome.result == CopyResult::purged) {
-      reason = ": its content was purged here; delete it at the upstream too";
-      tally.skips.push_back(what + reason);
-    }
-    if (outcome.result == CopyResult::not_retained) reason = ": the retention policy would remove it";
-    announce("skipped " + what + reason);
+    const std::string line = what + ": " + reason_for_skipping(outcome.result);
+    if (needs_an_operator(outcome.result)) tally.skips.push_back(line);
+    announce("skipped " + line);
   }
   counters_.update(upstream_->client->name(), [&](Counters& counters) {
     counters.copied_tags += tally.copied;
