@@ -543,6 +543,28 @@ paths:
       responses:
         '200': {$ref: '#/components/responses/Stream'}
         default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/sync/stale-tags:
+    post:
+      operationId: resolveStaleTags
+      tags: [administration]
+      summary: Lets the stale tags that match a pattern follow an upstream again, or keeps them as they are.
+      description: |
+        An item is a line about one tag. The result has `dryRun` and the counts `changed`, `unchanged` and `refused`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [pattern, choice]
+              properties:
+                pattern: {type: string, description: 'A pattern of repositories, optionally with a colon and one of tags.'}
+                choice: {type: string, enum: [upstream, keep]}
+                confirm: {type: boolean, description: Without it nothing changes.}
+      responses:
+        '200': {$ref: '#/components/responses/Stream'}
+        default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/admin/sync/caches:
     get:
       operationId: listCaches
@@ -2841,6 +2863,7 @@ components:
         degraded: {type: array, items: {type: string}, description: The current problems.}
         read_only: {type: string, description: The reason. Present while the registry is read-only.}
         upstream_pauses: {type: array, items: {type: string}, description: Present while this node holds back requests to an upstream.}
+        stale_tags: {type: array, items: {type: string}, description: The first repositories whose tags no longer follow an upstream.}
         access_suspended: {type: boolean, description: Present while access that a restore has suspended awaits its review.}
         drift:
           type: array
@@ -3122,7 +3145,7 @@ components:
         refusal: {type: string}
     KindChangeTotals:
       type: object
-      description: The result of setRepositoryKinds.
+      description: The result of setRepositoryKinds and of resolveStaleTags.
       required: [dryRun, changed, unchanged, refused]
       properties:
         dryRun: {type: boolean}

@@ -117,7 +117,7 @@ ROWS = [
         )
     ),
     *(Row('GET', f'{H}/admin/sync/{path}', ADMIN_OR_KEY) for path in ('kinds', 'caches')),
-    Row('POST', H + '/admin/sync/kinds', ADMINISTRATOR),
+    *(Row('POST', f'{H}/admin/sync/{path}', ADMINISTRATOR) for path in ('kinds', 'stale-tags')),
     Row('PATCH DELETE', H + '/admin/users/{user}', ADMINISTRATOR),
     Row('DELETE', H + '/admin/names', ADMINISTRATOR),
     Row('GET DELETE', H + '/admin/cache-credentials', ADMINISTRATOR),

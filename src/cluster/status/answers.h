@@ -336,6 +336,7 @@ struct ClusterStatus {
   bool access_suspended = false;
   std::vector<std::string> retention_waits = {};
   std::vector<std::string> upstream_pauses = {};
+  std::vector<std::string> stale_tags = {};
   std::optional<std::vector<CacheNode>> cache_nodes = {};
   std::optional<Space> space = {};
 };
@@ -362,6 +363,7 @@ void for_fields(Is<ClusterStatus> auto& self, auto field) {
   field.sparse("access_suspended", self.access_suspended);
   field.sparse("retention_waits", self.retention_waits);
   field.sparse("upstream_pauses", self.upstream_pauses);
+  field.sparse("stale_tags", self.stale_tags);
   field.sparse("cache_nodes", self.cache_nodes);
   field.sparse("space", self.space);
 }

@@ -75,6 +75,7 @@ io::Task<Result<http::Response>> scrape(Call& call) {
 // Removes the texts of a cluster status that may name a repository.
 void remove_private_texts(answers::ClusterStatus& status) {
   status.retention_waits.clear();
+  status.stale_tags.clear();
   for (answers::Job& job : status.jobs) {
     if (job.last_result && !job.last_result->error.empty())
       job.last_result->error = "an administrator can see the reason";

@@ -470,6 +470,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v2/_hansa/admin/sync/stale-tags": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Lets the stale tags that match a pattern follow an upstream again, or keeps them as they are.
+         * @description An item is a line about one tag. The result has `dryRun` and the counts `changed`, `unchanged` and `refused`.
+         */
+        post: operations["resolveStaleTags"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v2/_hansa/admin/sync/caches": {
         parameters: {
             query?: never;
@@ -2093,6 +2113,8 @@ export interface components {
             read_only?: string;
             /** @description Present while this node holds back requests to an upstream. */
             upstream_pauses?: string[];
+            /** @description The first repositories whose tags no longer follow an upstream. */
+            stale_tags?: string[];
             /** @description Present while access that a restore has suspended awaits its review. */
             access_suspended?: boolean;
             /** @description The settings that differ between members. */
@@ -2369,7 +2391,7 @@ export interface components {
             losses: string[];
             refusal?: string;
         };
-        /** @description The result of setRepositoryKinds. */
+        /** @description The result of setRepositoryKinds and of resolveStaleTags. */
         KindChangeTotals: {
             dryRun: boolean;
             changed: number;
@@ -3417,6 +3439,30 @@ export interface operations {
             default: components["responses"]["Error"];
         };
     };
+    resolveStaleTags: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description A pattern of repositories, optionally with a colon and one of tags. */
+                    pattern: string;
+                    /** @enum {string} */
+                    choice: "upstream" | "keep";
+                    /** @description Without it nothing changes. */
+                    confirm?: boolean;
+                };
+            };
+        };
+        responses: {
+            200: components["responses"]["Stream"];
+            default: components["responses"]["Error"];
+        };
+    };
     listCaches: {
         parameters: {
             query?: {
@@ -4203,6 +4249,8 @@ export interface operations {
                         targets: string[];
                         /** @description A push mirror deletes the image at its target once it is gone here. */
                         sentToTargets?: boolean;
+                        /** @description The repositories from which polling rules copy. */
+                        upstreams?: string[];
                     };
                 };
             };

@@ -4,13 +4,13 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <string_view>
 #include <utility>
 
 #include "base/io/wait.h"
 #include "base/strings.h"
 #include "catalog/query/usage.h"
+#include "extensions/mirror/kinds/stale_tags.h"
 
 namespace hansa::mirror::kinds {
 namespace {
@@ -64,17 +64,10 @@ RuleVerdict judge_rule(const std::shared_ptr<const Upstream>& rule, const oci::R
 Result<std::string> problem_of_cache(catalog::Snapshot& view, const Upstreams& upstreams,
                                      const oci::RepositoryName& name, const catalog::NameState& state) {
   if (state.is_dropped) return std::string("it is being removed");
-  std::set<std::string> asked;
-  for (const RuleMatch& match : resolve_name(upstreams, name, state).reaching()) {
-    asked.insert(match.upstream->addresses.begin(), match.upstream->addresses.end());
-  }
-  if (asked.empty()) return std::string("no rule fills it");
-  HANSA_TRY(const auto tags, view.tag_details(name, "", max_tags_per_summary));
-  for (const catalog::TagDetail& tag : tags) {
-    const std::string& source = tag.record.upstream;
-    if (!source.empty() && !asked.contains(source)) return "it has tags from " + source + ", which is no longer asked";
-  }
-  return std::string();
+  if (resolve_name(upstreams, name, state).reaching().empty()) return std::string("no rule fills it");
+  HANSA_TRY(const auto page, StaleTagScan(upstreams, name).next(view));
+  if (page.empty()) return std::string();
+  return "it has tags from " + page.front().tags.front().stored.record.upstream + ", which is no longer asked";
 }
 
 Result<CacheSummary> summarize_cache(catalog::Snapshot& view, const Upstreams& upstreams,
@@ -182,21 +175,23 @@ io::Task<Result<std::vector<std::string>>> list_skips(catalog::Catalog& catalog,
                co_await catalog.read(catalog::Freshness::local, io::Pool::query, namespace_names));
   std::vector<std::string> skips = skips_of_rules(upstreams, namespaces);
 
-  std::vector<std::string> stale;
+  std::vector<std::string> hosted;
   std::string after;
   auto step = [&]() -> Result<bool> {
-    HANSA_TRY(const CachePage page, catalog.read(list_caches, upstreams, after));
-    for (const CacheSummary& cache : page.caches) {
-      if (!cache.problem.empty()) stale.push_back(cache.name + " (" + cache.problem + ")");
+    HANSA_TRY(const auto kinds, catalog.read(catalog::list_kinds, "", after, max_kinds_per_page));
+    for (const auto& [name, kind] : kinds) {
+      const bool is_meant_as_cache = resolve_name(upstreams, name, {}).kind == RepositoryKind::cache;
+      if (kind == RepositoryKind::hosted && is_meant_as_cache) hosted.push_back(name.text());
+      after = name.text();
     }
-    after = page.next;
-    return after.empty();
+    return kinds.size() < max_kinds_per_page;
   };
   HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::query, std::move(step)));
-  if (stale.empty()) co_return skips;
+  if (hosted.empty()) co_return skips;
   skips.push_back(
-      "these caches have content that is neither updated nor evicted: " + list_names(std::move(stale)) +
-      "; remove one with `hansa sync set-kind NAME free --drop`, or keep it with `hansa sync set-kind NAME hosted`");
+      "these repositories lie below the destination of an on-demand rule, but are hosted, so that rule is not "
+      "asked for them: " +
+      list_names(std::move(hosted)) + "; to change that, see `hansa sync set-kind NAME cache`");
   co_return skips;
 }
 

@@ -16,8 +16,7 @@ namespace hansa::mirror::kinds {
 
 inline constexpr std::size_t max_listed_names = 10;  // In one sentence.
 inline constexpr std::size_t max_caches_per_page = 50;
-inline constexpr std::size_t max_kinds_per_page = 1000;    // Including the hosted ones, which are not listed.
-inline constexpr std::size_t max_tags_per_summary = 1000;  // So many tags of a cache are checked for their upstream.
+inline constexpr std::size_t max_kinds_per_page = 1000;  // Including the hosted ones, which are not listed.
 
 // Returns a text such as "a, b, c and 5 more".
 std::string list_names(std::vector<std::string> names);
@@ -28,8 +27,8 @@ Explanation explain_name(const Upstreams& upstreams, const oci::RepositoryName& 
 // Lists the caches whose names follow `after`, including empty ones.
 Result<CachePage> list_caches(catalog::Snapshot& view, const Upstreams& upstreams, const std::string& after);
 
-// Returns sentences that say which names the on-demand rules leave out, and which caches are no longer updated. Each
-// has a remedy. A polling rule reports its own in periodic::Tally::skips.
+// Returns sentences that say which names the on-demand rules leave out. Each has a remedy. A polling rule reports its
+// own in periodic::Tally::skips.
 io::Task<Result<std::vector<std::string>>> list_skips(catalog::Catalog& catalog, const Upstreams& upstreams);
 
 }  // namespace hansa::mirror::kinds

@@ -57,13 +57,16 @@ Result<Losses> losses_of_caching(catalog::Snapshot& view, const oci::RepositoryN
       "standbys remove their copy, and pushes are refused"};
 }
 
-io::Task<Result<Losses>> losses_of_hosting(catalog::Catalog& catalog, const oci::RepositoryName& name) {
-  Losses losses{"its images count as your own and no longer follow the upstream; those without a tag become garbage"};
+io::Task<Result<Losses>> losses_of_hosting(catalog::Catalog& catalog, const oci::RepositoryName& name, bool is_polled) {
+  Losses losses{
+      is_polled
+          ? "a polling rule then updates the tags that came from its upstream; images without a tag become garbage"
+          : "its images count as your own and no longer follow the upstream; those without a tag become garbage"};
   std::vector<std::string> partial;
   std::optional<oci::Digest> after;
   auto step = [&] { return catalog.read(find_partial_images, name, after, partial); };
   HANSA_CO_RETURN_IF_ERROR(co_await io::until_done(io::Pool::query, std::move(step)));
-  if (!partial.empty()) {
+  if (!partial.empty() && !is_polled) {
     losses.push_back(
         fmt::format("these images lack platforms, which pulls will no longer fetch: {}; while the repository is a "
                     "cache, `hansa sync run {}:TAG` completes one",

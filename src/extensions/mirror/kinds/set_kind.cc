@@ -13,6 +13,7 @@
 #include "catalog/plan/plan_mirror.h"
 #include "extensions/mirror/kinds/explain.h"
 #include "extensions/mirror/kinds/losses.h"
+#include "extensions/mirror/kinds/resolve_tags.h"
 #include "registry/auth/audited_change.h"
 
 namespace hansa::mirror::kinds {
@@ -23,6 +24,7 @@ enum class KindAction : std::uint8_t { none, drop, make_hosted, make_cache, free
 struct KindDecision {
   KindAction action = KindAction::none;
   catalog::KindClaim claim = {};
+  bool is_polled = false;  // A polling rule reaches the repository once it is hosted.
 };
 
 Error kind_refusal(std::string message) {
@@ -41,7 +43,10 @@ Result<KindDecision> decide_change(const Upstreams& upstreams, const KindRequest
     if (state.is_dropped) return kind_refusal("the cache is being removed; add --drop to finish that");
     if (!request.kind) return kind_refusal("a cache becomes free only without its content; add --drop to discard that");
   }
-  if (request.kind == RepositoryKind::hosted) return KindDecision{KindAction::make_hosted};
+  if (request.kind == RepositoryKind::hosted) {
+    state.kind = RepositoryKind::hosted;
+    return KindDecision{KindAction::make_hosted, {}, !resolve_name(upstreams, name, state).reaching().empty()};
+  }
   if (!request.kind) {
     if (!request.drop) return KindDecision{KindAction::free};
     if (request.pattern.text() != name.text()) return KindDecision{};
@@ -101,7 +106,8 @@ class KindChanger {
   io::Task<Result<Losses>> preview() {
     if (!state_.kind) co_return Losses{};
     if (decision_.action == KindAction::drop) co_return catalog_.read(losses_of_dropping, name_);
-    if (decision_.action == KindAction::make_hosted) co_return co_await losses_of_hosting(catalog_, name_);
+    if (decision_.action == KindAction::make_hosted)
+      co_return co_await losses_of_hosting(catalog_, name_, decision_.is_polled);
     if (decision_.action == KindAction::make_cache)
       co_return catalog_.read(losses_of_caching, name_, decision_.claim.upstream);
     co_return catalog_.read([this](catalog::Snapshot& view) -> Result<Losses> {
@@ -156,6 +162,12 @@ io::Task<Result<std::optional<KindChange>>> set_one_kind(catalog::Catalog& catal
   if (decision->action == KindAction::none) co_return std::nullopt;
   KindChanger changer(catalog, request, name, state, *decision);
   Result<Losses> losses = co_await changer.run();
+  if (losses && request.confirmed && decision->action == KindAction::make_hosted && !decision->is_polled) {
+    // The administrator has just accepted that these tags stop following their upstream.
+    HANSA_CO_TRY(auto pattern, oci::Glob::compile(name.text()));
+    const ResolveRequest keep{.repositories = std::move(pattern), .confirmed = true};
+    HANSA_CO_RETURN_IF_ERROR(co_await resolve_tags(catalog, upstreams, keep, nullptr));
+  }
   if (losses) {
     change.losses = *std::move(losses);
   } else if (concerns_one_repository(losses.error())) {

@@ -39,6 +39,16 @@ Examples:
   hansa sync set-kind 'old/**' hosted          Keep what these caches hold
   hansa sync set-kind 'hub/**' free --drop     Remove these caches; this also works at a standby)";
 
+constexpr const char* resolve_help =
+    R"(A tag is stale if it came from an upstream that no longer updates it, or if it was imported and the upstream of
+a polling rule has another image under it. `hansa cluster status` names stale tags until you decide.
+With `upstream`, the next round or pull replaces the image. Tags that clients have pushed are never selected.
+Without --confirm, the command only lists the tags. It exits with 1 if a tag was refused.
+
+Examples:
+  hansa sync resolve 'team/**:latest' upstream   Let these tags follow the rule that reaches them now
+  hansa sync resolve 'team/**' keep              Keep the images, for example at the end of a migration)";
+
 template <class Report>
 Result<Report> read_sync_report(const Json& json) {
   Report report;
@@ -128,7 +138,23 @@ Result<void> set_kind(Call& call) {
   return {};
 }
 
-void print_upstream_pauses(const answers::ClusterStatus& status) {
+Result<void> resolve_stale_tags(Call& call) {
+  const auto on_line = [print = call.json() ? print_note : print_line](const Json& line) {
+    if (const auto omitted = json_number(line, "omitted"); omitted != 0) {
+      print_note(format_count(omitted, "tag is", "tags are") + " not shown, because the output was read too slowly");
+    }
+    if (const auto item = find_json_string(line, "item")) print(*item);
+  };
+  HANSA_TRY(const Json answer,
+            call.stream({.method = "POST", .path = api::stale_tags_path, .body = call.fields()}, on_line));
+  HANSA_TRY(const auto totals, read_sync_report<mirror::kinds::ChangeTotals>(answer));
+  call.print(answer, format_tag_totals(totals));
+  if (totals.refused > 0) call.set_exit_code(command_failed);
+  return {};
+}
+
+void print_mirror_warnings(const answers::ClusterStatus& status) {
+  for (const std::string& line : status.stale_tags) print_line("warning: " + line);
   for (const std::string& pause : status.upstream_pauses) print_line("warning: " + pause);
 }
 
@@ -161,9 +187,15 @@ void add_sync_command(Commands& commands) {
              flag("--confirm", "Make the change, instead of saying what may be lost").field("confirm")})
       .details(set_kind_help)
       .anywhere(set_kind);
+  command.verb("resolve", "Let stale tags follow an upstream again, or keep them as they are")
+      .with({argument("PATTERN", "REPOSITORY or REPOSITORY:TAG, which may both be patterns").field("pattern"),
+             argument("CHOICE", "upstream or keep").field("choice"),
+             flag("--confirm", "Make the change, instead of listing the tags").field("confirm")})
+      .details(resolve_help)
+      .anywhere(resolve_stale_tags);
   commands.find("serve").with(
       {text_option("--mirror", "URL", "Cache this registry, without a configuration").repeated().excludes("CONFIG")});
-  commands.status_printers.push_back(print_upstream_pauses);
+  commands.status_printers.push_back(print_mirror_warnings);
   commands.before_serving.emplace_back(serve_as_mirror);
 }
 

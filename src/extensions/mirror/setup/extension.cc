@@ -17,6 +17,7 @@
 #include "extensions/history/owners.h"
 #include "extensions/mirror/kinds/dropped_caches.h"
 #include "extensions/mirror/kinds/explain.h"
+#include "extensions/mirror/kinds/stale_tags.h"
 #include "extensions/mirror/mirror.h"
 #include "extensions/mirror/periodic/periodic.h"
 #include "extensions/mirror/periodic/report_json.h"
@@ -199,12 +200,15 @@ Result<api::LongOperation> prepare_sync(mirror::periodic::Periodic& periodic, ap
 }
 
 api::JsonAnswer mirror_status(catalog::Catalog& catalog, const mirror::Mirror& mirror,
-                              mirror::periodic::Periodic& periodic, api::AdminCall& call) {
+                              mirror::periodic::Periodic& periodic, mirror::kinds::StaleTagReport& stale_tags,
+                              api::AdminCall& call) {
   mirror::periodic::SyncStatus status;
   HANSA_CO_TRY(status.upstreams, co_await periodic.status());
   if (api::may_see_errors(call)) {
     const auto rules = mirror.upstreams();
     HANSA_CO_TRY(status.skips, co_await mirror::kinds::list_skips(catalog, *rules));
+    HANSA_CO_TRY(const auto stale, co_await stale_tags.read(catalog, rules));
+    status.skips.insert(status.skips.end(), stale.lines.begin(), stale.lines.end());
     co_return json_of(status);
   }
   for (auto& upstream : status.upstreams) {
@@ -215,17 +219,6 @@ api::JsonAnswer mirror_status(catalog::Catalog& catalog, const mirror::Mirror& m
     }
   }
   co_return json_of(status);
-}
-
-// Adds the pauses to the node's status. They do not change its health, because the node itself works.
-io::Task<Result<answers::ClusterStatus>> with_upstream_pauses(io::Task<Result<answers::ClusterStatus>> status,
-                                                              mirror::Mirror& mirror) {
-  HANSA_CO_TRY(answers::ClusterStatus shown, co_await std::move(status));
-  const auto upstreams = mirror.upstreams();
-  for (const auto& upstream : *upstreams) {
-    for (const std::string& pause : upstream->client->pauses()) shown.upstream_pauses.push_back(pause);
-  }
-  co_return shown;
 }
 
 struct UpstreamNumbers {
@@ -385,22 +378,26 @@ class MirrorExtension final : public Extension {
 
  private:
   void apply_upstreams();
+  io::Task<Result<answers::ClusterStatus>> cluster_status();
   void export_metrics(metrics::Registry& registry) const;
 
   Host& host_;
   MirrorPart& part_;
   const config::Http* next_access_ = nullptr;
+  decltype(Endpoints::status) inner_status_;
+  mirror::kinds::StaleTagReport stale_tags_;
 };
 
 Result<void> MirrorExtension::start(const config::Config& /*config*/, Endpoints& endpoints) {
   apply_upstreams();
   endpoints.registry = &part_.mirror->registry();
-  endpoints.status = [this, inner = endpoints.status] { return with_upstream_pauses(inner(), *part_.mirror); };
+  inner_status_ = std::exchange(endpoints.status, [this] { return cluster_status(); });
   endpoints.routes.push_back(
       api::json_route({http::Method::get, api::upstreams_path, api::Need::status, catalog::modes::serving},
                       std::bind_front(mirror_status, std::ref(host_.node.catalog()), std::cref(*part_.mirror),
-                                      std::ref(*part_.periodic))));
-  mirror::kinds::add_kind_routes(endpoints.routes, host_.node.catalog(), *part_.mirror);
+                                      std::ref(*part_.periodic), std::ref(stale_tags_))));
+  mirror::kinds::add_kind_routes(endpoints.routes, host_.node.catalog(), *part_.mirror,
+                                 host_.node.components().maintenance);
   endpoints.routes.push_back(
       api::stream_route({http::Method::post, api::sync_path, api::Need::full_admin, catalog::modes::writable},
                         std::bind_front(prepare_sync, std::ref(*part_.periodic))));
@@ -423,6 +420,23 @@ void MirrorExtension::apply_upstreams() {
     part_.mirror->set_upstreams(upstreams);
     if (!upstreams.empty() && !part_.periodic_scope) part_.periodic->start(part_.periodic_scope.emplace(executor));
   });
+}
+
+// A pause does not change the health, because it ends by itself. Stale tags need a decision.
+io::Task<Result<answers::ClusterStatus>> MirrorExtension::cluster_status() {
+  HANSA_CO_TRY(answers::ClusterStatus shown, co_await inner_status_());
+  const auto upstreams = part_.mirror->upstreams();
+  for (const auto& upstream : *upstreams) {
+    for (const std::string& pause : upstream->client->pauses()) shown.upstream_pauses.push_back(pause);
+  }
+  auto stale = co_await stale_tags_.read(host_.node.catalog(), upstreams);
+  if (!stale || stale->repositories == 0) co_return shown;
+  if (shown.health == "healthy") shown.health = "degraded";
+  shown.degraded.push_back(fmt::format(
+      "{} tags that no longer follow an upstream; see `hansa sync status`",
+      stale->repositories == 1 ? "1 repository has" : fmt::format("{} repositories have", stale->repositories)));
+  shown.stale_tags = std::move(stale->lines);
+  co_return shown;
 }
 
 void MirrorExtension::export_metrics(metrics::Registry& registry) const {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "extensions/mirror/kinds/explain.h"
+#include "extensions/mirror/kinds/resolve_tags.h"
 #include "extensions/mirror/kinds/set_kind.h"
 #include "extensions/mirror/setup/commands.h"
 #include "host/api/admin/route.h"
@@ -17,6 +18,7 @@ namespace {
 struct KindPorts {
   catalog::Catalog& catalog;
   const Mirror& mirror;
+  const maintenance::Options& maintenance;
 };
 
 api::JsonAnswer get_explanation(KindPorts ports, api::AdminCall& call) {
@@ -84,10 +86,39 @@ Result<api::LongOperation> prepare_kind_changes(KindPorts ports, api::AdminCall&
                                             auth::Audit(call.services.audit), std::move(author)));
 }
 
+api::JsonAnswer stream_resolutions(KindPorts ports, ResolveRequest request, api::Progress& progress) {
+  const auto upstreams = ports.mirror.upstreams();
+  const auto report = [&progress](const std::string& line) { progress.add(line); };
+  HANSA_CO_TRY(const ChangeTotals totals, co_await resolve_tags(ports.catalog, *upstreams, request, report));
+  co_return json_of(totals);
+}
+
+Result<api::LongOperation> prepare_resolutions(KindPorts ports, api::AdminCall& call) {
+  RequestFields& body = call.body;
+  const auto pattern = body.required<std::string>("pattern");
+  const auto choice = body.required<std::string>("choice");
+  const std::size_t colon = pattern.find(':');
+  auto repositories = oci::Glob::compile(pattern.substr(0, colon));
+  auto tags = oci::Glob::compile(colon == std::string::npos ? "*" : pattern.substr(colon + 1));
+  const Result<void> usable = repositories ? repositories->require_matchable() : Result<void>(repositories.error());
+  if (!usable || !tags) body.refuse("pattern", (usable ? tags.error() : usable.error()).message);
+  if (choice != "upstream" && choice != "keep") body.refuse("choice", "must be upstream or keep");
+  const bool confirmed = body.flag("confirm");
+  HANSA_RETURN_IF_ERROR(call.finish());
+  if (confirmed) call.audit(choice == "keep" ? "stale_tags_kept" : "stale_tags_followed", pattern);
+  ResolveRequest request{.repositories = *std::move(repositories),
+                         .tags = *std::move(tags),
+                         .choice = choice == "keep" ? TagChoice::keep : TagChoice::upstream,
+                         .confirmed = confirmed,
+                         .is_immutable = ports.maintenance.is_immutable};
+  return api::LongOperation(std::bind_front(stream_resolutions, ports, std::move(request)));
+}
+
 }  // namespace
 
-void add_kind_routes(std::vector<api::Route>& routes, catalog::Catalog& catalog, const Mirror& mirror) {
-  const KindPorts ports{catalog, mirror};
+void add_kind_routes(std::vector<api::Route>& routes, catalog::Catalog& catalog, const Mirror& mirror,
+                     const maintenance::Options& maintenance) {
+  const KindPorts ports{catalog, mirror, maintenance};
   routes.push_back(api::json_route({http::Method::get, api::kinds_path, api::Need::admin, catalog::modes::serving},
                                    std::bind_front(get_explanation, ports)));
   routes.push_back(api::json_route({http::Method::get, api::caches_path, api::Need::admin, catalog::modes::serving},
@@ -95,6 +126,9 @@ void add_kind_routes(std::vector<api::Route>& routes, catalog::Catalog& catalog,
   routes.push_back(
       api::stream_route({http::Method::post, api::kinds_path, api::Need::full_admin, catalog::modes::serving},
                         std::bind_front(prepare_kind_changes, ports)));
+  routes.push_back(
+      api::stream_route({http::Method::post, api::stale_tags_path, api::Need::full_admin, catalog::modes::writable},
+                        std::bind_front(prepare_resolutions, ports)));
 }
 
 }  // namespace hansa::mirror::kinds

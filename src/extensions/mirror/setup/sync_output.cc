@@ -64,6 +64,12 @@ std::string sync_problems(const UpstreamStatus& upstream) {
   return text;
 }
 
+std::string sync_totals(const std::string& changed, const mirror::kinds::ChangeTotals& totals) {
+  return fmt::format("{} {}, {} unchanged, {} refused{}", changed, totals.dry_run ? "would change" : "changed",
+                     totals.unchanged, totals.refused,
+                     totals.dry_run && totals.changed > 0 ? "; repeat this with --confirm to make the change" : "");
+}
+
 }  // namespace
 
 std::string format_sync_status(const std::vector<UpstreamStatus>& upstreams, std::int64_t now_ms) {
@@ -113,9 +119,12 @@ std::string format_kind_change(const mirror::kinds::KindChange& change) {
 
 std::string format_kind_totals(const mirror::kinds::ChangeTotals& totals) {
   if (totals.changed + totals.unchanged + totals.refused == 0) return "no repository matches the pattern";
-  return fmt::format("{} {}, {} unchanged, {} refused{}", format_count(totals.changed, "repository", "repositories"),
-                     totals.dry_run ? "would change" : "changed", totals.unchanged, totals.refused,
-                     totals.dry_run && totals.changed > 0 ? "; repeat this with --confirm to make the change" : "");
+  return sync_totals(format_count(totals.changed, "repository", "repositories"), totals);
+}
+
+std::string format_tag_totals(const mirror::kinds::ChangeTotals& totals) {
+  if (totals.changed + totals.unchanged + totals.refused == 0) return "no stale tag matches the pattern";
+  return sync_totals(format_count(totals.changed, "tag", "tags"), totals);
 }
 
 }  // namespace hansa::cli

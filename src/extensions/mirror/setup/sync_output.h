@@ -21,5 +21,6 @@ std::string format_sync_summary(const mirror::periodic::Tally& tally);
 std::string format_explanation(const mirror::kinds::Explanation& explanation);
 std::string format_kind_change(const mirror::kinds::KindChange& change);
 std::string format_kind_totals(const mirror::kinds::ChangeTotals& totals);
+std::string format_tag_totals(const mirror::kinds::ChangeTotals& totals);
 
 }  // namespace hansa::cli

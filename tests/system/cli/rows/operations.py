@@ -76,6 +76,8 @@ ROWS = [
     Row('sync caches', shows='CACHE OF'),
     Row('sync set-kind library/absent hosted', shows='1 repository would change'),
     Row('sync set-kind library/absent other', code=1, shows='must be hosted, cache or free'),
+    Row('sync resolve library/absent keep', shows='no stale tag matches'),
+    Row('sync resolve library/absent other', code=1, shows='must be upstream or keep'),
     Row('cache list', shows='berlin'),
     Row('cache revoke --id {id}', before=new_cache_credential, shows='revoked'),
     Row('suspended list', shows='0 suspended'),

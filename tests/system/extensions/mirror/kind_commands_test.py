@@ -195,10 +195,10 @@ class Commands(mirror_testing.SharedMirror):
         )
         self.hansa('sync', 'run')
         status = self.hansa('sync', 'status')
-        self.assertRegex(status, 'skips:\n  skipped/app: .*set-kind skipped/app hosted --drop')
+        self.assertRegex(status, 'skips:\n  skipped/app: .*set-kind skipped/app hosted`')
         self.assertRegex(status, 'the namespaces that its rule does not name: .*private')
-        self.assertIn('what earlier rules name: skipped/app;', status)
-        self.assertIn('skipped/app (no rule fills it)', status)
+        self.assertIn('what earlier rules poll: skipped/app;', status)
+        self.assertIn('skipped/app has tags that are not updated (v1)', status)
 
     def test_tags_from_a_removed_upstream_are_reported_with_a_remedy_that_works(self):
         self.cache()
