@@ -260,14 +260,15 @@ importer::CacheRules refusing_caches(const server::ImportKinds& kinds, catalog::
 }
 
 // zot's storage may contain caches, whose kinds are settled here. Any other source goes only into hosted repositories.
-Result<importer::CacheRules> settle_caches(OfflineNode& offline, const config::Config& config,
+Result<importer::CacheRules> settle_caches(OfflineNode& offline, Logger& log, const config::Config& config,
                                            const importer::ImportOptions& options) {
   catalog::Catalog& catalog = offline.node().catalog();
   HANSA_TRY(const auto kinds, server::ImportKinds::of(config));
   const bool is_takeover = options.name.empty() && (options.in_place || importer::is_zot_root(options.source));
   if (!is_takeover) return refusing_caches(kinds, catalog);
   HANSA_TRY(auto names, importer::pending_repositories(options));
-  HANSA_RETURN_IF_ERROR(server::wait_for_result(offline.executor(), kinds.settle_takeover(catalog, std::move(names))));
+  HANSA_RETURN_IF_ERROR(
+      server::wait_for_result(offline.executor(), kinds.settle_takeover(catalog, log, std::move(names))));
   return importer::CacheRules{.fills_caches = true};
 }
 
@@ -276,7 +277,7 @@ Result<void> import_into_storage(OfflineReport& out, const config::Config& confi
   HANSA_RETURN_IF_ERROR(start_offline(offline, config));
   node::Node& node = offline.node();
   const bool in_use = node.status().repositories > 0;
-  HANSA_TRY(auto caches, settle_caches(offline, config, options));
+  HANSA_TRY(auto caches, settle_caches(offline, out.log, config, options));
   if (options.in_place) {
     HANSA_TRY(const bool first, importer::begin_import(options.source, in_use));
     options.overwrite = options.overwrite || first;

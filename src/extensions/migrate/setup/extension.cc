@@ -150,8 +150,8 @@ Result<void> Migration::import_layouts(const config::Storage& storage, const Imp
     HANSA_TRY(const auto names, importer::pending_repositories(options));
     pending.insert(pending.end(), names.begin(), names.end());
   }
-  HANSA_RETURN_IF_ERROR(
-      wait_for_result(host_.loops.executor(0), kinds.settle_takeover(host_.node.catalog(), std::move(pending))));
+  HANSA_RETURN_IF_ERROR(wait_for_result(host_.loops.executor(0),
+                                        kinds.settle_takeover(host_.node.catalog(), host_.log, std::move(pending))));
 
   for (importer::ImportOptions options : in_place_imports(storage)) {
     options.in_use = in_use;

@@ -26,14 +26,27 @@ std::string some_repositories(std::vector<std::string> names) {
 }
 
 Error caches_are_unknown(std::vector<std::string> names) {
+  // Docker Hub's official images are the one part that was hardly pushed. They may lie below a destination.
+  const auto official = std::ranges::find_if(names, [](const std::string& name) { return name.contains("library/"); });
+  const std::string path = official != names.end() ? official->substr(0, official->find("library/")) : "";
+  const std::string example = fmt::format("{0}library/**,{0}bitnami/**", path);
+  return make_error(
+      ErrorCode::precondition,
+      fmt::format("zot's storage does not say whether these repositories were pushed or cached by a sync "
+                  "rule with only onDemand: {0}. "
+                  "Nothing was imported. Name the caches in the environment with patterns for these names, as in "
+                  "{1}='{2}', or set {1}=none, and try again. "
+                  "A cache takes no pushes, and its images may be evicted or replaced by the upstream's. "
+                  "The other repositories keep their images and no longer ask that upstream",
+                  some_repositories(std::move(names)), zot_caches_variable, example));
+}
+
+Error caches_match_nothing(std::vector<std::string> names) {
   return make_error(ErrorCode::precondition,
-                    fmt::format("zot's storage does not say whether these repositories were pushed or cached by a sync "
-                                "rule with only onDemand: {0}. "
-                                "Nothing was imported. Name the caches in the environment, as in "
-                                "{1}='library/**,bitnami/**', or set {1}=none, and try again. "
-                                "A cache takes no pushes, and its images may be evicted or replaced by the upstream's. "
-                                "The other repositories keep their images and no longer ask that upstream",
-                                some_repositories(std::move(names)), zot_caches_variable));
+                    fmt::format("{0} matches none of the repositories that may be caches: {1}. Nothing was imported. "
+                                "Write the patterns for these names, which include the rule's destination, or set "
+                                "{0}=none to make all of them hosted",
+                                zot_caches_variable, some_repositories(std::move(names))));
 }
 
 Error caches_are_omitted(const std::vector<std::string>& names) {
@@ -108,7 +121,7 @@ io::Task<Result<void>> ImportKinds::require_no_cache(catalog::Catalog& catalog, 
   co_return catalog::push_into_cache(name, resolution.kind_from ? upstream_of(resolution.kind_from) : state.upstream);
 }
 
-io::Task<Result<void>> ImportKinds::settle_takeover(catalog::Catalog& catalog,
+io::Task<Result<void>> ImportKinds::settle_takeover(catalog::Catalog& catalog, Logger& log,
                                                     std::vector<oci::RepositoryName> names) const {
   if (names.empty()) co_return {};
   HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
@@ -117,16 +130,19 @@ io::Task<Result<void>> ImportKinds::settle_takeover(catalog::Catalog& catalog,
   std::vector<std::pair<oci::RepositoryName, catalog::KindClaim>> decided;
   std::vector<std::string> unknown;
   std::vector<std::string> omitted;
+  std::size_t caches = 0;
   for (const oci::RepositoryName& name : names) {
     HANSA_CO_TRY(const auto state, co_await state_for_import(catalog, name));
     const bool is_named = caches_ && caches_->matches(name.text());
     if (state.kind == catalog::RepositoryKind::cache && !is_named) omitted.push_back(name.text());
     const auto as_cache = state.kind ? std::nullopt : cache_claim(name, state);
+    if (is_named && (as_cache || state.kind == catalog::RepositoryKind::cache)) ++caches;
     if (!as_cache) continue;
-    if (!has_answer_) unknown.push_back(name.text());
+    unknown.push_back(name.text());
     decided.emplace_back(name, is_named ? *as_cache : catalog::KindClaim{});
   }
-  if (!unknown.empty()) co_return caches_are_unknown(std::move(unknown));
+  if (!unknown.empty() && !has_answer_) co_return caches_are_unknown(std::move(unknown));
+  if (!unknown.empty() && caches_ && caches == 0) co_return caches_match_nothing(std::move(unknown));
   if (!omitted.empty()) co_return caches_are_omitted(omitted);
 
   // 2. Store the hosted kinds too, so that no pull at another member takes a name whose import is still to come.
@@ -139,6 +155,10 @@ io::Task<Result<void>> ImportKinds::settle_takeover(catalog::Catalog& catalog,
   };
   HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(decided.size(), kind_commits_in_flight, std::move(store)));
   HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());  // The import reads the kinds from this node's view.
+  // It is a warning, so that `hansa import` prints it too.
+  if (!decided.empty()) {
+    log.warn("chose the kinds of zot's repositories", {{"caches", caches}, {"hosted", names.size() - caches}});
+  }
   co_return {};
 }
 

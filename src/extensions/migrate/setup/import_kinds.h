@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/log.h"
 #include "base/oci/glob.h"
 #include "catalog/catalog.h"
 #include "extensions/mirror/name_resolution.h"
@@ -27,9 +28,10 @@ class ImportKinds {
   // Stores the kinds of zot's repositories before they are imported. zot does not record what was pushed, so
   // HANSA_ZOT_CACHES decides for each free name that a rule with only `onDemand` reaches. A stored kind is kept.
   //
-  // Fails with ErrorCode::precondition, and stores no kind, if the variable is needed and unset, or if it omits a name
-  // that is a cache already. After any other error, the call may be repeated.
-  io::Task<Result<void>> settle_takeover(catalog::Catalog& catalog, std::vector<oci::RepositoryName> names) const;
+  // Fails with ErrorCode::precondition, and stores no kind, if the variable is needed and is unset or matches nothing,
+  // or if it omits a name that is a cache already. After any other error, the call may be repeated.
+  io::Task<Result<void>> settle_takeover(catalog::Catalog& catalog, Logger& log,
+                                         std::vector<oci::RepositoryName> names) const;
 
  private:
   const std::string& upstream_of(const std::shared_ptr<const mirror::Upstream>& rule) const;

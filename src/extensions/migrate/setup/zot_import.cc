@@ -108,7 +108,8 @@ adoption::Ports adoption_ports(node::Node& node, const ImportKinds& kinds) {
                         .stores = {},
                         .on_activity = parts.options.bucket->on_activity,
                         .keeps_order = parts.ports.commit_log != nullptr};
-  ports.settle_kinds = std::bind_front(&ImportKinds::settle_takeover, kinds, std::ref(node.catalog()));
+  ports.settle_kinds =
+      std::bind_front(&ImportKinds::settle_takeover, kinds, std::ref(node.catalog()), std::ref(parts.ports.log));
   for (const auto& [name, store] : parts.options.bucket->stores)
     ports.stores[name] = {parts.ports.stores.at(name), store.zot_prefix};
   return ports;
