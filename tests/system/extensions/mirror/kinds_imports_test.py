@@ -147,12 +147,25 @@ class Takeover:
 
 class TakeoverOfABucket(Takeover, PublicUpstream):
     def make_node(self, config):
-        store = bucket_testing.Store()
+        store = self.store = bucket_testing.Store()
         for file in self.zot.rglob('*'):
             if file.is_file():
                 store.put(f'{store.prefix}{file.relative_to(self.zot)}', file.read_bytes())
         hansa_testing.merge(config, store.config())
         return hansa_testing.Server(self.directory / 'node', config=config)
+
+    def test_another_adoption_leaves_a_purged_image_out(self):
+        self.node.config['extensions']['history'] = {'keepContentFor': '1h'}
+        with zot_caches('none'):
+            self.node.start()
+        image = f'acme/app@{self.old[0]}'
+        hansa(self.node, 'images', 'delete', image, '--confirm')
+        hansa(self.node, 'history', 'purge', image)
+        index = (self.zot / 'acme/app/index.json').read_bytes()
+        self.store.put(f'{self.store.prefix}acme/app/index.json', index.replace(b'"v1"', b'"v2"'))
+        done = hansa_testing.run(hansa_testing.BINARY, 'import', self.node.config_file, check=False)
+        self.assertIsNone(stored(self.node, 'acme/app', self.old[0]))
+        self.assertIn('was purged', done.stdout + done.stderr + self.node.log())
 
 
 class TakeoverOfADisk(Takeover, PublicUpstream):
@@ -167,6 +180,24 @@ class TakeoverOfADisk(Takeover, PublicUpstream):
     def test_a_pattern_that_can_match_nothing_is_refused(self):
         with zot_caches('Library/**'), self.assertRaisesRegex(AssertionError, 'HANSA_ZOT_CACHES: '):
             self.node.start()
+
+    def test_patterns_that_lack_the_destination_are_refused(self):
+        (self.zot / 'docker').mkdir()
+        (self.zot / 'library').rename(self.zot / 'docker/library')
+        hansa_testing.make_layout(self.zot / 'docker/own')
+        hansa_testing.merge(self.node.config, sync_config(self.on_demand('/docker')))
+        with self.assertRaisesRegex(AssertionError, r"HANSA_ZOT_CACHES='docker/library/\*\*"):
+            self.node.start()
+        with (
+            zot_caches('library/**'),
+            self.assertRaisesRegex(AssertionError, 'matches none of .*docker/library/alpine'),
+        ):
+            self.node.start()
+        with zot_caches('docker/library/**'):
+            self.node.start()
+        self.assertEqual(pull(self.node, 'docker/library/alpine'), self.new[1])
+        self.assertRegex(self.node.log(), '"caches":1,"hosted":2')
+        self.assertRegex(hansa(self.node, 'sync', 'status'), 'but are hosted, .*: docker/own;')
 
     def test_a_rule_that_reaches_no_repository_asks_nothing(self):
         hansa_testing.merge(self.node.config, sync_config(self.on_demand('/hub')))
