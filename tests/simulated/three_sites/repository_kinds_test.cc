@@ -1,10 +1,13 @@
-// A primary and its standby take pushes, imports, pulls on demand and polling, while namespaces appear, rules change,
-// caches are evicted and retention runs (ADR 114). The public upstream has a stranger's image under every name. Checks:
+// A primary and its standby take pushes, imports, takeovers, purges, pulls on demand and polling, while namespaces
+// appear, rules change, caches are evicted and retention runs (ADR 114). The public upstream has a stranger's image
+// under every name. Checks:
 //
 //   stranger  No tag of a hosted repository or a namespace resolves to the stranger's image.
 //   privacy   A site sends no name to the public upstream once it hosts that name, or has its namespace.
 //   whole     Every tagged image of a hosted repository is whole at both sites.
-//   kept      A pushed or imported tag keeps its image, unless retention may remove it.
+//   kept      A pushed or imported tag keeps its image, unless retention may remove it, or it was purged.
+//   follows   A tag that came from an upstream, also by a takeover, has its newest image or is named by the status.
+//   purged    No purged image returns to its repository.
 #include "base/io/wait.h"
 #include "catalog/query/repository_kind.h"
 #include "tests/simulated/three_sites/seeds.h"
@@ -26,6 +29,13 @@ std::string draw_config(sim::SimRandom& random) {
   const std::vector<std::string> prefixes = {"acme/**", "acme/app", "**"};
   Json company = {{"urls", {"https://company.test"}}, {"pollInterval", "4h"}, {"onDemand", random.one_in(2)}};
   company["content"][0]["prefix"] = prefixes[random.below(prefixes.size())];
+  if (random.one_in(4)) company["urls"] = {"https://company-2.test", "https://company.test"};
+  if (random.one_in(6)) company["urls"] = Json::array({"https://company-2.test"});
+  if (random.one_in(6)) company["content"][0]["tags"]["regex"] = "^(v1|build)";
+  if (random.one_in(8)) {
+    company.erase("pollInterval");
+    company["onDemand"] = true;
+  }
   Json hub = {{"urls", {"https://public.test"}}, {"onDemand", true}};
   if (random.one_in(2)) hub["reqConcurrent"] = 1;  // Requests then wait while their names become hosted.
   if (random.one_in(2)) hub["maxSize"] = "2KiB";
@@ -48,6 +58,7 @@ struct Upstream {
       for (const std::string& part : *parts) content[TestImage::digest_of(part)] = part;
     }
     content[tag] = image.index();
+    images.insert_or_assign(tag, image);
   }
 
   Reply answer(const std::string& path) const {
@@ -64,6 +75,7 @@ struct Upstream {
   }
 
   std::map<std::string, std::string> content;  // By tag and by digest.
+  std::map<std::string, TestImage> images;     // By tag.
 };
 
 class Scenario {
@@ -84,6 +96,9 @@ class Scenario {
       if (!leak_.empty()) throw Violation("privacy: " + leak_);
       if (step % (steps_per_seed / 2) == 0) check_both_sites();
     }
+    run_round();
+    check_purges();
+    check_following();
   }
 
  private:
@@ -121,7 +136,7 @@ class Scenario {
     const std::string& name = names[random_.below(names.size())];
     const std::string& tag = tags[random_.below(tags.size())];
     const SiteId site = random_.below(sites_.size());
-    const std::uint64_t dice = random_.below(100);
+    const std::uint64_t dice = random_.below(115);
     note(fmt::format("step {} with {}:{} and {}", dice, name, tag, name_of(site)));
     if (dice < 35) return pull(site, name, tag);
     if (dice < 45) sites_[site]->begin({"GET", manifest_path(name, tag), "", {}, true});  // It races with the push.
@@ -131,6 +146,8 @@ class Scenario {
     if (dice < 82) return company_.publish(tag, {"company", ++images_});
     if (dice < 87) return change_rules();
     if (dice < 90) return evict_and_collect();
+    if (dice >= 108) return purge(name, tag);
+    if (dice >= 100) return take_over(name, tag);
     if (dice < 95) {
       admin(east, "admin/sync", {{"target", name}});
     } else if (!name.starts_with("hub/")) {
@@ -161,18 +178,93 @@ class Scenario {
       if (!call(east, {"PUT", path, manifest, {{"Content-Type", TestImage::media_type_of(manifest)}}}).ok()) return;
     }
     acknowledged_[name][tag] = image.index();
+    taken_over_.erase({name, tag});
   }
 
-  void import_image(const std::string& name, const std::string& tag) {
-    const TestImage image("owner", ++images_);
+  bool try_import(const std::string& name, const std::string& tag, const TestImage& image) {
     ExportedImages source =
         random_.one_in(3) ? image.as_distribution_storage(name, tag) : image.as_layout(name, tag, random_.one_in(2));
     try {
       const std::vector<std::string> problems = sites_[east]->import_images(source);
       note("import: " + format_json(Json(problems)));
-      if (problems.empty()) acknowledged_[name][tag] = image.index();
+      return problems.empty();
     } catch (const Violation& refusal) {
       if (!std::string_view(refusal.what()).contains("cache")) throw;
+      return false;
+    }
+  }
+
+  void import_image(const std::string& name, const std::string& tag) {
+    const TestImage image("owner", ++images_);
+    if (!try_import(name, tag, image)) return;
+    acknowledged_[name][tag] = image.index();
+    taken_over_.erase({name, tag});
+  }
+
+  // The former registry has polled the company's image. The company may move the tag before the next round.
+  void take_over(const std::string& name, const std::string& tag) {
+    if (std::ranges::count(company_names, name) == 0 || !try_import(name, tag, company_.images.at(tag))) return;
+    acknowledged_[name].erase(tag);
+    taken_over_.insert({name, tag});
+  }
+
+  void purge(const std::string& name, const std::string& tag) {
+    if (state_at(east, name).kind != catalog::RepositoryKind::hosted) return;
+    const Reply image = stored(east, manifest_path(name, tag));
+    if (!image.ok()) return;
+    const std::string digest = TestImage::digest_of(image.body);
+    // A round must not copy the image again between the two steps.
+    is_company_away_ = true;
+    world_.run_for(10s);
+    if (call(east, {"DELETE", manifest_path(name, digest)}).ok()) {
+      acknowledged_[name].erase(tag);
+      taken_over_.erase({name, tag});
+      if (admin(east, "purges", {{"repository", name}, {"digest", digest}}).ok()) purged_.insert({name, digest});
+    }
+    is_company_away_ = false;
+  }
+
+  void run_round() {
+    world_.run_for(10s);
+    admin(east, "admin/sync", Json::object());
+  }
+
+  // Moves all tags at both upstreams, and gives every rule the chance to follow.
+  void check_following() {
+    for (const std::string& tag : tags) {
+      public_.publish(tag, {"stranger", ++images_});
+      company_.publish(tag, {"company", ++images_});
+    }
+    run_round();
+    const Json status = call(east, {"GET", "/v2/_hansa/mirrors"}).json();
+    for (const std::string& name : names) {
+      for (const std::string tag : {"v1", "v2"}) {
+        const Reply before = call(east, {"GET", manifest_path(name, tag), "", {{"Hansa-Via", "stored"}}});
+        if (!before.ok() || before.body.contains("owner")) continue;
+        const Reply now = call(east, {"GET", manifest_path(name, tag)});
+        if (now.body == company_.content[tag] || now.body == public_.content[tag]) continue;
+        const auto names_it = [&](const std::string& line) {
+          return line.starts_with(name + " has tags") && line.substr(0, line.find(')')).contains(tag);
+        };
+        if (std::ranges::any_of(json_strings(status, "skips"), names_it)) continue;
+        // Nothing reveals the origin of an imported tag before a polling rule has selected it.
+        if (taken_over_.contains({name, tag}) && !is_polled(name, tag)) continue;
+        throw Violation(fmt::format("follows: {}:{} is stale, and the status is {}", name, tag, format_json(status)));
+      }
+    }
+  }
+
+  bool is_polled(const std::string& name, const std::string& tag) {
+    if (tag == "v2" && config_.contains("regex")) return false;
+    const Json rules =
+        json_member(call(east, {"GET", "/v2/_hansa/admin/sync/kinds?repository=" + name}).json(), "rules");
+    return std::ranges::any_of(rules, [](const Json& rule) { return json_member(rule, "polled") == true; });
+  }
+
+  void check_purges() {
+    for (const auto& [name, digest] : purged_) {
+      if (!call(east, {"GET", manifest_path(name, digest)}).ok()) continue;
+      throw Violation(fmt::format("purged: {}@{} is back", name, digest));
     }
   }
 
@@ -197,7 +289,7 @@ class Scenario {
   void check_both_sites() {
     std::map<std::string, std::vector<std::string>> hosted_tags;
     for (const std::string& name : names) {
-      if (is_owned_at(east, name))
+      if (state_at(east, name).kind == catalog::RepositoryKind::hosted)
         hosted_tags[name] = json_strings(stored(east, "/v2/" + name + "/tags/list").json(), "tags");
     }
     const Reply waited = admin(east, "sites/wait", {{"timeoutSeconds", 60}});
@@ -229,10 +321,13 @@ class Scenario {
     }
   }
 
+  catalog::NameState state_at(SiteId site, const std::string& name) {
+    return sites_[site]->catalog().read(catalog::name_state, oci::RepositoryName::parse(name).value()).value();
+  }
+
   bool is_owned_at(SiteId site, const std::string& name) {
     if (site == east && acknowledged_.contains(name)) return true;
-    const auto state =
-        sites_[site]->catalog().read(catalog::name_state, oci::RepositoryName::parse(name).value()).value();
+    const catalog::NameState state = state_at(site, name);
     return state.in_namespace || state.kind == catalog::RepositoryKind::hosted;
   }
 
@@ -260,6 +355,7 @@ class Scenario {
   }
 
   Reply ask_upstream(SiteId from, bool is_public, const std::string& path) {
+    if (!is_public && is_company_away_) return {503, {}, ""};
     if (path == "/v2/" || path == "/v2/_catalog") return {200, {}, format_json({{"repositories", company_names}})};
     const std::string name = path.substr(4, path.rfind('/', path.rfind('/') - 1) - 4);
     if (!is_public) return std::ranges::count(company_names, name) > 0 ? company_.answer(path) : Reply{404, {}, ""};
@@ -300,6 +396,9 @@ class Scenario {
   Upstream company_;
   int images_ = 0;
   std::map<std::string, std::map<std::string, std::string>> acknowledged_;  // The indexes, by name and tag.
+  std::set<std::pair<std::string, std::string>> taken_over_;                // Names and tags.
+  std::set<std::pair<std::string, std::string>> purged_;                    // Names and digests.
+  bool is_company_away_ = false;
   std::string leak_;
   std::array<std::unique_ptr<Site>, 2> sites_;
 };
