@@ -110,9 +110,9 @@ class Guides(containers.TestCase):
         self.run_all(quay, hub, cache)
         self.assertEqual(self.push(quay, 'team/app'), self.pull(cache, 'quay/team/app'))
         digest = self.push(hub, 'library/alpine')
-        self.assertEqual(self.pull(cache, 'library/alpine'), digest)
+        self.assertEqual(self.pull(cache, 'hub/library/alpine'), digest)
         hub.kill()
-        self.assertEqual(self.pull(cache, 'library/alpine'), digest)
+        self.assertEqual(self.pull(cache, 'hub/library/alpine'), digest)
 
     def test_moving_from_zot(self):
         node = self.machine('registry.example', containers.code_blocks('migrate-from-zot.md', 'json')[0])
