@@ -11,7 +11,7 @@ import isolation
 import proxies
 import rollout_testing
 
-pytestmark = [pytest.mark.slow, pytest.mark.release_only]
+pytestmark = pytest.mark.slow
 
 
 class RolloutCase(cluster_testing.TestCase):
@@ -20,6 +20,7 @@ class RolloutCase(cluster_testing.TestCase):
         rollout_testing.require()
 
 
+@pytest.mark.release_only
 class ThroughOneMember(RolloutCase):
     """All layers are below 1 MiB, so an idle member would serve them itself."""
 
@@ -46,19 +47,23 @@ class ThroughOneMember(RolloutCase):
 
 
 class OneImageWithTwoReplicas(RolloutCase):
-    """The members without a replica copy each layer in stripes while their own clients wait for the layer."""
+    """The members without a replica copy each layer in stripes while their own clients wait for the layer.
+
+    It is small enough for the sanitizers.
+    """
 
     MEMBERS, RATE = 4, 15
 
     @isolation.isolated
     def test_every_worker_gets_the_image(self, stack):
         images = fleet.images(layers=[1_500_000])
-        cluster = rollout_testing.Cluster(stack, self.directory, self.MEMBERS, {'cluster': {'replicas': 2}})
+        cluster = rollout_testing.Cluster(stack, self.directory, self.MEMBERS, {'cluster': {'replicas': 2}}, tls=True)
         cluster.push(images)
         result = cluster.roll_out([fleet.Group(48, images)], self.RATE, spread=True)
         self.assertEqual(result.errors, {}, cluster.log())
 
 
+@pytest.mark.release_only
 class ManyImagesCase(RolloutCase):
     """With two replicas and no redirects, the members must fetch many layers from each other over their full links."""
 
