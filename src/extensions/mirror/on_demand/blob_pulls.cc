@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/wait.h"
 #include "catalog/plan/plan_eviction.h"
 #include "catalog/plan/plan_mirror.h"
 #include "catalog/query/purges.h"
@@ -66,6 +67,16 @@ io::Task<Result<void>> store_from_any(MirroredBlobs& blobs, const BlobSources& s
     failures.add(request.target, stored.error());
   }
   co_return failures.for_client(Subject::blob, what);
+}
+
+// Returns true if an upstream of the blob does not answer within the time for which a push may wait.
+io::Task<bool> is_upstream_silent(const BlobSources& sources) {
+  for (const BlobRequest& request : sources.requests) {
+    auto asked = request.target.client().head_blob(request.target.source, request.digest);
+    const auto size = co_await io::with_deadline(max_pusher_wait, std::move(asked));
+    if (size || size.error().code == ErrorCode::timeout) co_return !size;
+  }
+  co_return false;
 }
 
 // Returns true if a pull hook must see the blob, which it can only once the blob is stored.
@@ -157,6 +168,8 @@ io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route rou
   if (needs_stored_content(who, route)) {
     if (!sources.awaited && !sources.present) co_return stored;
     // After a failure the answer is 404, which tells a pusher to upload the blob.
+    if (sources.awaited && may_belong_to_push(context_, who, route) && co_await is_upstream_silent(sources))
+      co_return stored;
     if (sources.awaited) static_cast<void>(co_await store_from_any(blobs_, sources, blob_text(route, digest)));
     co_return co_await registry.head_blob(who, route.local, digest);
   }

@@ -175,6 +175,16 @@ class Requests(PublicUpstream):
         with self.link.failing(store_proxy.hang):
             self.assertEqual(self.status(registry, 'HEAD', 'app', 'v1'), 404)
 
+    def test_the_head_of_a_layer_that_is_still_awaited_does_not_wait_for_a_frozen_upstream(self):
+        with self.link.failing(store_proxy.only(lambda request: '/tags/' in request.path, respond(500))):
+            rule = polling(self.public, 'app', onDemand=True, urls=[self.link.url], responseHeaderTimeout='1h')
+            registry = self.registry(rule)
+            hansa(registry, 'sync', 'run', code=1)
+            push(self.public, 'app')
+            self.link.fault = store_proxy.only(lambda request: '/blobs/' in request.path, store_proxy.hang)
+            layer = json.loads(registry.request('GET', '/v2/app/manifests/v1').body)['layers'][0]['digest']
+            self.assertEqual(registry.request('HEAD', f'/v2/app/blobs/{layer}').status, 404)
+
     def test_a_platform_of_the_upstream_is_not_confirmed_to_a_first_push(self):
         theirs = push(self.public, 'app')
         registry = self.registry(self.on_demand())
