@@ -77,7 +77,9 @@ void print_small_caches(const std::vector<answers::CacheNode>& nodes) {
                format_size(node.unstored_size) + ".");
   }
   if (any)
-    print_line("Raise storage.cacheSize, or free space on the disk. Until then, such blobs are downloaded again.");
+    print_line(
+        "Raise storage.cacheSize, free space on the disk, or lower cache.minFreeSpace. Until then, such blobs are "
+        "downloaded again.");
 }
 
 void print_cache_nodes(const answers::ClusterStatus& status) {

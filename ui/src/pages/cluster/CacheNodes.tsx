@@ -65,7 +65,8 @@ function SmallCacheNotice({ nodes }: { nodes: CacheNode[] }) {
     <Notice tone="warn">
       <div id="small-caches">
         The cache of {counted(small.length, 'node')} is too small for a blob of {sizeText(largest)}. Raise{' '}
-        <code>storage.cacheSize</code>, or free space on the disk. Until then, such blobs are downloaded again.
+        <code>storage.cacheSize</code>, free space on the disk, or lower <code>cache.minFreeSpace</code>. Until then,
+        such blobs are downloaded again.
       </div>
     </Notice>
   );
