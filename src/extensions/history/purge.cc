@@ -90,7 +90,7 @@ struct Selection {
   std::uint64_t manifests = 0;    // Those that are no longer kept afterwards, and their bytes.
   std::uint64_t bytes = 0;
   std::uint64_t protected_holds = 0;
-  bool is_unknown = false;  // No manifest or tombstone here has the digest.
+  bool needs_entry = false;  // The activity log must get the digest, even if the purge changes nothing else.
 };
 
 // Returns the manifests that other registries are to lose: the purged images and their children. A target collects the
@@ -215,6 +215,7 @@ class Purge {
     std::set<std::string> targets;
     for (const std::string& repository : repositories) {
       HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(repository));
+      std::ranges::move(manager_.upstreams_of(name), std::back_inserter(answer_.upstreams));
       auto find = [&](catalog::Snapshot& view) { return select(view, name); };
       HANSA_CO_TRY(Selection selection,
                    co_await catalog.read(catalog::Freshness::local, io::Pool::query, std::move(find)));
@@ -224,7 +225,6 @@ class Purge {
       if (manager_.targets() != nullptr) {
         for (std::string& target : manager_.targets()->locations_of(name)) targets.insert(std::move(target));
       }
-      std::ranges::move(manager_.upstreams_of(name), std::back_inserter(answer_.upstreams));
       const bool all_protected = selection.manifests == 0 && selection.protected_holds > 0;
       if (!request_.dry_run && !all_protected) HANSA_CO_RETURN_IF_ERROR(co_await commit(name, std::move(selection)));
     }
@@ -269,8 +269,8 @@ class Purge {
       HANSA_TRY(const bool is_paired, catalog::has_record(view, catalog::key_name::site_members));
       Selection elsewhere;
       elsewhere.relayed.insert(*request_.digest);
-      elsewhere.is_unknown = true;
-      if (is_sent_to_targets() || is_paired) return elsewhere;
+      elsewhere.needs_entry = true;
+      if (is_sent_to_targets() || is_paired || !answer_.upstreams.empty()) return elsewhere;
     }
     HANSA_TRY(Selection selection, std::move(selected));
     if (!request_.digest) return selection;
@@ -280,6 +280,9 @@ class Purge {
     // The remaining copies are listed before the holds end. Afterwards, garbage collection may remove the tombstones,
     // and with them the list of layers.
     HANSA_RETURN_IF_ERROR(RemainingCopies(view, caller_, request_, selection.set).add_to(answer_));
+    // The entry keeps an upstream from bringing back a layer whose images were purged before.
+    HANSA_TRY(const auto logged, catalog::logged_purges(view, name));
+    selection.needs_entry = !answer_.upstreams.empty() && !logged.contains(*request_.digest);
     return selection;
   }
 
@@ -307,7 +310,7 @@ class Purge {
         HANSA_CO_RETURN_IF_ERROR(co_await commit_until_empty(name, std::move(mark)));
       }
     }
-    if (!selection.is_unknown) co_return {};
+    if (!selection.needs_entry) co_return {};
     // The entry in the activity log is all that remains of such a purge. See logged_purges().
     catalog::Planner only_log = [this](const catalog::Planning& planning) -> Result<catalog::Plan> {
       return logged_ ? catalog::Plan{} : catalog::Draft(planning.operation).plan();

@@ -173,7 +173,7 @@ void print_remaining_copies(const answers::Purge& answer) {
   for (const std::string& site : answer.caches) print_line("  the cache nodes of " + site);
   for (const std::string& url : answer.targets) print_line("  the replication target " + url);
   for (const std::string& name : answer.upstreams) print_line("  the upstream " + name);
-  print_line("  backups and exports since its push, and every client or mirror that pulled it");
+  print_line("  backups and exports since its push, and every client, mirror or HTTP cache that pulled it");
 }
 
 // Returns true for a manifest of the purged image that the purge has left, because it can be pulled or was spared.
@@ -209,9 +209,15 @@ Result<void> run_history_purge(Call& call) {
   HANSA_TRY(const auto answer, checked_answer<answers::Purge>(document));
   const bool purged = answer.purged_manifests > 0;
   const bool is_unknown = body.contains("digest") && answer.manifests.empty();
+  const bool is_in_use = std::ranges::any_of(answer.images, [&](const answers::RemainingImage& image) {
+    return image.pullable && image.repository == json_string(body, "repository") &&
+           std::ranges::count(answer.manifests, image.digest, &oci::Digest::text) > 0;
+  });
+  const bool is_refused_from_upstreams = body.contains("digest") && !answer.upstreams.empty() && !is_in_use;
   call.print(document, [&](const Json&) {
     if (purged) print_purged(answer);
     if (is_unknown) print_line("this registry has no image with that digest; after the purge, an import leaves it out");
+    if (is_refused_from_upstreams) print_line("after the purge, no upstream brings that digest back");
     if (answer.sent_to_targets)
       print_line("push mirrors with `deletes` remove the image at their targets; see `hansa push-mirrors status`");
     if (answer.sent_to_targets && is_unknown) {
@@ -223,7 +229,7 @@ Result<void> run_history_purge(Call& call) {
     print_remaining_steps(answer, json_string(body, "repository"));
   });
   const bool is_pullable = std::ranges::any_of(answer.images, &answers::RemainingImage::pullable);
-  if (purged || is_unknown || (answer.sent_to_targets && !is_pullable)) return {};
+  if (purged || is_unknown || is_refused_from_upstreams || (answer.sent_to_targets && !is_pullable)) return {};
   std::string advice = "`hansa space` shows what takes the space";
   if (body.contains("digest")) {
     advice = "if the image still has a tag, delete it and purge again";

@@ -213,6 +213,16 @@ class Purges(Following):
         self.assertEqual([value(registry, 'team/app', tag) for tag in ('v1', 'v2', 'v3')], [None, None, clean])
         self.assertEqual(registry.request('GET', f'/v2/team/app/blobs/{layer}').status, 404)
 
+    def test_a_layer_that_is_purged_after_its_image_stays_away(self):
+        secret = os.urandom(100)
+        image, layer = push(self.public, 'team/app', 'v1', secret), hansa_testing.sha256(secret)
+        registry = self.registry(polling(self.public, 'team/**', onDemand=True))
+        hansa(registry, 'sync', 'run')
+        self.purge(registry, image, image)
+        self.assertIn('no upstream brings that digest back', hansa(registry, 'history', 'purge', f'team/app@{layer}'))
+        self.assertEqual(registry.request('DELETE', f'/v2/team/app/blobs/{layer}').status, 202)
+        self.assertEqual(registry.request('GET', f'/v2/team/app/blobs/{layer}').status, 404)
+
 
 class ReadOnly(Following):
     def test_a_missing_image_is_served_and_nothing_changes(self):
