@@ -354,6 +354,7 @@ class ExternalEtcd(full_etcd.Row, cluster_testing.TestCase):
     def follow(self, advice):
         self.compact(self.problem())
         self.wait_registered()
+        hansa_testing.wait_for(lambda: 'NOSPACE' not in str(self.cluster_status()), 60, 'the node sees the compaction')
         advice.says('delete images')
         for digest in self.pushed[1:]:
             self.with_compactions(lambda: self.delete([digest]))
