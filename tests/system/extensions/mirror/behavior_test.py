@@ -19,7 +19,7 @@ import upstreams
 EVERYONE = {'anonymousPolicy': hansa_testing.ALL_ACTIONS}
 OPEN = {'http': {'accessControl': {'repositories': {'**': EVERYONE}, 'metrics': {'anonymousPolicy': ['read']}}}}
 LAYER_SIZE = 900_000  # Spans several chunks, and is below the size from which a cluster redirects.
-SUSPENSION = 5 + 2  # Seconds: chain::failed_tracker_suspension, and the time in which the others notice a kill.
+SUSPENSION = 5  # chain::failed_tracker_suspension. It begins with the last failed call, which may be during the start.
 
 
 def try_to_get(url, path):
@@ -571,7 +571,7 @@ class Cluster:
 
     def restart_later(self, node):
         # The others would download a blob themselves while they avoid the node, and later tests count downloads.
-        self.addCleanup(lambda until: time.sleep(max(0, until - time.monotonic())), time.monotonic() + SUSPENSION)
+        self.addCleanup(time.sleep, SUSPENSION)
         self.addCleanup(self.mirror.cluster.tool.wait_ready)
         self.addCleanup(self.mirror.cluster.start, node.number)
 
