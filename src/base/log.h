@@ -17,6 +17,8 @@
 
 namespace hansa {
 
+class ProblemTable;
+
 enum class LogLevel : std::uint8_t { debug, info, warn, error };
 
 struct LogField {
@@ -41,6 +43,8 @@ class Logger {
   virtual ~Logger() = default;
   virtual bool enabled(LogLevel level) const = 0;
   virtual void write(LogLevel level, std::string_view message, LogFields fields, const std::source_location& where) = 0;
+  // Returns the node's lasting failures (problem.h), or null if nothing reports them, as in a command.
+  virtual ProblemTable* problems() { return nullptr; }
 
   void debug(std::string_view message, LogFields fields = {},
              std::source_location where = std::source_location::current()) {

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <type_traits>
 
+#include "base/io/problems.h"
 #include "base/io/wait.h"
 #include "base/log.h"
 
@@ -61,14 +62,24 @@ Task<void> every(Period period, Step step) {
   } while (co_await sleep_for(period.interval));
 }
 
-// Repeats a step that returns a Task<Result<T>>.
+// Repeats a step that returns a Task<Result<T>>. Unless its failures are logged below LogLevel::warn, a step that keeps
+// failing is the problem `job_failing`.
 template <class Step>
 Task<void> every(Period period, Step step, OnFailure on_failure) {
   Duration pause = period.interval;
   if (!period.at_once && !co_await sleep_for(pause)) co_return;
   do {
     const auto result = co_await step();
-    pause = on_failure.report(result) ? on_failure.interval.value_or(period.interval) : period.interval;
+    const bool failed = on_failure.report(result);
+    pause = failed ? on_failure.interval.value_or(period.interval) : period.interval;
+    if (!failed) {
+      problems::note_success(on_failure.log, problems::named("job_failing"), on_failure.message);
+    } else if (on_failure.level >= LogLevel::warn) {
+      problems::note_failure(on_failure.log, {.type = problems::named("job_failing"),
+                                              .instance = std::string(on_failure.message),
+                                              .text = "has repeatedly " + std::string(on_failure.message),
+                                              .lifetime = pause + problems::default_lifetime});
+    }
   } while (co_await sleep_for(pause));
 }
 

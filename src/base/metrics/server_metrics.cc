@@ -96,6 +96,12 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
         .gauge("hansa_health_check_failing", "1 if this node fails the health check, otherwise 0", {{"check", check}})
         .set(failing ? 1 : 0);
   }
+  for (const auto& [resource, seconds] : now.probe_seconds) {
+    registry_
+        .gauge("hansa_probe_duration_seconds", "Median duration of this node's latest probes of the resource",
+               {{"resource", resource}})
+        .set(seconds);
+  }
   for (const auto& [resource, slow] : now.slow) {
     registry_
         .gauge("hansa_cluster_slow",
@@ -181,7 +187,8 @@ void ServerMetrics::export_replication(const NodeNumbers& now) {
   set_gauge("hansa_assigned_bytes", placement.assigned_bytes, "This member's share of the blobs; 0 if all store all");
   set_gauge("hansa_surplus_bytes", placement.surplus_bytes, "Replicas that this member has yet to hand over or drop");
   set_counter("hansa_dropped_bytes_total", placement.dropped_bytes, "Bytes of replicas dropped after their handover");
-  set_gauge("hansa_member_full", placement.full ? 1 : 0, "1 if this member takes no new replicas for lack of space");
+  set_gauge("hansa_member_full", placement.full ? 1 : 0,
+            "1 if the disk of this member is full, so that it hands pushes to others");
   set_counter("hansa_remote_read_bytes_total", placement.remote_bytes,
               "Bytes read from other members for blobs that are not assigned to this one");
   set_gauge("hansa_extra_copy_bytes", placement.extra_copy_bytes, "Size of the temporary copies of such blobs");

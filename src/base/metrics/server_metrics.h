@@ -139,8 +139,9 @@ struct NodeNumbers {
   std::uint64_t connections_refused_clients = 0;           // Cumulative. Refusals due to the per-client limit.
   bool degraded = false;                                   // Also true if `down` is.
   bool down = false;
-  std::map<std::string, bool> faults = {};  // Whether this node lacks each ability, by its name.
-  std::map<std::string, bool> slow = {};    // Whether this node is slow in each resource, by its name.
+  std::map<std::string, bool> faults = {};           // Whether this node lacks each ability, by its name.
+  std::map<std::string, bool> slow = {};             // Whether this node is slow in each resource, by its name.
+  std::map<std::string, double> probe_seconds = {};  // By resource.
   std::uint64_t under_replicated_blobs = 0;
   PlacementNumbers placement = {};
   std::optional<VoterNumbers> voters = std::nullopt;

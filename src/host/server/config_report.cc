@@ -41,8 +41,12 @@ void ConfigReport::set_reload_failed(bool failed) {
 std::string ConfigReport::unapplied() const {
   const MutexLock lock(mutex_);
   // A restart with these files may fail, so the status must not advise one.
-  if (reload_failed_) return "the last reload failed, and its log has the reason";
-  return waiting_keys_.empty() ? "" : "a restart is needed for " + waiting_keys_;
+  if (reload_failed_) return unapplied_change("the last reload failed, and its log has the reason");
+  return waiting_keys_.empty() ? "" : unapplied_change("a restart is needed for " + waiting_keys_);
+}
+
+std::string unapplied_change(const std::string& reason) {
+  return reason.empty() ? "" : "has not applied a change of its configuration: " + reason;
 }
 
 }  // namespace hansa::server

@@ -1,13 +1,15 @@
 // ConfigReport tells the operator about the configuration of a running server: its warnings, and the changed keys that
-// wait for a restart. The key table decides which keys those are.
+// wait for a restart. The key table decides which keys those are. A change that is not in effect is a problem
+// (base/io/problems.h).
 //
-// Thread safety: use it on the main thread only, except for unapplied().
+// Thread safety: use it on the main thread only.
 #pragma once
 
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/io/problems.h"
 #include "base/log.h"
 #include "base/mutex.h"
 #include "host/config/config.h"
@@ -26,16 +28,20 @@ class ConfigReport {
   void log_reload(const config::Config& fresh, const std::vector<std::string_view>& held);
   // Records whether the last reload could read and apply all files.
   void set_reload_failed(bool failed);
-  // Returns a phrase for the status, or empty text if the server runs with what its files say. It has no values.
-  std::string unapplied() const;
 
  private:
+  std::string unapplied() const;
+
   const config::Fingerprints fixed_;
   config::Fingerprints reloaded_;  // The values that are in effect.
   Logger& log_;
   mutable Mutex mutex_;
   std::string waiting_keys_ HANSA_GUARDED_BY(mutex_);
   bool reload_failed_ HANSA_GUARDED_BY(mutex_) = false;
+  const problems::Watch watch_{log_, problems::named("configuration_not_applied"), [this] { return unapplied(); }};
 };
+
+// Returns the text of the problem `configuration_not_applied`, or empty text if `reason` is empty.
+std::string unapplied_change(const std::string& reason);
 
 }  // namespace hansa::server

@@ -186,6 +186,14 @@ Result<void> ServerLog::reopen() {
   return writer_->open(options_.file);
 }
 
+std::string ServerLog::failure() const {
+  return writer_->failure();
+}
+
+std::uint64_t ServerLog::lost_lines() const {
+  return writer_->lost_lines();
+}
+
 std::string ServerLog::format(LogLevel level, std::string_view message, LogFields fields,
                               const std::source_location& where) const {
   std::string line = options_.text ? text_log_line(clock_.wall(), level, message, fields)

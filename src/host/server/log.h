@@ -13,6 +13,7 @@
 #include <string>
 
 #include "base/io/clock.h"
+#include "base/io/problems.h"
 #include "base/log.h"
 #include "base/result.h"
 
@@ -36,6 +37,8 @@ class ServerLog final : public Logger {
   bool enabled(LogLevel level) const override { return level >= level_.load(std::memory_order_relaxed); }
   void write(LogLevel level, std::string_view message, LogFields fields, const std::source_location& where) override;
 
+  ProblemTable* problems() override { return &problems_; }
+
   // Returns a logger for the access log. Its debug and info lines are written in batches (see log_writer.h), which
   // saves a system call for each. Any other line first writes the batch, so the order is kept.
   Logger& batched() { return batched_; }
@@ -43,6 +46,9 @@ class ServerLog final : public Logger {
   void set_level(LogLevel level) { level_ = level; }
   // Reopens the file after log rotation. On failure the previous file stays in use.
   Result<void> reopen();
+  // Returns why the log cannot be written or reopened, or empty text.
+  std::string failure() const;
+  std::uint64_t lost_lines() const;  // Since the start of the process.
 
  private:
   class Batched final : public Logger {
@@ -50,6 +56,7 @@ class ServerLog final : public Logger {
     explicit Batched(ServerLog& log) : log_(log) {}
     bool enabled(LogLevel level) const override { return log_.enabled(level); }
     void write(LogLevel level, std::string_view message, LogFields fields, const std::source_location& where) override;
+    ProblemTable* problems() override { return log_.problems(); }
 
    private:
     ServerLog& log_;
@@ -65,6 +72,7 @@ class ServerLog final : public Logger {
   std::atomic<LogLevel> level_;
   const std::unique_ptr<LogWriter> writer_;
   Batched batched_{*this};
+  ProblemTable problems_{clock_};
 };
 
 // Formats `time` as RFC 3339 in UTC with nanoseconds.

@@ -51,8 +51,9 @@ Result<void> LogWriter::open(const std::string& path) {
   std::error_code ignored;  // The next call reports the problem.
   std::filesystem::create_directories(std::filesystem::path(path).parent_path(), ignored);
   const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+  open_error_ = file < 0 ? errno : 0;
   if (file < 0) {
-    const std::string reason = std::strerror(errno);
+    const std::string reason = std::strerror(open_error_);
     return make_error(ErrorCode::io, Subject::config,
                       "failed to open the log file (log.output, log.audit): " + path + ": " + reason);
   }
@@ -60,6 +61,7 @@ Result<void> LogWriter::open(const std::string& path) {
   write_batch();
   if (file_ >= 0) ::close(file_);
   file_ = file;
+  name_ = "the log " + path;
   return {};
 }
 
@@ -83,14 +85,21 @@ void LogWriter::write_soon(std::string_view line) {
   if (!std::exchange(timed_, true)) wake_.notify_one();
 }
 
+std::string LogWriter::failure() {
+  if (write_error_ != 0) write_soon("");
+  const int error = write_error_ != 0 ? write_error_ : open_error_;
+  return error == 0 ? "" : std::strerror(error);
+}
+
 void LogWriter::write_batch() {
   {
     const MutexLock lock(batch_mutex_);
     writing_.clear();
     writing_.swap(batch_);
   }
-  if (writing_.empty()) return;
-  lost_ += put(writing_);
+  const std::uint64_t refused = writing_.empty() ? 0 : put(writing_);
+  lost_ += refused;
+  all_lost_ += refused;
   if (lost_ > 0 && put(loss_report_(lost_)) == 0) lost_ = 0;
 }
 
@@ -104,7 +113,9 @@ std::uint64_t LogWriter::put(std::string_view text) {
     within_line_ = rest.size() < text.size() && text[text.size() - rest.size() - 1] != '\n';
   }
   // A full disk must not stop the registry.
-  if (error != 0 && lost_ == 0) std::fprintf(stderr, "hansa: cannot write the log: %s\n", std::strerror(error));
+  if (error != 0 && lost_ == 0)
+    std::fprintf(stderr, "hansa: cannot write %s: %s\n", name_.c_str(), std::strerror(error));
+  write_error_ = error;
   return static_cast<std::uint64_t>(std::ranges::count(rest, '\n'));
 }
 

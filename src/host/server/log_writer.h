@@ -6,6 +6,7 @@
 // Thread safety: all methods are thread-safe.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -44,6 +45,11 @@ class LogWriter {
   // Adds `line` to the current batch.
   void write_soon(std::string_view line);
 
+  // Returns why the last write or the last open() has failed, or empty text. After a failed write, it schedules a write
+  // of the count of the lost lines, so that a quiet log recovers too. It does not wait for the output.
+  std::string failure();
+  std::uint64_t lost_lines() const { return all_lost_; }
+
  private:
   void write_batch() HANSA_REQUIRES(output_mutex_);
   // Returns how many lines of `text` were not written completely.
@@ -56,9 +62,13 @@ class LogWriter {
 
   Mutex output_mutex_;  // Taken before batch_mutex_, so that other threads can add lines during a write.
   int file_ HANSA_GUARDED_BY(output_mutex_) = -1;
+  std::string name_ HANSA_GUARDED_BY(output_mutex_) = "the log";
   std::string writing_ HANSA_GUARDED_BY(output_mutex_);
   bool within_line_ HANSA_GUARDED_BY(output_mutex_) = false;  // A failed write has left an incomplete line.
   std::uint64_t lost_ HANSA_GUARDED_BY(output_mutex_) = 0;    // Refused lines that have not been reported.
+  std::atomic<std::uint64_t> all_lost_ = 0;
+  std::atomic<int> write_error_ = 0;  // The errno of the last write, or 0.
+  std::atomic<int> open_error_ = 0;
 
   Mutex batch_mutex_;
   std::string batch_ HANSA_GUARDED_BY(batch_mutex_);
