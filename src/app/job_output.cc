@@ -29,11 +29,12 @@ std::string job_result(const answers::Job& job) {
 }  // namespace
 
 void print_jobs(const answers::ClusterStatus& status) {
-  Rows rows{{"JOB", "PERIOD", "MEMBERS", "MODES", "STATE", "LAST RESULT"}};
+  Rows rows{{"JOB", "PERIOD", "MEMBERS", "MODES", "STATE", "LAST SUCCESS", "LAST RESULT"}};
   for (const answers::Job& job : status.jobs) {
     if (job.state == "off") continue;
     rows.push_back({job_name(job), job_period(job), job.led ? "one leads" : "each",
                     job.modes == catalog::modes::all.names() ? "all" : plain_cell(job.modes), job.state,
+                    job.last_success_age_seconds ? seconds_cell(*job.last_success_age_seconds) + " ago" : "-",
                     job_result(job)});
   }
   print_line(format_rows(rows));

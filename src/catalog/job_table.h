@@ -38,9 +38,15 @@ struct JobStatus {
   std::optional<JobResult> last_result = std::nullopt;
 };
 
+// Returns the name of a job in logs and metrics, such as "gc" or "push-mirror/backup".
+inline std::string job_label(std::string_view name, std::string_view instance) {
+  return std::string(name) + (instance.empty() ? "" : "/") + std::string(instance);
+}
+
 class JobTable {
  public:
   using Id = std::uint64_t;
+  using Successes = std::map<std::string, std::int64_t>;  // Unix milliseconds by job_label().
 
   Id add(const JobStatus& status) {
     const MutexLock lock(mutex_);
@@ -64,10 +70,25 @@ class JobTable {
     return found;
   }
 
+  void note_success(const std::string& label, std::int64_t unix_ms) {
+    const MutexLock lock(mutex_);
+    successes_[label] = unix_ms;
+  }
+  // Adds the successes of an earlier process for the jobs that have had none in this one.
+  void add_earlier(Successes earlier) {
+    const MutexLock lock(mutex_);
+    successes_.merge(earlier);
+  }
+  Successes successes() const {
+    const MutexLock lock(mutex_);
+    return successes_;
+  }
+
  private:
   mutable Mutex mutex_;
   Id last_id_ HANSA_GUARDED_BY(mutex_) = 0;
   std::map<Id, JobStatus> rows_ HANSA_GUARDED_BY(mutex_);
+  Successes successes_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::catalog

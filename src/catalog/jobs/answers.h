@@ -27,6 +27,7 @@ struct Job {
   std::vector<std::string> modes = {};
   std::string state = {};
   std::optional<JobResult> last_result = {};
+  std::optional<std::int64_t> last_success_age_seconds = {};
 };
 void for_fields(Is<Job> auto& self, auto field) {
   field("name", self.name);
@@ -36,6 +37,7 @@ void for_fields(Is<Job> auto& self, auto field) {
   field("modes", self.modes);
   field("state", self.state);
   field("last_result", self.last_result);
+  field.sparse("last_success_age_seconds", self.last_success_age_seconds);
 }
 
 }  // namespace hansa::answers

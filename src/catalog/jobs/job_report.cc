@@ -40,6 +40,13 @@ std::vector<answers::Job> report_jobs(catalog::Catalog& catalog) {
     if (instances.empty()) instances.push_back({.name = job.name});
     for (const catalog::JobStatus& status : instances) rows.push_back(describe_job(job, status, catalog.boot_time()));
   }
+  const catalog::JobTable::Successes successes = catalog.jobs().successes();
+  const std::int64_t now_ms = io::unix_ms(catalog.wall_time());
+  for (answers::Job& row : rows) {
+    const auto found = successes.find(catalog::job_label(row.name, row.instance));
+    if (found != successes.end())
+      row.last_success_age_seconds = std::max<std::int64_t>(now_ms - found->second, 0) / 1000;
+  }
   return rows;
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/io/backoff.h"
+#include "base/io/problems.h"
 #include "base/io/wait.h"
 
 namespace hansa::jobs {
@@ -24,6 +25,11 @@ bool may_be_outage(const Error& error) {
   return error.code == ErrorCode::unavailable || error.code == ErrorCode::timeout || error.code == ErrorCode::ambiguous;
 }
 
+// A conflict is usually a command that does the same work, such as `hansa gc`.
+bool may_pass(const Error& error) {
+  return may_be_outage(error) || error.code == ErrorCode::conflict;
+}
+
 }  // namespace
 
 Runner::Runner(catalog::Catalog& catalog, Logger& log, Schedule schedule)
@@ -35,6 +41,7 @@ Runner::Runner(catalog::Catalog& catalog, Logger& log, Schedule schedule)
       row_(catalog.jobs().add(status_)) {}
 
 Runner::~Runner() {
+  end_problem();
   catalog_.jobs().remove(row_);
 }
 
@@ -62,6 +69,7 @@ bool Runner::is_allowed() {
 
 io::Task<void> Runner::await_mode() {
   resign();
+  end_problem();
   set_state(JobState::stopped);
   while (!is_allowed()) {
     if (!co_await io::sleep_for(mode_check_interval)) co_return;
@@ -88,10 +96,13 @@ void Runner::finish_round(const Result<void>& result) {
   if (is_failure(result)) {
     ++failures_;
     log_failure(result.error());
-    report(result.error().message);
+    record_result(result.error().message);
+    note_problem(may_pass(result.error()));
   } else if (result && !round_.is_postponed) {
     failures_ = 0;
     report("");
+  } else if (result) {
+    end_problem();  // Another member may have done the work.
   }
   set_state(round_.is_elsewhere ? JobState::elsewhere : JobState::idle);
 }
@@ -100,8 +111,7 @@ void Runner::log_failure(const Error& error) {
   const bool is_new = !status_.last_result || status_.last_result->error != error.message;
   const bool is_due = repeated_failures_.count(catalog_.boot_time()).has_value();
   if ((!is_new && !is_due) || !log_.enabled(schedule_.level)) return;
-  const std::string job = std::string(status_.name) + (status_.instance.empty() ? "" : "/") + status_.instance;
-  log_.write(schedule_.level, schedule_.failure, {{"job", job}, {"error", error.message}}, error.where);
+  log_.write(schedule_.level, schedule_.failure, {{"job", label_}, {"error", error.message}}, error.where);
 }
 
 io::Task<void> Runner::pause_after(Result<void> result) {
@@ -164,6 +174,31 @@ void Runner::postpone(io::Duration pause) {
 }
 
 void Runner::report(std::string error) {
+  if (error.empty()) {
+    if (!round_.is_elsewhere) catalog_.jobs().note_success(label_, io::unix_ms(catalog_.wall_time()));
+    end_problem();
+  } else {
+    note_problem(/*may_be_temporary=*/true);
+  }
+  record_result(std::move(error));
+}
+
+// A job with a long period is a problem after one failure, because its second may come a day later.
+void Runner::note_problem(bool may_be_temporary) {
+  const io::Duration pause = schedule_.after_failure.value_or(schedule_.period);
+  const bool is_final = pause > problems::default_min_duration && (!may_be_temporary || failures_ > max_early_rounds);
+  problems::note_failure(log_, {.type = problems::named("job_failing"),
+                                .instance = label_,
+                                .text = "fails to run the job " + label_ + "; its log has the reason",
+                                .min_duration = is_final ? io::Duration::zero() : problems::default_min_duration,
+                                .lifetime = io::Duration::max()});
+}
+
+void Runner::end_problem() {
+  problems::note_success(log_, problems::named("job_failing"), label_);
+}
+
+void Runner::record_result(std::string error) {
   status_.last_result = {catalog_.boot_time(), std::move(error)};
   catalog_.jobs().update(row_, status_);
 }

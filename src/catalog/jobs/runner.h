@@ -7,6 +7,7 @@
 // * After a temporary error, the next round begins as soon as the metadata store answers. A daily job therefore does
 //   not lose a day to an outage of seconds. It never begins later than scheduled, because some jobs also do local work.
 // * The runner holds the leadership, logs failures, and keeps the job's row in the catalog::JobTable.
+// * A job that keeps failing is the problem `job_failing` (base/io/problems.h).
 //
 // Thread safety: use it on one executor. The catalog and the logger must outlive it.
 #pragma once
@@ -101,6 +102,9 @@ class Runner final : private Round {
   io::Task<Result<void>> work_while_allowed(const Work& work);
   void finish_round(const Result<void>& result);
   void log_failure(const Error& error);
+  void record_result(std::string error);
+  void note_problem(bool may_be_temporary);
+  void end_problem();
   void set_state(catalog::JobState state);
   // These end early if the task is cancelled.
   io::Task<void> await_mode();
@@ -111,6 +115,7 @@ class Runner final : private Round {
   catalog::Catalog& catalog_;
   Logger& log_;
   const Schedule schedule_;
+  const std::string label_ = catalog::job_label(schedule_.job.name, schedule_.instance);
   TaskLeader leader_;
   catalog::JobStatus status_;
   const catalog::JobTable::Id row_;

@@ -6,6 +6,7 @@
 #include "base/io/wait.h"
 #include "catalog/testing/fixture.h"
 #include "catalog/testing/unreliable_store.h"
+#include "sim/ports/problem_log.h"
 
 namespace hansa::jobs::runner_test {
 namespace {
@@ -25,7 +26,7 @@ class RunnerTest : public ::testing::Test {
       return work(round);
     };
     const Schedule schedule{.job = job, .instance = "a", .period = period, .first = at_once, .failure = "failed"};
-    fixture.executor.post([&] { scope.spawn("job", run(*catalog, fixture.log, schedule, counted)); });
+    fixture.executor.post([&] { scope.spawn("job", run(*catalog, log, schedule, counted)); });
     fixture.world.run_for(500ms);
   }
   Work needing_metadata() {
@@ -51,6 +52,7 @@ class RunnerTest : public ::testing::Test {
 
   bool view_fails_after_election = false;
   catalog::testing::Fixture fixture;
+  sim::ProblemLog log{fixture.clock};
   catalog::testing::UnreliableStore store{*fixture.store};
   std::unique_ptr<catalog::Catalog> catalog =
       catalog::Catalog::open(
@@ -67,6 +69,32 @@ TEST_F(RunnerTest, AJobBeginsOnlyOnceTheModeAllowsIt) {
   catalog->mode().set_fence("");
   fixture.world.run_for(1s);
   EXPECT_EQ(rounds, 1U);
+}
+
+TEST_F(RunnerTest, AFrequentJobIsAProblemOnlyAfterAMinuteOfFailuresAndUntilItSucceeds) {
+  bool is_broken = true;
+  start(1s, [&](Round&) -> io::Task<Result<void>> {
+    if (is_broken) co_return make_error(ErrorCode::io, "a private reason");
+    co_return {};
+  });
+  fixture.world.run_for(50s);
+  EXPECT_TRUE(log.texts().empty());
+  fixture.world.run_for(20s);
+  EXPECT_EQ(log.texts(), std::vector<std::string>{"fails to run the job push-mirror/a; its log has the reason"});
+  EXPECT_TRUE(catalog->jobs().successes().empty());
+  is_broken = false;
+  fixture.world.run_for(2s);
+  EXPECT_TRUE(log.texts().empty());
+  EXPECT_TRUE(catalog->jobs().successes().contains("push-mirror/a"));
+}
+
+TEST_F(RunnerTest, ADailyJobIsAProblemAfterOneFailureAndUntilItsModeEnds) {
+  start(24h, failing_with(ErrorCode::corrupt));
+  fixture.world.run_for(23h);
+  EXPECT_EQ(log.texts().size(), 1U);
+  catalog->mode().set_fence("replaced");
+  fixture.world.run_for(2h);
+  EXPECT_TRUE(log.texts().empty());
 }
 
 TEST_F(RunnerTest, AChangeOfTheModeEndsTheRoundAndTheLeadership) {

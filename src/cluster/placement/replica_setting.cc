@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "catalog/jobs/runner.h"
 #include "catalog/placement/placement.h"
 #include "catalog/plan/placement_plan.h"
 #include "cluster/placement/replicas_text.h"
@@ -64,7 +65,12 @@ std::optional<std::uint64_t> configured_replicas(const std::vector<catalog::Memb
 }
 
 void ReplicaSetting::follow_configuration(io::TaskScope& scope) {
-  if (!std::exchange(following_, true)) scope.spawn("apply cluster.replicas", loop());
+  if (std::exchange(following_, true)) return;
+  const jobs::Schedule schedule{.job = jobs::named("apply-replicas"),
+                                .period = replica_setting_interval,
+                                .first = jobs::at_once,
+                                .failure = "failed to apply cluster.replicas; retrying"};
+  scope.spawn("apply cluster.replicas", jobs::run(catalog_, log_, schedule, [this](jobs::Round&) { return round(); }));
 }
 
 std::string ReplicaSetting::problem() const {
@@ -72,16 +78,13 @@ std::string ReplicaSetting::problem() const {
   return problem_;
 }
 
-io::Task<void> ReplicaSetting::loop() {
-  do {
-    const auto applied = co_await apply_configured();
-    {
-      // Any other error is an outage of the metadata store, which the status reports anyway.
-      const bool refused = !applied && applied.error().code == ErrorCode::precondition;
-      const MutexLock guard(mutex_);
-      problem_ = refused ? "cluster.replicas is not in effect: " + applied.error().message : "";
-    }
-  } while (co_await io::sleep_for(replica_setting_interval));
+// A refusal concerns the whole cluster, so the status reports it at once instead of as a failure of this member's job.
+io::Task<Result<void>> ReplicaSetting::round() {
+  const auto applied = co_await apply_configured();
+  const bool refused = !applied && applied.error().code == ErrorCode::precondition;
+  const MutexLock guard(mutex_);
+  problem_ = refused ? "cluster.replicas is not in effect: " + applied.error().message : "";
+  co_return refused ? Result<void>() : applied;
 }
 
 io::Task<Result<void>> ReplicaSetting::apply_configured() {

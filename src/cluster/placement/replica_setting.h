@@ -38,7 +38,7 @@ class ReplicaSetting {
   io::Task<Result<std::string>> set(std::uint64_t replicas);
 
  private:
-  io::Task<void> loop();
+  io::Task<Result<void>> round();
   io::Task<Result<void>> apply_configured();
 
   catalog::Catalog& catalog_;

@@ -7,12 +7,13 @@
 #include "catalog/internal_repository.h"
 #include "cluster/membership/own_record.h"
 #include "cluster/placement/replicas_text.h"
+#include "host/node/node_problems.h"
 
 namespace hansa::node {
 namespace {
 
 constexpr io::Duration max_lease_wait = std::chrono::seconds(10);  // How long `forget` waits for a lease to expire.
-constexpr io::Duration reported_commit_latency = std::chrono::seconds(1);  // The status reports a slower etcd.
+
 constexpr io::Duration lease_poll_interval = std::chrono::milliseconds(200);
 
 // All repositories share one blob store on disks, so the plane needs no particular one.
@@ -114,7 +115,8 @@ void ClusterRuntime::attach_remote_blobs() {
   const io::DiskSpace space = ports.disk.space(parts_.options.root).value_or(io::DiskSpace());
   const std::uint64_t min_free = cluster::effective_min_free(space, parts_.options.cluster->min_free_space);
   remote_blobs_ = std::make_unique<cluster::RemoteBlobs>(
-      cluster::RemoteBlobs::Ports{.members = *members_,
+      cluster::RemoteBlobs::Ports{.catalog = parts_.catalog,
+                                  .members = *members_,
                                   .heartbeats = *heartbeats_,
                                   .selector = replication_->selector(),
                                   .chains = replication_->chains(),
@@ -283,24 +285,6 @@ ClusterRuntime::MemberCount ClusterRuntime::count_members() const {
 
 // ---- for the operator -------------------------------------------------------------------------------------------
 
-static std::string slow_commit_problem(io::Duration commit, const cluster::StatusInput& input) {
-  io::Backlog worst;
-  for (const cluster::MemberFigures& member : input.members) {
-    worst.held_by_network = std::max(worst.held_by_network, member.backlog.held_by_network);
-    worst.short_of_cpu = worst.short_of_cpu || member.backlog.short_of_cpu;
-  }
-  std::string advice = "check the disks and links of its voters";
-  if (worst.is_link_full()) {
-    advice =
-        "downloads fill the links of the members, so set http.limits.bandwidth to the rate of a link, "
-        "or lower it if it is set";
-  } else if (worst.short_of_cpu) {
-    advice += ", and the CPU limits of the members that are short of CPU time";
-  }
-  return "etcd has a quorum but is slow: a commit takes at least " + std::to_string(io::milliseconds_in(commit)) +
-         " ms; " + advice;
-}
-
 Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   const auto health = parts_.store.health();
   HANSA_TRY(auto input,
@@ -324,9 +308,7 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
     input.needed_voters = std::move(summary.needed);
     input.also_degraded = std::move(summary.degraded);
   }
-  if (health.slow_commit >= reported_commit_latency) {
-    input.also_degraded.push_back(slow_commit_problem(health.slow_commit, input));
-  } else if (!health.reachable) {
+  if (!health.reachable && health.slow_commit < reported_commit_latency) {
     input.also_degraded.emplace_back("this member cannot reach the metadata store, or etcd has no quorum");
   }
   if (!health.alarm.empty()) {

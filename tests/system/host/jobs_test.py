@@ -4,6 +4,7 @@ import json
 import re
 import tempfile
 
+import bucket_testing
 import hansa_testing
 import push_mirror_testing
 
@@ -49,11 +50,30 @@ class Jobs(hansa_testing.TestCase):
         self.assertEqual(used, {job['name'] for job in self.jobs()})
 
     def test_the_command_shows_the_last_result(self):
-        row = re.compile(r'^gc +1 ?s +one leads +all +\w+ +succeeded', re.MULTILINE)
+        row = re.compile(r'^gc +1 ?s +one leads +all +\w+ +\d+ ?s ago +succeeded', re.MULTILINE)
         hansa_testing.wait_for(lambda: row.search(self.status('--jobs')), 20, 'a collection')
 
     def test_a_job_that_is_not_configured_is_off(self):
         self.assertEqual([job['state'] for job in self.jobs() if job['name'] == 'push-mirror'], ['off'])
+
+
+class LastSuccess(hansa_testing.TestCase):
+    def test_it_survives_a_restart_and_a_damaged_file_is_ignored(self):
+        server = self.server(config={'storage': {'gcInterval': '1s'}, 'extensions': {'metrics': {'enable': True}}})
+
+        def last_collection():
+            return bucket_testing.client(server).metrics().get('hansa_job_last_success_timestamp_seconds{name="gc"}')
+
+        hansa_testing.wait_for(last_collection, 20, 'a collection')
+        seen = last_collection()
+        server.stop()
+        server.config['storage']['gcInterval'] = '24h'
+        server.start()
+        self.assertGreaterEqual(last_collection(), seen)
+        server.stop()
+        (server.root / 'jobs.json').write_text('{"gc": "soon"')
+        server.start()
+        self.assertIsNone(last_collection())
 
 
 class Failures(hansa_testing.TestCase):

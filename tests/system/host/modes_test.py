@@ -291,7 +291,8 @@ class Modes(hansa_testing.TestCase):
             self.check_mode(west, 'joining')
         site_testing.settle(west)
         self.check_mode(west, 'standby')
-        self.assertEqual(jobs_that_are_off(east) & jobs_that_are_off(west), set())
+        need_replicas = {'apply-replicas', 'evict-extra-copies'}  # They run in all modes, but only with that setting.
+        self.assertEqual(jobs_that_are_off(east) & jobs_that_are_off(west), need_replicas)
         self.check_mode(east, 'primary', read_only=True)
 
         east.hansa('read-only', 'off')

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "base/io/wait.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/accounts/login_requirement.h"
 #include "host/server/shared_rules.h"
 
@@ -26,15 +26,20 @@ Result<void> LoginRequirement::refresh() {
 }
 
 io::Task<void> LoginRequirement::run(const cluster::Membership& members) {
-  do {
+  const auto round = [this, &members](jobs::Round&) -> io::Task<Result<void>> {
     const cluster::MemberList all = members.members();
-    Result<void> done;
     if (!set_ && !all.empty() && std::ranges::all_of(all, publishes_logins)) {
-      done = co_await accounts::require_logins(node_.catalog());
+      HANSA_CO_RETURN_IF_ERROR(co_await accounts::require_logins(node_.catalog()));
     }
-    if (done) done = refresh();
-    if (!done) log_.debug("failed to follow whether logins are required", {{"error", done.error().message}});
-  } while (co_await io::sleep_for(requirement_poll_interval));
+    co_return refresh();
+  };
+  return jobs::run(node_.catalog(), log_,
+                   {.job = jobs::named("require-logins"),
+                    .period = requirement_poll_interval,
+                    .first = jobs::at_once,
+                    .failure = "failed to follow whether logins are required",
+                    .level = LogLevel::debug},
+                   round);
 }
 
 }  // namespace hansa::server
