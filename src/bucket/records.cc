@@ -40,4 +40,31 @@ DamageHandler damage_handler(catalog::Catalog& catalog) {
   return [&catalog](Object object) { return handle_damage(catalog, std::move(object)); };
 }
 
+io::Task<Result<bool>> confirm_object(catalog::Catalog& catalog, Storage& storage, catalog::ObjectEntry entry) {
+  if (entry.record.damaged) co_return false;
+  if (co_await storage.may_exist(object_of(entry))) co_return true;
+  HANSA_CO_TRY(const auto other, co_await handle_damage(catalog, object_of(entry)));
+  co_return other && other->store == entry.store;
+}
+
+// An object that no record comes to name is removed by the scan for orphans.
+io::Task<Result<bool>> restore_from_cache(catalog::Catalog& catalog, Storage& storage, Object damaged) {
+  if (!storage.is_cached(damaged.digest)) co_return false;
+  HANSA_CO_TRY(auto reader, co_await storage.open(damaged));
+  HANSA_CO_TRY(const auto upload, storage.begin_upload(damaged.store, damaged.digest.algorithm()));
+  blob::ReaderBody content(std::move(reader), 0);
+  const auto appended = co_await upload->append(content, damaged.digest);
+  if (!appended) co_await upload->abort();
+  if (!appended) co_return appended.error();
+  const auto created = co_await upload->finish(damaged.digest);
+  co_await upload->abort();
+  if (!created) co_return created.error();
+  const catalog::ObjectId id{.store = damaged.store, .digest = damaged.digest, .key = damaged.key};
+  catalog::Planner planner = [id, uploaded = record_of(*created)](const catalog::Planning& now) {
+    return catalog::plan_replace_damaged(now, id, uploaded);
+  };
+  HANSA_CO_TRY(const auto replaced, co_await catalog.submit(std::move(planner)));
+  co_return replaced.changed;
+}
+
 }  // namespace hansa::bucket

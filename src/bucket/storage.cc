@@ -198,6 +198,13 @@ blob::FetchStore& Storage::cache() {
   return parts_->cache;
 }
 
+io::Task<bool> Storage::may_exist(Object object) {
+  const auto store = parts_->environment.find_store(object.store);
+  if (!store) co_return true;
+  const auto info = co_await io::with_deadline(existence_check_timeout, (*store)->head(object.key));
+  co_return info ? info->size == object.size : info.error().code != ErrorCode::not_found;
+}
+
 bool Storage::is_cached(const oci::Digest& digest) const {
   return parts_->cache.index().contains(digest);
 }

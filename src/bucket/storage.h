@@ -101,6 +101,7 @@ inline constexpr std::uint64_t to_end = std::numeric_limits<std::uint64_t>::max(
 // additional round trip.
 inline constexpr std::uint64_t min_redirect_size = 1 * MiB;
 inline constexpr io::Duration presigned_url_lifetime = std::chrono::minutes(20);
+inline constexpr io::Duration existence_check_timeout = std::chrono::seconds(2);
 
 class Storage {
  public:
@@ -138,6 +139,9 @@ class Storage {
                                                            std::vector<Span> further = {}, std::string client = {});
   // Returns a whole verified blob. The caller must have limited object.size. Fails like open().
   io::Task<Result<std::string>> read(Object object);
+  // Returns false if the bucket says that the object is absent or has another size. It costs one request. After any
+  // other failure, or after existence_check_timeout, it returns true, because that says nothing about the object.
+  io::Task<bool> may_exist(Object object);
   bool is_cached(const oci::Digest& digest) const;
   // Returns the cache, for blobs from elsewhere. It fails with ErrorCode::out_of_space if a blob does not fit.
   blob::FetchStore& cache();

@@ -21,7 +21,9 @@ void draft_object(const ObjectEntry& entry, Draft& draft) {
   draft.replace(keys::object(entry.store, entry.digest), entry.mod, entry.record);
 }
 
+// The commit must compare the object's record, which also guards its marker of damage.
 Result<void> draft_trash(const Planning& planning, const ObjectEntry& entry, Draft& draft) {
+  if (entry.record.damaged) draft.remove(keys::damaged_object(entry.store, entry.digest));
   TrashRecord record;
   record.digest = entry.digest;
   record.object = entry.record.object;
@@ -90,6 +92,19 @@ Result<bool> prefers_recorded(const Planning& planning, const ObjectEntry& curre
   return planning.view.is_referenced(current.digest);
 }
 
+// Records the uploaded object, and moves the `current` one to the trash.
+Result<void> draft_uploaded(const Planning& planning, const oci::Digest& digest, const ObjectSource& source,
+                            const std::optional<ObjectEntry>& current, Draft& draft) {
+  HANSA_RETURN_IF_ERROR(require_undeleted(planning, digest, source, draft));
+  ObjectEntry entry{source.store, digest, {}, current ? current->mod : 0};
+  entry.record.object = *source.uploaded;
+  // Without checksums the object is still readable, like an adopted one.
+  if (entry.record.object.checksums.size() > max_object_checksum_bytes) entry.record.object.checksums.clear();
+  draft_object(entry, draft);
+  if (current) HANSA_RETURN_IF_ERROR(draft_trash(planning, *current, draft));
+  return {};
+}
+
 Result<std::optional<ObjectEntry>> object_with_key(const Planning& planning, const ObjectId& id) {
   HANSA_TRY(auto entry, object_in(planning.view, id.store, id.digest));
   if (entry && entry->record.object.key != id.key) entry.reset();
@@ -115,14 +130,7 @@ Result<void> guard_object(const Planning& planning, const oci::RepositoryName& n
     if (keep) return keep_object(planning, name, *std::move(current), draft);
   }
   if (!source.uploaded) return upload_again(digest, "is no longer in the bucket");
-  HANSA_RETURN_IF_ERROR(require_undeleted(planning, digest, source, draft));
-  ObjectEntry entry{source.store, digest, {}, current ? current->mod : 0};
-  entry.record.object = *source.uploaded;
-  // Without checksums the object is still readable, like an adopted one.
-  if (entry.record.object.checksums.size() > max_object_checksum_bytes) entry.record.object.checksums.clear();
-  draft_object(entry, draft);
-  if (current) HANSA_RETURN_IF_ERROR(draft_trash(planning, *current, draft));
-  return {};
+  return draft_uploaded(planning, digest, source, current, draft);
 }
 
 Result<Plan> plan_mark_damaged(const Planning& planning, const ObjectId& id) {
@@ -131,6 +139,15 @@ Result<Plan> plan_mark_damaged(const Planning& planning, const ObjectId& id) {
   entry->record.damaged = true;
   Draft draft(planning.operation);
   draft_object(*entry, draft);
+  draft.put(keys::damaged_object(id.store, id.digest), Marker{});
+  return finish_object_plan(std::move(draft));
+}
+
+Result<Plan> plan_replace_damaged(const Planning& planning, const ObjectId& id, const BucketObject& uploaded) {
+  HANSA_TRY(const auto entry, object_with_key(planning, id));
+  if (!entry || !entry->record.damaged) return Plan{};
+  Draft draft(planning.operation);
+  HANSA_RETURN_IF_ERROR(draft_uploaded(planning, id.digest, {.store = id.store, .uploaded = uploaded}, entry, draft));
   return finish_object_plan(std::move(draft));
 }
 
@@ -141,8 +158,8 @@ Result<Plan> plan_mark_verified(const Planning& planning, const ObjectId& id, st
   const bool learned = !checksums.empty() && checksums.size() <= max_object_checksum_bytes && checksums != stored;
   if (!learned && !entry->record.damaged) return Plan{};
   if (learned) stored = checksums;
-  entry->record.damaged = false;
   Draft draft(planning.operation);
+  if (std::exchange(entry->record.damaged, false)) draft.remove(keys::damaged_object(id.store, id.digest));
   draft_object(*entry, draft);
   return finish_object_plan(std::move(draft));
 }
@@ -153,6 +170,7 @@ Result<Plan> plan_trash_objects(const Planning& planning, const std::vector<Obje
   if (backing_up) return Plan{};
   Draft draft(planning.operation);
   for (const ObjectId& id : objects | std::views::take(max_sweep_records)) {
+    if (draft.writes() >= 2 * max_sweep_records) break;  // Damaged objects need a third write.
     HANSA_TRY(const auto entry, object_with_key(planning, id));
     HANSA_TRY(const bool referenced, planning.view.is_referenced(id.digest));
     if (!entry || referenced) continue;

@@ -21,6 +21,8 @@ struct ObjectId {
 
 // Records that the object is missing or wrong.
 Result<Plan> plan_mark_damaged(const Planning& planning, const ObjectId& id);
+// Replaces a damaged object by `uploaded`. The plan is empty if the record has another key or is no longer damaged.
+Result<Plan> plan_replace_damaged(const Planning& planning, const ObjectId& id, const BucketObject& uploaded);
 // Records that the whole object matched its digest. Clears the damage flag, and stores `checksums` unless it is empty
 // or longer than max_object_checksum_bytes. The plan is empty if this changes nothing.
 Result<Plan> plan_mark_verified(const Planning& planning, const ObjectId& id, std::string_view checksums);

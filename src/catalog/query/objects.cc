@@ -66,6 +66,19 @@ Result<std::vector<TrashEntry>> list_trash(Snapshot& view, std::string_view afte
   return entries;
 }
 
+Result<std::uint64_t> count_damaged_objects(Snapshot& view, std::size_t limit) {
+  HANSA_TRY(const auto rows, view.range(key_name::damaged_object, "", limit));
+  if (rows.size() == limit) return limit;  // Later markers may be those of visible blobs.
+  std::uint64_t count = 0;
+  for (const meta::KeyValue& row : rows) {
+    HANSA_TRY(const StoreKey parts, split_store_key(row.key));
+    HANSA_TRY(const oci::Digest digest, oci::Digest::parse(parts.rest));
+    HANSA_TRY(const bool visible, view.is_visible(digest));
+    if (visible) ++count;
+  }
+  return count;
+}
+
 Result<Stored<HorizonRecord>> object_horizon(Snapshot& view) {
   return find_or_default<HorizonRecord>(view, keys::horizon);
 }

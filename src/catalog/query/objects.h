@@ -38,6 +38,9 @@ Result<std::optional<ObjectEntry>> find_object(Snapshot& view, std::string_view 
 Result<std::vector<ObjectEntry>> list_objects(Snapshot& view, std::string_view after, std::size_t limit);
 Result<std::vector<TrashEntry>> list_trash(Snapshot& view, std::string_view after, std::size_t limit);
 
+// Returns how many objects are marked as damaged although a repository shows their blob, but at most `limit`.
+Result<std::uint64_t> count_damaged_objects(Snapshot& view, std::size_t limit);
+
 // Returns the horizon. Until it is first raised, its tick and its revisions are 0.
 Result<Stored<HorizonRecord>> object_horizon(Snapshot& view);
 

@@ -27,6 +27,9 @@ std::string in_store(std::string_view prefix, std::string_view store) {
 std::string object(std::string_view store, const oci::Digest& digest) {
   return in_store(objects, store) + digest.text();
 }
+std::string damaged_object(std::string_view store, const oci::Digest& digest) {
+  return in_store(key_name::damaged_object, store) + digest.text();
+}
 std::string trash(std::string_view store, std::string_view object_key) {
   return in_store(trashed, store).append(object_key);
 }

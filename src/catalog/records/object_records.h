@@ -57,6 +57,8 @@ inline constexpr std::string_view trashed = key_name::trash;   // The prefix of 
 // Returns `prefix`, the store's name and '/'. In the name, '/' and '%' are percent-encoded.
 std::string in_store(std::string_view prefix, std::string_view store);
 std::string object(std::string_view store, const oci::Digest& digest);
+// Returns the key of the Marker that exists while the object's record is damaged, so that such records can be counted.
+std::string damaged_object(std::string_view store, const oci::Digest& digest);
 std::string trash(std::string_view store, std::string_view object_key);
 }  // namespace keys
 

@@ -35,6 +35,7 @@ constexpr RecordKind record_kinds[] = {
     {key_name::task, InBackup::omitted, LeaseScope::none},
     {key_name::restore, InBackup::omitted, LeaseScope::key},
     {key_name::restored_from, InBackup::omitted, LeaseScope::none},
+    {key_name::last_backup, InBackup::omitted, LeaseScope::none},
     {key_name::read_only, InBackup::omitted, LeaseScope::key},
     {key_name::sync, InBackup::omitted, LeaseScope::none},
     {key_name::incomplete, InBackup::omitted, LeaseScope::repository},
@@ -61,6 +62,7 @@ constexpr RecordKind record_kinds[] = {
     {key_name::reader, InBackup::omitted, LeaseScope::none},
     // Where the blobs are in a bucket.
     {key_name::object, InBackup::omitted, LeaseScope::key},
+    {key_name::damaged_object, InBackup::omitted, LeaseScope::none},
     {key_name::trash, InBackup::omitted, LeaseScope::none},
     {key_name::horizon, InBackup::omitted, LeaseScope::none},
     {key_name::scrubbed, InBackup::omitted, LeaseScope::none},

@@ -28,6 +28,7 @@ class PendingObject final : public StagedContent, public std::enable_shared_from
   std::shared_ptr<bucket::Upload> upload;
   std::string content;
   std::optional<bucket::Object> object;  // Set once the object exists.
+  std::string confirmed_key;             // A recorded object with this content, which the bucket has not denied having.
   bool may_be_named = false;  // A commit names the object or may still do so. Only the sweeper may delete it.
   bool ended = false;         // The content was committed or given up, and cannot be committed again.
 };
@@ -129,7 +130,8 @@ io::Task<BlobPlane::Opened> SharedBucket::open_range(BlobRead read) {
 io::Task<Result<bool>> SharedBucket::is_available(const oci::RepositoryName& repository, const oci::Digest& digest) {
   HANSA_CO_TRY(auto snapshot, catalog_.snapshot());
   HANSA_CO_TRY(const auto entry, locate(std::move(snapshot), repository, digest));
-  co_return entry.has_value() && !entry->record.damaged;
+  if (!entry) co_return false;
+  co_return co_await bucket::confirm_object(catalog_, storage_, *entry);
 }
 
 io::Task<Result<std::optional<PlaneRedirect>>> SharedBucket::redirect(catalog::Snapshot snapshot, BlobRead read,
@@ -201,18 +203,21 @@ io::Task<Result<std::vector<std::string>>> SharedBucket::list_staged() {
 
 // An adopted object may never have been verified, and an unreferenced one may be gone if the metadata was restored from
 // a checkpoint. The pushed bytes replace both.
-Result<bool> SharedBucket::has_reusable_object(const std::string& store, const oci::Digest& digest) {
-  HANSA_TRY(auto snapshot, catalog_.snapshot());
-  HANSA_TRY(const auto entry, catalog::object_in(snapshot, store, digest));
-  if (!entry || entry->record.damaged || entry->record.object.adopted) return false;
-  return snapshot.is_referenced(digest);
+io::Task<Result<bool>> SharedBucket::has_reusable_object(PendingObject& pending, oci::Digest digest) {
+  HANSA_CO_TRY(const auto entry, catalog_.read(catalog::object_in, pending.store, digest));
+  if (!entry || entry->record.damaged || entry->record.object.adopted) co_return false;
+  HANSA_CO_TRY(const bool referenced, catalog_.read(&catalog::Snapshot::is_referenced, digest));
+  if (!referenced || pending.confirmed_key == entry->record.object.key) co_return referenced;
+  HANSA_CO_TRY(const bool confirmed, co_await bucket::confirm_object(catalog_, storage_, *entry));
+  if (confirmed) pending.confirmed_key = entry->record.object.key;
+  co_return confirmed;
 }
 
 io::Task<Result<StoredBlob>> SharedBucket::store(StagedContent& staged, oci::Digest digest) {
   auto pending = static_cast<PendingObject&>(staged).shared_from_this();
   const std::uint64_t size = pending->size();
   HANSA_CO_TRY(const bool verified, co_await pending->upload->matches(digest));
-  HANSA_CO_TRY(const bool reusable, has_reusable_object(pending->store, digest));
+  HANSA_CO_TRY(const bool reusable, co_await has_reusable_object(*pending, digest));
   if (!verified || !reusable) HANSA_CO_RETURN_IF_ERROR(co_await create_object(storage_, *pending, digest));
   co_return StoredBlob{.digest = std::move(digest), .size = size, .where = std::move(pending)};
 }
@@ -238,7 +243,7 @@ io::Task<Result<StoredBlob>> SharedBucket::renew(StoredBlob stored) {
 io::Task<Result<catalog::Durability>> SharedBucket::make_durable(StoredBlob& stored, bool is_retry) {
   PendingObject& pending = *std::get<std::shared_ptr<PendingObject>>(stored.where);
   catalog::ObjectSource source{.store = pending.store, .uploaded = std::nullopt};
-  HANSA_CO_TRY(const bool reusable, has_reusable_object(pending.store, stored.digest));
+  HANSA_CO_TRY(const bool reusable, co_await has_reusable_object(pending, stored.digest));
   if (!reusable || is_retry || pending.object) {
     HANSA_CO_RETURN_IF_ERROR(co_await create_object(storage_, pending, stored.digest));
     source.uploaded = bucket::record_of(*pending.object);

@@ -33,7 +33,7 @@ class SharedBucket final : public BlobPlane {
 
   io::Task<Opened> open(const oci::RepositoryName& repository, const oci::Digest& digest) override;
   io::Task<Opened> open_range(BlobRead read) override;
-  // Answers from the view, without a request to the bucket.
+  // Asks the bucket whether the object exists, but does not read it.
   io::Task<Result<bool>> is_available(const oci::RepositoryName& repository, const oci::Digest& digest) override;
   bool shares_store(const oci::RepositoryName& one, const oci::RepositoryName& other) const override;
   io::Task<Result<std::optional<PlaneRedirect>>> redirect(catalog::Snapshot snapshot, BlobRead read,
@@ -61,7 +61,7 @@ class SharedBucket final : public BlobPlane {
   void warn_of_presign_failure(const Error& error);
   std::shared_ptr<PendingObject> take_staged(const std::string& id);  // Returns null if there is none.
   // Returns true if a push may refer to the store's object for this digest instead of creating one.
-  Result<bool> has_reusable_object(const std::string& store, const oci::Digest& digest);
+  io::Task<Result<bool>> has_reusable_object(PendingObject& pending, oci::Digest digest);
   io::Task<Result<catalog::Durability>> make_durable(StoredBlob& stored, bool is_retry) override;
   io::Task<Result<void>> end_attempt(StoredBlob& stored, const catalog::Durability& durability,
                                      const Result<catalog::Submitted>& outcome) override;

@@ -38,6 +38,7 @@ inline constexpr const char* quota = "quota/";
 inline constexpr const char* task = "task/";
 inline constexpr const char* restore = "restore";
 inline constexpr const char* restored_from = "restored-from";
+inline constexpr const char* last_backup = "last-backup";
 inline constexpr const char* read_only = "read-only-switch";
 inline constexpr const char* sync = "sync/";
 inline constexpr const char* incomplete = "incomplete/";
@@ -70,6 +71,7 @@ inline constexpr const char* reader = "reader/";
 
 // Where the blobs are in a bucket.
 inline constexpr const char* object = "object/";
+inline constexpr const char* damaged_object = "damaged/";
 inline constexpr const char* trash = "trash/";
 inline constexpr const char* horizon = "horizon";
 inline constexpr const char* scrubbed = "scrubbed";

@@ -43,17 +43,19 @@ TEST_F(SharedBucketTest, PushCostsOneBarrierOneObjectAndOneCommitPerBlob) {
   EXPECT_EQ(store.requests, (Requests{{"put", 12}}));
 }
 
-TEST_F(SharedBucketTest, HeadAndWarmPullMakeNoRequestToTheBucket) {
+TEST_F(SharedBucketTest, OnlyTheHeadOfAPusherAsksTheBucketAboutACachedBlob) {
   ASSERT_TRUE(one.push_blob("app", large));
   EXPECT_EQ(two.pull_blob("app", digest(large)), large);
   fixture.settle();
   store.requests.clear();
   two.store.barriers = 0;
-  EXPECT_EQ(two.head("app", large)->size, large.size());
+  EXPECT_EQ(two.head("app", large, "bob")->size, large.size());
   EXPECT_EQ(two.pull_blob("app", digest(large)), large);
   EXPECT_EQ(two.store.barriers, 2U);
   EXPECT_EQ(two.store.commits, 0U);
   EXPECT_EQ(store.requests, Requests{});
+  EXPECT_EQ(two.head("app", large)->size, large.size());
+  EXPECT_EQ(store.requests, (Requests{{"head", 1}}));
 }
 
 TEST_F(SharedBucketTest, ContentIsStoredOncePerStore) {
@@ -62,7 +64,7 @@ TEST_F(SharedBucketTest, ContentIsStoredOncePerStore) {
   const auto objects = store.objects;
   store.requests.clear();
   ASSERT_TRUE(two.push_blob("lib", "small"));
-  EXPECT_EQ(store.requests, Requests{});
+  EXPECT_EQ(store.requests, (Requests{{"head", 1}}));
   ASSERT_TRUE(two.push_blob("lib", large));
   EXPECT_EQ(store.objects, objects);
   EXPECT_EQ(store.open_uploads(), 0U);

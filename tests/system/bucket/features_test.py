@@ -108,7 +108,7 @@ class SecuredNodes(bucket_testing.TestCase):
 class Damage(bucket_testing.TestCase):
     def setUp(self):
         super().setUp()
-        self.node = self.server(config=self.store.config())
+        self.node = self.server(config=self.store.config() | {'extensions': {'metrics': {'enable': True}}})
         self.layers = [os.urandom(200_000), os.urandom(200_001)]
         for blob in [b'{}', *self.layers]:
             self.node.push_blob('app', blob)
@@ -131,6 +131,38 @@ class Damage(bucket_testing.TestCase):
             )
             bucket_testing.client(self.node).blob('app', self.node.push_blob('app', layer))
 
+    def test_a_push_replaces_deleted_objects_that_no_pull_has_missed_yet(self):
+        manifest = self.node.request('GET', '/v2/app/manifests/v1').body
+        self.node.stop()
+        shutil.rmtree(self.node.root)
+        for size in (200_000, 200_001, len(manifest)):
+            self.store.delete(*self.store.keys_of_size(size))
+        self.node.start()
+        asked, unasked = self.layers
+        self.assertEqual(self.node.request('HEAD', f'/v2/app/blobs/{hansa_testing.sha256(asked)}').status, 404)
+        self.node.push_blob('app', asked)
+        self.node.push_blob('app', unasked)
+        digest = bucket_testing.client(self.node).push_manifest('app', 'v1', manifest)
+        self.check_without_cache(digest)
+
+    def check_without_cache(self, digest):
+        self.node.stop()
+        shutil.rmtree(self.node.root)
+        self.node.start()
+        bucket_testing.pull(
+            bucket_testing.client(self.node), 'app', 'v1', (digest, map(hansa_testing.sha256, self.layers))
+        )
+        self.node.await_problem(None)
+
+    def test_scrub_stores_again_what_the_cache_has(self):
+        client = bucket_testing.client(self.node)
+        for layer in self.layers:
+            client.blob('app', hansa_testing.sha256(layer))
+        self.store.put(*self.store.keys_of_size(200_000), os.urandom(200_000))
+        self.store.delete(*self.store.keys_of_size(200_001))
+        bucket_testing.hansa(self.node, 'scrub')
+        self.check_without_cache(client.tag('app', 'v1')[0])
+
     def test_scrub_reports_damaged_objects_and_a_push_repairs_them(self):
         bucket_testing.hansa(self.node, 'scrub')
         self.damage()
@@ -150,7 +182,10 @@ class Damage(bucket_testing.TestCase):
                 )
             except cluster_testing.NO_ANSWER:
                 pass  # The node closed the connection before the last byte.
+        self.node.await_problem('2 objects of the bucket are missing or damaged')
+        self.assertEqual(bucket_testing.client(self.node).metrics()['hansa_missing_blobs'], 2)
         self.push_again()
+        self.node.await_problem(None)
 
 
 @pytest.mark.slow

@@ -15,6 +15,7 @@
 #include "host/node/bucket/descriptor.h"
 #include "host/node/health_checks.h"
 #include "host/node/node.h"
+#include "host/node/node_problems.h"
 #include "host/node/record_difference.h"
 #include "registry/plane/shared_bucket.h"
 #include "store/meta/log/view_adoption.h"
@@ -286,6 +287,7 @@ io::Task<void> BucketNode::open_storage() {
 
 void BucketNode::create_maintenance() {
   maintenance::BucketPorts bucket{.cluster_id = cluster_id(), .stores = ports_.stores};
+  bucket.restore_from_cache = std::bind_front(bucket::restore_from_cache, std::ref(*catalog_), std::ref(*storage_));
   if (log_store_ != nullptr) bucket.verify_metadata = [store = log_store_] { return store->verify(); };
   maintenance::Ports ports{.catalog = *catalog_,
                            .storage = std::move(bucket),
@@ -328,6 +330,8 @@ io::Task<Result<void>> BucketNode::open() {
   if (group_) {
     maintenance_->run(scope_);
     counters_->run(scope_);
+    watches_.emplace_back(ports_.log, problems::named("damaged_objects"),
+                          [this] { return damaged_objects_problem(count_damaged_objects()); });
     start_health(store_.get(), group_->health_ports(), bucket_checks(ports_, bucket_options()));
   }
   running_ = true;

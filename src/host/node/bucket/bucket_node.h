@@ -60,6 +60,7 @@ class BucketNode final : public NodeBase {
   Result<cluster::StatusInput> collect_status() override;
   void add_status(Status& status) override;
   bool wants_clients() const override { return !group_ || group_->wants_clients(); }
+  std::uint64_t count_damaged_objects();
   void describe_metadata(cluster::StatusInput& input) const;
   void describe_stores(cluster::StatusInput& input) const;
   io::Task<Result<std::string>> member_operation(Operation operation);

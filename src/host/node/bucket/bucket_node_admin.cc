@@ -4,14 +4,22 @@
 
 #include "base/json.h"
 #include "catalog/plan/format_plan.h"
+#include "catalog/query/objects.h"
 #include "catalog/records/format_record.h"
 #include "cluster/status/status.h"
 #include "host/node/bucket/bucket_node.h"
 #include "host/node/bucket/descriptor.h"
+#include "host/node/node_problems.h"
 
 namespace hansa::node {
 
+// A view that cannot be read fails the status as a whole.
+std::uint64_t BucketNode::count_damaged_objects() {
+  return catalog_->read(catalog::count_damaged_objects, max_counted_losses).value_or(0);
+}
+
 void BucketNode::add_status(Status& status) {
+  status.missing_blobs = count_damaged_objects();
   status.metadata = store_->health();
   status.bucket = storage_->stats();
   status.corrupt_blobs = status.bucket->damaged_objects;
@@ -80,10 +88,6 @@ Result<cluster::StatusInput> BucketNode::collect_status() {
   describe_metadata(input);
   describe_stores(input);
   if (group_) group_->add_status(input);
-  if (const std::uint64_t missing = maintenance_->scrubber().missing_blobs(); missing > 0) {
-    input.also_degraded.push_back(
-        fmt::format("the last scrub found {} referenced blobs missing; `hansa scrub` lists them", missing));
-  }
   return input;
 }
 

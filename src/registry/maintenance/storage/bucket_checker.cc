@@ -60,8 +60,8 @@ io::Task<Result<void>> BucketChecker::check(oci::Digest digest) {
 io::Task<Result<void>> BucketChecker::check_object(catalog::ObjectEntry entry) {
   object_store::ObjectStore& store = *deps_.buckets.stores.at(entry.store);
   const catalog::BucketObject& stored = entry.record.object;
-  bucket::Object object{entry.store, entry.digest, stored.key, stored.size, stored.checksums};
-  auto verified = co_await bucket::verify_object(store, std::move(object));
+  const bucket::Object object{entry.store, entry.digest, stored.key, stored.size, stored.checksums};
+  auto verified = co_await bucket::verify_object(store, object);
   const bool missing = !verified && verified.error().code == ErrorCode::not_found;
   const bool damaged = missing || (!verified && verified.error().code == ErrorCode::corrupt);
   if (!verified && !damaged) {
@@ -76,6 +76,14 @@ io::Task<Result<void>> BucketChecker::check_object(catalog::ObjectEntry entry) {
     return damaged ? plan_mark_damaged(planning, id) : plan_mark_verified(planning, id, {});
   };
   HANSA_CO_TRY(const auto marked, co_await deps_.catalog.submit(std::move(plan)));
+  if (damaged && deps_.buckets.restore_from_cache) {
+    const auto restored = co_await deps_.buckets.restore_from_cache(object);
+    if (restored.value_or(false)) {
+      deps_.log.warn("replaced a damaged object with the copy in the cache",
+                     {{"digest", entry.digest.text()}, {"error", verified.error().message}});
+      co_return {};
+    }
+  }
   if (damaged && marked.changed) {
     deps_.log.error("found a damaged object; push the affected images again",
                     {{"digest", entry.digest.text()}, {"error", verified.error().message}});

@@ -7,6 +7,7 @@
 
 #include "base/io/task.h"
 #include "base/result.h"
+#include "bucket/object.h"
 #include "catalog/catalog.h"
 #include "catalog/query/objects.h"
 #include "store/object_store/object_store.h"
@@ -19,6 +20,8 @@ struct BucketPorts {
   // Fails if the metadata has gone back to an earlier state (meta::log::Store::verify()). Called before every group of
   // deletes. It may be null if the metadata store raises an alarm by itself in that case.
   std::function<io::Task<Result<void>>()> verify_metadata = nullptr;
+  // Optional. See bucket::restore_from_cache().
+  std::function<io::Task<Result<bool>>(bucket::Object)> restore_from_cache = nullptr;
 };
 
 // Reads the body of a manifest from any store that has it. Fails with ErrorCode::corrupt if none has it intact.
