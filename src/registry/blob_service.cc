@@ -114,7 +114,7 @@ io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryNa
   // (H6). An anonymous client may be pushing too, because some clients send credentials only when challenged. The check
   // is skipped for them if it could fetch the data from a peer, which should not happen for every HEAD.
   const bool may_log_in_to_push = who.identity().anonymous() && !who.options.reads_cache;
-  if (!stale && (may_push || (traits_.availability_is_local && may_log_in_to_push))) {
+  if (!stale && (may_push || (traits_.availability_is_cheap && may_log_in_to_push))) {
     HANSA_CO_TRY(const bool available, co_await deps_.plane.is_available(repository, digest));
     if (!available) {
       deps_.log.warn("blob data missing; returning 404 so that the client uploads it again",

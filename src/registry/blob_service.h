@@ -46,7 +46,7 @@ class BlobService {
   // A plane that redirects needs a snapshot anyway, and a remote metadata store needs the fallback to a stale view.
   bool caches_lookups() const { return !traits_.redirects && !deps_.reader.is_remote(); }
   // Barriers may be slow there, and the plane answers from the view.
-  bool is_on_bucket() const { return deps_.reader.is_remote() && traits_.availability_is_local; }
+  bool is_on_bucket() const { return deps_.reader.is_remote() && traits_.availability_is_cheap; }
   // Mounts the blob from the first of `sources` that `who` may read and that still has it.
   io::Task<Result<bool>> mount_from(const auth::Access& who, const oci::RepositoryName& repository,
                                     const oci::Digest& digest, std::vector<oci::RepositoryName> sources);

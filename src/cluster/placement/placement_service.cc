@@ -52,12 +52,11 @@ void PlacementService::attach(Replicator::Ports& replicator) {
 void PlacementService::add_progress(ReplicationProgress& progress) {
   const auto surplus = dropper_.surplus();
   const auto dropped = dropper_.dropped();
-  const auto placement = dropper_.placement();
   progress.surplus = surplus.blobs;
   progress.surplus_bytes = surplus.bytes;
   progress.dropped_blobs = dropped.blobs;
   progress.dropped_bytes = dropped.bytes;
-  progress.full = placement && placement->is_partial() && space_.is_full();
+  progress.full = progress.full || space_.is_full();
 }
 
 std::set<std::string> PlacementService::full_members() const {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "catalog/jobs/runner.h"
 #include "cluster/remote/copy_source.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/blob_wire.h"
@@ -88,13 +89,18 @@ io::Task<void> RemoteBlobs::maintain_copies() {
   loaded_ = true;
   const io::Duration idle_period = options_.copies.idle_time / 2;
   io::MonotonicTime evicted_at = ports_.cache.clock.monotonic() + -idle_period;
-  while (co_await io::sleep_for(std::min(copy_maintenance_interval, idle_period))) {
-    if (cache_.index().files() == 0) continue;
+  const auto round = [&](jobs::Round&) -> io::Task<Result<void>> {
+    if (cache_.index().files() == 0) co_return {};
     co_await cache_.free_disk();
-    if (ports_.cache.clock.monotonic() - evicted_at < idle_period) continue;
+    if (ports_.cache.clock.monotonic() - evicted_at < idle_period) co_return {};
     evicted_at = ports_.cache.clock.monotonic();
     co_await cache_.evict_idle();
-  }
+    co_return {};
+  };
+  const jobs::Schedule schedule{.job = jobs::named("evict-extra-copies"),
+                                .period = std::min(copy_maintenance_interval, idle_period),
+                                .failure = "failed to evict extra copies"};
+  co_await jobs::run(ports_.catalog, ports_.cache.log, schedule, round);
 }
 
 io::Task<RemoteBlobs::Opened> RemoteBlobs::open(Read read) {

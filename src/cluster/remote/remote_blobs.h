@@ -39,6 +39,7 @@ class RemoteBlobs {
  public:
   using Opened = Result<std::shared_ptr<blob::BlobReader>>;
   struct Ports {
+    catalog::Catalog& catalog;
     const Membership& members;
     const HeartbeatMonitor& heartbeats;
     PeerSelector& selector;

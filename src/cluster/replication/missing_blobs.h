@@ -65,6 +65,7 @@ class MissingBlobs {
   // Returns a blob that is due for a fetch. The blob is not returned again until fail() is called for it.
   std::optional<oci::Digest> next(io::MonotonicTime now);
   std::uint64_t size_of(const oci::Digest& digest) const { return entries_.at(digest).size; }  // Of such a blob.
+  bool contains(const oci::Digest& digest) const { return entries_.contains(digest); }
   bool has_due(io::MonotonicTime now) const;
 
   // end_pass() forgets the blobs that were omitted before begin_pass(). A pass may be abandoned and begun again.

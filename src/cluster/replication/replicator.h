@@ -195,6 +195,7 @@ class Replicator {
   std::uint64_t backfilled_bytes_ = 0;
   std::size_t backfill_weight_ = 0;          // Of the running backfills, in small blobs.
   std::size_t consecutive_failures_ = 0;     // Pending blobs in a row that no peer could supply.
+  std::optional<oci::Digest> too_large_;     // The last blob that did not fit on a disk that was not full otherwise.
   io::MonotonicTime backfill_paused_until_;  // Set when the disk is full or no peer supplies anything.
   io::TaskScope* scope_ = nullptr;
 

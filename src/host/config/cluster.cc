@@ -180,10 +180,9 @@ void read_placement(const Keys& in, const Keys& node, ClusterPlacement& out) {
   in.bind(out.replicas, "replicas", "",
           "Members that store each blob: all, or 2 to 16; applies once all members have the same value", to_replicas)
       .reloaded();
-  in.bind(
-      out.min_free_space, "minFreeSpace", "0",
-      "With a number of replicas, a member with less free space takes no new ones; 0 derives it from the disk's size",
-      size);
+  in.bind(out.min_free_space, "minFreeSpace", "0",
+          "A member with less free space is full, and hands pushes to the others; 0 derives it from the disk's size",
+          size);
   in.bind(out.repair_delay, "repairDelay", "10m",
           "With a number of replicas, how long a member may be down before others take over its blobs; 0 means forever",
           not_negative);

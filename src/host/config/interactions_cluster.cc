@@ -76,7 +76,7 @@ void warn_about_disk_members(const ValidFile& file, const Section& section) {
   const std::uint64_t replicas = settings.placement.replicas.value_or(0);
   if (replicas == 0) {
     const std::string reason = "while every member stores all blobs; set cluster.replicas to a number, or remove this";
-    section.warn_unused({"minFreeSpace", "repairDelay", "extraCopies"}, reason);
+    section.warn_unused({"repairDelay", "extraCopies"}, reason);
     section.object("node").warn_unused({"weight"}, reason);
   } else if (settings.placement.extra_copies.max_bytes == 0) {
     section.object("extraCopies").warn_unused({"idleTime"}, "while cluster.extraCopies.size is 0; remove it");

@@ -105,7 +105,7 @@ struct UploadRelaying {
 
 struct PlaneTraits {
   bool redirects = false;                    // redirect() may return a URL.
-  bool availability_is_local = true;         // is_available() never waits for the network.
+  bool availability_is_cheap = true;         // is_available() never fetches the blob.
   bool staging_survives_restart = true;      // reopen_staged() finds the content of an earlier process.
   const UploadRelaying* relaying = nullptr;  // Null unless uploads are relayed.
   // The files of fetch_store() are the plane's own copies, so renew() can prepare one for commit(). Otherwise they are

@@ -51,7 +51,9 @@ std::uint64_t LocalDisk::verified_prefix(std::uint64_t length) {
 }
 
 io::Task<BlobPlane::Opened> LocalDisk::open_range(BlobRead read) {
-  HANSA_CO_TRY(auto reader, co_await blobs_.open(read.digest));
+  auto opened = co_await blobs_.open(read.digest);
+  if (!opened && opened.error().code == ErrorCode::not_found && on_missing_) on_missing_(read.digest);
+  HANSA_CO_TRY(auto reader, std::move(opened));
   const std::uint64_t prefix = verified_prefix(read.length);
   if (!reader->is_verified(read.offset, prefix)) HANSA_CO_RETURN_IF_ERROR(co_await reader->verify(read.offset, prefix));
   co_return reader;

@@ -95,7 +95,10 @@ class DiskFetchStore final : public blob::FetchStore {
 
 class LocalDisk : public BlobPlane {
  public:
-  LocalDisk(catalog::Catalog& catalog, blob::BlobStore& blobs) : BlobPlane(catalog), blobs_(blobs), fetches_(blobs) {}
+  using OnMissing = std::function<void(const oci::Digest&)>;
+  // `on_missing` may be null. It is called on any executor when open_range() finds no file.
+  LocalDisk(catalog::Catalog& catalog, blob::BlobStore& blobs, OnMissing on_missing = nullptr)
+      : BlobPlane(catalog), blobs_(blobs), on_missing_(std::move(on_missing)), fetches_(blobs) {}
 
   PlaneTraits traits() const override { return {}; }
 
@@ -138,6 +141,7 @@ class LocalDisk : public BlobPlane {
   io::Task<Result<catalog::Durability>> make_durable(StoredBlob& stored, bool is_retry) override;
 
   blob::BlobStore& blobs_;
+  const OnMissing on_missing_;
   UploadBuffers buffers_;
   DiskFetchStore fetches_;
 };

@@ -35,7 +35,7 @@ class ReplicatedDisks final : public LocalDisk {
         relaying_{.blobs = deps.blobs, .replication = deps.replication, .relays = deps.relays, .buffers = buffers()} {}
 
   PlaneTraits traits() const override {
-    return {.redirects = true, .availability_is_local = false, .relaying = &relaying_, .reads_may_queue = true};
+    return {.redirects = true, .availability_is_cheap = false, .relaying = &relaying_, .reads_may_queue = true};
   }
 
   io::Task<Opened> open(const oci::RepositoryName& repository, const oci::Digest& digest) override;

@@ -136,7 +136,8 @@ class Member {
     redirects = std::make_unique<cluster::RedirectSelector>(*members, *heartbeats, *client_urls, clock,
                                                             cluster::Route::redirect, extra_copies.max_bytes);
     remote = std::make_unique<cluster::RemoteBlobs>(
-        cluster::RemoteBlobs::Ports{.members = *members,
+        cluster::RemoteBlobs::Ports{.catalog = *catalog,
+                                    .members = *members,
                                     .heartbeats = *heartbeats,
                                     .selector = replication->selector(),
                                     .chains = replication->chains(),
