@@ -132,6 +132,7 @@ ROWS = [
         Row('GET', f'{H}/local/{path}', LOCAL)
         for path in ('fixed-keys', 'record', 'backup/hold', 'backup/snapshot', 'backup/blob', 'backup/blob-size')
     ),
+    Row('POST', H + '/local/backup/complete', LOCAL),
     *(
         Row('POST', f'{H}/local/{path}', LOCAL)
         for path in ('join-url', 'allow-anonymous', 'cache-credentials', 'suspended/resume', 'resume-robots')

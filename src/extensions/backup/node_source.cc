@@ -274,6 +274,10 @@ class NodeSource final : public Source {
     co_return reader->size();
   }
 
+  io::Task<Result<void>> note_complete(LastBackup backup) override {
+    return record_backup(node_.catalog(), std::move(backup));
+  }
+
  private:
   node::Node& node_;
   io::Disk& disk_;

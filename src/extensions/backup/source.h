@@ -11,6 +11,7 @@
 #include "catalog/catalog.h"
 #include "catalog/jobs/task_leader.h"
 #include "extensions/backup/entry.h"
+#include "extensions/backup/last_backup.h"
 #include "extensions/backup/streams.h"
 
 namespace hansa::node {
@@ -32,6 +33,8 @@ class Source {
   // Returns the number of bytes that the registry has stored for the blob. The size in the entry can differ if it is
   // what a manifest declares. Fails like open_blob().
   virtual io::Task<Result<std::uint64_t>> stored_size(BlobEntry blob) = 0;
+  // Tells the registry that a complete generation has been written. A source that cannot commit does nothing.
+  virtual io::Task<Result<void>> note_complete(LastBackup /*backup*/) { co_return {}; }
 };
 
 // Asks garbage collection to keep the data of all blobs until the result is destroyed. Fails only if it is cancelled: a

@@ -15,6 +15,7 @@
 #include "extensions/backup/setup/view_source.h"
 #include "host/cli/offline_report.h"
 #include "host/server/data_directory.h"
+#include "net/cloud/timestamp.h"
 
 namespace hansa::cli {
 namespace {
@@ -36,6 +37,17 @@ Examples:
   hansa backup --verify /mnt/backup
   hansa backup --prune --keep 7 /mnt/backup)";
 
+// The generation is usable without the record, so a failure is only a warning.
+void note_complete(io::Executor& executor, backup::Source& source, const backup::Generation& generation) {
+  backup::LastBackup record;
+  record.created_ms = io::unix_ms(cloud::parse_rfc3339(generation.created).value_or(io::WallTime()));
+  record.generation = generation.number;
+  const auto noted = run_interruptible(executor, source.note_complete(std::move(record)));
+  if (noted) return;
+  print_note("warning: the backup is complete, but the status and the metrics will not show it: " +
+             noted.error().message);
+}
+
 Result<void> add_generation(OfflineReport& out, const config::Config& config, OfflineNode& offline,
                             backup::Destination& destination) {
   HANSA_TRY(const auto chosen, open_chosen_source(out.call, config, offline));
@@ -47,6 +59,7 @@ Result<void> add_generation(OfflineReport& out, const config::Config& config, Of
   out.add(fmt::format("wrote {}; copied {} ({})", describe_generation(report.generation),
                       format_count(report.copied_blobs, "new blob", "new blobs"), format_size(report.copied_bytes)),
           {{"copiedBlobs", report.copied_blobs}, {"copiedBytes", report.copied_bytes}});
+  if (report.missing.empty() && !chosen.as_of) note_complete(offline.executor(), *chosen.source, report.generation);
   if (report.missing.empty()) return {};
   for (const auto& [digest, why] : report.missing) print_note("hansa: failed to read " + digest.text() + " " + why);
   return make_error(ErrorCode::corrupt,

@@ -1,12 +1,15 @@
 // Lets `hansa backup` and `hansa export` read from the running server, and serves `hansa suspended`.
 #include "host/server/extension.h"
+#include "base/io/problems.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/backup/access/review.h"
+#include "extensions/backup/last_backup.h"
 #include "extensions/backup/restore_target.h"
 #include "extensions/backup/setup/commands.h"
 #include "extensions/backup/setup/served_source.h"
 #include "host/bootstrap/metadata_restore.h"
 #include "host/cli/commands.h"
+#include "host/cli/output.h"
 #include "host/node/outage.h"
 #include "host/server/data_directory.h"
 #include "host/server/main_thread.h"
@@ -40,6 +43,7 @@ class BackupExtension final : public Extension {
     backup::add_source_routes(endpoints.routes, {*source_, *view_source_, host_.node, host_.random});
     backup::add_review_routes(endpoints.routes, host_.node.catalog());
     inner_status_ = std::exchange(endpoints.status, [this] { return status(); });
+    endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_last_backup(registry); });
     call_and_wait(tasks_.executor(), [this] {
       tasks_.spawn("watch suspended access", backup::watch_suspension(host_.node.catalog(), host_.log, is_suspended_));
     });
@@ -51,8 +55,27 @@ class BackupExtension final : public Extension {
  private:
   io::Task<Result<answers::ClusterStatus>> status() const {
     HANSA_CO_TRY(answers::ClusterStatus shown, co_await inner_status_());
-    shown.access_suspended = is_suspended_;
+    if (const auto last = last_backup()) {
+      const std::int64_t age_ms = io::unix_ms(host_.clock.wall()) - last->created_ms;
+      shown.last_backup = {.age_seconds = std::max<std::int64_t>(age_ms, 0) / 1000, .generation = last->generation};
+    }
     co_return shown;
+  }
+
+  std::optional<backup::LastBackup> last_backup() const {
+    return host_.node.catalog().read(backup::find_last_backup).value_or(std::nullopt);
+  }
+
+  void export_last_backup(metrics::Registry& registry) const {
+    const auto last = last_backup();
+    if (!last) return;
+    registry.gauge("hansa_backup_last_success_timestamp_seconds", "Time of the newest complete backup")
+        .set(static_cast<double>(last->created_ms / 1000));
+  }
+
+  std::string suspension() const {
+    return is_suspended_ ? "a restore has suspended access; review it with `hansa suspended list CONFIG` on a node"
+                         : "";
   }
 
   Host& host_;
@@ -60,12 +83,14 @@ class BackupExtension final : public Extension {
   std::unique_ptr<backup::Source> view_source_;
   std::function<io::Task<Result<answers::ClusterStatus>>()> inner_status_;
   std::atomic<bool> is_suspended_ = false;
+  const problems::Watch watch_{host_.log, problems::named("access_suspended"), [this] { return suspension(); }};
   io::TaskScope tasks_{host_.loops.executor(0)};
 };
 
-void print_suspension(const answers::ClusterStatus& status) {
-  if (!status.access_suspended) return;
-  cli::print_line("warning: a restore has suspended access; review it with `hansa suspended list CONFIG` on a node");
+void print_last_backup(const answers::ClusterStatus& status) {
+  if (!status.last_backup) return cli::print_line("last backup: none recorded");
+  cli::print_line("last backup: " + cli::seconds_cell(status.last_backup->age_seconds) + " ago (generation " +
+                  std::to_string(status.last_backup->generation) + ")");
 }
 
 void add_backup_commands(cli::Commands& commands) {
@@ -74,7 +99,7 @@ void add_backup_commands(cli::Commands& commands) {
   cli::add_restore_command(commands);
   cli::add_metadata_command(commands);
   cli::add_suspended_command(commands);
-  commands.status_printers.push_back(print_suspension);
+  commands.status_printers.push_back(print_last_backup);
 }
 
 }  // namespace

@@ -17,6 +17,7 @@ constexpr const char* hold_path = "/v2/_hansa/local/backup/hold";
 constexpr const char* snapshot_path = "/v2/_hansa/local/backup/snapshot";
 constexpr const char* blob_path = "/v2/_hansa/local/backup/blob";
 constexpr const char* blob_size_path = "/v2/_hansa/local/backup/blob-size";
+constexpr const char* complete_path = "/v2/_hansa/local/backup/complete";
 
 constexpr io::Duration hold_probe_interval = std::chrono::milliseconds(100);
 // The interval grows, because the command never reads the probes, and the server would end the hold a day after they
@@ -86,6 +87,15 @@ api::JsonAnswer serve_blob_size(ServedSource served, api::AdminCall& call) {
   co_return json_of(answers::StoredBlobSize{.size = size});
 }
 
+api::JsonAnswer serve_complete(ServedSource served, api::AdminCall& call) {
+  LastBackup backup;
+  backup.created_ms = static_cast<std::int64_t>(call.query.required<std::uint64_t>("createdMs"));
+  backup.generation = call.query.required<std::uint64_t>("generation");
+  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  HANSA_CO_RETURN_IF_ERROR(co_await served.source.note_complete(std::move(backup)));
+  co_return Json::object();
+}
+
 // Gives the failure of a request the code that Source promises: `disconnected` only if the server is gone. That takes
 // another request, because a running server also closes the connection if it finds damage in the middle of a blob.
 io::Task<Error> source_error(cli::Client& client, Error error) {
@@ -149,6 +159,12 @@ class ServerSource final : public Source {
     co_return read_answer<answers::StoredBlobSize>(parse_json(text)).size;
   }
 
+  io::Task<Result<void>> note_complete(LastBackup backup) override {
+    Json query{{"createdMs", backup.created_ms}, {"generation", backup.generation}};
+    HANSA_CO_RETURN_IF_ERROR(co_await open({.method = "POST", .path = complete_path, .query = std::move(query)}));
+    co_return {};
+  }
+
  private:
   io::Task<Result<Stream>> open(cli::Request request, Stream hold = nullptr) {
     auto body = co_await client_->open(std::move(request));
@@ -170,6 +186,8 @@ void add_source_routes(std::vector<api::Route>& routes, ServedSource served) {
   routes.push_back(api::response_route(local(snapshot_path), std::bind_front(serve_snapshot, served)));
   routes.push_back(api::response_route(local(blob_path), std::bind_front(serve_blob, served)));
   routes.push_back(api::json_route(local(blob_size_path), std::bind_front(serve_blob_size, served)));
+  routes.push_back(api::json_route({http::Method::post, complete_path, api::Need::local, catalog::modes::all},
+                                   std::bind_front(serve_complete, served)));
 }
 
 Result<std::unique_ptr<Source>> connect_to_source(const std::string& directory, io::asio::EventLoops& loops,
