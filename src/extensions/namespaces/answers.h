@@ -154,6 +154,8 @@ struct Robot {
   std::string version = {};
   std::string expires_at = {};
   std::string old_secret_expires_at = {};
+  std::string old_secret_last_used_at = {};
+  std::string used_old_secret_expires_at = {};
   std::string last_used_at = {};
   std::string secret = {};
 };
@@ -171,6 +173,8 @@ void for_fields(Is<Robot> auto& self, auto field) {
   field("version", self.version);
   field.sparse("expiresAt", self.expires_at);
   field.sparse("oldSecretExpiresAt", self.old_secret_expires_at);
+  field.sparse("oldSecretLastUsedAt", self.old_secret_last_used_at);
+  field.sparse("usedOldSecretExpiresAt", self.used_old_secret_expires_at);
   field.sparse("lastUsedAt", self.last_used_at);
   field.sparse("secret", self.secret);
 }

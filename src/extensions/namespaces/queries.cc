@@ -147,13 +147,33 @@ Result<std::vector<answers::NamespaceMember>> members_answer(catalog::Snapshot& 
 }
 
 // A damaged robot must not hide its namespace. The list of robots reports it.
-void add_expiry_warnings(catalog::Catalog& catalog, const std::string& name, answers::Namespace& shown) {
+void add_expiry_warnings(const Request& request, const std::string& name, answers::Namespace& shown) {
+  catalog::Catalog& catalog = request.ports.catalog;
   const auto robots = catalog.read(robots_in, name);
+  const auto uses =
+      catalog.read([&](catalog::Snapshot& view) { return request.ports.robot_usage.last_uses(view, name); });
   if (!robots) return;
+  const std::int64_t now_ms = io::unix_ms(catalog.wall_time());
   for (const accounts::RobotRecord& robot : *robots) {
-    if (!expires_soon(robot, io::unix_ms(catalog.wall_time()))) continue;
-    shown.warnings.push_back(expiry_warning(user_name_of(robot), accounts::format_time(robot.expires_ms)));
+    if (expires_soon(robot, now_ms)) {
+      shown.warnings.push_back(expiry_warning(user_name_of(robot), accounts::format_time(robot.expires_ms)));
+    }
+    if (const auto end_ms = uses ? end_of_used_old_secret(robot, *uses, now_ms) : std::nullopt) {
+      shown.warnings.push_back(old_secret_warning(user_name_of(robot), accounts::format_time(*end_ms)));
+    }
   }
+}
+
+answers::Robot with_uses(answers::Robot shown, const accounts::RobotRecord& robot, const RobotUses::Times& uses,
+                         std::int64_t now_ms) {
+  if (uses.contains(subject_of(robot))) shown.last_used_at = accounts::format_time(uses.at(subject_of(robot)));
+  if (const auto used_ms = last_use_of_old_secrets(robot, uses, now_ms)) {
+    shown.old_secret_last_used_at = accounts::format_time(*used_ms);
+  }
+  if (const auto end_ms = end_of_used_old_secret(robot, uses, now_ms)) {
+    shown.used_old_secret_expires_at = accounts::format_time(*end_ms);
+  }
+  return shown;
 }
 
 }  // namespace
@@ -193,11 +213,10 @@ Answer list_robots(const Request& request) {
         HANSA_RETURN_IF_ERROR(require_namespace(view, request.name));
         HANSA_TRY(const auto robots, robots_in(view, request.name));
         std::vector<answers::Robot> list;
-        HANSA_TRY(auto uses, request.ports.robot_usage.last_uses(view, request.name));
+        const std::int64_t now_ms = io::unix_ms(request.ports.catalog.wall_time());
+        HANSA_TRY(const auto uses, request.ports.robot_usage.last_uses(view, request.name));
         for (const accounts::RobotRecord& robot : robots) {
-          list.push_back(robot_answer(request, {robot}));
-          if (const std::int64_t used_ms = uses[subject_of(robot)])
-            list.back().last_used_at = accounts::format_time(used_ms);
+          list.push_back(with_uses(robot_answer(request, {robot}), robot, uses, now_ms));
         }
         return json_of(answers::RobotList{.robots = std::move(list)});
       });
@@ -278,7 +297,7 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
       std::ranges::any_of(record.members, &Member::suspended)) {
     shown.warnings.push_back("a restore has suspended roles or public access; see `hansa suspended list` on a node");
   }
-  if (role == Role::owner && !record.is_deleted()) add_expiry_warnings(request.ports.catalog, record.name, shown);
+  if (role == Role::owner && !record.is_deleted()) add_expiry_warnings(request, record.name, shown);
   for (const std::string& warning : request.ports.restrictions.warnings_of(record.name))
     shown.warnings.push_back(warning);
   HANSA_TRY(const auto waits, request.ports.catalog.read(maintenance::describe_retention_waits, record.name + "/"));

@@ -92,7 +92,7 @@ struct Index : catalog::RecordBase {
 // When the robots of one namespace last logged in at this site (robot_usage.h).
 struct RobotUses : catalog::RecordBase {
   static const catalog::Codec<RobotUses> codec;
-  using Times = std::map<std::string, std::int64_t>;  // Unix milliseconds by subject_of().
+  using Times = std::map<std::string, std::int64_t>;  // Unix milliseconds by subject_of(), and by use_key().
   Times times;
 };
 

@@ -132,8 +132,9 @@ Result<std::vector<RobotEdit>> read_declared_robots(const Json& list) {
     const std::string path = fmt::format("robots[{}]", robots.size());
     RequestFields fields(item, path);
     if (fields.has("username"))
-      ignore_printed(fields, {"username", "lastUsedAt", "expired", "expiresSoon", "suspended", "createdAt",
-                              "secretSetAt", "oldSecretExpiresAt", "version"});
+      ignore_printed(fields,
+                     {"username", "lastUsedAt", "expired", "expiresSoon", "suspended", "createdAt", "secretSetAt",
+                      "oldSecretExpiresAt", "oldSecretLastUsedAt", "usedOldSecretExpiresAt", "version"});
     if (std::ranges::count(robots, json_string(item, "name"), &RobotEdit::name) > 0)
       fields.refuse("name", "is listed twice");
     HANSA_TRY(RobotEdit robot, read_whole_robot(fields, RobotEdit::Kind::declare, path + "."));

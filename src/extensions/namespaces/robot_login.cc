@@ -1,5 +1,6 @@
 #include "extensions/namespaces/robot_login.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/crypto/digest.h"
@@ -11,6 +12,11 @@ namespace {
 
 constexpr std::size_t robot_secret_bytes = 32;
 constexpr std::size_t robot_secret_id_bytes = 8;
+
+// REQUIRES: find_secret() has found none.
+bool is_ended_secret(const accounts::RobotRecord& robot, const SecretMatcher& matches) {
+  return std::ranges::any_of(robot.old_secrets, [&](const auto& old) { return matches(old.id, old.hash); });
+}
 
 }  // namespace
 
@@ -55,6 +61,9 @@ io::Task<auth::Verdict> RobotLogin::log_in(std::string user, std::string client,
   HANSA_CO_TRY(const auto robot, co_await reader_.read<accounts::RobotRecord>(point, key));
   const std::int64_t now_ms = io::unix_ms(clock_.wall());
   auto secret_id = robot != nullptr ? find_secret(*robot, now_ms, matches) : std::nullopt;
+  if (!secret_id && robot != nullptr && is_ended_secret(*robot, matches)) {
+    co_return auth::unauthenticated_error("this old secret of the robot has ended; use its current one");
+  }
   if (!secret_id) co_return auth::unauthenticated_error("no robot has this secret");
   if (robot->disabled) co_return auth::unauthenticated_error("the robot is disabled");
   if (robot->suspended) co_return auth::unauthenticated_error("a restore has suspended the robot");

@@ -13,7 +13,8 @@ Result<void> RobotMetrics::refresh() {
   if (!after_.empty()) return {};
   for (auto& [name, count] : counts_) {
     registry_
-        .gauge("hansa_robots_expiring", "Enabled robots of a namespace that expire within 14 days",
+        .gauge("hansa_robots_expiring",
+               "Enabled robots of a namespace that expire within 14 days, or whose old secret is in use and does",
                {{"hansa_namespace", name}})
         .set(static_cast<double>(std::exchange(count, 0)));
   }
@@ -26,9 +27,11 @@ Result<void> RobotMetrics::count_next_page(catalog::Snapshot& view) {
   for (const meta::KeyValue& stored : page) {
     // A damaged record allows no login, and must not hide the other robots.
     const auto robot = catalog::decode<accounts::RobotRecord>(stored.value);
-    if (!robot || !expires_soon(*robot, now_ms)) continue;
+    if (!robot || (!expires_soon(*robot, now_ms) && !end_of_old_secrets(*robot, now_ms))) continue;
     const auto home = require_namespace(view, auth::namespace_of_robot(user_name_of(*robot)));
     if (!home || home->is_deleted()) continue;
+    const auto uses = usage_.last_uses(view, home->name).value_or(SecretUses());
+    if (!expires_soon(*robot, now_ms) && !end_of_used_old_secret(*robot, uses, now_ms)) continue;
     const bool has_label = counts_.contains(home->name) || counts_.size() <= max_measured_namespaces;
     ++counts_[has_label ? home->name : "_other"];
   }

@@ -1,4 +1,5 @@
-// RobotMetrics publishes how many robots of each namespace will soon expire (docs/reference/metrics.md).
+// RobotMetrics publishes how many robots of each namespace will soon expire, or are using an old secret that will
+// (docs/reference/metrics.md).
 //
 // Thread safety: calls of refresh() must not overlap. The arguments of the constructor must outlive it.
 #pragma once
@@ -9,6 +10,7 @@
 
 #include "base/metrics/metrics.h"
 #include "catalog/catalog.h"
+#include "extensions/namespaces/robot_usage.h"
 
 namespace hansa::namespaces {
 
@@ -17,7 +19,8 @@ inline constexpr std::size_t max_robots_per_scrape = 1000;
 
 class RobotMetrics {
  public:
-  RobotMetrics(metrics::Registry& registry, catalog::Catalog& catalog) : registry_(registry), catalog_(catalog) {}
+  RobotMetrics(metrics::Registry& registry, catalog::Catalog& catalog, const RobotUsage& usage)
+      : registry_(registry), catalog_(catalog), usage_(usage) {}
 
   // Fails with the errors of catalog::Snapshot. The metric then keeps its values.
   Result<void> refresh();
@@ -27,6 +30,7 @@ class RobotMetrics {
 
   metrics::Registry& registry_;
   catalog::Catalog& catalog_;
+  const RobotUsage& usage_;
   std::string after_;  // The key after which the next scrape continues.
   // The counts since `after_` was last empty, by label. A label stays, because its series must return to 0.
   std::map<std::string, std::size_t> counts_{{"_other", 0}};

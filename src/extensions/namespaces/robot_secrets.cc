@@ -60,4 +60,33 @@ std::string expiry_warning(const std::string& user_name, const std::string& expi
                      user_name, expiry);
 }
 
+std::optional<std::int64_t> last_use_of_old_secrets(const accounts::RobotRecord& robot, const SecretUses& uses,
+                                                    std::int64_t now_ms) {
+  std::optional<std::int64_t> last;
+  for (const accounts::OldRobotSecret& old : robot.old_secrets) {
+    if (now_ms < old.expires_ms && uses.contains(use_key(old.id)))
+      last = std::max(last.value_or(0), uses.at(use_key(old.id)));
+  }
+  return last;
+}
+
+std::optional<std::int64_t> end_of_used_old_secret(const accounts::RobotRecord& robot, const SecretUses& uses,
+                                                   std::int64_t now_ms) {
+  std::optional<std::int64_t> first;
+  for (const accounts::OldRobotSecret& old : robot.old_secrets) {
+    const std::int64_t left_ms = within_lifetime(robot, old.expires_ms) - now_ms;
+    if (robot.disabled || left_ms <= 0 || left_ms > io::milliseconds_in(robot_expiry_notice)) continue;
+    if (!uses.contains(use_key(old.id))) continue;
+    const bool is_idle = now_ms - uses.at(use_key(old.id)) >= io::milliseconds_in(old_secret_idle_time);
+    if (!is_idle || !uses.contains(use_key(robot.secret_id)))
+      first = std::min(first.value_or(old.expires_ms), now_ms + left_ms);
+  }
+  return first;
+}
+
+std::string old_secret_warning(const std::string& user_name, const std::string& end) {
+  return fmt::format("clients of {} have recently used an old secret, which ends at {}; give them the current one",
+                     user_name, end);
+}
+
 }  // namespace hansa::namespaces

@@ -6,11 +6,12 @@
 #include "extensions/accounts/api_keys.h"
 #include "extensions/accounts/stored.h"
 #include "extensions/namespaces/plans.h"
+#include "extensions/namespaces/robot_secrets.h"
 
 namespace hansa::namespaces {
 namespace {
 
-// Also drops the times of deleted robots.
+// Also drops the times of deleted robots and secrets.
 Result<catalog::Plan> plan_robot_uses(const catalog::Planning& planning, const std::string& name,
                                       RobotUses::Times noted) {
   meta::Commit commit = catalog::empty_commit(planning);
@@ -20,9 +21,12 @@ Result<catalog::Plan> plan_robot_uses(const catalog::Planning& planning, const s
   HANSA_TRY(const auto robots, robots_in(planning.view, name));
   bool is_due = false;
   for (const accounts::RobotRecord& robot : robots) {
-    const std::string id = subject_of(robot);
-    is_due = is_due || noted[id] - before[id] >= io::milliseconds_in(accounts::last_use_precision);
-    if (const std::int64_t used_ms = std::max(before[id], noted[id]); used_ms != 0) uses.times[id] = used_ms;
+    std::vector ids{subject_of(robot), use_key(robot.secret_id)};
+    for (const accounts::OldRobotSecret& old : robot.old_secrets) ids.push_back(use_key(old.id));
+    for (const std::string& id : ids) {
+      is_due = is_due || noted[id] - before[id] >= io::milliseconds_in(accounts::last_use_precision);
+      if (const std::int64_t used_ms = std::max(before[id], noted[id]); used_ms != 0) uses.times[id] = used_ms;
+    }
   }
   if (!is_due) return catalog::Plan{};
   // The comparison keeps the record from outliving a namespace that is removed meanwhile.
@@ -38,6 +42,7 @@ void RobotUsage::note(const auth::Login& robot) {
   const std::int64_t now_ms = io::unix_ms(catalog_.wall_time());
   const MutexLock lock(mutex_);
   collected_[name][robot.subject] = now_ms;
+  collected_[name][use_key(robot.identity.credential)] = now_ms;
 }
 
 Result<RobotUses::Times> RobotUsage::last_uses(catalog::Snapshot& view, const std::string& name) const {

@@ -9,6 +9,7 @@
 
 #include "extensions/namespaces/directory.h"
 #include "extensions/namespaces/removal.h"
+#include "extensions/namespaces/robot_secrets.h"
 #include "host/node/testing/fixture.h"
 #include "registry/auth/admission.h"
 
@@ -76,7 +77,9 @@ class Guests {
   }
 
   void check_use(const auth::Login& robot) {
-    const namespaces::RobotUses::Times expected = {{robot.subject, io::unix_ms(catalog_.wall_time())}};
+    const std::int64_t now_ms = io::unix_ms(catalog_.wall_time());
+    const namespaces::RobotUses::Times expected = {{robot.subject, now_ms},
+                                                   {namespaces::use_key(robot.identity.credential), now_ms}};
     usage_.note(robot);
     ASSERT_TRUE(fixture_.run(usage_.flush()));
     auto view = catalog_.snapshot().value();

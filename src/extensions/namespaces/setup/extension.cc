@@ -195,7 +195,7 @@ class NamespaceService final : public Extension {
   Result<void> start(const config::Config&, Endpoints& endpoints) override {
     std::ranges::move(namespaces::routes(ports_), std::back_inserter(endpoints.routes));
     space_.start(endpoints);
-    robot_metrics_.emplace(endpoints.metrics, ports_.catalog);
+    robot_metrics_.emplace(endpoints.metrics, ports_.catalog, robot_usage_);
     endpoints.metrics.before_scrape([this] {
       const auto counted = robot_metrics_->refresh();
       if (!counted) host_.log.warn("failed to count the expiring robots", {{"error", counted.error().message}});

@@ -28,8 +28,9 @@ Result<std::vector<std::string>> robot_names(const Call& call) {
 }
 
 void warn_if_expiring(const answers::Robot& robot) {
-  if (!robot.expires_soon) return;
-  print_line("warning: " + namespaces::expiry_warning(robot.username, robot.expires_at));
+  if (robot.expires_soon) print_line("warning: " + namespaces::expiry_warning(robot.username, robot.expires_at));
+  if (robot.used_old_secret_expires_at.empty()) return;
+  print_line("warning: " + namespaces::old_secret_warning(robot.username, robot.used_old_secret_expires_at));
 }
 
 void warn_if_unusable(const answers::Robot& robot) {
@@ -66,6 +67,7 @@ Result<void> list_robots(Call& call) {
                         {"EXPIRES", &answers::Robot::expires_at},
                         {"EXPIRED", &answers::Robot::expired},
                         {"OLD SECRET UNTIL", &answers::Robot::old_secret_expires_at},
+                        {"OLD SECRET USED", &answers::Robot::old_secret_last_used_at},
                         {"LAST USED", &answers::Robot::last_used_at},
                         {"DESCRIPTION", &answers::Robot::description}};
   return call.show<answers::RobotList>({.path = namespaces::robots_path, .names = {call.text("NAMESPACE")}},

@@ -103,6 +103,21 @@ class Rotation(site_testing.Sites, hansa_testing.TestCase):
         self.assertNotIn('warning', site.hansa(*advice.split()[1:]))
         self.assertEqual((self.expiring(), site.admits(self.robot)), ({}, [True]))
 
+    def test_owners_and_the_metric_learn_that_clients_still_use_an_old_secret(self):
+        site = self.start()
+        new = login_of(self.rotate('7d', expiresAt=in_days(90)))
+        self.assertEqual(site.admits(self.robot), [True])
+        self.assertEqual(self.expiring(), {'web': 1})
+        self.assertIn('oldSecretLastUsedAt', site.ok('GET', WEB + '/robots')['robots'][0])
+        for command in ('robots list web', 'namespaces show web'):
+            self.assertIn('robot/web/ci have recently used an old secret', site.hansa(*command.split()))
+        self.assertEqual(site.admits(new), [True])
+        site.hansa('robots', 'revoke-old', 'web/ci')
+        self.assertEqual(self.expiring(), {})
+        self.rotate('1s')
+        hansa_testing.wait_for(lambda: site.admits(new) == [False], site_testing.SECONDS, 'the end of the secret')
+        self.assertIn('this old secret of the robot has ended', site.server.complete_log())
+
     def test_more_robots_than_one_scrape_reads_are_counted(self):
         robots = [{'name': f'r{number}', 'role': 'reader', 'expiresAt': in_days(1)} for number in range(50)]
         teams = [{'name': f'team{number}', 'robots': robots} for number in range(21)]

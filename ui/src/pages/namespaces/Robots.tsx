@@ -197,7 +197,13 @@ export function Robots({ namespace }: SectionProps) {
         <span class="detail">{robot.description}</span>
         {robot.oldSecretExpiresAt && (
           <span class="detail">
-            The old secret ends <Time time={robot.oldSecretExpiresAt} />.{' '}
+            {robot.usedOldSecretExpiresAt && <span class="badge warn">old secret in use</span>} The old secret ends{' '}
+            <Time time={robot.oldSecretExpiresAt} />.{' '}
+            {robot.oldSecretLastUsedAt && (
+              <>
+                It was last used <Time time={robot.oldSecretLastUsedAt} />.{' '}
+              </>
+            )}
             <RowButton
               verb="Revoke"
               object={`the old secret of ${robot.name}`}
