@@ -735,6 +735,22 @@ paths:
                 required: [size]
                 properties: {size: {type: integer}}
         default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/local/backup/complete:
+    post:
+      operationId: recordBackup
+      tags: [administration]
+      summary: Records a complete backup, whose age the status and the metrics then show.
+      x-local: true
+      parameters:
+        - {name: createdMs, in: query, required: true, schema: {type: integer, minimum: 0}, description: The Unix time of its snapshot.}
+        - {name: generation, in: query, required: true, schema: {type: integer, minimum: 0}}
+      responses:
+        '200':
+          description: It has been recorded.
+          content:
+            application/json:
+              schema: {type: object}
+        default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/cluster/adopt:
     post:
       operationId: adoptChanges
@@ -2756,6 +2772,8 @@ components:
         secretSetAt: {type: string, format: date-time}
         expiresSoon: {type: boolean, description: It is enabled and expires within 14 days.}
         oldSecretExpiresAt: {type: string, format: date-time, description: When the last old secret ends. Absent if all have ended.}
+        oldSecretLastUsedAt: {type: string, format: date-time, description: Only in lists. The last recorded login with an old secret that has not ended.}
+        usedOldSecretExpiresAt: {type: string, format: date-time, description: Only in lists. Present if an old secret is in use and ends within 14 days.}
         lastUsedAt: {type: string, format: date-time, description: 'Only in lists. The last recorded login at this site, to within an hour.'}
         version: {type: string}
     DescribedRepository:
@@ -2864,7 +2882,6 @@ components:
         read_only: {type: string, description: The reason. Present while the registry is read-only.}
         upstream_pauses: {type: array, items: {type: string}, description: Present while this node holds back requests to an upstream.}
         stale_tags: {type: array, items: {type: string}, description: The first repositories whose tags no longer follow an upstream.}
-        access_suspended: {type: boolean, description: Present while access that a restore has suspended awaits its review.}
         drift:
           type: array
           description: The settings that differ between members.

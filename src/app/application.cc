@@ -89,6 +89,7 @@ Result<void> Application::start() {
   if (!config_.audit_output.empty()) {
     HANSA_TRY(audit_, ServerLog::open(clock_, {.level = LogLevel::info, .file = config_.audit_output, .text = false}));
   }
+  log_watch_.emplace(log_, audit_.get());
   watch_ = FileWatch::open();
   if (watch_->descriptor() < 0) {
     log_.warn("failed to start inotify; polling for changed files instead (raise fs.inotify.max_user_instances)");
@@ -128,6 +129,8 @@ Result<void> Application::start_extensions() {
       .version = std::string(program_version), .spec_version = std::string(config::spec_version), .commit = ""});
   metrics_->set_source([this] { return numbers(); });
   add_process_metrics(metrics_->registry());
+  metrics_->registry().before_scrape([this] { log_watch_->export_metrics(metrics_->registry()); });
+  metrics_->registry().before_scrape([this] { export_jobs(node_->catalog(), metrics_->registry()); });
   metrics_->registry().before_scrape([this] { metrics::export_downloads(metrics_->registry(), traffic_); });
   endpoints_.emplace(metrics_->registry(), &node_->registry(),
                      std::bind_front(&node::Node::cluster_status, node_.get()), api::distribution::routes());
@@ -220,11 +223,6 @@ Result<void> Application::start_node() {
   node::Options options = node_options_;
   options.check_health = true;
   options.measure_speed = true;
-  options.unapplied_changes = [this] {
-    const std::string credentials = cluster_ ? cluster_->unapplied() : "";
-    const std::string keys = config_report_.unapplied();
-    return credentials + (credentials.empty() || keys.empty() ? "" : "; ") + keys;
-  };
   options.open_blobs = limits_.open_blobs;
   options.max_uploads = limits_.limits.uploads;
   options.max_uploads_per_client = limits_.limits.uploads_per_client;
@@ -232,10 +230,13 @@ Result<void> Application::start_node() {
   options.max_upload_bytes_per_client = limits_.limits.upload_bytes_per_client;
   const auto stop = [this] { return should_abort_start(); };
   HANSA_RETURN_IF_ERROR(config_.storage.bucket ? open_bucket() : open_cluster());
-  if (cluster_) cluster_->configure(ports, options);
-  if (cluster_)
+  if (cluster_) {
+    cluster_->configure(ports, options);
     options.cluster->on_refusal =
         std::bind_front(&Application::fail, this, "stopping because the cluster refuses this node");
+    credentials_watch_.emplace(log_, problems::named("configuration_not_applied"),
+                               [this] { return unapplied_change(cluster_->unapplied()); });
+  }
   options.on_metadata_thread = io::asio::lower_priority;
   auto started = wait_for_result(loops_->executor(0), node::Node::start(ports, std::move(options)), stop);
   if (!started && started.error().code == ErrorCode::cancelled) return std::move(started).error();
@@ -464,6 +465,7 @@ void Application::stop() {
   ready_ = false;
   if (node_) node_->begin_shutdown();  // Makes the other members stop redirecting clients to this node.
   startup_.abandon();
+  credentials_watch_.reset();
   std::optional<io::TimerId> overdue;
   const auto end_changes = [this] {
     for (std::size_t i = 0; i < loops_->size(); ++i) loops_->executor(i).set_stop_overdue();

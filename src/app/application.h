@@ -35,6 +35,7 @@
 #include "host/server/config_report.h"
 #include "host/server/extension.h"
 #include "host/server/log.h"
+#include "host/server/log_watch.h"
 #include "host/server/open_files.h"
 #include "host/server/service_manager.h"
 #include "host/server/watch.h"
@@ -118,6 +119,8 @@ class Application {
   ServerLog& log_;
   ConfigReport config_report_{config_, log_};
   std::unique_ptr<ServerLog> audit_;  // Null if there is no audit log.
+  std::optional<LogWatch> log_watch_;
+  std::optional<problems::Watch> credentials_watch_;  // Of cluster_.
   std::unique_ptr<io::Random> random_;
   std::unique_ptr<io::Disk> disk_;
   io::Traffic traffic_;

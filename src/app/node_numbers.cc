@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <fstream>
 
+#include "catalog/jobs/job_report.h"
 #include "cluster/read_lease/settings.h"
 
 namespace hansa::server {
@@ -101,9 +102,25 @@ metrics::NodeNumbers node_numbers(node::Node& node) {
   out.down = summary.health == Health::down;
   out.faults = summary.faults;
   out.slow = summary.slow;
+  out.probe_seconds = summary.probe_seconds;
   out.under_replicated_blobs = summary.under_replicated_blobs;
   out.placement = placement_numbers(status, summary);
   return out;
+}
+
+void export_jobs(catalog::Catalog& catalog, metrics::Registry& registry) {
+  const catalog::JobTable::Successes successes = catalog.jobs().successes();
+  for (const answers::Job& job : jobs::report_jobs(catalog)) {
+    if (job.state == "off") continue;
+    const std::string name = catalog::job_label(job.name, job.instance);
+    registry.gauge("hansa_job_period_seconds", "Pause between two rounds of a background job", {{"name", name}})
+        .set(job.period_seconds);
+    if (!successes.contains(name)) continue;
+    registry
+        .gauge("hansa_job_last_success_timestamp_seconds", "When a background job last did its work on this node",
+               {{"name", name}})
+        .set(static_cast<double>(successes.at(name) / 1000));
+  }
 }
 
 void add_process_metrics(metrics::Registry& registry) {

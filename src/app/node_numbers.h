@@ -14,4 +14,7 @@ metrics::NodeNumbers node_numbers(node::Node& node);
 // processes, such as the managed etcd and trivy, are not counted.
 void add_process_metrics(metrics::Registry& registry);
 
+// Sets the metrics of the background jobs. Call it before a scrape.
+void export_jobs(catalog::Catalog& catalog, metrics::Registry& registry);
+
 }  // namespace hansa::server

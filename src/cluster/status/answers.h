@@ -86,6 +86,7 @@ struct Member {
   std::map<std::string, std::string> faults = {};
   std::vector<std::string> slow = {};
   std::string slow_reason = {};
+  std::map<std::string, double> latencies_ms = {};
   std::string version = {};
   std::uint64_t format = 0;
   std::uint64_t disk_total = 0;
@@ -121,6 +122,7 @@ void for_fields(Is<Member> auto& self, auto field) {
   field("faults", self.faults);
   field("slow", self.slow);
   field("slow_reason", self.slow_reason);
+  field("latencies_ms", self.latencies_ms);
   field("version", self.version);
   field("format", self.format);
   field("disk_total", self.disk_total);
@@ -311,6 +313,15 @@ void for_fields(Is<CacheNode> auto& self, auto field) {
   field("unstored_size", self.unstored_size);
 }
 
+struct LastBackup {
+  std::int64_t age_seconds = 0;
+  std::uint64_t generation = 0;
+};
+void for_fields(Is<LastBackup> auto& self, auto field) {
+  field("age_seconds", self.age_seconds);
+  field("generation", self.generation);
+}
+
 struct ClusterStatus {
   std::string cluster = {};
   std::string self = {};
@@ -333,7 +344,7 @@ struct ClusterStatus {
   std::optional<Voters> voters = {};
   std::optional<std::vector<std::string>> balancing = {};
   // Extensions set these, through Endpoints::status.
-  bool access_suspended = false;
+  std::optional<LastBackup> last_backup = {};
   std::vector<std::string> retention_waits = {};
   std::vector<std::string> upstream_pauses = {};
   std::vector<std::string> stale_tags = {};
@@ -360,7 +371,7 @@ void for_fields(Is<ClusterStatus> auto& self, auto field) {
   field.sparse("counting_blobs", self.counting_blobs);
   field.sparse("voters", self.voters);
   field.sparse("balancing", self.balancing);
-  field.sparse("access_suspended", self.access_suspended);
+  field.sparse("last_backup", self.last_backup);
   field.sparse("retention_waits", self.retention_waits);
   field.sparse("upstream_pauses", self.upstream_pauses);
   field.sparse("stale_tags", self.stale_tags);

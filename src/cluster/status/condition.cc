@@ -5,6 +5,15 @@
 
 #include "base/json_fields.h"
 
+namespace hansa::problems {
+
+void for_fields(Is<Problem> auto& problem, auto field) {
+  field("name", problem.name);
+  field("text", problem.text);
+}
+
+}  // namespace hansa::problems
+
 namespace hansa::cluster {
 
 // The field "abilities" is added separately.
@@ -13,7 +22,7 @@ void for_fields(Is<Condition> auto& condition, auto field) {
   field.sparse("reason", condition.reason);
   field.sparse("share_layout", condition.share_layout);
   field.sparse("unobtainable_blobs", condition.unobtainable_blobs);
-  field.sparse("unapplied", condition.unapplied);
+  field.sparse("problems", condition.problems);
 }
 
 namespace {

@@ -7,8 +7,10 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/io/clock.h"
+#include "base/io/problems.h"
 
 namespace hansa::cluster {
 
@@ -43,9 +45,8 @@ struct Condition {
   // A node's share consists of the blobs that the layout assigns to it. This is the number of the layout whose share
   // the node has completely, apart from blobs that no live member has. It is 0 while the node is still fetching.
   std::uint64_t share_layout = 0;
-  std::uint64_t unobtainable_blobs = 0;  // Blobs of its share that no live member has.
-  // Says which changes of its configuration are not in effect. That is no fault, so it never affects readiness.
-  std::string unapplied = {};
+  std::uint64_t unobtainable_blobs = 0;          // Blobs of its share that no live member has.
+  std::vector<problems::Problem> problems = {};  // Those of Scope::node. They are not faults, so it stays ready.
 
   bool lacks(Ability ability) const;
   // Returns true if it is not ready and has a fault, unlike a node that is only starting.

@@ -60,15 +60,18 @@ void add_faults(const StatusInput& input, std::vector<std::string>& out) {
   }
 }
 
-void add_unapplied_changes(const StatusInput& input, std::vector<std::string>& out) {
+void add_problems(const StatusInput& input, std::vector<std::string>& out) {
   std::map<std::string, Serving> by_text;
   for (const MemberFigures& member : input.members) {
-    if (member.condition && !member.condition->unapplied.empty())
-      by_text[member.condition->unapplied].push_back(&member);
+    if (!member.condition) continue;
+    for (const problems::Problem& problem : member.condition->problems) {
+      // Most jobs fail during such a fault, and would only hide it.
+      if (problem.name == problems::named("job_failing").name && !member.condition->can_push()) continue;
+      Serving& members = by_text[problem.text];
+      if (members.empty() || members.back() != &member) members.push_back(&member);
+    }
   }
-  for (const auto& [text, members] : by_text) {
-    out.push_back(sentence_subject(input, members) + " has not applied a change of its configuration: " + text);
-  }
+  for (const auto& [text, members] : by_text) out.push_back(sentence_subject(input, members) + " " + text);
 }
 
 void add_slow_members(const StatusInput& input, std::vector<std::string>& out) {
@@ -186,6 +189,9 @@ MayStop check_shares_stay_available(const StatusInput& input, const MemberFigure
 
 // Returns the problem of a live member of the layout, as the end of a sentence that names it, or an empty string.
 std::string content_problem(const StatusInput& input, const MemberFigures& member) {
+  if (member.state.load.full && !is_partial(input)) {
+    return "is full, so it hands pushes to the other members and may lack new blobs";
+  }
   if (member.state.load.full) {
     return "is full and takes no new replicas; add a member, enlarge its disk or lower its cluster.node.weight";
   }
@@ -265,7 +271,7 @@ std::vector<std::string> degraded_stateless(const StatusInput& input) {
                   "move between the two nodes fail until that address is reachable (cluster.node.peer)");
   }
   add_faults(input, out);
-  add_unapplied_changes(input, out);
+  add_problems(input, out);
   add_slow_members(input, out);
   out.insert(out.end(), input.also_degraded.begin(), input.also_degraded.end());
   return out;
@@ -370,7 +376,7 @@ std::vector<std::string> degraded(const StatusInput& input) {
                   (address.empty() ? "" : " (peer address " + address + ")"));
   }
   add_faults(input, out);
-  add_unapplied_changes(input, out);
+  add_problems(input, out);
   add_slow_members(input, out);
   const bool cluster = !input.cluster.empty() || input.members.size() > 1;
   const std::size_t alive = serving(input).size();

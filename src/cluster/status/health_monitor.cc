@@ -1,5 +1,7 @@
 #include "cluster/status/health_monitor.h"
 
+#include <fmt/core.h>
+#include <algorithm>
 #include <utility>
 
 #include "base/error.h"
@@ -13,7 +15,6 @@ constexpr io::Duration early_health_round = std::chrono::milliseconds(100);
 constexpr io::Duration early_health_time = std::chrono::seconds(20);
 constexpr io::Duration health_probe_limit = std::chrono::seconds(15);  // Lets a new probe notice the end of a hang.
 constexpr std::size_t max_fault_error_bytes = 400;
-constexpr std::size_t max_unapplied_bytes = 600;
 
 PeerEvidence evidence_of(const HeartbeatMonitor::Report& report, io::MonotonicTime now) {
   PeerEvidence evidence{.condition = *report.condition, .reaches_others = report.reaches_others};
@@ -48,6 +49,13 @@ void HealthMonitor::run(io::TaskScope& scope) {
 std::shared_ptr<const Condition> HealthMonitor::condition() const {
   const MutexLock guard(mutex_);
   return condition_;
+}
+
+io::Latencies HealthMonitor::latencies() const {
+  io::Latencies own = peers_.speed ? peers_.speed->records.of(peers_.members->self()).latencies : io::Latencies();
+  const MutexLock guard(mutex_);
+  if (sync_time_) own[io::Resource::disk_sync] = *sync_time_;
+  return own;
 }
 
 io::Task<void> HealthMonitor::loop(io::TaskScope& scope) {
@@ -86,11 +94,9 @@ void HealthMonitor::round(io::TaskScope& scope, io::Duration step, io::Duration 
   if (speed_ && uptime_ % speed_round < step) speed_->compare(lag, unfinished);  // Early rounds are shorter.
   if (own.abilities.empty()) return;
   if (peers_.describe) peers_.describe(own);
-  if (peers_.unapplied) own.unapplied = without_paths(peers_.unapplied());
-  if (own.unapplied.size() > max_unapplied_bytes) {
-    own.unapplied.resize(std::min(own.unapplied.rfind(' ', max_unapplied_bytes), max_unapplied_bytes));
-    own.unapplied += " ... (its log has the rest)";
-  }
+  judge_syncs(unfinished);
+  own.problems = problems::current(log_, problems::Scope::node);
+  if (own.problems.size() > max_problems_per_heartbeat) own.problems.resize(max_problems_per_heartbeat);
   own.reason = decide(own);
   own.ready = own.reason.empty();
   publish(std::move(own));
@@ -100,6 +106,7 @@ io::Task<void> HealthMonitor::probe(Tracked& tracked) {
   const auto done = co_await io::with_deadline(tracked.check.stretched(health_probe_limit), tracked.check.probe());
   if (!done && done.error().code == ErrorCode::cancelled) co_return;
   if (speed_ && tracked.check.resource) speed_->add(*tracked.check.resource, done);
+  if (tracked.check.resource == io::Resource::disk_sync) done ? syncs_.add(*done) : syncs_.forget_samples();
   // Everyone who may read the status sees the error.
   std::string error = done ? "" : without_paths(done.error().message).substr(0, max_fault_error_bytes);
   if (!done && error.empty()) error = to_string(done.error().code);
@@ -137,8 +144,40 @@ std::string HealthMonitor::decide(const Condition& own) {
   return reason;
 }
 
+void HealthMonitor::judge_syncs(const io::Latencies& unfinished) {
+  if (unfinished.contains(io::Resource::disk_sync)) syncs_.add_unfinished(unfinished.at(io::Resource::disk_sync));
+  const auto latency = syncs_.latency();
+  if (latency >= slow_disk_sync) {
+    problems::note_failure(log_, {.type = problems::named("slow_disk"),
+                                  .text = fmt::format("has a slow disk: a sync takes {} ms, and a push waits for "
+                                                      "several; check the volume's limits and its other users",
+                                                      io::milliseconds_in(*latency)),
+                                  .min_duration = slow_disk_time});
+  } else {
+    problems::note_success(log_, problems::named("slow_disk"));
+  }
+  const MutexLock guard(mutex_);
+  sync_time_ = latency;
+}
+
+// The text of a problem may contain a measurement, so only the first text of each type is logged.
+void HealthMonitor::log_problems(const Condition& before, const Condition& now) {
+  const auto has = [](const Condition& condition, const problems::Problem& problem) {
+    return std::ranges::count(condition.problems, problem.name, &problems::Problem::name) > 0;
+  };
+  for (const problems::Problem& problem : now.problems) {
+    if (has(before, problem)) continue;
+    log_.warn("found a problem that needs an operator",
+              {{"problem", problem.name}, {"error", "this node " + problem.text}});
+  }
+  for (const problems::Problem& problem : before.problems) {
+    if (!has(now, problem)) log_.info("a problem has ended", {{"problem", problem.name}});
+  }
+}
+
 void HealthMonitor::publish(Condition now) {
   const auto before = condition();
+  log_problems(*before, now);
   for (const auto& [ability, state] : now.abilities) {
     if (now.lacks(ability) && !before->lacks(ability)) {
       log_.warn("a health check is failing", {{"check", to_string(ability)}, {"error", state.error}});

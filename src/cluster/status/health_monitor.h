@@ -1,6 +1,7 @@
 // HealthMonitor is the prober of a node. Each probe uses one resource and returns a duration or an error. Errors become
 // the faults of the node's Condition, which the rules of readiness.h compare with the conditions in the peers'
-// heartbeats. Durations go to the SpeedComparison. See docs/design/health.md.
+// heartbeats. Durations go to the SpeedComparison. It also adds the node's problems to the Condition, and logs them.
+// See docs/design/health.md.
 //
 // Thread safety: call run() on the scope's executor, which also runs all callbacks. The const methods are thread-safe.
 // The ports must outlive this object, and the scope must be closed before it is destroyed.
@@ -21,6 +22,11 @@
 
 namespace hansa::cluster {
 
+// A disk whose syncs take this long for slow_disk_time is a problem, also if all members are equally slow.
+inline constexpr io::Duration slow_disk_sync = std::chrono::milliseconds(200);
+inline constexpr io::Duration slow_disk_time = std::chrono::seconds(20);
+inline constexpr std::size_t max_problems_per_heartbeat = 10;  // The metric hansa_problem has them all.
+
 // The test of one resource. Set either `inspect`, or `probe` and `schedule`.
 struct HealthCheck {
   std::optional<Ability> ability = {};             // The node lacks it while the test fails.
@@ -39,7 +45,7 @@ struct HealthCheck {
 
 class HealthMonitor {
  public:
-  // The ports of a member. All but `unapplied` are null on a single node.
+  // The ports of a member. All are null on a single node.
   struct Peers {
     const Membership* members = nullptr;
     HeartbeatMonitor* heartbeats = nullptr;
@@ -53,13 +59,13 @@ class HealthMonitor {
     // of readiness.h. The second argument is the running time.
     std::function<std::string(const Condition&, io::Duration)> first_wait = nullptr;
     std::optional<SpeedComparison::Ports> speed = {};  // Without them, no member counts as slow.
-    std::function<std::string()> unapplied = nullptr;  // Optional. Returns Condition::unapplied.
   };
   // If no check has an ability, the monitor publishes no condition.
   HealthMonitor(io::Clock& clock, Logger& log, Peers peers, std::vector<HealthCheck> checks);
 
   void run(io::TaskScope& scope);
   std::shared_ptr<const Condition> condition() const;  // Never null.
+  io::Latencies latencies() const;                     // Of this node's probes.
 
  private:
   struct Tracked {
@@ -71,6 +77,8 @@ class HealthMonitor {
   io::Task<void> probe(Tracked& tracked);
   void collect_evidence(const Condition& own);
   std::string decide(const Condition& own);
+  void judge_syncs(const io::Latencies& unfinished);
+  void log_problems(const Condition& before, const Condition& now);
   void publish(Condition now);
 
   io::Clock& clock_;
@@ -79,10 +87,12 @@ class HealthMonitor {
   std::optional<SpeedComparison> speed_{peers_.speed};
   std::deque<Tracked> tracked_;
   std::vector<PeerEvidence> evidence_;
+  SpeedTracker syncs_{kind_of(io::Resource::disk_sync).floor};  // A node without peers has no comparison.
   io::Duration uptime_{};
   bool was_ready_ = false;
   mutable Mutex mutex_;
   std::shared_ptr<const Condition> condition_ HANSA_GUARDED_BY(mutex_) = std::make_shared<const Condition>();
+  std::optional<io::Duration> sync_time_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::cluster

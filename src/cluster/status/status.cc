@@ -54,6 +54,9 @@ std::optional<answers::MemberShare> share_of(const StatusInput& input, const std
 
 void add_condition(answers::Member& out, const MemberFigures& member) {
   for (const auto& [resource, others] : member.speed.slow) out.slow.emplace_back(kind_of(resource).name);
+  for (const auto& [resource, latency] : member.speed.latencies) {
+    out.latencies_ms.emplace(kind_of(resource).name, std::chrono::duration<double, std::milli>(latency).count());
+  }
   out.slow_reason = slow_cause(member.speed);
   if (!member.condition) {
     if (!member.state.alive) out.ready = false;

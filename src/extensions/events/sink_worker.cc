@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/backoff.h"
+#include "base/io/problems.h"
 #include "registry/manifest_loader.h"
 
 namespace hansa::events {
@@ -87,10 +88,15 @@ io::Task<Result<void>> SinkWorker::deliver_event(const Position& position, Cloud
     const auto sent = co_await ports_.sinks.at(sink_).sink.send(event);
     if (sent) {
       ++statistics_.delivered;
+      problems::note_success(ports_.log, problems::named("event_sink_failing"), std::to_string(sink_));
       break;
     }
     if (sent.error().code == ErrorCode::cancelled) co_return sent.error();
     ++statistics_.failures;
+    problems::note_failure(
+        ports_.log, {.type = problems::named("event_sink_failing"),
+                     .instance = std::to_string(sink_),
+                     .text = "cannot deliver events to sink " + std::to_string(sink_) + "; its log has the reason"});
     const io::BootTime now = ports_.catalog.boot_time();
     if (is_refusal(sent.error()) && ++refusals == max_refusals) {
       ++statistics_.refused;

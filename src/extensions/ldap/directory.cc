@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/io/problems.h"
 #include "base/io/wait.h"
 
 namespace hansa::auth::ldap {
@@ -46,9 +47,13 @@ io::Task<Result<bool>> Directory::has_entry(std::string user) {
 
 io::Task<Result<Answer>> Directory::ask(Query query) {
   Result<Answer> answer = co_await io::with_deadline(time_limit, run_on_worker(std::move(query)));
+  if (answer) problems::note_success(log_, problems::named("login_source_failing"), "ldap");
   if (answer || answer.error().code == ErrorCode::cancelled) co_return answer;
   const bool late = answer.error().code == ErrorCode::timeout;
   log_.warn("failed to query the LDAP server", {{"error", late ? "no answer in time" : answer.error().message}});
+  problems::note_failure(log_, {.type = problems::named("login_source_failing"),
+                                .instance = "ldap",
+                                .text = "cannot query the LDAP server; its log has the reason"});
   co_return make_error(ErrorCode::unavailable, "the credentials cannot be checked now; try again later");
 }
 

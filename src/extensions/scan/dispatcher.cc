@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/io/problems.h"
 #include "base/io/wait.h"
 #include "catalog/jobs/runner.h"
 
@@ -176,10 +177,15 @@ io::Task<void> Dispatcher::scan(ImageToScan target) {
   if (!outcome && outcome.error().code != ErrorCode::cancelled) {
     ports_.log.error("failed to start or record a scan; pausing the scans of this node",
                      {{"digest", target.digest.text()}, {"error", outcome.error().message}});
+    problems::note_failure(ports_.log, {.type = problems::named("scanner_failing"),
+                                        .text = "cannot start or record scans; its log has the reason"});
     const io::MonotonicTime now = ports_.clock.monotonic();
     if (now >= paused_until_) paused_until_ = now + pause_after_faults(++faults_);  // Concurrent scans count as one.
   }
-  if (outcome) faults_ = 0;
+  if (outcome) {
+    faults_ = 0;
+    problems::note_success(ports_.log, problems::named("scanner_failing"));
+  }
   if (!outcome || *outcome == RunOutcome::unfinished) defer(std::move(target), claim_poll_interval);
 }
 

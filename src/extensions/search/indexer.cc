@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/backoff.h"
+#include "base/io/problems.h"
 #include "base/io/wait.h"
 
 namespace hansa::search {
@@ -216,6 +217,12 @@ void Indexer::set_failure(std::optional<std::string> message) {
   MutexLock lock(mutex_);
   const bool is_new = std::exchange(failure_, message) != message;
   lock.unlock();
+  if (is_new && !message) problems::note_success(ports_.log, problems::named("job_failing"), "search");
+  if (message) {
+    problems::note_failure(ports_.log, {.type = problems::named("job_failing"),
+                                        .instance = "search",
+                                        .text = "cannot update its search index; its log has the reason"});
+  }
   if (is_new && message) ports_.log.error("failed to update the search index; retrying", {{"error", *message}});
 }
 

@@ -221,11 +221,11 @@ Result<void> DiskNode::open_blobs() {
   options.further_headroom = defragmentation_space(options_, etcd_store_.get());
   options.on_corrupt = [this](const oci::Digest& digest) {
     ++corrupt_;
-    if (cluster_) cluster_->note_lost(digest);
+    cluster_ ? cluster_->note_lost(digest) : lost_.add(digest);
   };
   options.on_receipt = [this](const oci::Digest& digest) {
     if (evicted_files_) evicted_files_->note_receipt(digest);
-    if (cluster_) cluster_->note_receipt(digest);
+    cluster_ ? cluster_->note_receipt(digest) : lost_.remove(digest);
   };
   options.request_space = std::bind_front(&registry::SpaceRequests::request, &space_);
   HANSA_TRY(blobs_,
@@ -236,7 +236,7 @@ Result<void> DiskNode::open_blobs() {
     cluster.emplace(cluster_->registry_parts());
     plane_ = cluster_->make_plane(*catalog_, *blobs_);
   } else {
-    plane_ = std::make_unique<registry::LocalDisk>(*catalog_, *blobs_);
+    plane_ = std::make_unique<registry::LocalDisk>(*catalog_, *blobs_, std::bind_front(&LostBlobs::add, &lost_));
   }
   HANSA_RETURN_IF_ERROR(open_read_leases(identity_.node, identity_.next, cluster));
   open_registry(identity_.node, identity_.next, std::move(cluster));
@@ -281,6 +281,14 @@ void DiskNode::run_jobs() {
 }
 
 void DiskNode::start_health_checks() {
+  watches_.emplace_back(ports_.log, problems::named("disk_full"), [this]() -> std::string {
+    const auto level = disk_level();
+    if (!level || level->total == 0) return "";
+    const io::DiskSpace space{.total = level->total, .available = level->available};
+    const bool is_full = cluster_ ? cluster_->repair().full : cluster::is_disk_full(space, 0, /*was_full=*/false);
+    return is_full ? full_disk_problem(space, level->reserved) : "";
+  });
+  watches_.emplace_back(ports_.log, problems::named("lost_blobs"), [this] { return lost_.problem(*catalog_); });
   std::vector<cluster::HealthCheck> checks{
       disk_blobs_check(ports_, options_.root, headroom(), defragmentation_space(options_, etcd_store_.get()))};
   if (!cluster_) return start_health(nullptr, {}, std::move(checks));

@@ -9,6 +9,7 @@
 #include "host/node/data_directory.h"
 #include "host/node/identity.h"
 #include "host/node/node_base.h"
+#include "host/node/node_problems.h"
 #include "host/node/view_fetch.h"
 #include "registry/plane/evicted_files.h"
 #include "registry/plane/space_requests.h"
@@ -87,6 +88,7 @@ class DiskNode final : public NodeBase {
   std::unique_ptr<meta::Lease> alive_;             // Single node only.
   std::unique_ptr<ClusterRuntime> cluster_;        // Cluster member only.
   std::atomic<std::uint64_t> corrupt_ = 0;
+  LostBlobs lost_;  // Single node only.
   registry::SpaceRequests space_{ports_.clock, [this] { return disk_level(); }};
   std::unique_ptr<blob::disk::DiskBlobStore> blobs_;
   std::optional<registry::EvictedFiles> evicted_files_;

@@ -25,15 +25,16 @@ Result<cluster::StatusInput> DiskNode::collect_status() {
     member.cut_downloads = ports_.traffic->cuts();
   }
   if (traffic_) input.history = traffic_->show();
-  if (now.missing_blobs > 0) {
+  if (const std::uint64_t missing = maintenance_->scrubber().missing_blobs(); missing > 0) {
     input.also_degraded.push_back(fmt::format("the last scrub found {} missing; `hansa scrub` lists them",
-                                              format_count(now.missing_blobs, "referenced blob", "referenced blobs")));
+                                              format_count(missing, "referenced blob", "referenced blobs")));
   }
   return input;
 }
 
 void DiskNode::add_status(Status& status) {
   status.corrupt_blobs = corrupt_;
+  status.missing_blobs = std::max(status.missing_blobs, lost_.count());
   if (etcd_store_) status.metadata = etcd_store_->health();
   if (!cluster_) return;
   status.view_differences = cluster_->view_differences();

@@ -238,8 +238,6 @@ struct Options {
   bool restoring = false;
   // Runs the health checks of docs/design/health.md. Without them, a running member is ready unless it drains.
   bool check_health = false;
-  // Optional. Returns cluster::Condition::unapplied. It is called on the node's executor, twice a second.
-  std::function<std::string()> unapplied_changes = nullptr;
   bool measure_speed = false;       // Notices and avoids slow members (docs/design/health.md).
   bool prompt_pull_counts = false;  // Commits pull counts early, for an extension that shows them to users.
   // Each function creates one part (host/node/components.h) of the node that it is given.
@@ -289,6 +287,7 @@ struct HealthSummary {
   std::uint64_t assigned_bytes = 0;         // Of this node.
   std::map<std::string, bool> faults = {};  // Whether this node lacks each ability, by its name.
   std::map<std::string, bool> slow = {};    // Whether this node is slow in each resource. Empty on a single node.
+  std::map<std::string, double> probe_seconds = {};  // The usual duration of this node's probe of each resource.
 };
 
 class Node {

@@ -14,6 +14,7 @@
 #include "cluster/placement/placement_service.h"
 #include "cluster/status/status.h"
 #include "host/node/health_checks.h"
+#include "host/node/node_problems.h"
 #include "host/node/record_difference.h"
 
 namespace hansa::node {
@@ -242,6 +243,8 @@ void NodeBase::make_parts() {
 
 io::Task<Result<void>> NodeBase::start_parts() {
   if (options_.check_health) {
+    co_await success_file_.emplace(catalog_->jobs(), ports_.disk, options_.root, ports_.log).load();
+    scope_.spawn("save the times of jobs", success_file_->run());
     // The first call finds the files of the previous process, so it precedes the parts, which may stage their own.
     HANSA_CO_RETURN_IF_ERROR(co_await registry_->reclaim_uploads(false));
     scope_.spawn("reclaim uploads", reclaim_uploads_loop(ports_, *catalog_, options_, *registry_));
@@ -277,7 +280,10 @@ void NodeBase::start_health(meta::ReplicatedStore* store, cluster::HealthMonitor
   } else if (peers.members != nullptr) {
     peers.wants_clients = [this] { return wants_clients(); };
   }
-  peers.unapplied = options_.unapplied_changes;
+  if (store != nullptr) {
+    watches_.emplace_back(ports_.log, problems::named("slow_metadata"),
+                          [this, store] { return slow_commit_problem(store->health(), ports_.traffic); });
+  }
   health_ = std::make_unique<cluster::HealthMonitor>(ports_.clock, ports_.log, std::move(peers), std::move(checks));
   health_->run(scope_);
 }
@@ -289,9 +295,11 @@ std::string NodeBase::unready_reason() const {
 }
 
 io::Task<void> NodeBase::end_work() {
+  watches_.clear();
   // The parts stop before scope_, in which the blob plane works.
   for (const auto& part : parts_ | std::views::reverse) co_await part->stop();
   co_await scope_.close();
+  if (success_file_) co_await success_file_->save();
   if (registry_) {
     auto kept = co_await registry_->close_uploads();
     if (!kept)
@@ -319,8 +327,19 @@ io::Task<void> NodeBase::close_parts() {
   parts_.clear();
 }
 
+Result<cluster::StatusInput> NodeBase::status_with_problems() {
+  HANSA_TRY(auto input, collect_status());
+  for (problems::Problem& problem : problems::current(ports_.log, problems::Scope::registry)) {
+    input.also_degraded.push_back(std::move(problem.text));
+  }
+  for (cluster::MemberFigures& member : input.members) {
+    if (health_ && member.state.id.value() == input.self) member.speed.latencies = health_->latencies();
+  }
+  return input;
+}
+
 io::Task<Result<answers::ClusterStatus>> NodeBase::cluster_status() {
-  HANSA_CO_TRY(const auto input, collect_status());
+  HANSA_CO_TRY(const auto input, status_with_problems());
   answers::ClusterStatus shown = cluster::describe_status(input);
   shown.jobs = jobs::report_jobs(*catalog_);
   co_return shown;
@@ -331,7 +350,11 @@ HealthSummary NodeBase::health() {
   if (const auto condition = health_ ? health_->condition() : nullptr) {
     for (const auto& [ability, state] : condition->abilities) faults.emplace(to_string(ability), !state.error.empty());
   }
-  const auto input = collect_status();
+  std::map<std::string, double> probes;
+  for (const auto& [resource, latency] : health_ ? health_->latencies() : io::Latencies()) {
+    probes.emplace(cluster::kind_of(resource).name, std::chrono::duration<double>(latency).count());
+  }
+  const auto input = status_with_problems();
   if (!input) return {.faults = std::move(faults)};
   std::map<std::string, bool> slow;
   if (options_.cluster) {
@@ -345,7 +368,8 @@ HealthSummary NodeBase::health() {
           .unavailable_blobs = cluster::unavailable_blobs(*input),
           .assigned_bytes = share == input->blobs.shares.end() ? 0 : share->second.bytes,
           .faults = std::move(faults),
-          .slow = std::move(slow)};
+          .slow = std::move(slow),
+          .probe_seconds = std::move(probes)};
 }
 
 Status NodeBase::status() {

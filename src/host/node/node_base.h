@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -12,10 +13,12 @@
 #include <vector>
 
 #include "base/io/clock.h"
+#include "base/io/problems.h"
 #include "base/io/scope.h"
 #include "base/io/traffic.h"
 #include "base/mutex.h"
 #include "catalog/catalog.h"
+#include "catalog/jobs/success_file.h"
 #include "cluster/read_lease/service.h"
 #include "cluster/status/health_monitor.h"
 #include "cluster/status/traffic_history.h"
@@ -124,8 +127,12 @@ class NodeBase : public Node {
   io::TaskScope scope_;
   std::atomic<bool> running_ = false;  // From the end of open() until stop().
   std::optional<Components> components_;
+  std::deque<problems::Watch> watches_;  // They last until end_work().
 
  private:
+  Result<cluster::StatusInput> status_with_problems();
+
+  std::optional<jobs::SuccessFile> success_file_;
   registry::Hooks hooks_;
   std::vector<std::unique_ptr<Part>> parts_;
 };

@@ -19,6 +19,7 @@
 
 #include "base/io/clock.h"
 #include "base/io/http_retry.h"
+#include "base/io/problems.h"
 #include "base/io/refreshed_value.h"
 #include "base/io/wakeup.h"
 #include "base/log.h"
@@ -93,9 +94,13 @@ class CredentialCache {
         : background(fetches),
           value(
               clock, rules(fetches != nullptr ? credential_fetch_timeout : renewal_timeout),
-              [&clock, fetch = std::move(fetch)] { return with_times(clock, fetch()); },
+              [&clock, &log, fetch = std::move(fetch)] { return with_times(clock, log, fetch()); },
               [&log](const Error& error, bool masked) {
-                if (masked) log.warn("failed to renew cloud credentials", {{"error", error.message}});
+                if (!masked) return;
+                log.warn("failed to renew cloud credentials", {{"error", error.message}});
+                problems::note_failure(
+                    log, {.type = problems::named("credentials_not_renewed"),
+                          .text = "cannot renew its cloud credentials, which will expire; its log has the reason"});
               }) {}
 
     BackgroundFetches* const background;
@@ -128,8 +133,10 @@ class CredentialCache {
     state.fetch_ended.notify();
   }
 
-  static io::Task<Result<io::Fetched<T>>> with_times(io::Clock& clock, io::Task<Result<Expiring<T>>> fetch) {
+  static io::Task<Result<io::Fetched<T>>> with_times(io::Clock& clock, Logger& log,
+                                                     io::Task<Result<Expiring<T>>> fetch) {
     HANSA_CO_TRY(Expiring<T> fetched, co_await std::move(fetch));
+    problems::note_success(log, problems::named("credentials_not_renewed"));
     if (!fetched.expires) co_return io::Fetched<T>{.value = std::move(fetched.value)};
     const io::Duration lifetime = std::max(*fetched.expires - clock.wall(), min_credential_lifetime);
     co_return io::Fetched<T>{.value = std::move(fetched.value),

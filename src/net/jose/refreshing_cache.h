@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "base/io/clock.h"
+#include "base/io/problems.h"
 #include "base/io/rate_limiter.h"
 #include "base/io/refreshed_value.h"
 #include "base/log.h"
@@ -43,11 +44,16 @@ class RefreshingCache {
 
   // `source` names the server in the log and in errors.
   RefreshingCache(io::Clock& clock, Logger& log, std::string source, io::Duration refresh_interval, Fetch fetch)
-      : source_(std::move(source)),
+      : log_(log),
+        source_(std::move(source)),
         value_(
             clock, rules(refresh_interval),
-            [refresh_interval, fetch = std::move(fetch)] { return with_times(refresh_interval, fetch()); },
+            [this, refresh_interval, fetch = std::move(fetch)] { return with_times(refresh_interval, fetch()); },
             [this, &clock, &log](const Error& error, bool) {
+              problems::note_failure(
+                  log, {.type = problems::named("login_source_failing"),
+                        .instance = source_,
+                        .text = "cannot fetch the signing keys of " + source_ + "; its log has the reason"});
               const auto count = failures_.count(clock.boot());
               if (!count) return;
               log.warn("failed to fetch signing keys", {{"url", source_}, {"error", error.message}, {"count", *count}});
@@ -86,8 +92,9 @@ class RefreshingCache {
             .repeat_cancelled_refresh = true};
   }
 
-  static io::Task<Result<io::Fetched<T>>> with_times(io::Duration refresh_interval, io::Task<Result<T>> fetch) {
+  io::Task<Result<io::Fetched<T>>> with_times(io::Duration refresh_interval, io::Task<Result<T>> fetch) {
     HANSA_CO_TRY(T value, co_await std::move(fetch));
+    problems::note_success(log_, problems::named("login_source_failing"), source_);
     co_return io::Fetched<T>{.value = std::move(value), .fresh_for = refresh_interval};
   }
 
@@ -98,6 +105,7 @@ class RefreshingCache {
                          "failed to fetch the signing keys of " + source_ + ": " + value.error().message);
   }
 
+  Logger& log_;
   const std::string source_;
   io::LogRateLimiter failures_;  // Only the caller that fetches uses it.
   io::RefreshedValue<T> value_;

@@ -17,6 +17,7 @@ SECONDS = 60
 GAUGES = {'zot_up', 'zot_info', 'process_resident_memory_bytes'} | {
     'hansa_' + name
     for name in """
+    problem probe_duration_seconds job_period_seconds job_last_success_timestamp_seconds
     space_bytes space_metadata_bytes namespace_limit_ratio clock_error_seconds
     info ready degraded down uploads repositories manifests seconds_since_scrub disk_total_bytes disk_available_bytes
     connections members members_alive missing_blobs missing_bytes watermark_exceptions under_replicated_blobs voters

@@ -1,5 +1,6 @@
 #include "extensions/accounts/api/source_checks.h"
 
+#include "base/io/problems.h"
 #include "base/io/wait.h"
 #include "registry/auth/audited_change.h"
 
@@ -140,7 +141,12 @@ io::Task<Result<Presence>> SourceChecks::use_token(const std::string& user, cons
     return change;
   };
   HANSA_CO_RETURN_IF_ERROR(co_await ports_.bindings.change(user, origin, std::move(store)));
+  if (answer) problems::note_success(ports_.log, problems::named("login_source_failing"), origin);
   if (!answer) {
+    problems::note_failure(ports_.log, {.type = problems::named("login_source_failing"),
+                                        .instance = origin,
+                                        .text = "cannot ask the identity provider " + origin +
+                                                " about its users; its log has the reason"});
     ports_.log.warn("failed to ask an identity provider about a user",
                     {{"user", user}, {"origin", origin}, {"error", answer.error().message}});
     co_return make_error(ErrorCode::unavailable, Subject::request,

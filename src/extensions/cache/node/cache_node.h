@@ -46,6 +46,7 @@ class CacheNode {
 
   io::Task<http::Response> handle(http::Request& request);
   void set_client_authority(std::string fingerprint) { proxy_.set_client_authority(std::move(fingerprint)); }
+  metrics::Registry& metrics() { return metrics_; }
 
  private:
   Report report() const;

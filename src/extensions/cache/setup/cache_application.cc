@@ -73,6 +73,7 @@ Result<void> CacheApplication::start() {
       cache::CacheNode::Ports{
           {*disk_, clock_, *random_, log_}, loops_.executor(0), *to_stores_, *to_peers_, log_.batched(), traffic_},
       std::move(options));
+  node_->metrics().before_scrape([this] { log_watch_.export_metrics(node_->metrics()); });
   HANSA_RETURN_IF_ERROR(read_client_authority());
   Result<void> started = wait_for_result(loops_.executor(0), node_->start());
   if (started) startup_.finish([this](http::Request& request) { return node_->handle(request); });
@@ -151,6 +152,7 @@ Result<void> CacheApplication::read_client_authority() {
 void CacheApplication::reload_configuration() {
   if (config_.file.empty()) return;
   const auto fresh = config::load(config_.file);
+  config_report_.set_reload_failed(!fresh);
   if (!fresh) {
     log_.error("failed to reload the configuration; keeping the previous one", {{"error", fresh.error().message}});
     return;

@@ -22,6 +22,7 @@
 #include "host/config/config.h"
 #include "host/server/config_report.h"
 #include "host/server/log.h"
+#include "host/server/log_watch.h"
 #include "host/server/watch.h"
 #include "net/http/pacing/pacer.h"
 #include "net/http/server/server.h"
@@ -54,6 +55,7 @@ class CacheApplication {
   io::Clock& clock_;
   ServerLog& log_;
   ConfigReport config_report_{config_, log_};
+  const LogWatch log_watch_{log_, nullptr};
   const std::unique_ptr<io::Random> random_;
   const std::unique_ptr<io::Disk> disk_;
   const std::unique_ptr<FileWatch> watch_;

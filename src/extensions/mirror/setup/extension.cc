@@ -10,10 +10,13 @@
 #include <utility>
 
 #include "base/io/asio/event_loops.h"
+#include "base/io/every.h"
 #include "base/io/http_client.h"
+#include "base/io/problems.h"
 #include "base/io/scope.h"
 #include "base/io/task.h"
 #include "base/mutex.h"
+#include "base/size_text.h"
 #include "extensions/history/owners.h"
 #include "extensions/mirror/kinds/dropped_caches.h"
 #include "extensions/mirror/kinds/explain.h"
@@ -359,6 +362,9 @@ std::vector<std::string> polled_repositories(const mirror::Mirror& mirror, const
   return names;
 }
 
+// The search reads all tags. It runs this often for the metric, and for each request of the status.
+constexpr io::Duration stale_tags_interval = std::chrono::minutes(10);
+
 class MirrorExtension final : public Extension {
  public:
   explicit MirrorExtension(Host& host) : host_(host), part_(node::part_of<MirrorPart>(host.node)) {
@@ -375,9 +381,12 @@ class MirrorExtension final : public Extension {
   void commit_logins() override { part_.upstreams->set_access(*next_access_); }
   Result<void> start(const config::Config& config, Endpoints& endpoints) override;
   Result<void> reload(const config::Config& fresh, config::Config& running) override;
+  void stop() override { close_and_wait(tasks_.executor(), tasks_); }
 
  private:
   void apply_upstreams();
+  io::Task<std::vector<std::string>> find_stale_tags();
+  std::string stale_tags_problem() const;
   io::Task<Result<answers::ClusterStatus>> cluster_status();
   void export_metrics(metrics::Registry& registry) const;
 
@@ -386,6 +395,9 @@ class MirrorExtension final : public Extension {
   const config::Http* next_access_ = nullptr;
   decltype(Endpoints::status) inner_status_;
   mirror::kinds::StaleTagReport stale_tags_;
+  std::atomic<std::size_t> stale_repositories_ = 0;
+  const problems::Watch watch_{host_.log, problems::named("stale_tags"), [this] { return stale_tags_problem(); }};
+  io::TaskScope tasks_{host_.loops.executor(0)};
 };
 
 Result<void> MirrorExtension::start(const config::Config& /*config*/, Endpoints& endpoints) {
@@ -402,6 +414,8 @@ Result<void> MirrorExtension::start(const config::Config& /*config*/, Endpoints&
       api::stream_route({http::Method::post, api::sync_path, api::Need::full_admin, catalog::modes::writable},
                         std::bind_front(prepare_sync, std::ref(*part_.periodic))));
   endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_metrics(registry); });
+  const auto look = [this]() -> io::Task<void> { co_await find_stale_tags(); };
+  call_and_wait(tasks_.executor(), [&] { tasks_.spawn("find stale tags", io::every(stale_tags_interval, look)); });
   return {};
 }
 
@@ -422,20 +436,29 @@ void MirrorExtension::apply_upstreams() {
   });
 }
 
-// A pause does not change the health, because it ends by itself. Stale tags need a decision.
+io::Task<std::vector<std::string>> MirrorExtension::find_stale_tags() {
+  auto stale = co_await stale_tags_.read(host_.node.catalog(), part_.mirror->upstreams());
+  if (!stale) co_return std::vector<std::string>();
+  stale_repositories_ = stale->repositories;
+  co_return std::move(stale->lines);
+}
+
+std::string MirrorExtension::stale_tags_problem() const {
+  const std::size_t count = stale_repositories_;
+  if (count == 0) return "";
+  return format_count(count, "repository has", "repositories have") +
+         " tags that no longer follow an upstream; see `hansa sync status`";
+}
+
+// A pause does not change the health, because it ends by itself.
 io::Task<Result<answers::ClusterStatus>> MirrorExtension::cluster_status() {
+  std::vector<std::string> stale_tags = co_await find_stale_tags();
   HANSA_CO_TRY(answers::ClusterStatus shown, co_await inner_status_());
+  shown.stale_tags = std::move(stale_tags);
   const auto upstreams = part_.mirror->upstreams();
   for (const auto& upstream : *upstreams) {
     for (const std::string& pause : upstream->client->pauses()) shown.upstream_pauses.push_back(pause);
   }
-  auto stale = co_await stale_tags_.read(host_.node.catalog(), upstreams);
-  if (!stale || stale->repositories == 0) co_return shown;
-  if (shown.health == "healthy") shown.health = "degraded";
-  shown.degraded.push_back(fmt::format(
-      "{} tags that no longer follow an upstream; see `hansa sync status`",
-      stale->repositories == 1 ? "1 repository has" : fmt::format("{} repositories have", stale->repositories)));
-  shown.stale_tags = std::move(stale->lines);
   co_return shown;
 }
 

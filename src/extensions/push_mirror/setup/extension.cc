@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/problems.h"
+#include "base/strings.h"
 #include "extensions/mirror/mirror.h"
 #include "extensions/mirror/periodic/periodic.h"
 #include "extensions/push_mirror/api/routes.h"
@@ -20,6 +22,8 @@
 
 namespace hansa::server {
 namespace {
+
+constexpr std::chrono::seconds reported_lag = std::chrono::minutes(10);
 
 void export_push_mirror(metrics::Registry& registry, const std::string& name, const push_mirror::Counters& counters,
                         const push_mirror::Summary& summary) {
@@ -115,13 +119,29 @@ class PushMirrorExtension final : public Extension {
   }
 
   // A series cannot be removed, so those of a removed rule are 0. A new rule has none until its backlog is known.
-  void export_metrics(metrics::Registry& registry) const {
-    // Another site is responsible for the backlog of a standby, so it must raise no alert here.
-    const bool is_primary = catalog::modes::primary.contains(ports_.catalog.mode().current().value_or(catalog::Mode()));
+  // Another site is responsible for the backlog of a standby, so it must raise no alert here.
+  bool is_primary() const {
+    return catalog::modes::primary.contains(ports_.catalog.mode().current().value_or(catalog::Mode()));
+  }
+
+  std::string problem() const {
+    if (!is_primary()) return "";
+    std::string names;
     const MutexLock lock(mutex_);
     for (const auto& [name, counters] : counters_) {
       const auto mirror = mirrors_.find(name);
-      const auto summary = mirror && is_primary ? (*mirror)->backlog.summary() : push_mirror::Summary();
+      const auto summary = mirror ? (*mirror)->backlog.summary() : push_mirror::Summary();
+      if (summary && summary->lag_seconds >= reported_lag.count()) strings::append_item(names, ", ", name);
+    }
+    if (names.empty()) return "";
+    return "changes have not reached the push mirror " + names + " for ten minutes; see `hansa push-mirrors status`";
+  }
+
+  void export_metrics(metrics::Registry& registry) const {
+    const MutexLock lock(mutex_);
+    for (const auto& [name, counters] : counters_) {
+      const auto mirror = mirrors_.find(name);
+      const auto summary = mirror && is_primary() ? (*mirror)->backlog.summary() : push_mirror::Summary();
       if (summary) export_push_mirror(registry, name, counters, *summary);
     }
   }
@@ -135,6 +155,7 @@ class PushMirrorExtension final : public Extension {
   push_mirror::Mirrors mirrors_;
   push_mirror::PurgeRelay purge_relay_{mirrors_};
   push_mirror::WriteGuard guard_{ports_, mirrors_};
+  const problems::Watch watch_{host_.log, problems::named("push_mirror_stuck"), [this] { return problem(); }};
 };
 
 void add_push_mirror_rules(const config::Config& config, Rules& rules) {

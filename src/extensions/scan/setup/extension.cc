@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/io/asio/posix_process.h"
+#include "base/io/problems.h"
 #include "base/resource_budget.h"
 #include "extensions/events/recorder.h"
 #include "extensions/scan/management.h"
@@ -87,6 +88,8 @@ class ScanExtension final : public Extension {
   Host& host_;
 
   std::unique_ptr<ScanParts> parts_;  // Null if scanning is off.
+  std::optional<problems::Watch> database_watch_;
+  std::optional<problems::Watch> trivy_watch_;
 };
 
 void measure_scan_database(metrics::Registry& registry, const scan::Ports& ports, scan::DatabaseKind kind) {
@@ -103,6 +106,17 @@ void measure_scan_database(metrics::Registry& registry, const scan::Ports& ports
       .set(updated ? static_cast<double>(cloud::unix_seconds(*updated)) : 0);
   registry.gauge("hansa_scan_database_failures", "Consecutive failed updates of a trivy database", labels)
       .set(stored->record.failures);
+}
+
+std::string scan_database_problem(catalog::Catalog& catalog) {
+  constexpr std::uint32_t reported_failures = 3;
+  for (const scan::DatabaseKind kind : scan::database_kinds) {
+    const auto stored = catalog.read(scan::read_database, kind);
+    if (!stored || stored->record.failures < reported_failures) continue;
+    return "the updates of trivy's database \"" + std::string(to_string(kind)) +
+           "\" keep failing; see `hansa scan status`";
+  }
+  return "";
 }
 
 void add_scan_metrics(metrics::Registry& registry, const scan::Ports& ports, bool has_trivy) {
@@ -191,6 +205,14 @@ Result<void> ScanExtension::start(const config::Config& config, Endpoints& endpo
   endpoints.routes.push_back(api::response_route(
       {.pattern = "/v2/_hansa/vulnerabilities", .need = api::Need::identity, .modes = catalog::modes::serving},
       std::bind_front(&ScanExtension::get_overview, this)));
+  database_watch_.emplace(host_.log, problems::named("scan_database_not_updated"),
+                          [this] { return scan_database_problem(host_.node.catalog()); });
+  // In a cluster, other nodes may do the scans. The alert HansaScannerMissing covers a cluster without trivy.
+  if (parts_->trivy.empty() && !host_.node.components().cluster) {
+    trivy_watch_.emplace(host_.log, problems::named("scanner_failing"), [] {
+      return "scans nothing, because it cannot find trivy; install it, or set extensions.search.cve.trivy.path";
+    });
+  }
   add_scan_metrics(endpoints.metrics, parts_->ports, parts_->scanner != nullptr);
   return {};
 }

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <utility>
 
+#include "base/io/problems.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/mirror/mirror.h"
 #include "extensions/sites/api/routes.h"
@@ -82,15 +83,6 @@ answers::ClusterStatus as_closed(answers::ClusterStatus status, const std::strin
   return status;
 }
 
-// Returns the status of a primary that takes changes although it may have been replaced.
-answers::ClusterStatus as_unconfirmed(answers::ClusterStatus status) {
-  if (status.health == "healthy") status.health = "degraded";
-  status.degraded.push_back(
-      "no standby has answered since this node started; if another site was promoted, stop this one, and otherwise run "
-      "`hansa sites promote` here");
-  return status;
-}
-
 class SitesExtension final : public Extension {
  public:
   explicit SitesExtension(Host& host)
@@ -130,9 +122,15 @@ class SitesExtension final : public Extension {
   io::Task<Result<answers::ClusterStatus>> cluster_status() const {
     HANSA_CO_TRY(answers::ClusterStatus shown, co_await inner_status_());
     const std::string reason = site_.closed_reason();
-    if (!reason.empty()) co_return as_closed(shown, reason);
+    co_return reason.empty() ? shown : as_closed(shown, reason);
+  }
+
+  // Such a primary takes changes although it may have been replaced.
+  std::string unconfirmed_primary() const {
     const auto mode = host_.node.catalog().mode().current();
-    co_return mode && mode->role == catalog::SiteRole::unconfirmed ? as_unconfirmed(shown) : shown;
+    if (!mode || mode->role != catalog::SiteRole::unconfirmed) return "";
+    return "no standby has answered since this node started; if another site was promoted, stop this one, and "
+           "otherwise run `hansa sites promote` here";
   }
 
   io::HttpClient& http_client() {
@@ -154,6 +152,8 @@ class SitesExtension final : public Extension {
   sites::ComparedSettings settings_ HANSA_GUARDED_BY(mutex_);
   sites::Site site_;
   sites::PullExchange pulls_{site_.ports(), site_.links(), host_.node.components().pulls};
+  const problems::Watch watch_{host_.log, problems::named("unconfirmed_primary"),
+                               [this] { return unconfirmed_primary(); }};
   io::TaskScope tasks_{host_.loops.executor(0)};
 };
 

@@ -10,6 +10,7 @@
 
 #include "base/io/asio/scheduling.h"
 #include "base/io/control_loop.h"
+#include "base/io/problems.h"
 #include "base/io/wait.h"
 #include "base/mutex.h"
 #include "net/http/server/client_network.h"
@@ -95,6 +96,10 @@ AcceptOutcome accept_some(LoopState& loop, int listener, int limit) {
     if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
       loop.server.log.warn("failed to accept a connection; raise the limit of open files",
                            {{"error", std::strerror(errno)}});
+      problems::note_failure(loop.server.log,
+                             {.type = problems::named("out_of_files"),
+                              .text = "has run out of open files and cannot accept connections; raise their limit",
+                              .lifetime = problems::default_min_duration});
       return AcceptOutcome::exhausted;
     }
     // Other errors, such as ECONNABORTED, affect only the connection being accepted.

@@ -1,6 +1,7 @@
 #include <map>
 #include <utility>
 
+#include "base/io/problems.h"
 #include "base/json.h"
 #include "base/mutex.h"
 #include "net/cloud/exchange.h"
@@ -77,11 +78,17 @@ class FileProvider final : public Provider {
     return find_login(logins_, registry);
   }
 
+  std::string problem() {
+    const MutexLock lock(mutex_);
+    return broken_ ? "cannot reload the credentials of upstream registries; its log has the reason" : "";
+  }
+
   const cloud::DriverPorts ports_;
   const std::string path_;
   Mutex mutex_;
   Logins logins_ HANSA_GUARDED_BY(mutex_);
   bool broken_ HANSA_GUARDED_BY(mutex_) = false;
+  const problems::Watch watch_{ports_.log, problems::named("configuration_not_applied"), [this] { return problem(); }};
 };
 
 }  // namespace

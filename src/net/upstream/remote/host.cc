@@ -10,6 +10,7 @@
 #include "net/cloud/exchange.h"
 #include "net/upstream/remote/documents.h"
 
+#include "base/io/problems.h"
 #include "base/strings.h"
 
 namespace hansa::upstream::remote {
@@ -255,9 +256,13 @@ void Host::record(const Result<Reply>& reply, const Exchange& exchange, bool is_
   const io::MonotonicTime now = ports_.clock.monotonic();
   if (!reply && (reply.error().code == ErrorCode::cancelled || is_withheld(reply.error()))) return;
   if (reply || !io::is_transient(reply.error().code)) {
+    problems::note_success(ports_.log, problems::named("upstream_failing"), url);
     if (health_.record_answer(now)) ports_.log.info("reached an upstream registry again", {{"url", url}});
     return;
   }
+  problems::note_failure(ports_.log, {.type = problems::named("upstream_failing"),
+                                      .instance = url,
+                                      .text = "cannot reach the registry " + url + "; its log has the reason"});
   if (is_retry && !exchange.unreachable) return;  // Health counts calls, not attempts.
   if (health_.record_failure(reply.error().message, exchange.unreachable, now - exchange.began, now)) {
     ports_.log.warn("failed to reach an upstream registry", {{"url", url}, {"error", reply.error().message}});

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/io/problems.h"
 #include "base/io/wait.h"
 #include "catalog/jobs/runner.h"
 #include "catalog/plan/counter_plan.h"
@@ -208,6 +209,7 @@ io::Task<Result<void>> GarbageCollector::sweep_or_skip_repository(oci::Repositor
   auto swept = co_await sweep_repository(name);
   auto examine = [this, &name] { return idle_.examine(name); };
   if (swept) swept = co_await io::blocking(io::Pool::metadata, std::move(examine));
+  if (swept) problems::note_success(deps_.log, problems::named("job_failing"), "gc of " + name.text());
   if (swept) co_return swept;
   const ErrorCode code = swept.error().code;
   const bool repository_specific =
@@ -215,6 +217,13 @@ io::Task<Result<void>> GarbageCollector::sweep_or_skip_repository(oci::Repositor
   if (!repository_specific) co_return swept;
   deps_.log.error("failed to collect garbage in a repository; skipping it",
                   {{"repository", name.text()}, {"error", swept.error().message}});
+  problems::note_failure(deps_.log,
+                         {.type = problems::named("job_failing"),
+                          .instance = "gc of " + name.text(),
+                          .text = "cannot collect the garbage of a repository; its log names it",
+                          .min_duration = {},
+                          .lifetime = options_.of_store(catalog::store_of(name, options_.sub_paths)).interval +
+                                      problems::default_lifetime});
   co_return {};
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/problems.h"
 #include "store/meta/log/checkpoint_schedule.h"
 
 namespace hansa::meta::log {
@@ -36,7 +37,11 @@ io::Task<void> Trimmer::run() {
   while (!health_.stopped() && co_await io::sleep_for(std::exchange(delay, options_.timings.poll_interval))) {
     if (!is_responsible() || !health_.admit(Health::Access::write)) continue;
     const auto done = co_await work();
+    if (done) problems::note_success(ports_.log, problems::named("job_failing"), "trim-log");
     if (done || done.error().code == ErrorCode::cancelled) continue;
+    problems::note_failure(ports_.log, {.type = problems::named("job_failing"),
+                                        .instance = "trim-log",
+                                        .text = "cannot checkpoint or trim the commit log; its log has the reason"});
     ports_.log.warn("failed to checkpoint or trim the commit log; retrying", {{"error", done.error().message}});
     delay *= polls_after_failure;
   }
