@@ -154,6 +154,7 @@ test('retention is saved after its preview, with the settings that the form does
   ];
   expect((await stored(page)).retention).toEqual([{ ...hidden, keepTags }, other]);
   await expect(main(page)).toContainText('keep the 1 last pushed and those pushed within 30 days');
+  await expect(main(page)).toContainText('keep those pulled or pushed within');
   await expectUsable(page);
 
   await button(page, 'Move up policy 2').click();

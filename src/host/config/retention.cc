@@ -38,10 +38,10 @@ void read_keep_rules(const Keys& in, maintenance::KeepRules& out) {
   constexpr DurationRange age{{}, io::Duration::max(), "must be a duration like 168h, not \"{value}\""};
   in.bind(out.most_recently_pushed, "mostRecentlyPushedCount", "0", "Keep this many of the most recently pushed",
           count);
-  in.bind(out.most_recently_pulled, "mostRecentlyPulledCount", "0", "Keep this many of the most recently pulled",
-          count);
+  in.bind(out.most_recently_pulled, "mostRecentlyPulledCount", "0",
+          "Keep this many of the most recently pulled, and up to as many new builds", count);
   in.bind_optional(out.pushed_within, "pushedWithin", "", "Keep those pushed within this duration", age);
-  in.bind_optional(out.pulled_within, "pulledWithin", "", "Keep those pulled within this duration", age);
+  in.bind_optional(out.pulled_within, "pulledWithin", "", "Keep those pulled or pushed within this duration", age);
 }
 
 void read_retention_policy(const Keys& in, maintenance::RetentionPolicy& out) {

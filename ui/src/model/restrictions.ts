@@ -156,9 +156,10 @@ function keepSentence(rule: Entry, earlier: Entry[]): string {
     (matchesAll ? '' : clause(' that match', rule.patterns, ' or '));
   const kept = [
     Number(rule.mostRecentlyPushedCount) > 0 && `the ${rule.mostRecentlyPushedCount} last pushed`,
-    Number(rule.mostRecentlyPulledCount) > 0 && `the ${rule.mostRecentlyPulledCount} last pulled`,
+    Number(rule.mostRecentlyPulledCount) > 0 &&
+      `the ${rule.mostRecentlyPulledCount} last pulled (plus up to as many new builds)`,
     rule.pushedWithin != null && `those pushed within ${periodText(rule.pushedWithin)}`,
-    rule.pulledWithin != null && `those pulled within ${periodText(rule.pulledWithin)}`,
+    rule.pulledWithin != null && `those pulled or pushed within ${periodText(rule.pulledWithin)}`,
   ].filter(Boolean);
   const each = artifacts.length > 1 ? ' of each kind' : '';
   return kept.length > 0 ? `Of all ${tags}, keep ${kept.join(' and ')}${each}.` : `Keep all ${tags}.`;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <iterator>
 #include <map>
 #include <numeric>
 #include <set>
@@ -68,7 +69,10 @@ class RuleEvaluator {
     const io::Duration last_rank = keep_top_pulled(images);
     keep_last_pulled_at_any_site(images);
     keep_top_pushed(images);
-    if (rules_.most_recently_pulled != 0) keep_unknown_pulls(images, last_rank);
+    if (rules_.most_recently_pulled != 0) {
+      keep_new_builds(images, last_rank);
+      keep_unknown_pulls(images, last_rank);
+    }
     for (const std::size_t i : members_) {
       const Candidate& one = all_[i];
       const io::Duration used_ago = std::min(
@@ -111,7 +115,7 @@ class RuleEvaluator {
     const std::size_t count = rules_.most_recently_pulled;
     if (count == 0) return io::Duration::max();
     const std::string rule = fmt::format("mostRecentlyPulledCount {}", count);
-    const auto others = std::ranges::partition(of, [&](std::size_t i) { return all_[i].pulled_ms != 0; });
+    const auto others = std::ranges::partition(of, [&](std::size_t i) { return all_[i].pulled_ago.has_value(); });
     const std::span pulled(of.begin(), others.begin());
     std::ranges::sort(pulled, [&](std::size_t a, std::size_t b) { return pulled_later(all_[a], all_[b]); });
     std::size_t ranks = 0;
@@ -126,10 +130,32 @@ class RuleEvaluator {
       manifests.insert(one.manifest);
       last = &one;
     }
-    const std::size_t left = count - std::clamp(manifests.size(), ranks, count);
-    for (const std::size_t i : top({others.begin(), others.end()}, left, pulled_later)) keep(i, rule);
-    keep_newest_at_origin({others.begin(), others.end()}, left, rule);
-    return left == 0 ? last->pulled_ago.value_or(io::Duration::max()) : io::Duration::max();
+    if (std::max(manifests.size(), ranks) < count) return io::Duration::max();
+    return last->pulled_ago.value_or(io::Duration::max());
+  }
+
+  // New builds have places of their own, so that they neither displace the images that are in use nor lose against
+  // those that are pulled every few minutes. The tags of one build share a place.
+  void keep_new_builds(std::span<const std::size_t> of, io::Duration last_rank) {
+    const std::size_t count = rules_.most_recently_pulled;
+    const std::string rule = fmt::format("mostRecentlyPulledCount {}, because it was pushed recently", count);
+    Indices recent;
+    std::ranges::copy_if(of, std::back_inserter(recent), [&](std::size_t i) {
+      return !all_[i].ranks_last && all_[i].pushed_ago <= std::max(last_rank, pull_history_warmup);
+    });
+    std::ranges::sort(recent, [this](std::size_t a, std::size_t b) { return pushed_later(all_[a], all_[b]); });
+    std::map<oci::Digest, Indices> further_tags;
+    Indices builds;  // The last pushed tag of each manifest.
+    for (const std::size_t i : recent) {
+      const auto [tags, is_first] = further_tags.try_emplace(all_[i].manifest);
+      // The manifest of a tag that a mirror has yet to copy is unknown.
+      (is_first || all_[i].manifest == oci::Digest() ? builds : tags->second).push_back(i);
+    }
+    for (const std::size_t i : top_with_versions(builds, count, pushed_later)) {
+      keep(i, rule);
+      for (const std::size_t further : further_tags[all_[i].manifest]) keep(further, rule);
+    }
+    keep_newest_at_origin(recent, count, rule);
   }
 
   // The age of another site's pull is rounded, so the sites may rank close pulls differently. They agree on the

@@ -6,8 +6,9 @@
 //  - An entry with `kinds` takes only the tags of those kinds, and counts each kind separately. A tag is kept if no
 //    entry is for its kind, so a rule for charts never removes an image. zot has no kinds.
 //  - Count rules rank by the GC clock and then by revision, so the wall clock cannot expire anything (P10). Content
-//    that was never pulled ranks last, but is kept while its repository is new to this registry. The tags of one pulled
-//    manifest count as one.
+//    that was never pulled is kept while its repository is new to this registry.
+//  - A rule that keeps the N last pulled manifests also keeps the N last pushed, until `pull_history_warmup` has passed
+//    and N others have been pulled since the push. The tags of one manifest count as one. zot counts only pulls.
 //  - Tags from another registry may arrive in another order than they were pushed. A rule that keeps N tags then keeps
 //    both the last N to arrive and the last N by their push times, so at most 2N. Rules by age go by the arrival.
 //  - If the time of a push is a guess, only that time ranks the tag. Its removal waits for an owner's confirmation,
@@ -104,7 +105,8 @@ struct Retention {
 };
 
 // For this long after a repository is created, a lack of pulls is no reason to remove anything. Rarely used content may
-// not have been pulled yet, and a migration from another registry brings no pull counts.
+// not have been pulled yet, and a migration from another registry brings no pull counts. A new build
+// likewise has this long to get its pulls.
 inline constexpr io::Duration pull_history_warmup = std::chrono::hours(30 * 24);
 
 // A tag or an untagged manifest that a policy is evaluated for.

@@ -87,9 +87,27 @@ TEST_F(RetentionScanTest, BothPullRulesWorkForHundredsOfPulledImages) {
   pull("used", 450);
   days(3);
   KeepRules count;
-  count.most_recently_pulled = 500;
-  EXPECT_THAT(expiring(count), AllOf(SizeIs(50), Each(StartsWith("idle"))));
+  count.most_recently_pulled = 450;
+  EXPECT_THAT(expiring(count), AllOf(SizeIs(100), Each(StartsWith("idle"))));
   EXPECT_THAT(expiring(pulled_in_a_week), AllOf(SizeIs(100), Each(StartsWith("idle"))));
+}
+
+TEST_F(RetentionScanTest, NewBuildOfAnOldRepositorySurvivesACountOfPulls) {
+  KeepRules three;
+  three.most_recently_pulled = 3;
+  push("used", 3);
+  pull("used", 3);
+  days(40);
+  push("new", 1);
+  EXPECT_THAT(expiring(three), IsEmpty());
+  days(1);
+  pull("used", 3);
+  EXPECT_THAT(expiring(three), IsEmpty());
+  const RetentionPolicy policy{.repositories = {}, .keep_tags = {three}, .keep_untagged = {}};
+  const auto skipped = unretained_tags(*fixture.catalog, name("app"), policy, {oci::Tag::parse("2.0.0").value()});
+  EXPECT_THAT(skipped.value(), IsEmpty()) << "a mirror must copy a new version";
+  days(35);
+  EXPECT_THAT(expiring(three), ElementsAre("new0"));
 }
 
 TEST_F(RetentionScanTest, RestoreOfABackupKeepsTheOrderAndWhatMayHaveBeenPulledSince) {
@@ -118,7 +136,8 @@ TEST_F(RetentionScanTest, RestoreOfABackupKeepsTheOrderAndWhatMayHaveBeenPulledS
   for (const KeepRules& rules : {last_pulled, pulled_in_a_week}) EXPECT_THAT(expiring(rules), IsEmpty());
   days(7);
   pull("b", 1);
-  for (const KeepRules& rules : {last_pulled, pulled_in_a_week}) EXPECT_THAT(expiring(rules), ElementsAre("a0", "c0"));
+  EXPECT_THAT(expiring(pulled_in_a_week), ElementsAre("a0", "c0"));
+  EXPECT_THAT(expiring(last_pulled), ElementsAre("c0")) << "the age of the last push began again at the restore";
 }
 
 TEST_F(RetentionScanTest, PullOfAPlatformOrOfAnUnknownReferenceKeepsATag) {

@@ -128,10 +128,38 @@ TEST(Retention, CountsRankByTheClockThenByRevision) {
   EXPECT_THAT(kept({two}, tags), ElementsAre("b", "d"));
 }
 
-TEST(Retention, NeverPulledTagsRankLast) {
-  KeepRules one = rules({});
+std::string pull_outcomes(const std::vector<Candidate>& tags) {
+  return outcomes(tags, &KeepRules::most_recently_pulled);
+}
+
+TEST(Retention, NewBuildsHaveAsManyPlacesAsPulledImagesAndDisplaceNone) {
+  EXPECT_EQ(pull_outcomes({tag("a", 2000, 900), tag("b", 2000, 800), tag("unused", 1000), tag("new", 0)}), "kkrk");
+  EXPECT_EQ(pull_outcomes({tag("a", 2000, 900), tag("b", 2000, 800), tag("c", 3), tag("d", 2), tag("e", 1)}), "kkrkk");
+}
+
+TEST(Retention, ANewBuildOutlastsImagesThatArePulledAllTheTime) {
+  EXPECT_EQ(pull_outcomes({tag("a", 2000, 1), tag("b", 2000, 2), tag("new", 12), tag("tested", 13, 12)}), "kkkk");
+}
+
+TEST(Retention, ABuildIsNewUntilThirtyDaysHavePassedAndEnoughOthersWerePulled) {
+  EXPECT_EQ(pull_outcomes({tag("a", 2000, 1), tag("b", 2000, 2), tag("young", 719), tag("old", 721)}), "kkkr");
+  EXPECT_EQ(pull_outcomes({tag("a", 2000, 1), tag("b", 2000, 900), tag("later", 899), tag("old", 901)}), "kkkr");
+  EXPECT_EQ(pull_outcomes({tag("a", 2000, 1), tag("b", 900), tag("c", 901), tag("d", 902)}), "kkkr");
+}
+
+TEST(Retention, TagsOfOneNewBuildShareOnePlace) {
+  std::vector tags{tag("latest", 1), tag("v3", 2), tag("v3.0", 3), tag("v2", 4), tag("v1", 5)};
+  for (std::size_t i = 0; i < tags.size(); ++i)
+    tags[i].manifest = oci::Digest::parse("sha256:" + std::string(64, "33321"[i])).value();
+  EXPECT_EQ(pull_outcomes(tags), "kkkkr");
+}
+
+TEST(Retention, ANewUntaggedBuildSurvivesACountOfPulls) {
+  KeepRules one;
   one.most_recently_pulled = 1;
-  EXPECT_THAT(kept({one}, {tag("never", 0), tag("once", 50, 40)}), ElementsAre("once"));
+  const auto decisions = decide_untagged(one, {tag("pulled", 2000, 1), tag("new", 12), tag("older", 13)});
+  EXPECT_TRUE(decisions[0].keep && decisions[1].keep);
+  EXPECT_FALSE(decisions[2].keep);
 }
 
 TEST(Retention, VeryRecentlyPulledTagsAreAllKept) {
