@@ -1,5 +1,9 @@
 # Prometheus alert rules for Hansa. The name of the scrape job must contain "hansa". Rules for a feature that is not in
 # use never fire. docs/how-to/monitor-and-troubleshoot.md explains how to install them.
+#
+# Critical alerts are about what clients experience. They ignore a node that is not ready, because load balancers send
+# it no requests, and HansaUnavailable fires if no node is ready. A rate of 0.015 means five requests in five minutes,
+# so that single requests to a quiet registry raise no alert.
 groups:
   - name: hansa-availability
     rules:
@@ -33,6 +37,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} fails the health check {{ $labels.check }}.'
           runbook_url: docs/how-to/runbook.md#hansahealthcheckfailing
+      - alert: HansaProblem
+        expr: hansa_problem == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has the problem {{ $labels.problem }}.'
+          runbook_url: docs/how-to/runbook.md#hansaproblem
       - alert: HansaMemberSlow
         expr: hansa_cluster_slow == 1
         for: 5m
@@ -49,13 +60,23 @@ groups:
           runbook_url: docs/how-to/runbook.md#hansaclockwrong
       - alert: HansaServerErrors
         expr: |-
-          sum by (namespace, job) (rate(zot_http_requests_total{job=~".*hansa.*", code=~"5.."}[5m]))
-            / sum by (namespace, job) (rate(zot_http_requests_total{job=~".*hansa.*"}[5m])) > 0.05
+          (sum by (namespace, job, operation) (rate(hansa_requests_total{operation!~"search|admin|ui", code=~"5.."}[5m])) > 0.015)
+            / sum by (namespace, job, operation) (rate(hansa_requests_total[5m])) > 0.05
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: 'More than 5% of the requests to {{ $labels.job }} fail.'
+          summary: 'More than 5% of the {{ $labels.operation }} requests to {{ $labels.job }} fail.'
           runbook_url: docs/how-to/runbook.md#hansaservererrors
+      - alert: HansaRequestsSlow
+        expr: |-
+          histogram_quantile(0.5,
+            sum by (namespace, job, operation, le) (rate(hansa_request_duration_seconds_bucket{operation=~"manifest_pull|manifest_push"}[5m]))) > 1
+            and sum by (namespace, job, operation) (rate(hansa_request_duration_seconds_count[5m])) > 0.015
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Most {{ $labels.operation }} requests to {{ $labels.job }} take more than a second.'
+          runbook_url: docs/how-to/runbook.md#hansarequestsslow
       - alert: HansaClientsRefused
         expr: rate(hansa_connections_refused_total[5m]) + rate(hansa_uploads_refused_total[5m]) > 0
         for: 15m
@@ -103,8 +124,15 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'A robot of namespace {{ $labels.hansa_namespace }} expires within two weeks.'
+          summary: 'A robot of namespace {{ $labels.hansa_namespace }}, or an old secret that is in use, expires soon.'
           runbook_url: docs/how-to/runbook.md#hansarobotexpiring
+      - alert: HansaLogLinesLost
+        expr: increase(hansa_log_lost_lines_total[1h]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has lost lines of log.{{ $labels.log }}.'
+          runbook_url: docs/how-to/runbook.md#hansaloglineslost
   - name: hansa-storage
     rules:
       - alert: HansaQuotaNearlyUsed
@@ -158,21 +186,28 @@ groups:
           runbook_url: docs/how-to/runbook.md#hansacorruptblobs
       - alert: HansaBlobsMissing
         expr: |-
-          hansa_watermark_exceptions > 0
-            or (hansa_missing_blobs > 0 unless on (namespace, job, instance) hansa_watermark_exceptions)
+          (hansa_watermark_exceptions > 0 or (hansa_missing_blobs > 0 unless hansa_watermark_exceptions))
+            unless (hansa_ready == 0 or hansa_member_full == 1)
         for: 30m
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.instance }} lacks blobs that no other node can supply.'
           runbook_url: docs/how-to/runbook.md#hansablobsmissing
+      - alert: HansaBackupOld
+        expr: time() - max by (namespace, job) (hansa_backup_last_success_timestamp_seconds) > 26 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The last complete backup of {{ $labels.job }} is older than 26 hours.'
+          runbook_url: docs/how-to/runbook.md#hansabackupold
   - name: hansa-cluster
     rules:
       - alert: HansaClusterDown
-        expr: max by (namespace, job) (hansa_down) == 1
+        expr: max by (namespace, job) (hansa_down unless hansa_ready == 0) == 1
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'A node of {{ $labels.job }} cannot accept pushes.'
+          summary: 'A ready node of {{ $labels.job }} cannot accept pushes.'
           runbook_url: docs/how-to/runbook.md#hansaclusterdown
       - alert: HansaClusterDegraded
         expr: max by (namespace, job) (hansa_degraded) == 1
@@ -189,7 +224,7 @@ groups:
           summary: 'A member of {{ $labels.job }} does not respond to the others.'
           runbook_url: docs/how-to/runbook.md#hansamemberdown
       - alert: HansaBlobsUnavailable
-        expr: max by (namespace, job) (hansa_unavailable_blobs) > 0
+        expr: max by (namespace, job) (hansa_unavailable_blobs unless hansa_ready == 0) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -210,7 +245,7 @@ groups:
           summary: '{{ $labels.instance }} lacks blobs and is not fetching any.'
           runbook_url: docs/how-to/runbook.md#hansareplicationstalled
       - alert: HansaMetadataUnreachable
-        expr: hansa_metadata_reachable == 0
+        expr: hansa_metadata_reachable == 0 unless hansa_ready == 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -317,7 +352,7 @@ groups:
           runbook_url: docs/how-to/runbook.md#hansacachenodenotready
       - alert: HansaCacheNodeErrors
         expr: |-
-          sum by (namespace, job) (rate(hansa_cache_node_requests_total{code=~"5.."}[5m]))
+          (sum by (namespace, job) (rate(hansa_cache_node_requests_total{code=~"5.."}[5m])) > 0.015)
             / sum by (namespace, job) (rate(hansa_cache_node_requests_total[5m])) > 0.05
         for: 10m
         labels: {severity: critical}

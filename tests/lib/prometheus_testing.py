@@ -13,7 +13,7 @@ import mirror_testing
 ALERTS = hansa_testing.ROOT / 'deploy/monitoring/alerts.yml'
 RULES = [rule for group in yaml.safe_load(ALERTS.read_text())['groups'] for rule in group['rules']]
 # The values that Grafana would substitute.
-VARIABLES = {'$namespace': '.*', '$job': 'hansa', '$instance': '.*', '$__rate_interval': '5m'}
+VARIABLES = {'$namespace': '.*', '$job': 'hansa', '$cache_job': '.*', '$instance': '.*', '$__rate_interval': '5m'}
 
 
 def require_prometheus():
@@ -30,13 +30,13 @@ def with_variables(expression):
 class Prometheus:
     """A Prometheus server that scrapes `urls` and evaluates the alerts. `job` has further settings of the job."""
 
-    def __init__(self, stack, directory, urls, job=None):
+    def __init__(self, stack, directory, urls, job=None, rules=ALERTS):
         targets = [urllib.parse.urlsplit(url).netloc for url in urls]
         (directory / 'prometheus.yml').write_text(
             json.dumps(
                 {
                     'global': {'scrape_interval': '1s', 'evaluation_interval': '2s'},
-                    'rule_files': [str(ALERTS)],
+                    'rule_files': [str(rules)],
                     'scrape_configs': [{'job_name': 'hansa', 'static_configs': [{'targets': targets}]} | (job or {})],
                 }
             )

@@ -13,8 +13,11 @@ from prometheus_testing import RULES, Prometheus, require_prometheus
 RUNBOOK = recovery_testing.Guide('runbook.md')
 METRICS = {'extensions': {'metrics': {'enable': True}}}
 AS_ROOT = {'basic_auth': {'username': 'root', 'password': 'root-secret'}}
-# The shipped expressions, with seconds in place of their windows and of their ten minutes of delay.
-EXPRESSIONS = {rule['alert']: re.sub(r'\[\d+[mh]]', '[10s]', rule['expr']).replace('> 600', '> 3') for rule in RULES}
+# The shipped expressions, with seconds in place of their windows and of their longer limits.
+EXPRESSIONS = {
+    rule['alert']: re.sub(r'\[\d+[mh]]', '[10s]', rule['expr']).replace('> 600', '> 3').replace('> 26 * 3600', '> 10')
+    for rule in RULES
+}
 
 
 def crash_under_load(server, ledger):

@@ -112,26 +112,115 @@ tests:
       - {series: 'hansa_clock_error_seconds{job="hansa",instance="a"}', values: 0+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaClockWrong}
-  - name: HansaServerErrors fires
+  - name: HansaServerErrors fires, however many pulls succeed
     interval: 1m
     input_series:
-      - {series: 'zot_http_requests_total{job="hansa",instance="a",code="503"}', values: 0+60x90}
-      - {series: 'zot_http_requests_total{job="hansa",instance="a",code="200"}', values: 0+600x90}
+      - {series: 'hansa_requests_total{job="hansa",instance="a",operation="manifest_push",code="503"}', values: 0+2x90}
+      - {series: 'hansa_requests_total{job="hansa",instance="a",operation="manifest_push",code="201"}', values: 0+20x90}
+      - {series: 'hansa_requests_total{job="hansa",instance="a",operation="manifest_pull",code="200"}', values: 0+6000x90}
     alert_rule_test:
       - eval_time: 1h
         alertname: HansaServerErrors
         exp_alerts:
-          - exp_labels: {severity: critical, job: hansa}
+          - exp_labels: {severity: critical, job: hansa, operation: manifest_push}
             exp_annotations:
-              summary: 'More than 5% of the requests to hansa fail.'
+              summary: 'More than 5% of the manifest_push requests to hansa fail.'
               runbook_url: docs/how-to/runbook.md#hansaservererrors
   - name: HansaServerErrors is silent
     interval: 1m
     input_series:
-      - {series: 'zot_http_requests_total{job="hansa",instance="a",code="503"}', values: 0+6x90}
-      - {series: 'zot_http_requests_total{job="hansa",instance="a",code="200"}', values: 0+600x90}
+      - {series: 'hansa_requests_total{job="hansa",instance="a",operation="manifest_pull",code="503"}', values: 0+6x90}
+      - {series: 'hansa_requests_total{job="hansa",instance="a",operation="manifest_pull",code="200"}', values: 0+600x90}
+      - {series: 'hansa_requests_total{job="hansa",instance="a",operation="manifest_push",code="503"}', values: 0+0.5x90}
+      - {series: 'hansa_requests_total{job="hansa",instance="a",operation="search",code="503"}', values: 0+60x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaServerErrors}
+  - name: HansaRequestsSlow fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_request_duration_seconds_bucket{job="hansa",instance="a",operation="manifest_pull",le="1"}', values: 0+4x90}
+      - {series: 'hansa_request_duration_seconds_bucket{job="hansa",instance="a",operation="manifest_pull",le="5"}', values: 0+10x90}
+      - {series: 'hansa_request_duration_seconds_bucket{job="hansa",instance="a",operation="manifest_pull",le="+Inf"}', values: 0+10x90}
+      - {series: 'hansa_request_duration_seconds_count{job="hansa",instance="a",operation="manifest_pull"}', values: 0+10x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaRequestsSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, operation: manifest_pull}
+            exp_annotations:
+              summary: 'Most manifest_pull requests to hansa take more than a second.'
+              runbook_url: docs/how-to/runbook.md#hansarequestsslow
+  - name: HansaRequestsSlow is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_request_duration_seconds_bucket{job="hansa",instance="a",operation="manifest_pull",le="1"}', values: 0+6x90}
+      - {series: 'hansa_request_duration_seconds_bucket{job="hansa",instance="a",operation="manifest_pull",le="5"}', values: 0+10x90}
+      - {series: 'hansa_request_duration_seconds_bucket{job="hansa",instance="a",operation="manifest_pull",le="+Inf"}', values: 0+10x90}
+      - {series: 'hansa_request_duration_seconds_count{job="hansa",instance="a",operation="manifest_pull"}', values: 0+10x90}
+      - {series: 'hansa_request_duration_seconds_bucket{job="hansa",instance="a",operation="manifest_push",le="1"}', values: 0+0x90}
+      - {series: 'hansa_request_duration_seconds_bucket{job="hansa",instance="a",operation="manifest_push",le="5"}', values: 0+0.5x90}
+      - {series: 'hansa_request_duration_seconds_bucket{job="hansa",instance="a",operation="manifest_push",le="+Inf"}', values: 0+0.5x90}
+      - {series: 'hansa_request_duration_seconds_count{job="hansa",instance="a",operation="manifest_push"}', values: 0+0.5x90}
+      - {series: 'hansa_request_duration_seconds_bucket{job="hansa",instance="a",operation="blob_pull",le="1"}', values: 0+0x90}
+      - {series: 'hansa_request_duration_seconds_bucket{job="hansa",instance="a",operation="blob_pull",le="5"}', values: 0+10x90}
+      - {series: 'hansa_request_duration_seconds_bucket{job="hansa",instance="a",operation="blob_pull",le="+Inf"}', values: 0+10x90}
+      - {series: 'hansa_request_duration_seconds_count{job="hansa",instance="a",operation="blob_pull"}', values: 0+10x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaRequestsSlow}
+  - name: HansaProblem fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_problem{job="hansa",instance="a",problem="slow_disk"}', values: 1+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaProblem
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, instance: a, problem: slow_disk}
+            exp_annotations:
+              summary: 'a has the problem slow_disk.'
+              runbook_url: docs/how-to/runbook.md#hansaproblem
+  - name: HansaProblem is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_problem{job="hansa",instance="a",problem="slow_disk"}', values: 0+0x56 1+0x33}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaProblem}
+  - name: HansaLogLinesLost fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_log_lost_lines_total{job="hansa",instance="a",log="audit"}', values: 0+0x40 3+0x50}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaLogLinesLost
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, instance: a, log: audit}
+            exp_annotations:
+              summary: 'a has lost lines of log.audit.'
+              runbook_url: docs/how-to/runbook.md#hansaloglineslost
+  - name: HansaLogLinesLost is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_log_lost_lines_total{job="hansa",instance="a",log="audit"}', values: 3+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaLogLinesLost}
+  - name: HansaBackupOld fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_backup_last_success_timestamp_seconds{job="hansa",instance="a"}', values: -93600+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaBackupOld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa}
+            exp_annotations:
+              summary: 'The last complete backup of hansa is older than 26 hours.'
+              runbook_url: docs/how-to/runbook.md#hansabackupold
+  - name: HansaBackupOld is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_backup_last_success_timestamp_seconds{job="hansa",instance="a"}', values: -86400+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaBackupOld}
   - name: HansaClientsRefused fires
     interval: 1m
     input_series:
@@ -236,7 +325,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: hansa, hansa_namespace: web}
             exp_annotations:
-              summary: 'A robot of namespace web expires within two weeks.'
+              summary: 'A robot of namespace web, or an old secret that is in use, expires soon.'
               runbook_url: docs/how-to/runbook.md#hansarobotexpiring
   - name: HansaRobotExpiring is silent
     interval: 1m
@@ -388,7 +477,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: hansa}
             exp_annotations:
-              summary: 'A node of hansa cannot accept pushes.'
+              summary: 'A ready node of hansa cannot accept pushes.'
               runbook_url: docs/how-to/runbook.md#hansaclusterdown
   - name: HansaClusterDown is silent
     interval: 1m

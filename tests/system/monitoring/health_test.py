@@ -275,7 +275,7 @@ class Table:
     def expected(self, row):
         words = row.health.split()
         alerts = {
-            'HansaClusterDown': any(word.startswith('down') for word in words),
+            'HansaClusterDown': 'down' in words,  # Clients do not reach a node that is not ready.
             'HansaClusterDegraded': set(words) != {'healthy'},
             'HansaHealthCheckFailing': row.checks_fail,
         }

@@ -30,6 +30,10 @@ QUERIES = [target['expr'] for panel in PANELS.values() for target in panel['targ
 METRIC = r'\b(?!hansa_namespace\b)(?:hansa|zot|process)_\w+'  # The exception is a label.
 
 
+def metrics_in(expression):
+    return {re.sub('_(bucket|sum|count)$', '', name) for name in re.findall(METRIC, expression)}
+
+
 class Dashboard(hansa_testing.TestCase):
     WELL = {'up': 1, 'hansa_ready': 1, 'hansa_degraded': 0, 'hansa_down': 0}
     DOWN = WELL | {'hansa_degraded': 1, 'hansa_down': 1}
@@ -89,14 +93,46 @@ class Dashboard(hansa_testing.TestCase):
 
     def test_latency_memory_and_cpu_are_shown(self):
         buckets = {
-            f'zot_http_method_latency_seconds_bucket method="GET",le="{bound}"': f'0+{count}x10'
+            f'hansa_request_duration_seconds_bucket operation="manifest_pull",le="{bound}"': f'0+{count}x10'
             for bound, count in [('0.5', 50), ('1', 100), ('+Inf', 100)]
         }
         for target, seconds in enumerate([0.5, 0.99]):
-            self.assert_shows('Duration percentiles', [buckets] * 2, seconds, target, '{method="GET"}')
+            self.assert_shows('Manifest latency', [buckets] * 2, seconds, target, '{operation="manifest_pull"}')
+        self.assert_shows('Manifest pulls', [buckets] * 2, 0.9)
+        self.assert_shows('Manifest latency by node', [buckets], 0.9, labels='{instance="n0"}')
         node = '{job="hansa",instance="n0"}'
         self.assert_shows('Memory', [{'process_resident_memory_bytes': 4096}], 4096, labels=node)
         self.assert_shows('CPU', [{'process_cpu_seconds_total': '0+30x10'}], 0.5, labels=node)
+
+    def test_share_of_failing_requests_is_zero_before_the_first_error(self):
+        served = {'hansa_requests_total code="200"': '0+30x10'}
+        self.assert_shows('Failing requests', [served], 0)
+        self.assert_shows('Failing requests', [served, {'hansa_requests_total code="503"': '0+10x10'}], 0.25)
+
+    def test_problems_jobs_and_the_backup_are_shown(self):
+        node = {
+            'hansa_problem problem="slow_disk"': 1,
+            'hansa_problem problem="disk_full"': 0,
+            'hansa_log_lost_lines_total log="audit"': '0+7x10',
+            'hansa_job_last_success_timestamp_seconds name="gc"': 0,
+            'hansa_job_period_seconds name="gc"': 200,
+            'hansa_backup_last_success_timestamp_seconds': 100,
+        }
+        self.assert_shows('Problems', [node], 1, labels='{instance="n0",problem="slow_disk"}')
+        self.assert_shows('Problems', [node], 1, target=1, labels='{instance="n0",log="audit"}')
+        self.assert_shows('Background jobs', [node], 3, labels='{name="gc"}')
+        self.assert_shows('Backup age', [node], 500)
+
+    def test_every_query_parses(self):
+        require_prometheus()
+        rules = [{'record': f'query{number}', 'expr': with_variables(text)} for number, text in enumerate(QUERIES)]
+        file = self.directory / 'queries.yml'
+        file.write_text(json.dumps({'groups': [{'name': 'dashboard', 'rules': rules}]}))
+        hansa_testing.run('promtool', 'check', 'rules', file)
+
+    def test_queries_and_alerts_use_only_documented_metrics(self):
+        documented = set(re.findall(METRIC, (hansa_testing.ROOT / 'docs/reference/metrics.md').read_text()))
+        self.assertEqual(metrics_in(' '.join(QUERIES + [rule['expr'] for rule in RULES])) - documented, set())
 
     def test_panels_of_optional_features_are_collapsed(self):
         sections = (hansa_testing.ROOT / 'docs/reference/metrics.md').read_text().split('\n## ')
@@ -108,8 +144,7 @@ class Dashboard(hansa_testing.TestCase):
         }
         for panel in DASHBOARD['panels']:
             for target in panel.get('targets', []):
-                names = {re.sub('_(bucket|sum|count)$', '', name) for name in re.findall(METRIC, target['expr'])}
-                self.assertTrue(names & common, panel['title'])
+                self.assertTrue(metrics_in(target['expr']) & common, panel['title'])
 
 
 class Alerts(hansa_testing.TestCase):
@@ -171,6 +206,7 @@ class RealMetrics(hansa_testing.TestCase):
         bucket = mirror_testing.Deployment(stack, self.directory / 'bucket', 'bucket', features, nodes=1)
         cluster_testing.Node(disks.urls[0], mirror_testing.SECONDS).push_image('app', 'v1')
         mirror_testing.pull(bucket.urls[0], 'app', 'v1')
+        hansa_testing.run(hansa_testing.BINARY, 'backup', self.directory / 'backup', disks.config_files[0])
         credential = cache_testing.create(disks.config_files[0], 'site')
         cache = stack.enter_context(cache_testing.CacheNode(self.directory / 'cache', credential))
         mirror_testing.pull(cache.url, 'app', 'v1')

@@ -19,6 +19,8 @@ import hansa_testing
 import isolation
 import namespace_testing
 import recovery_testing
+import slow_machines
+import small_disks
 from isolation import MIB
 from recovery_testing import RECOVERY, SECONDS
 from runbook_testing import AS_ROOT, METRICS, RUNBOOK, Alerts, crash_under_load, restart
@@ -37,11 +39,11 @@ class Limits(hansa_testing.TestCase):
         self.alerts = Alerts(self, [self.client.url], **AS_ROOT)
 
     @contextlib.contextmanager
-    def after_a_crash(self, alert, **options):
+    def after_a_crash(self, *alerts, **options):
         url = crash_under_load(self.node, self.ledger)
         self.client.close()
         self.node.start()
-        with self.alerts.resolved(alert, **options):
+        with self.alerts.resolved(*alerts, **options):
             yield
         self.client.close()
         self.ledger.push(url)
@@ -122,6 +124,24 @@ class Limits(hansa_testing.TestCase):
             disk_is_faulty = False
         push_and_pull()
 
+    def test_the_disk_of_the_audit_log_is_freed(self):
+        disk = small_disks.tmpfs(self, self.directory / 'audit', 1)
+        self.start({'log': {'audit': str(disk / 'log')}})
+        small_disks.take_blocks(disk)
+        with self.after_a_crash('HansaProblem', 'HansaLogLinesLost', traffic=lambda: self.push(100)):
+            status = backup_testing.hansa(*RUNBOOK.words('hansa cluster status', self.node.config_file), check=False)
+            self.assertIn('log.audit', status.stdout)
+            small_disks.give_back(disk)
+        self.assertIn('failed to write earlier lines of this log', (disk / 'log').read_text())
+
+    def test_an_overdue_backup_is_made_by_hand(self):
+        self.start({})
+        backup = ('backup', self.directory / 'backup', self.node.config_file)
+        backup_testing.hansa(*backup)
+        with self.after_a_crash('HansaBackupOld'):
+            self.assertIn('(generation 1)', self.hansa('hansa cluster status'))
+            backup_testing.hansa(*backup)
+
     def test_share_of_a_client_is_raised(self):
         self.start({'http': {'limits': {'uploadsPerClient': 4}}})
         with self.after_a_crash(
@@ -143,6 +163,23 @@ class Limits(hansa_testing.TestCase):
             for digest in images:
                 self.delete(digest)
             self.hansa(PURGE)
+
+
+class SlowDisks(cluster_testing.TestCase):
+    def test_the_log_names_the_phase_until_the_disks_are_fast_again(self):
+        cluster = self.cluster(kind=slow_machines.SlowCluster, extra=METRICS)
+        alerts, client = Alerts(self, cluster.urls), cluster.clients(SECONDS)[0]
+        client.push_image('app', 'v1')
+        manifest = client.expect(200, 'GET', '/v2/app/manifests/v1').body
+
+        def push_tag():
+            path = f'/v2/app/manifests/{os.urandom(8).hex()}'
+            client.expect(201, 'PUT', path, manifest, {'Content-Type': hansa_testing.OCI_MANIFEST})
+
+        cluster.delay_syncs(0.6)
+        with alerts.resolved('HansaRequestsSlow', traffic=push_tag):
+            self.assertRegex(cluster.nodes[0].log.read_text(), r'/manifests/.*"(commit|disk_sync)_ms":\d{3}')
+            cluster.delay_syncs(0)
 
 
 class FullCluster(recovery_testing.TestCase):
