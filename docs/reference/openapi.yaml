@@ -2917,6 +2917,13 @@ components:
         voters: {$ref: '#/components/schemas/Voters'}
         bucket: {$ref: '#/components/schemas/BucketStatus'}
         space: {$ref: '#/components/schemas/Space'}
+        last_backup:
+          type: object
+          description: The last complete backup. Absent if there has been none.
+          required: [age_seconds, destination]
+          properties:
+            age_seconds: {type: integer}
+            destination: {type: string}
         jobs:
           type: array
           description: The background jobs of the node that answers.
@@ -2937,6 +2944,7 @@ components:
                 properties:
                   age_seconds: {type: integer}
                   error: {type: string, description: Empty after a success.}
+              last_success_age_seconds: {type: integer, description: Absent if the job has never succeeded on this node.}
         cache_nodes:
           type: array
           description: The running cache nodes. Absent if there is no credential for any.
@@ -3033,7 +3041,7 @@ components:
       type: object
       required: [id, name, url, peer, role, state, alive, ready, unready_reason, faults, slow, slow_reason, version,
                  format, disk_total, disk_available, requests, uploads, sent, received, downloads, applied, lag,
-                 may_stop, may_stop_reason]
+                 may_stop, may_stop_reason, latencies_ms]
       properties:
         id: {type: string}
         name: {type: string}
@@ -3047,6 +3055,10 @@ components:
         faults: {type: object, additionalProperties: {type: string}, description: The error of each health check that it fails.}
         slow: {type: array, items: {type: string}, description: The resources in which it is much slower than the others.}
         slow_reason: {type: string}
+        latencies_ms:
+          type: object
+          additionalProperties: {type: number}
+          description: The median time of its own probes, by resource. It may be empty.
         in_layout: {type: boolean}
         zone: {type: string}
         weight: {type: integer}

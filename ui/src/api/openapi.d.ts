@@ -2150,6 +2150,11 @@ export interface components {
             voters?: components["schemas"]["Voters"];
             bucket?: components["schemas"]["BucketStatus"];
             space?: components["schemas"]["Space"];
+            /** @description The last complete backup. Absent if there has been none. */
+            last_backup?: {
+                age_seconds: number;
+                destination: string;
+            };
             /** @description The background jobs of the node that answers. */
             jobs: {
                 name: string;
@@ -2167,6 +2172,8 @@ export interface components {
                     /** @description Empty after a success. */
                     error: string;
                 } | null;
+                /** @description Absent if the job has never succeeded on this node. */
+                last_success_age_seconds?: number;
             }[];
             /** @description The running cache nodes. Absent if there is no credential for any. */
             cache_nodes?: {
@@ -2276,6 +2283,10 @@ export interface components {
             /** @description The resources in which it is much slower than the others. */
             slow: string[];
             slow_reason: string;
+            /** @description The median time of its own probes, by resource. It may be empty. */
+            latencies_ms: {
+                [key: string]: number;
+            };
             in_layout?: boolean;
             zone?: string;
             weight?: number;
