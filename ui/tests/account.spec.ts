@@ -145,6 +145,9 @@ test('a healthy single node, whose metadata has no limit, gives no advice on fre
 test('the cluster page lists the background jobs that the node runs', async ({ page }) => {
   await startSession(page, 'alice');
   await page.goto('cluster');
+  await expect(page.locator('#job-list summary')).toContainText('none failing');
+  await expect(page.locator('#jobs')).toBeHidden();
+  await page.locator('#job-list summary').click();
   await expect(page.locator('#jobs').getByRole('row', { name: 'commit-pulls' })).toContainText('Succeeded');
   await expect(page.locator('#jobs')).not.toContainText('snapshot-etcd');
 });

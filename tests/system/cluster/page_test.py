@@ -154,6 +154,7 @@ class SingleNodePage(PageCase):
         member, (state, content) = next(iter(self.browser.run(MEMBERS).items()))
         self.assertEqual((state, content), ('alive', 'complete'))
         self.assertEqual(self.text('#title'), 'Single node')
+        self.assertEqual(self.text('#health'), 'Healthy')
         self.assertIsNone(self.text('#alarms'))
         self.assertRegex(self.text('.cell-disk'), r'\d+ % used')
         self.browser.wait(
@@ -298,6 +299,48 @@ class FakeStatusPage(PageCase):
     def open(self):
         self.browser.open(f'http://127.0.0.1:{self.node.server_port}/cluster')
         self.browser.wait(STATE + ' === "live"', what='the page has received a status')
+
+    def test_page_begins_with_the_health_and_the_problems(self):
+        for health in ('degraded', 'down'):
+            self.respond_with(self.members(3) | {'health': health, 'degraded': ['member n2 has a full disk']})
+            self.open()
+            self.assertRegex(self.text('#cluster'), rf'(?s){health.title()} as seen by n1.*full disk.*3 of 3 alive')
+
+    def test_blobs_of_recent_pushes_are_being_copied_and_not_missing(self):
+        status = self.members(3)
+        status['members'][1]['repair'] = {'pending': 2, 'pending_bytes': MIB}
+        self.respond_with(status)
+        self.open()
+        self.assertEqual(self.text('#tile-content .good'), 'Copying 2 blobs')
+        self.assertIn('n2 copying 2 blobs (1.0 MiB)', self.text('#replication'))
+        self.assertNotIn('missing', self.text('#cluster'))
+
+    def test_members_are_sorted_by_name_and_show_their_latencies(self):
+        status = self.members(3)
+        for member, name in zip(status['members'], ['hansa-10', 'hansa-2', 'hansa-1']):
+            member.update(name=name, latencies_ms={})
+        status['members'][1].update(latencies_ms={'link': 0, 'disk_sync': 403}, slow=['disk_sync'])
+        self.respond_with(status)
+        self.open()
+        self.assertRegex(self.text('#members'), r'(?s)hansa-1\b.*hansa-2.*hansa-10')
+        self.assertEqual(self.text('[data-member=n2] .cell-latency'), 'disk sync 403 ms\nlink < 1 ms')
+        self.assertEqual(self.text('[data-member=n2] .cell-latency .warn'), 'disk sync 403 ms')
+        self.assertEqual(self.text('[data-member=n1] .cell-latency'), '–')
+
+    def test_page_shows_the_last_backup_and_unfolds_the_jobs_when_one_fails(self):
+        status, is_open = self.members(2), 'return document.getElementById("job-list").open'
+        self.respond_with(status)
+        self.open()
+        self.assertEqual(self.text('#tile-backup dd'), 'none')
+        self.assertFalse(self.browser.run(is_open))
+        status['last_backup'] = {'age_seconds': 7200, 'destination': '/mnt/backup'}
+        status['jobs'][-1].update(
+            state='idle', last_result={'age_seconds': 5, 'error': 'no space'}, last_success_age_seconds=3 * 86400
+        )
+        self.respond_with(status)
+        self.browser.wait(is_open, what='the jobs are unfolded')
+        self.assertRegex(self.text('#jobs tbody tr'), r'Failed 5 s ago: no space\s+3 days ago')
+        self.assertRegex(self.text('#tile-backup'), r'2 h ago\s+/mnt/backup')
 
     def test_page_shows_missing_blobs_and_repair_progress(self):
         status = self.members(3)

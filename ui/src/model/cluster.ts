@@ -1,6 +1,6 @@
 // Derives what the cluster page says from the status of a cluster.
 import type { ClusterStatus, Member, MetadataStatus, Samples } from '../api/operations';
-import { counted, durationText, sizeText, sum } from '../lib/format';
+import { counted, durationText, numberText, sizeText, sum } from '../lib/format';
 
 export const samplesPerChart = 120;
 /** With more members, the page leaves out the details of those that need no attention. */
@@ -24,6 +24,34 @@ export const lacksSpace = (status: ClusterStatus) => status.metadata?.out_of_spa
 
 const missingText = ({ repair }: Member) =>
   `${repair?.scanning ? 'at least ' : ''}${counted(repair?.pending ?? 0, 'blob')} missing`;
+
+/** Returns the status with its members, and their traffic, in the order of their names. */
+export function sortedByName(status: ClusterStatus): ClusterStatus {
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  const names = new Map(status.members.map(({ id, name }) => [id, name]));
+  const sorted = <T extends { id: string }>(items: T[]) =>
+    [...items].sort((a, b) => compare(names.get(a.id) ?? a.id, names.get(b.id) ?? b.id));
+  const { members, history } = status;
+  return { ...status, members: sorted(members), history: history && { ...history, members: sorted(history.members) } };
+}
+
+const resourceNames: Record<string, string> = {
+  disk_sync: 'disk sync',
+  disk_read: 'disk read',
+  cpu: 'CPU',
+  link: 'link',
+  bucket: 'bucket',
+};
+
+/** Returns the times of a member's probes, in the order of their resources' names. */
+export const latenciesOf = (member: Member) =>
+  Object.entries(member.latencies_ms ?? {})
+    .sort(([a], [b]) => a.localeCompare(b))
+    .map(([resource, ms]) => ({
+      name: resourceNames[resource] ?? resource,
+      time: ms < 1 ? '< 1 ms' : `${numberText(Math.round(ms))} ms`,
+      isSlow: member.slow?.includes(resource),
+    }));
 
 export function aliveText(status: ClusterStatus): string {
   const alive = status.members.filter((member) => member.alive).length;
@@ -75,13 +103,14 @@ export function contentOf(status: ClusterStatus, member: Member): { tone: Tone; 
   const lacks = member.watermark.exceptions ?? 0;
   if (lacks > 0) return { tone: 'bad', text: `lacks ${counted(lacks, 'blob')}`, detail: 'no member could supply them' };
   // The member has finished its backfill and may be fetching recent pushes.
-  return { tone: 'good', text: pending > 0 ? 'catching up' : 'complete', detail: missing };
+  return { tone: 'good', text: pending > 0 ? `copying ${counted(pending, 'blob')}` : 'complete' };
 }
 
 export function repairText(status: ClusterStatus, member: Member): string {
   const { repair } = member;
   const content = contentOf(status, member);
   if (!member.alive || !repair?.pending) return [content.text, content.detail].filter(Boolean).join(': ');
+  if (content.tone === 'good') return `${content.text} (${sizeText(repair.pending_bytes ?? 0)})`;
   let text = missingText(member);
   if (repair.pending_bytes) text += ` (${sizeText(repair.pending_bytes)})`;
   if (repair.fetched_bytes) text += `, ${sizeText(repair.fetched_bytes)} fetched since startup`;

@@ -1,6 +1,6 @@
 import type { ClusterStatus } from '../../api/operations';
 import { Tile } from '../../components/display';
-import { counted, sum } from '../../lib/format';
+import { counted, daysText, sum } from '../../lib/format';
 import {
   aliveText,
   contentOf,
@@ -33,9 +33,12 @@ function ContentTile({ status }: { status: ClusterStatus }) {
   const tones = status.members.map((member) => contentOf(status, member).tone);
   const worst = (['bad', 'warn'] as const).find((tone) => tones.includes(tone)) ?? 'good';
   const pending = sum(status.members.map((member) => member.repair?.pending ?? 0));
+  const blobs = counted(pending, 'blob');
+  const whenGood = pending > 0 ? `Copying ${blobs}` : 'complete';
+  const otherwise = pending > 0 ? `${blobs} missing` : 'under-replicated';
   return (
     <Tile id="tile-content" name="Content" tone={worst} detail={replicasText(status)}>
-      {pending > 0 ? `${counted(pending, 'blob')} missing` : worst === 'good' ? 'complete' : 'under-replicated'}
+      {worst === 'good' ? whenGood : otherwise}
     </Tile>
   );
 }
@@ -76,6 +79,14 @@ function MetadataTile({ status }: { status: ClusterStatus }) {
   );
 }
 
+function BackupTile({ status: { last_backup: backup } }: { status: ClusterStatus }) {
+  return (
+    <Tile id="tile-backup" name="Last backup" tone={backup ? '' : 'quiet'} detail={backup?.destination}>
+      {backup ? `${daysText(backup.age_seconds)} ago` : 'none'}
+    </Tile>
+  );
+}
+
 export function ClusterTiles({ status }: { status: ClusterStatus }) {
   const draining = status.members.filter((member) => member.state === 'draining').length;
   return (
@@ -92,6 +103,7 @@ export function ClusterTiles({ status }: { status: ClusterStatus }) {
       <TrafficTile status={status} name="Sent now" direction="sent" />
       <TrafficTile status={status} name="Received now" direction="received" />
       <MetadataTile status={status} />
+      <BackupTile status={status} />
     </dl>
   );
 }

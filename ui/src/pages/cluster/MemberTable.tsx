@@ -4,11 +4,11 @@ import { Bar, Card, Table } from '../../components/display';
 import { WithCode } from '../../components/WithCode';
 import { counted, numberText, sizeText } from '../../lib/format';
 import { webUrl } from '../../lib/paths';
-import { contentOf, currentRate, hasFault, listedMembers, nameOf, rateText } from '../../model/cluster';
+import { contentOf, currentRate, hasFault, latenciesOf, listedMembers, nameOf, rateText } from '../../model/cluster';
 
 const fullDisk = 0.9;
 const nearlyFullDisk = 0.8;
-const columns = ['Member', 'State', 'Load', 'Disk', 'Metadata lag', 'Content', 'Safe to stop', 'Version'];
+const columns = ['Member', 'State', 'Load', 'Disk', 'Latency', 'Metadata lag', 'Content', 'Safe to stop', 'Version'];
 
 interface MemberProps {
   status: ClusterStatus;
@@ -118,6 +118,20 @@ function DiskCell({ member: { alive, disk_total: total, disk_available: free = 0
   );
 }
 
+function LatencyCell({ member }: { member: Member }) {
+  const latencies = member.alive ? latenciesOf(member) : [];
+  if (latencies.length === 0) return <Cell name="latency" />;
+  return (
+    <td class="cell-latency">
+      {latencies.map(({ name, time, isSlow }) => (
+        <div key={name} class={isSlow ? 'warn' : undefined}>
+          <span class="quiet">{name}</span> {time}
+        </div>
+      ))}
+    </td>
+  );
+}
+
 function LagCell({ status, member }: MemberProps) {
   if (!member.alive) return <Cell name="lag" />;
   if (!member.lag) return <Cell name="lag">none</Cell>;
@@ -143,6 +157,7 @@ function MemberRow({ status, member }: MemberProps) {
       <StateCell status={status} member={member} />
       <LoadCell status={status} member={member} />
       <DiskCell member={member} />
+      <LatencyCell member={member} />
       <LagCell status={status} member={member} />
       <Cell name="content" tone={content.tone} detail={content.detail}>
         {content.text}

@@ -8,7 +8,7 @@ import { WithCode } from '../../components/WithCode';
 import { durationText } from '../../lib/format';
 import { useInterval, useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
-import { aliveText, isSingle, lacksSpace, nameOf, replicasOf } from '../../model/cluster';
+import { aliveText, isSingle, lacksSpace, nameOf, replicasOf, type Tone } from '../../model/cluster';
 import { clusterOnly, prefix } from '../../settings';
 import { CacheNodes } from './CacheNodes';
 import { ClusterTiles } from './ClusterTiles';
@@ -21,6 +21,23 @@ import { Throughput } from './Throughput';
 import { useClusterStatus, type Poll } from './useClusterStatus';
 
 const maxOpenAlarms = 8;
+const healthWords: Record<ClusterStatus['health'], { word: string; tone: Tone }> = {
+  healthy: { word: 'Healthy', tone: 'good' },
+  degraded: { word: 'Degraded', tone: 'warn' },
+  down: { word: 'Down', tone: 'bad' },
+};
+
+function Health({ status }: { status: ClusterStatus }) {
+  const { word, tone } = healthWords[status.health];
+  return (
+    <p class="subtitle cluster-data">
+      <strong id="health" class={`figure dotted ${tone}`}>
+        {word}
+      </strong>{' '}
+      as seen by {nameOf(status, status.self)}
+    </p>
+  );
+}
 
 function Freshness({ poll: { receivedAt, failure } }: { poll: Poll }) {
   const [now, setNow] = useState(Date.now());
@@ -100,7 +117,7 @@ export function Members() {
           <h1 id="title">
             {status && isSingle(status) ? 'Single node' : `Cluster ${status?.cluster?.slice(0, 12) ?? ''}`}
           </h1>
-          {status && <p class="subtitle">as seen by {nameOf(status, status.self)}</p>}
+          {status && <Health status={status} />}
         </div>
         <Freshness poll={poll} />
       </div>

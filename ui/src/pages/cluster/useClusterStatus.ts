@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/preact-query';
 import { ApiError, hasStatus } from '../../api/http';
 import { fetchClusterStatus, type ClusterStatus } from '../../api/operations';
+import { sortedByName } from '../../model/cluster';
 
 const pollIntervalMs = 2000;
 const refusedIntervalMs = 30_000; // Each refused poll may cost the node a password check.
@@ -25,7 +26,7 @@ async function poll(last: Poll | undefined, signal: AbortSignal): Promise<Poll> 
   try {
     const status = await fetchClusterStatus(signal);
     if (!Array.isArray(status.members)) throw new TypeError('the status has no list of members');
-    return { status, receivedAt: Date.now() };
+    return { status: sortedByName(status), receivedAt: Date.now() };
   } catch (error) {
     const refused = hasStatus(error, 401, 403);
     return { ...last, failure: { message: failureText(error), needsLogin: hasStatus(error, 401), refused } };
