@@ -2920,10 +2920,10 @@ components:
         last_backup:
           type: object
           description: The last complete backup. Absent if there has been none.
-          required: [age_seconds, destination]
+          required: [age_seconds, generation]
           properties:
             age_seconds: {type: integer}
-            destination: {type: string}
+            generation: {type: integer}
         jobs:
           type: array
           description: The background jobs of the node that answers.

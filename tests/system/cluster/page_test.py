@@ -333,14 +333,14 @@ class FakeStatusPage(PageCase):
         self.open()
         self.assertEqual(self.text('#tile-backup dd'), 'none')
         self.assertFalse(self.browser.run(is_open))
-        status['last_backup'] = {'age_seconds': 7200, 'destination': '/mnt/backup'}
+        status['last_backup'] = {'age_seconds': 7200, 'generation': 7}
         status['jobs'][-1].update(
             state='idle', last_result={'age_seconds': 5, 'error': 'no space'}, last_success_age_seconds=3 * 86400
         )
         self.respond_with(status)
         self.browser.wait(is_open, what='the jobs are unfolded')
         self.assertRegex(self.text('#jobs tbody tr'), r'Failed 5 s ago: no space\s+3 days ago')
-        self.assertRegex(self.text('#tile-backup'), r'2 h ago\s+/mnt/backup')
+        self.assertRegex(self.text('#tile-backup'), r'2 h ago\s+generation 7')
 
     def test_page_shows_missing_blobs_and_repair_progress(self):
         status = self.members(3)

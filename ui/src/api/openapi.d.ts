@@ -644,6 +644,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v2/_hansa/local/backup/complete": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Records a complete backup, whose age the status and the metrics then show. */
+        post: operations["recordBackup"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v2/_hansa/cluster/adopt": {
         parameters: {
             query?: never;
@@ -1990,6 +2007,16 @@ export interface components {
             oldSecretExpiresAt?: string;
             /**
              * Format: date-time
+             * @description Only in lists. The last recorded login with an old secret that has not ended.
+             */
+            oldSecretLastUsedAt?: string;
+            /**
+             * Format: date-time
+             * @description Only in lists. Present if an old secret is in use and ends within 14 days.
+             */
+            usedOldSecretExpiresAt?: string;
+            /**
+             * Format: date-time
              * @description Only in lists. The last recorded login at this site, to within an hour.
              */
             lastUsedAt?: string;
@@ -2115,8 +2142,6 @@ export interface components {
             upstream_pauses?: string[];
             /** @description The first repositories whose tags no longer follow an upstream. */
             stale_tags?: string[];
-            /** @description Present while access that a restore has suspended awaits its review. */
-            access_suspended?: boolean;
             /** @description The settings that differ between members. */
             drift: {
                 rule: string;
@@ -2153,7 +2178,7 @@ export interface components {
             /** @description The last complete backup. Absent if there has been none. */
             last_backup?: {
                 age_seconds: number;
-                destination: string;
+                generation: number;
             };
             /** @description The background jobs of the node that answers. */
             jobs: {
@@ -3718,6 +3743,31 @@ export interface operations {
                     "application/json": {
                         size: number;
                     };
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    recordBackup: {
+        parameters: {
+            query: {
+                /** @description The Unix time of its snapshot. */
+                createdMs: number;
+                generation: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description It has been recorded. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": Record<string, unknown>;
                 };
             };
             default: components["responses"]["Error"];

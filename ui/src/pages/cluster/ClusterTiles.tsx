@@ -81,7 +81,12 @@ function MetadataTile({ status }: { status: ClusterStatus }) {
 
 function BackupTile({ status: { last_backup: backup } }: { status: ClusterStatus }) {
   return (
-    <Tile id="tile-backup" name="Last backup" tone={backup ? '' : 'quiet'} detail={backup?.destination}>
+    <Tile
+      id="tile-backup"
+      name="Last backup"
+      tone={backup ? '' : 'quiet'}
+      detail={backup && `generation ${backup.generation}`}
+    >
       {backup ? `${daysText(backup.age_seconds)} ago` : 'none'}
     </Tile>
   );
