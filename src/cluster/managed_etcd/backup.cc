@@ -102,6 +102,25 @@ Result<BackupInfo> decode_backup(std::string_view text) {
   return out;
 }
 
+Result<void> prune_snapshots(io::Disk& disk, const std::string& directory, const std::string& taken,
+                             std::size_t count) {
+  HANSA_TRY(const auto entries, disk.list(directory));
+  std::vector<std::pair<meta::Revision, std::string>> others;
+  for (const auto& entry : entries) {
+    const std::string file = directory + "/" + entry.name;
+    if (!file.ends_with(".snapshot") || file == taken) continue;
+    const auto info = decode_backup(pki::read_file(disk, file + ".json").value_or(""));
+    others.emplace_back(info ? info->revision : 0, file);
+  }
+  std::ranges::sort(others);
+  for (std::size_t i = 0; i + count <= others.size(); ++i) {
+    HANSA_RETURN_IF_ERROR(disk.remove(others[i].second));
+    const auto described = disk.remove(others[i].second + ".json");
+    if (!described && described.error().code != ErrorCode::not_found) return described;
+  }
+  return {};
+}
+
 Result<void> check_snapshot(io::Disk& disk, const std::string& file) {
   const auto damaged = [&file](const std::string& detail) {
     return make_error(ErrorCode::corrupt, Subject::file,

@@ -44,6 +44,10 @@ struct BackupSource {
 // Writes <file> and then <file>.json. A backup is complete if the second file exists.
 io::Task<Result<BackupInfo>> backup(io::Disk& disk, io::Clock& clock, BackupSource source, std::string file);
 
+// Removes snapshots from `directory` until `count` remain, among them the file `taken`. Those with the lowest revision
+// go first, because a wrong clock may have given them any name (P10). Blocks.
+Result<void> prune_snapshots(io::Disk& disk, const std::string& directory, const std::string& taken, std::size_t count);
+
 // Verifies the checksum of a snapshot. Fails with ErrorCode::corrupt if it does not match.
 Result<void> check_snapshot(io::Disk& disk, const std::string& file);
 

@@ -45,6 +45,14 @@ class AccountsTest : public ::testing::Test {
     return {.user = "ann", .groups = {}, .method = method, .credential = std::move(credential)};
   }
   static auth::Identity ann_with(const CreatedKey& key) { return ann_with(auth::Method::api_key, key.record.id); }
+  // Advances the GC clock, which counts a tick once the next one has ended.
+  void measure(io::Duration time) {
+    for (int i = 0; i < 3; ++i) {
+      fixture.must([current = fixture.catalog->newest_tick(), time](const catalog::Planning& planning) {
+        return plan_tick(planning, current, time / 2);
+      });
+    }
+  }
   void run_housekeeping() {
     Housekeeping housekeeping(accounts, fixture.log, auth::Audit());
     io::TaskScope scope(fixture.executor);
@@ -79,15 +87,28 @@ TEST_F(AccountsTest, SessionsAndKeysExpireAndAreRemovedLater) {
   EXPECT_TRUE(find(key));
   fixture.clock.jump_wall(hours(1));
   EXPECT_FALSE(find(key));
+  measure(hours(3));
   run_housekeeping();
   EXPECT_EQ(stored(keys::session_prefix), 0U);
   EXPECT_EQ(stored(keys::api_key_prefix), 1U);
   fixture.clock.jump_wall(expired_key_retention);
+  measure(expired_key_retention + days(3));
   run_housekeeping();
   EXPECT_EQ(stored("account/key") + stored("account/user/"), 0U);
   const meta::Revision idle = revision();
   run_housekeeping();
   EXPECT_EQ(revision(), idle);
+}
+
+TEST_F(AccountsTest, AClockThatIsAheadRemovesNoSessionAndNoKey) {
+  const std::string id = log_in({.user = "ann"});
+  const CreatedKey key = create(ann, in(days(90))).value();
+  fixture.clock.jump_wall(days(400));
+  fixture.tick(3);
+  run_housekeeping();
+  fixture.clock.jump_wall(-days(400));
+  EXPECT_TRUE(session(id));
+  EXPECT_TRUE(find(key));
 }
 
 TEST_F(AccountsTest, TheMaximumLifetimeAlsoEndsEarlierKeys) {

@@ -10,12 +10,22 @@
 namespace hansa::accounts {
 namespace {
 
-bool is_obsolete(const SessionRecord& session, std::int64_t now_ms) {
-  return now_ms >= session.expires_ms;
+// A removal is final, so the GC clock must confirm the time that the wall clock claims to have passed (P10).
+bool has_passed(catalog::Snapshot& view, const std::string& key, std::int64_t created_ms, std::int64_t end_ms,
+                io::WallTime now) {
+  if (io::unix_ms(now) < end_ms) return false;
+  const auto stored = view.get(key);
+  return stored && *stored != nullptr && view.measured_age((*stored)->create).value_or(0) >= end_ms - created_ms;
 }
 
-bool is_obsolete(const ApiKeyRecord& key, std::int64_t now_ms) {
-  return key.expired_at(now_ms - io::milliseconds_in(expired_key_retention));
+bool is_obsolete(catalog::Snapshot& view, const SessionRecord& session, io::WallTime now) {
+  return has_passed(view, keys::session(session.id), session.created_ms, session.expires_ms, now);
+}
+
+bool is_obsolete(catalog::Snapshot& view, const ApiKeyRecord& key, io::WallTime now) {
+  if (!key.expired_at(io::unix_ms(now))) return false;
+  const std::int64_t end_ms = key.expires_ms + io::milliseconds_in(expired_key_retention);
+  return has_passed(view, keys::api_key(key.id), key.created_ms, end_ms, now);
 }
 
 template <class Record>
@@ -23,9 +33,13 @@ io::Task<Result<void>> find_owners_of_obsolete(catalog::Catalog& catalog, std::s
   ListQuery query;
   do {
     HANSA_CO_TRY(const auto page, co_await list_records<Record>(catalog, query));
-    for (const Record& record : page.records) {
-      if (is_obsolete(record, io::unix_ms(catalog.wall_time()))) owners.insert(record.user);
-    }
+    const auto add_owners = [&](catalog::Snapshot& view) -> Result<void> {
+      for (const Record& record : page.records) {
+        if (is_obsolete(view, record, catalog.wall_time())) owners.insert(record.user);
+      }
+      return {};
+    };
+    HANSA_CO_RETURN_IF_ERROR(catalog.read(add_owners));
     query.after = page.next;
   } while (!query.after.empty());
   co_return {};
@@ -33,16 +47,15 @@ io::Task<Result<void>> find_owners_of_obsolete(catalog::Catalog& catalog, std::s
 
 // The plan is safe without leadership, which only keeps the nodes from repeating each other's work.
 Result<catalog::Plan> plan_remove_obsolete(const catalog::Planning& planning, const std::string& user) {
-  const std::int64_t now_ms = io::unix_ms(planning.wall);
   HANSA_TRY(auto edit, AccountEdit::begin(planning, user));
   HANSA_TRY(const auto sessions, edit.sessions());
   HANSA_TRY(const auto api_keys, edit.api_keys());
   for (const SessionRecord& session : sessions) {
-    if (is_obsolete(session, now_ms)) edit.remove(session);
+    if (is_obsolete(planning.view, session, planning.wall)) edit.remove(session);
   }
   std::size_t removed_keys = 0;
   for (const ApiKeyRecord& key : api_keys) {
-    if (is_obsolete(key, now_ms) && ++removed_keys <= max_keys_per_edit) edit.remove(key);
+    if (is_obsolete(planning.view, key, planning.wall) && ++removed_keys <= max_keys_per_edit) edit.remove(key);
   }
   return std::move(edit).finish();
 }

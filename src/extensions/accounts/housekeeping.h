@@ -15,7 +15,7 @@
 namespace hansa::accounts {
 
 inline constexpr io::Duration housekeeping_interval = std::chrono::minutes(10);
-// An expired key stays listed for this long, so that its owner can see why it stopped working.
+// An expired key stays listed for at least this long, so that its owner can see why it stopped working.
 inline constexpr io::Duration expired_key_retention = std::chrono::days(30);
 
 class Housekeeping {

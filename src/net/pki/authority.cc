@@ -207,15 +207,20 @@ Result<CertificateAuthority> create_ca(io::WallTime now) {
 }
 
 Result<std::string> issue_certificate(const CertificateAuthority& authority, const CertificateSubject& subject,
-                                      const std::string& public_key, io::WallTime now) {
+                                      const std::string& public_key, io::WallTime now,
+                                      const CertificateInfo* replaced) {
   if (subject.hosts.size() >= max_names) {
     return make_error(ErrorCode::too_many, fmt::format("a certificate has at most {} names", max_names));
   }
   HANSA_TRY(const Certificate issuer, parse_certificate(authority.certificate));
   HANSA_TRY(const Key issuer_key, parse_key(authority.key));
   HANSA_TRY(const Key key, parse_public_key(public_key));
-  HANSA_TRY(const Certificate made,
-            begin_certificate(subject.node, key.get(), now - clock_skew, now + certificate_lifetime));
+  io::WallTime from = now - clock_skew, until = now + certificate_lifetime;
+  if (replaced != nullptr) {
+    from = std::min(from, replaced->from);
+    until = std::max(until, replaced->until);
+  }
+  HANSA_TRY(const Certificate made, begin_certificate(subject.node, key.get(), from, until));
   X509* raw = made.get();
   if (X509_set_issuer_name(raw, X509_get_subject_name(issuer.get())) != 1) return openssl_error("issue a certificate");
   HANSA_RETURN_IF_ERROR(add_extension(raw, issuer.get(), NID_basic_constraints, "critical,CA:FALSE"));
@@ -248,7 +253,7 @@ Result<bool> is_valid_for_hosts(const std::string& pem, const std::vector<std::s
 }
 
 bool renewal_due(const CertificateInfo& info, io::WallTime now) {
-  return now < info.from || info.until - now <= (info.until - info.from) / renew_fraction;
+  return now < info.from || info.until - now <= certificate_lifetime / renew_fraction;
 }
 
 Result<std::string> ca_fingerprint(const std::string& pem) {

@@ -37,22 +37,23 @@ struct CertificateSubject {
   std::string node;                // The node id.
   std::vector<std::string> hosts;  // The node's host names and IP addresses.
 };
-// Issues a certificate for `public_key` and returns its chain. Fails with invalid if a name or key is unusable.
-Result<std::string> issue_certificate(const CertificateAuthority& authority, const CertificateSubject& subject,
-                                      const std::string& public_key, io::WallTime now);
-
 struct CertificateInfo {
   io::WallTime from;
   io::WallTime until;
   std::vector<std::string> names;  // Subject alternative names, in order.
 };
+// Issues a certificate for `public_key` and returns its chain. It is also valid whenever `replaced` was, so a wrong
+// `now` cannot make a valid certificate invalid (P10). Fails with invalid if a name or key is unusable.
+Result<std::string> issue_certificate(const CertificateAuthority& authority, const CertificateSubject& subject,
+                                      const std::string& public_key, io::WallTime now,
+                                      const CertificateInfo* replaced = nullptr);
 // Describes the first certificate in `pem`. Fails with corrupt(file) if there is none.
 Result<CertificateInfo> inspect_certificate(const std::string& pem);
 // Returns true if the first certificate in `pem` is valid for all of `hosts`. Fails with corrupt(file) if there is
 // none.
 Result<bool> is_valid_for_hosts(const std::string& pem, const std::vector<std::string>& hosts);
-// Returns true if at most a third of the lifetime remains, or if the certificate is not yet valid because the clock was
-// wrong when it was issued.
+// Returns true if at most a third of certificate_lifetime remains, or if the certificate is not yet valid because the
+// clock was wrong when it was issued.
 bool renewal_due(const CertificateInfo& info, io::WallTime now);
 
 // Returns the SHA-256 of the CA certificate's DER form as 64 lower-case hexadecimal digits.

@@ -93,6 +93,20 @@ TEST_F(AuthorityTest, RenewalIsDueWithAThirdOfLifetimeLeft) {
   EXPECT_TRUE(renewal_due(info, now - 48h));
 }
 
+TEST_F(AuthorityTest, RenewalWithAWrongClockKeepsTheValidity) {
+  const auto before = inspect_certificate(issue("a1", {})).value();
+  for (const int days : {-3000, 70, 400}) {
+    const io::WallTime wrong = now + std::chrono::days(days);
+    const auto pem =
+        issue_certificate(authority, {.node = "a1", .hosts = {}}, public_key_of(key).value(), wrong, &before);
+    const auto after = inspect_certificate(pem.value()).value();
+    EXPECT_LE(after.from, before.from);
+    EXPECT_GE(after.until, before.until);
+    EXPECT_FALSE(renewal_due(after, now));
+    EXPECT_FALSE(renewal_due(after, wrong));
+  }
+}
+
 TEST_F(AuthorityTest, DetectsHostsMissingFromCertificate) {
   const auto pem = issue("a1", {"localhost", "alpha.example", "192.0.2.7", "2001:db8::7"});
   EXPECT_TRUE(is_valid_for_hosts(pem, {}).value());
