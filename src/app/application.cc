@@ -176,10 +176,13 @@ Result<void> Application::open_cluster() {
   if (joining && config_.cluster.discovery) startup_.set_activity("waiting for the other nodes of cluster.discovery");
   if (joining && !join_.empty()) startup_.set_activity("waiting for the member in the join URL to admit it");
   waits_for_members_ = joining;
-  HANSA_TRY(auto opened, bootstrap::ClusterBootstrap::open(cluster_environment(), config_, join_,
-                                                           [this] { return should_abort_start(); }));
+  const auto explain = [this, quorum](const std::string& obstacle) {
+    startup_.set_activity(obstacle.empty() ? quorum : "unable to use etcd. " + obstacle);
+  };
+  HANSA_TRY(auto opened, bootstrap::ClusterBootstrap::open(
+                             cluster_environment(), config_, join_, [this] { return should_abort_start(); }, explain));
   waits_for_members_ = !opened->has_reached_etcd();
-  startup_.set_activity(opened->may_have_moved() ? quorum + ". " + bootstrap::moved_voters_advice : quorum);
+  startup_.set_activity(quorum);
   cluster_ = std::move(opened);
   return {};
 }
@@ -291,7 +294,9 @@ std::vector<api::Route> Application::all_routes(const api::Options& options) {
 void Application::serve_api() {
   const auto unready_or_closed = [this] {
     const std::string reason = unready_reason();
-    return reason.empty() ? endpoints_->closed_reason() : reason;
+    if (reason.empty()) return endpoints_->closed_reason();
+    const std::string obstacle = cluster_ ? cluster_->obstacle() : std::string();
+    return obstacle.empty() ? reason : reason + ". " + obstacle;
   };
   external_urls_->replace(config_.http.external_urls);
   api::Services services{

@@ -106,7 +106,8 @@ class Ledger:
 
 def etcd_of(minor):
     """Returns the etcd program of a version such as '3.5'."""
-    for program in (cluster_testing.tool.binaries()[1], hansa_testing.CLIENTS / f'etcd-{minor}/etcd'):
+    installed = (hansa_testing.CLIENTS / f'etcd-{minor}/etcd', hansa_testing.CLIENTS / 'etcd')
+    for program in (cluster_testing.tool.binaries()[1], *installed):
         if program.exists() and f'etcd Version: {minor}.' in hansa_testing.run(program, '--version').stdout:
             return str(program)
     return hansa_testing.missing_tool(f'etcd {minor} is not installed; run ./dev test --nightly=recovery')

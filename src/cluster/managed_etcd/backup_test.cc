@@ -250,12 +250,9 @@ TEST_P(BackupTest, RecoverMakesSurvivorSingleMemberAndRejectsOldMembers) {
   EXPECT_FALSE(run(runtime.maintenance()(old_member).value()->status(1s)));
 }
 
-TEST_P(BackupTest, RecoverRejectsDataOfAnotherDiskOrCluster) {
+TEST_P(BackupTest, RecoverRejectsDataOfAnotherCluster) {
   const Machine one = machine("one");
   ASSERT_NO_FATAL_FAILURE(bootstrap(one, "before"));
-  Machine elsewhere = one;
-  elsewhere.place.disk = "another";
-  EXPECT_EQ(recover_from(elsewhere).error().code, ErrorCode::precondition);
   ASSERT_TRUE(write_marker(harness.disk(), one.settings.data_dir, {"", one.place.disk, "another"}));
   EXPECT_EQ(recover_from(one).error().code, ErrorCode::precondition);
 }

@@ -95,7 +95,7 @@ struct VoterDuty {
 };
 VoterDuty duty_of(const ClusterState& cluster, const std::string& node);
 
-// Returns the voter of `node` if it should archive its data and join as a new member although its etcd runs, and
+// Returns the voter of `node` if it should retire its data and join as a new member although its etcd runs, and
 // otherwise null. That requires that the alarm "rewound" is raised, the other voters have a quorum, and this voter has
 // been unresponsive for `stuck_delay`. Its log then probably has entries that the others have lost, so it can never
 // follow them (H3). Without the alarm the voter is left alone, because its failure may be the only sign of such a loss.

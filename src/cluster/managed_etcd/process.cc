@@ -195,6 +195,10 @@ std::string peer_url(const EtcdSettings& settings) {
   return fmt::format("https://{}:{}", settings.host, settings.peer_port);
 }
 
+std::string wal_directory(const EtcdSettings& settings) {
+  return settings.data_dir + "/member/member/wal";
+}
+
 void for_fields(Is<EtcdMarker> auto& marker, auto field) {
   field("member", marker.member);
   field("disk", marker.disk);
@@ -346,7 +350,7 @@ bool EtcdProcess::matches_settings() {
 }
 
 Result<bool> EtcdProcess::has_data() {
-  const auto info = disk_.info(path("member/member/wal"));
+  const auto info = disk_.info(wal_directory(settings_));
   if (info) return true;
   if (info.error().code == ErrorCode::not_found) return false;
   return info.error();
@@ -354,6 +358,9 @@ Result<bool> EtcdProcess::has_data() {
 
 Result<void> EtcdProcess::start(EtcdStart start, const std::string& members, std::optional<io::Duration> election) {
   if (running()) return make_error(ErrorCode::exists, "etcd is already running in " + settings_.data_dir);
+  const auto is_forbidden = [&] { return start == EtcdStart::restart && is_retired(); };
+  const Error forbidden = make_error(ErrorCode::wrong_state, "etcd's data in " + settings_.data_dir + " is outdated");
+  if (is_forbidden()) return forbidden;
   HANSA_RETURN_IF_ERROR(disk_.make_directories(settings_.data_dir));
   const bool creates_cluster = start == EtcdStart::bootstrap;
   HANSA_TRY(const std::string known, creates_cluster ? version() : check_version());
@@ -378,6 +385,10 @@ Result<void> EtcdProcess::start(EtcdStart start, const std::string& members, std
     ::waitpid(pid, nullptr, 0);
     return std::move(saved).error().with_context("stopped etcd again because its process id could not be saved");
   }
+  if (is_forbidden()) {  // A concurrent retire() may have found no process.
+    HANSA_RETURN_IF_ERROR(stop(io::Duration::zero()));
+    return forbidden;
+  }
   const io::MonotonicTime began = clock_.monotonic();
   while (clock_.monotonic() - began < startup_watch_time) {
     if (!running()) {
@@ -399,6 +410,18 @@ Result<void> EtcdProcess::stop(io::Duration timeout) {
     sleep_briefly();
   }
   return {};
+}
+
+// The file is empty, so that a full disk accepts it, and it moves with the data.
+Result<void> EtcdProcess::retire() {
+  const auto created = disk_.open(path("member/retired"), io::OpenMode::create);
+  HANSA_RETURN_IF_ERROR(stop(io::Duration::zero()));
+  if (!created) return created.error();
+  return disk_.sync_directory(path("member"));
+}
+
+bool EtcdProcess::is_retired() {
+  return disk_.info(path("member/retired")).has_value();
 }
 
 Result<void> EtcdProcess::archive_data() {

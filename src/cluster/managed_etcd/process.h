@@ -1,6 +1,7 @@
 // EtcdProcess manages the process and the files of the etcd that Hansa runs on this machine.
 //
 //   <data_dir>/member/      etcd's own data directory
+//   <data_dir>/member/retired  an empty file that forbids a start with that data (H3)
 //   <data_dir>/marker.json  the owner of that data: etcd member id, disk nonce and cluster nonce (H3)
 //   <data_dir>/version      the version of the oldest etcd in the cluster, as this node last saw it
 //   <data_dir>/etcd.pid     the process id and start time of the most recently started etcd
@@ -49,6 +50,7 @@ struct EtcdSettings {
 };
 std::string client_url(const EtcdSettings& settings);  // Return URLs of the form https://host:port.
 std::string peer_url(const EtcdSettings& settings);
+std::string wal_directory(const EtcdSettings& settings);  // Returns the directory of the Raft log.
 
 // The content of marker.json, which records whose data the directory holds.
 struct EtcdMarker {
@@ -107,6 +109,7 @@ class EtcdProcess {
   // Starts etcd. This may rotate the log, so call lost_raft_entries() first. Fails with ErrorCode::exists if etcd is
   // already running, with ErrorCode::unavailable and the end of the log if it exits at once, and with a disk error if
   // its process id cannot be saved. A failed call leaves no new process running.
+  // A restart with retired data fails with ErrorCode::wrong_state.
   // Without `election`, the speed of the disk selects the election timeout.
   Result<void> start(EtcdStart start, const std::string& members, std::optional<io::Duration> election = std::nullopt);
   // Sends SIGTERM, sends SIGKILL after `timeout`, and waits for etcd to exit.
@@ -114,6 +117,10 @@ class EtcdProcess {
   // Returns true if etcd exited because its data lacks Raft entries that it had acknowledged. The data was then
   // restored from an older copy and must not be used to vote (H3).
   bool lost_raft_entries();
+  // Stops etcd, and ensures that it never starts with this data again. The data stays in place, because a recovery may
+  // need it. This may run concurrently with start() on another object.
+  Result<void> retire();
+  bool is_retired();
   // Moves the data and the log to <data_dir>/member.old-<n>, so that the node can join as a new member. Fails with
   // ErrorCode::conflict if etcd is running.
   Result<void> archive_data();

@@ -33,10 +33,6 @@ struct RecoveryPaths {
   std::string installing = directory + "/installing";  // Exists during step 4, and names the command.
 };
 
-std::string wal_directory(const EtcdSettings& settings) {
-  return settings.data_dir + "/member/member/wal";
-}
-
 // The private etcd has a CA of its own, so it can exchange no message with a member of the old cluster.
 EtcdSettings private_settings(EtcdSettings settings) {
   const std::string root = RecoveryPaths(settings).private_root;
@@ -220,7 +216,7 @@ Result<std::optional<RaftPosition>> check_voter_source(io::Disk& disk, io::Clock
   HANSA_TRY(const auto marker, read_marker(disk, settings.data_dir));
   HANSA_TRY(const bool data, process.has_data());
   if (!marker || !data) return refuse("it has no etcd data");
-  if (marker->disk != place.disk) return refuse("its etcd data was created on another disk");
+  // The marker's disk is not compared. A restored disk has a new nonce, and may have the newest data that is left.
   if (marker->cluster != directory->cluster) return refuse("its etcd data belongs to another cluster");
   HANSA_RETURN_IF_ERROR(process.check_version());
   HANSA_RETURN_IF_ERROR(find_snapshot_tool(disk, settings));

@@ -40,7 +40,7 @@ struct ClusterPlace {  // Describes the machine on which a new cluster is create
 
 // Checks that this machine's voter can be the source of a recovery, and returns the end of its log. Returns nullopt if
 // an interrupted recovery has already saved that data. Fails with ErrorCode::precondition if the machine has no intact
-// etcd data of its own, and with unsupported if its etcd has the wrong version.
+// etcd data of its cluster, and with unsupported if its etcd has the wrong version.
 Result<std::optional<RaftPosition>> check_voter_source(io::Disk& disk, io::Clock& clock, const ClusterPlace& place,
                                                        const EtcdSettings& settings);
 // Checks that the snapshot `file` can be the source. Fails with ErrorCode::exists if the machine is in a cluster, with

@@ -9,7 +9,7 @@
 //  - liveness/<id> shows that another process holds the node's liveness lease.
 //
 // The records are read without a quorum, so one responding voter is enough. If none responds, as in a cold start of the
-// whole cluster, the data is trusted.
+// whole cluster, the members compare their views instead (voter_survey.h).
 //
 // Thread safety: check_with_voters() runs on an executor. classify_data() is pure.
 #pragma once

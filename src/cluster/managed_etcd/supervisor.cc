@@ -12,16 +12,15 @@ namespace {
 
 constexpr io::Duration restart_pause = std::chrono::seconds(2);  // The delay between attempts to start etcd.
 
-io::Task<Result<void>> archive_stuck_voter(EtcdProcess& process, Logger& log) {
+io::Task<Result<void>> retire_stuck_voter(EtcdProcess& process, Logger& log) {
   log.error(
       "the local etcd has stalled or diverged, probably because the other voters have lost entries of its log; "
-      "archiving its data and registering as a new voter");
-  auto archive = [&process]() -> Result<void> {
+      "keeping its data and registering as a new voter");
+  auto retire = [&process]() -> Result<void> {
     HANSA_RETURN_IF_ERROR(process.check_version());
-    HANSA_RETURN_IF_ERROR(process.stop(std::chrono::seconds(5)));
-    return process.archive_data();
+    return process.retire();
   };
-  co_return co_await io::blocking(io::Pool::programs, std::move(archive));
+  co_return co_await io::blocking(io::Pool::programs, std::move(retire));
 }
 
 // etcd gives up a request after five seconds and two election timeouts. Under load, a commit takes twice as long as at
@@ -87,7 +86,7 @@ Result<bool> ManagedEtcd::owns_marker() {
 
 Result<bool> ManagedEtcd::owns_data() {
   HANSA_TRY(const bool data, process_.has_data());
-  if (!data) return false;
+  if (!data || process_.is_retired()) return false;
   return owns_marker();
 }
 
@@ -100,7 +99,7 @@ bool ManagedEtcd::knows_only_itself() const {
 // other copy.
 Result<bool> ManagedEtcd::adopt_data_if_only_voter() {
   HANSA_TRY(const bool data, process_.has_data());
-  if (!data || !knows_only_itself()) return false;
+  if (!data || process_.is_retired() || !knows_only_itself()) return false;
   HANSA_TRY(auto marker, read_marker(ports_.disk, options_.etcd.data_dir));
   if (!marker || marker->cluster != options_.cluster) return false;
   marker->disk = options_.disk;
@@ -131,11 +130,10 @@ io::Task<Result<void>> ManagedEtcd::check_stale_data(LocalIdentity own) {
                              "again. Otherwise this data directory is a copy of one that is in use; start a new "
                              "machine with an empty directory and `hansa serve --join URL`");
   }
-  old_copy_ = verdict == DataVerdict::old_copy;
-  if (old_copy_)
-    ports_.log.warn(
-        "not starting etcd because this data directory is an old copy; the node will register as a new voter");
-  co_return {};
+  if (verdict != DataVerdict::old_copy) co_return {};
+  ports_.log.warn(
+      "not starting etcd because this data directory is an old copy; the node will register as a new voter");
+  co_return co_await io::blocking(io::Pool::programs, [this] { return process_.retire(); });
 }
 
 Result<void> ManagedEtcd::open() {
@@ -168,7 +166,7 @@ Result<void> ManagedEtcd::open() {
     }
     HANSA_RETURN_IF_ERROR(process_.stop(std::chrono::seconds(5)));
   }
-  if (!ours || old_copy_) return {};
+  if (!ours) return {};
   auto started = probe_and_start();
   const bool others = std::ranges::any_of(known_urls(), [&own](const auto& url) { return url != own; });
   if (started || !others) return started;
@@ -204,9 +202,9 @@ Result<void> ManagedEtcd::restart_etcd() {
     if (started || !process_.lost_raft_entries()) return started;
   }
   ports_.log.error(
-      "etcd's data lacks entries that this voter has acknowledged (was the disk restored from a copy?); archiving the "
+      "etcd's data lacks entries that this voter has acknowledged (was the disk restored from a copy?); keeping the "
       "data and registering as a new voter");
-  return process_.archive_data();
+  return process_.retire();
 }
 
 meta::etcd::ChannelSettings ManagedEtcd::settings_of(const std::string& url) const {
@@ -247,11 +245,11 @@ void ManagedEtcd::run(io::TaskScope& scope, meta::MetadataStore& store, catalog:
 }
 
 io::Task<void> ManagedEtcd::start_loop() {
-  while (!old_copy_ && co_await io::sleep_for(restart_pause)) {
+  while (co_await io::sleep_for(restart_pause)) {
     auto inspect_local = [this] { return inspect(); };
     const auto state = co_await io::blocking(io::Pool::programs, std::move(inspect_local));
     if (!state || !state->ours || state->running) continue;
-    const auto restarted = co_await restart_or_archive(*state->marker);
+    const auto restarted = co_await restart_or_retire(*state->marker);
     const bool failed = !restarted && restarted.error().code != ErrorCode::cancelled;
     if (failed) ports_.log.warn("failed to restart the local etcd; retrying", {{"error", restarted.error().message}});
   }
@@ -286,7 +284,7 @@ io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
   HANSA_CO_TRY(const LocalVoter state, co_await io::blocking(io::Pool::programs, std::move(inspect_local)));
   process_running_ = state.ours && state.running;
   // Do this before reading the catalog, which may be loading its view and waiting for this etcd.
-  if (state.ours && !state.running) co_return co_await restart_or_archive(*state.marker);
+  if (state.ours && !state.running) co_return co_await restart_or_retire(*state.marker);
   const bool writes_time_out =
       stretched(election_timeout) >= io::stretch_for_commits(election_timeout, latency_near_etcd_limit);
   const auto may_restart = [this, writes_time_out] {
@@ -300,7 +298,7 @@ io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
     // The first voter's marker has no member id.
     const std::string& member = state.marker->member;
     if (stuck_member_ && (member.empty() || member == member_text(*stuck_member_))) {
-      co_return co_await archive_stuck_voter(process_, ports_.log);
+      co_return co_await retire_stuck_voter(process_, ports_.log);
     }
   }
   HANSA_CO_TRY(auto registration, catalog_->read(read_registration, options_.node));
@@ -334,17 +332,14 @@ io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
   co_return co_await request_registration(registration);
 }
 
-// Restarts etcd with this node's data. If the cluster has removed this voter, archives the data instead, so that the
+// Restarts etcd with this node's data. If the cluster has removed this voter, retires the data instead, so that the
 // next round requests a new registration.
-io::Task<Result<void>> ManagedEtcd::restart_or_archive(EtcdMarker marker) {
+io::Task<Result<void>> ManagedEtcd::restart_or_retire(EtcdMarker marker) {
   HANSA_CO_TRY(const bool removed, co_await was_removed(marker));
   if (removed) {
-    ports_.log.info(
-        "this node is no longer an etcd voter, which is expected after a drain or a replacement; archiving its etcd "
-        "data",
-        {{"voter", marker.member}});
-    auto archive = [this] { return process_.archive_data(); };
-    co_return co_await io::blocking(io::Pool::programs, std::move(archive));
+    ports_.log.info("this node is no longer an etcd voter, which is expected after a drain or a replacement",
+                    {{"voter", marker.member}});
+    co_return co_await io::blocking(io::Pool::programs, [this] { return process_.retire(); });
   }
   auto start = [this] {
     ports_.log.warn("the local etcd is not running; restarting it",

@@ -3,10 +3,11 @@
 // executes the steps of the planner (plan.h). It frees space in etcd with a SpaceReclaimer.
 //
 // etcd is never started under an existing member id if its data is missing or belongs to another disk or cluster (H3).
-// The node archives any such data and registers as a new voter. It does the same if the cluster has removed its voter,
+// The node registers as a new voter instead. It retires its data and does so too if the cluster has removed its voter,
 // if its etcd runs but does not follow the others (see stuck_voter()), or if its disk was restored from an old copy
-// (see stale_data_check.h and EtcdProcess::lost_raft_entries()). The only voter of a cluster keeps its data even if the
-// disk nonce has changed, because no other voter could grant a new registration.
+// (see stale_data_check.h, voter_survey.h and EtcdProcess::lost_raft_entries()). The data is moved aside only once a
+// quorum has granted the new registration. The only voter of a cluster keeps its data even if the disk nonce has
+// changed, because no other voter could grant one.
 //
 // etcd keeps running when Hansa stops. A machine whose address has changed remains the same voter: its etcd is
 // restarted and the membership is updated.
@@ -86,7 +87,7 @@ class ManagedEtcd {
   // Returns true if open() would start etcd with existing data, in which case check_stale_data() must run first.
   // Blocks.
   Result<bool> needs_stale_data_check();
-  // Runs the check of stale_data_check.h. If the data is an old copy, open() will not start etcd. Fails with
+  // Runs the check of stale_data_check.h. Retires the data if it is an old copy. Fails with
   // ErrorCode::conflict if another process is alive as this node.
   io::Task<Result<void>> check_stale_data(LocalIdentity own);
   // Adopts the running etcd, or starts etcd if this node owns the data. If other voters are known, a failed start is
@@ -150,7 +151,7 @@ class ManagedEtcd {
   io::Task<void> start_loop();
   io::Task<void> local_voter_loop();
   io::Task<Result<void>> reconcile_local_voter();
-  io::Task<Result<void>> restart_or_archive(EtcdMarker marker);
+  io::Task<Result<void>> restart_or_retire(EtcdMarker marker);
   io::Task<Result<bool>> stays_only_voter();
   io::Task<Result<bool>> was_removed(EtcdMarker marker);
   io::Task<Result<void>> update_peer_url(EtcdMarker marker, std::optional<RegistrationEntry> registration);
@@ -186,7 +187,6 @@ class ManagedEtcd {
   LeaderMover mover_;
   std::atomic<bool> process_running_ = false;  // At the last inspection.
   bool peer_url_checked_ = false;
-  bool old_copy_ = false;
   std::optional<std::uint64_t> stuck_member_;  // See stuck_voter(). As of the latest poll.
   std::string last_error_;  // The error of the last round, so that a repeated error is logged only once.
   mutable Mutex mutex_;

@@ -357,18 +357,8 @@ io::Task<Result<void>> ManagedEtcd::snapshot_once() {
     if (taken || !meta::etcd::Endpoints::is_retryable(taken.error())) break;
   }
   if (!taken) co_return std::move(taken).error();
-  auto prune = [this, &directory, count = snapshots_to_keep(taken->size)]() -> Result<void> {
-    HANSA_TRY(const auto entries, ports_.disk.list(directory));
-    std::vector<std::string> kept;
-    for (const auto& entry : entries) {
-      if (entry.name.ends_with(snapshot_suffix)) kept.push_back(entry.name);
-    }
-    for (std::size_t i = 0; i + count < kept.size(); ++i) {
-      HANSA_RETURN_IF_ERROR(ports_.disk.remove(directory + "/" + kept[i]));
-      const auto described = ports_.disk.remove(directory + "/" + kept[i] + ".json");
-      if (!described && described.error().code != ErrorCode::not_found) return described;
-    }
-    return {};
+  auto prune = [&, count = snapshots_to_keep(taken->size)] {
+    return prune_snapshots(ports_.disk, directory, file, count);
   };
   co_return co_await io::blocking(io::Pool::maintenance, std::move(prune));
 }

@@ -8,6 +8,7 @@
 
 #include "base/io/wait.h"
 #include "catalog/testing/fixture.h"
+#include "cluster/managed_etcd/backup.h"
 #include "sim/ports/testing/harnesses.h"
 
 namespace hansa::managed_etcd::supervisor_test {
@@ -82,6 +83,39 @@ TEST_F(SupervisorTest, DataOfAnotherDiskStopsEtcdIfOtherVotersExist) {
     EXPECT_FALSE(process().running());
     EXPECT_EQ(marker().disk, "before");
   }
+}
+
+TEST_F(SupervisorTest, RetiredDataStaysInPlaceAndNeverVotes) {
+  ASSERT_TRUE(process().start(EtcdStart::restart, {}));
+  ASSERT_TRUE(process().retire());
+  EXPECT_FALSE(process().running());
+  EXPECT_EQ(process().start(EtcdStart::restart, {}).error().code, ErrorCode::wrong_state);
+  ASSERT_TRUE(supervisor("before", {own(), other_}).open());
+  EXPECT_FALSE(process().running());
+  EXPECT_TRUE(process().has_data().value());
+}
+
+// No quorum has accepted a replacement yet, so a recovery may need the data.
+TEST_F(SupervisorTest, DataThatLacksAcknowledgedEntriesIsKept) {
+  program("echo 'panic: tocommit(9) is out of range [lastIndex(5)].'; exit 2");
+  ASSERT_TRUE(supervisor("before", {own(), other_}).open());
+  EXPECT_TRUE(process().has_data().value());
+  EXPECT_TRUE(process().is_retired());
+}
+
+TEST_F(SupervisorTest, SnapshotsArePrunedByRevisionWhateverTheClockSaid) {
+  const std::string directory = harness_.directory() + "/snapshots";
+  ASSERT_TRUE(harness_.disk().make_directories(directory));
+  const auto file = [&](int time) { return directory + "/metadata-" + std::to_string(time) + ".snapshot"; };
+  for (meta::Revision revision = 0; const int time : {900, 901, 500, 100}) {
+    std::ofstream(file(time)) << "data";
+    std::ofstream(file(time) + ".json") << encode(
+        BackupInfo{.cluster = "ours", .revision = ++revision, .head = {}, .size = 4, .version = "3.4.23"});
+  }
+  ASSERT_TRUE(prune_snapshots(harness_.disk(), directory, file(100), 2));
+  EXPECT_EQ(harness_.disk().list(directory).value().size(), 4U);
+  EXPECT_TRUE(harness_.disk().info(file(500)));
+  EXPECT_TRUE(harness_.disk().info(file(100)));
 }
 
 // With damaged data, a missing binary or a port in use, the other voters still form a quorum.

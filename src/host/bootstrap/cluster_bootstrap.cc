@@ -28,20 +28,6 @@ io::Task<Result<void>> complete_address_check(AddressCheck check) {
   co_return co_await check.run_to_end();
 }
 
-node::VoterSummary voter_status_of(const managed_etcd::ManagedEtcd& supervisor) {
-  node::VoterSummary word;
-  word.shown = supervisor.describe_voters();
-  if (!word.shown.members) return word;
-  word.degraded = supervisor.degraded();
-  word.needed = supervisor.needed();
-  return word;
-}
-
-node::OwnVoter own_voter_of(const managed_etcd::ManagedEtcd& supervisor) {
-  managed_etcd::VoterDuty duty = supervisor.duty();
-  return {.wait = std::move(duty.wait), .error = std::move(duty.error), .down = duty.down};
-}
-
 // The identity of a managed etcd is that of its cluster.
 std::string metadata_place(const config::Config& config) {
   if (!config.cluster.etcd) return "managed etcd";
@@ -79,7 +65,8 @@ ClusterBootstrap::ClusterBootstrap(ClusterEnvironment environment, const config:
 
 Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironment environment,
                                                                  const config::Config& config, const std::string& join,
-                                                                 const std::function<bool()>& stop) {
+                                                                 const std::function<bool()>& stop,
+                                                                 ObstacleFinder::Listener on_obstacle) {
   std::unique_ptr<ClusterBootstrap> parts(new ClusterBootstrap(environment, config));
   const std::string& root = config.storage.root;
   HANSA_RETURN_IF_ERROR(environment.disk.make_directories(root));
@@ -106,9 +93,23 @@ Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironm
     HANSA_RETURN_IF_ERROR(
         drop_recovered_view(environment, root, parts->runtime_->channels(), parts->etcd_->endpoints(), stop));
   }
+  if (parts->etcd_) {
+    ObstacleFinder::Ports ports{.environment = environment,
+                                .config = config,
+                                .etcd = *parts->etcd_,
+                                .channels = parts->runtime_->channels(),
+                                .node = parts->node_,
+                                .while_starting = std::move(on_obstacle)};
+    HANSA_TRY(parts->finder_,
+              ObstacleFinder::open(std::move(ports), parts->directory_->cluster, parts->peer_options()));
+  }
   lock.reset();  // The node takes the lock again and keeps it.
   parts->loaded_ = parts->fingerprints();
   HANSA_RETURN_IF_ERROR(parts->open_peers());
+  if (parts->finder_) {  // etcd has the same clock, so nothing starts before it is right.
+    auto waiting = parts->finder_->await_right_clock();
+    HANSA_RETURN_IF_ERROR(server::wait_for_result(environment.loops.executor(0), std::move(waiting), stop));
+  }
   // A refused start must not have changed the certificate or the addresses of a running etcd.
   HANSA_RETURN_IF_ERROR(parts->check_addresses(stop));
   if (parts->etcd_) HANSA_RETURN_IF_ERROR(parts->start_etcd(stop));
@@ -195,7 +196,7 @@ Result<void> ClusterBootstrap::check_addresses(const std::function<bool()>& stop
   HANSA_TRY(addresses_checked_, server::wait_for_result(env_.loops.executor(0), check.run(), stop));
   if (may_have_moved()) {
     env_.log.warn("failed to reach etcd's voters at their last known addresses",
-                  {{"endpoint", strings::join(directory_->endpoints, ",")}, {"advice", moved_voters_advice}});
+                  {{"endpoint", strings::join(directory_->endpoints, ",")}});
   }
   return {};
 }
@@ -206,28 +207,22 @@ bool ClusterBootstrap::may_have_moved() const {
 }
 
 Result<void> ClusterBootstrap::start_etcd(const std::function<bool()>& stop) {
-  const auto renewed = renew_certificate_if_needed();
+  io::Executor& executor = env_.loops.executor(0);
+  const auto renewed = server::wait_for_result(executor, finder_->certificate().renew_if_needed(), stop);
   // Renewal is due long before the expiry, and refresh() tries it again.
   if (!renewed && renewed.error().code != ErrorCode::out_of_space) return renewed.error();
-  if (renewed.value_or(false)) {
-    loaded_ = fingerprints();
-    HANSA_RETURN_IF_ERROR(peers_->reload_tls());
-    HANSA_RETURN_IF_ERROR(listener_->reload_tls());
-  }
+  HANSA_RETURN_IF_ERROR(reload_certificates());
   HANSA_TRY(const bool ask, etcd_->needs_stale_data_check());
   if (ask) {
-    managed_etcd::LocalIdentity own{.node = identity_.node,
-                                    .disk = identity_.disk,
-                                    .boot = identity_.boot,
-                                    .next = identity_.next,
-                                    .at = identity_.at,
-                                    .marks = identity_.marks};
-    HANSA_RETURN_IF_ERROR(server::wait_for_result(env_.loops.executor(0), etcd_->check_stale_data(own), stop));
+    HANSA_TRY(const auto own, finder_->read_local_identity());
+    HANSA_RETURN_IF_ERROR(server::wait_for_result(executor, etcd_->check_stale_data(own), stop));
+    if (!addresses_checked_) server::wait_for_result(executor, finder_->survey().compare(), stop);
+    if (stop && stop()) return make_error(ErrorCode::cancelled, "the start was cancelled");
   }
   return etcd_->open();
 }
 
-Result<void> ClusterBootstrap::open_peers() {
+peer::PeerOptions ClusterBootstrap::peer_options() const {
   const auto paths = pki::cluster_paths(config_.storage.root);
   peer::PeerOptions options;
   options.self = io::NodeId(identity_.node);
@@ -242,11 +237,18 @@ Result<void> ClusterBootstrap::open_peers() {
     options.tls = peer::PeerTls{.ca = tls.ca, .certificate = tls.certificate, .key = tls.key};
     options.identity_is_host = true;
   }
-  HANSA_TRY(peers_, peer::HttpPeers::make(env_.loops, env_.random, std::move(options),
+  return options;
+}
+
+Result<void> ClusterBootstrap::open_peers() {
+  HANSA_TRY(peers_, peer::HttpPeers::make(env_.loops, env_.random, peer_options(),
                                           [this](const io::NodeId& id) { return peer_directory_.find(id); }));
   serve_address_checks(*peers_);
   const auto report_disk = [this](io::NodeId, io::PeerRequest) { return voter_disks_->answer(); };
-  if (etcd_) peers_->serve_always(managed_etcd::voter_disk_verb, report_disk);
+  if (etcd_) {
+    peers_->serve_always(managed_etcd::voter_disk_verb, report_disk);
+    finder_->serve(*peers_);
+  }
   peer::JoinHandler join = [this](std::string request, std::string client) {
     return handle_join(std::move(request), std::move(client));
   };
@@ -265,8 +267,8 @@ node::ClusterOptions ClusterBootstrap::options() const {
     out.endpoints = etcd_->endpoints();
     out.quota = config_.cluster.managed.quota;
   }
-  if (etcd_) out.voters = [supervisor = etcd_.get()] { return voter_status_of(*supervisor); };
-  if (etcd_) out.own_voter = [supervisor = etcd_.get()] { return own_voter_of(*supervisor); };
+  if (etcd_) out.voters = [this] { return finder_->voter_summary(); };
+  if (etcd_) out.own_voter = [this] { return finder_->own_voter(); };
   const auto disks_frozen = [this] {
     return voter_disks_->prevent_quorum(*peers_, etcd_->voter_count().value_or(managed_etcd::VoterCount()).nodes);
   };
@@ -320,10 +322,15 @@ void ClusterBootstrap::configure(node::Ports& ports, node::Options& node_options
   node_options.cluster = options();
   node_options.cluster->last_barrier = last_barrier();
   if (!etcd_) return;
+  ports.channels = renewing_channels(std::move(ports.channels), issue_);
   // The node's startup may wait for the local etcd, and the regular supervision needs a started node. So supervise etcd
   // separately until then.
   scope_ = std::make_unique<io::TaskScope>(env_.loops.executor(0));
-  env_.loops.executor(0).post([this] { etcd_->supervise_during_startup(*scope_); });
+  env_.loops.executor(0).post([this] {
+    etcd_->supervise_during_startup(*scope_);
+    scope_->spawn("care", refresh_loop());
+    scope_->spawn("obstacles", finder_->run(may_have_moved()));
+  });
 }
 
 void ClusterBootstrap::end_tasks() {
@@ -332,8 +339,8 @@ void ClusterBootstrap::end_tasks() {
 }
 
 void ClusterBootstrap::run(node::Node& node) {
-  node_ = &node;
   end_tasks();
+  node_ = &node;
   scope_ = std::make_unique<io::TaskScope>(env_.loops.executor(0));
   if (etcd_) {
     // The node's startup may have detected a restored or copied disk and assigned a new disk id.
@@ -347,6 +354,7 @@ void ClusterBootstrap::run(node::Node& node) {
       };
       const auto diverged = [&node] { return node.status().metadata.value_or(meta::StoreHealth()).diverged; };
       etcd_->run(*scope_, node.metadata(), node.catalog(), use, diverged);
+      scope_->spawn("obstacles", finder_->run(false));
     }
     if (etcd_reserve_) {
       const auto keep = [this] {
@@ -370,6 +378,7 @@ void ClusterBootstrap::stop_listening() {
 void ClusterBootstrap::close_peers() {
   listener_.reset();
   peers_.reset();
+  finder_.reset();
   url_prober_.reset();
 }
 
@@ -454,12 +463,20 @@ void ClusterBootstrap::add_numbers(metrics::NodeNumbers& numbers) const {
 
 // Saves the etcd endpoints for the next start, renews this member's certificate when it is due, and reloads certificate
 // files that have changed. refresh_loop() retries after a failure.
-Result<void> ClusterBootstrap::refresh() {
-  if (const auto taken = managed_etcd::newest_snapshot(env_.disk, snapshot_directory(config_))) last_snapshot_ = *taken;
-  if (directory_ && directory_->managed) {
-    HANSA_RETURN_IF_ERROR(save_endpoints());
-    HANSA_RETURN_IF_ERROR(renew_certificate_if_needed());
+io::Task<Result<void>> ClusterBootstrap::refresh() {
+  if (etcd_ && node_ != nullptr) {
+    const auto use_files = [this] {
+      if (const auto taken = managed_etcd::newest_snapshot(env_.disk, snapshot_directory(config_)))
+        last_snapshot_ = *taken;
+      return save_endpoints();
+    };
+    HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::auth, use_files));
   }
+  if (finder_) HANSA_CO_RETURN_IF_ERROR(co_await finder_->certificate().renew_if_needed());
+  co_return co_await io::blocking(io::Pool::auth, [this] { return reload_certificates(); });
+}
+
+Result<void> ClusterBootstrap::reload_certificates() {
   std::string now = fingerprints();
   if (now == loaded_) return {};
   if (peers_->server_tls()) {  // An external etcd may have TLS although the members have none.
@@ -489,30 +506,9 @@ Result<void> ClusterBootstrap::save_endpoints() {
   return {};
 }
 
-// Renews the certificate if it expires soon or does not cover the configured host names. Returns whether it did.
-Result<bool> ClusterBootstrap::renew_certificate_if_needed() {
-  const auto paths = pki::cluster_paths(config_.storage.root);
-  HANSA_TRY(const auto pem, pki::read_file(env_.disk, paths.certificate));
-  HANSA_TRY(const auto info, pki::inspect_certificate(pem));
-  const auto hosts = hosts_of(config_);
-  HANSA_TRY(const bool covers_hosts, pki::is_valid_for_hosts(pem, hosts));
-  if (covers_hosts && !pki::renewal_due(info, env_.clock.wall())) return false;
-  pki::CertificateAuthority authority;
-  HANSA_TRY(authority.certificate, pki::read_file(env_.disk, paths.ca));
-  HANSA_TRY(authority.key, pki::read_file(env_.disk, paths.ca_key));
-  HANSA_TRY(const auto key, pki::read_file(env_.disk, paths.key));
-  HANSA_TRY(const auto public_key, pki::public_key_of(key));
-  HANSA_TRY(const auto fresh,
-            pki::issue_certificate(authority, {.node = identity_.node, .hosts = hosts}, public_key, env_.clock.wall()));
-  HANSA_RETURN_IF_ERROR(pki::replace_file(env_.disk, paths.certificate, fresh, io::OpenMode::create));
-  env_.log.info("renewed this member's certificate", {});
-  return true;
-}
-
 io::Task<void> ClusterBootstrap::refresh_loop() {
-  const auto step = [this] { return io::blocking(io::Pool::auth, [this] { return refresh(); }); };
   return io::every(
-      io::now_and_after(certificate_check_interval), step,
+      io::now_and_after(certificate_check_interval), [this] { return refresh(); },
       {env_.log, LogLevel::error, "failed to refresh the cluster certificates or the saved etcd endpoints; retrying"});
 }
 

@@ -21,6 +21,7 @@
 #include "host/bootstrap/etcd_reserve.h"
 #include "host/bootstrap/http_url_prober.h"
 #include "host/bootstrap/member_bootstrap.h"
+#include "host/bootstrap/obstacle_finder.h"
 #include "host/config/config.h"
 #include "host/node/identity.h"
 #include "host/node/node.h"
@@ -36,25 +37,21 @@ namespace hansa::bootstrap {
 // cannot discover one. Fails with wrong_state if the directory is a member's and the configuration is not.
 Result<bool> is_member(io::Disk& disk, const config::Config& config, const std::string& join);
 
-inline constexpr const char* moved_voters_advice =
-    "If most voters have new addresses, they cannot find each other. Give them the old addresses that this node's log "
-    "names, and move one at a time. Or stop all members and run `hansa cluster recover CONFIG` on each voter, which "
-    "changes nothing and says how to go on without a loss";
-
 class ClusterBootstrap final : public MemberBootstrap {
  public:
   // Joins the cluster first if `join` is a join URL or cluster.discovery is set. Waits for the cluster to respond until
   // `stop` returns true. Fails if the cluster refuses this node's addresses (address_check.h).
+  // `on_obstacle` is called until run().
   static Result<std::unique_ptr<ClusterBootstrap>> open(ClusterEnvironment environment, const config::Config& config,
-                                                        const std::string& join, const std::function<bool()>& stop);
+                                                        const std::string& join, const std::function<bool()>& stop,
+                                                        ObstacleFinder::Listener on_obstacle);
   ~ClusterBootstrap() override;  // In a container, stops the managed etcd.
 
   // Returns whether etcd had a quorum before this member started its own voter.
   bool has_reached_etcd() const { return addresses_checked_; }
-  // Returns true if a managed etcd had no quorum, and this member's address is not that of a known voter.
-  bool may_have_moved() const;
 
   const std::string& node_id() const override { return identity_.node; }
+  std::string obstacle() const override { return finder_ ? finder_->obstacle() : std::string(); }
   void configure(node::Ports& ports, node::Options& node_options) override;
   void run(node::Node& node) override;
   void stop_listening() override;
@@ -74,17 +71,20 @@ class ClusterBootstrap final : public MemberBootstrap {
   void prepare_metadata();
   AddressCheck make_address_check() const;
   Result<void> check_addresses(const std::function<bool()>& stop);
+  // Returns true if a managed etcd had no quorum, and this member's address is not that of a known voter.
+  bool may_have_moved() const;
   Result<void> start_etcd(const std::function<bool()>& stop);
+  peer::PeerOptions peer_options() const;
   Result<void> open_peers();
   void end_tasks();
   io::Task<Result<std::string>> handle_join(std::string request, std::string client);
   io::Task<void> refresh_loop();
-  Result<void> refresh();
+  io::Task<Result<void>> refresh();
+  Result<void> reload_certificates();
   Result<void> save_endpoints();
   std::string fingerprints() const {
     return certificate_fingerprints(env_.disk, config_, directory_ && directory_->managed);
   }
-  Result<bool> renew_certificate_if_needed();
 
   ClusterEnvironment env_;
   const config::Config& config_;
@@ -102,6 +102,7 @@ class ClusterBootstrap final : public MemberBootstrap {
   std::optional<EtcdReserve> etcd_reserve_;  // Only with a managed etcd.
   std::unique_ptr<managed_etcd::ManagedEtcd> etcd_;
   std::unique_ptr<managed_etcd::VoterDisks> voter_disks_;
+  std::unique_ptr<ObstacleFinder> finder_;  // Only with a managed etcd.
   node::PeerDirectory peer_directory_;
   std::unique_ptr<peer::HttpPeers> peers_;
   std::unique_ptr<HttpUrlProber> url_prober_;

@@ -56,6 +56,8 @@ class MemberBootstrap {
   virtual Result<std::string> join_url() const = 0;
   // Says which changed credentials are not in use and why, or returns empty text.
   virtual std::string unapplied() const { return {}; }
+  // Returns sentences that say why this member cannot join the others and what to do, or empty text.
+  virtual std::string obstacle() const { return {}; }
   // Adds the figures that the node does not have.
   virtual void add_numbers(metrics::NodeNumbers& numbers) const = 0;
 };

@@ -175,15 +175,25 @@ Error with_advice_on_view(Error refusal, Tools& tools, const std::string& root) 
   return refusal;
 }
 
+bool is_outdated(Tools& tools, const Place& place) {
+  const auto marker = managed_etcd::read_marker(*tools.disk, place.etcd.data_dir).value_or(std::nullopt);
+  return (marker && marker->disk != place.place.disk) ||
+         managed_etcd::EtcdProcess(*tools.disk, *tools.clock, place.etcd).is_retired();
+}
+
 Error recovery_needs_consent(const std::string& survivor) {
   return make_error(
       ErrorCode::precondition,
-      fmt::format("nothing was changed.\n{}\nWhatever the other voters acknowledged without this one would be lost. If "
-                  "enough voters can be started to form a quorum, do that instead. Otherwise run this command on each "
-                  "surviving voter, and choose the one with the highest term, and among those the highest entry. If a "
-                  "majority has survived, that voter has every acknowledged change. If not, run it on the other "
-                  "members too, whose views may be newer.\nTo go on, add --discard-newer. {}",
-                  survivor, credentials_question));
+      fmt::format(
+          "nothing was changed.\n{}\nWhatever the other voters acknowledged without this one would be lost. If "
+          "they are only stopped, start them instead. If they then wait, for example because the machines were "
+          "restored from copies of different ages, `hansa cluster status` names the voter with the newest data. "
+          "Or run this command on each "
+          "surviving voter, and choose the one with the highest term, and among those the highest entry. If the "
+          "current disks of a majority have survived, that voter has every acknowledged change. If not, run it on the "
+          "other "
+          "members too, whose views may be newer.\nTo go on, add --discard-newer. {}",
+          survivor, credentials_question));
 }
 
 void print_recovery_step(const std::string& line) {
@@ -265,8 +275,12 @@ Result<std::vector<std::string>> recover_cluster(const config::Config& config, C
   const auto summary = summary_of(view.get(), 0);
   const bool needs_choice = !consent.suspend_credentials && (!summary || summary->grants_access);
   const auto contact = bootstrap::read_last_contact(*tools.disk, root);
-  const std::string survivor =
-      advice_if_paired(summary) + describe_survivor(log, summary, contact ? contact->revision : 0);
+  std::string survivor = advice_if_paired(summary) + describe_survivor(log, summary, contact ? contact->revision : 0);
+  if (log && is_outdated(tools, place)) {
+    survivor +=
+        " Warning: this voter's data is known to be outdated, so it does not vote. Use it only if no newer data is "
+        "left.";
+  }
   if (!consent.discard_newer || needs_choice) return recovery_needs_consent(survivor);
   print_recovery_step(survivor);
   managed_etcd::RecoverySource source;

@@ -1,8 +1,11 @@
 """Tests that a cluster tolerates wall-clock jumps, such as corrections by a time server (P10)."""
 
+import contextlib
+import functools
 import json
 import os
 import signal
+import subprocess
 import time
 
 import pytest
@@ -101,6 +104,80 @@ class OneWrongClock(cluster_testing.TestCase):
             self.set_clock(seconds)
             self.check_pulls()
             self.assertIn('no majority', self.clock_problems(self.wrong)[0])
+
+
+class WrongClockAtBoot(cluster_testing.TestCase):
+    """A machine with an empty clock battery starts its services before NTP has answered."""
+
+    def start(self):
+        if not LIBRARY:
+            hansa_testing.missing_tool('libfaketime is not installed; apt-get install faketime')
+        self.clock = FakeClock(self.directory / 'clock')
+        self.nodes = self.cluster(kind=cluster_testing.DisposableCluster)
+        self.node = self.nodes.nodes[-1]
+        self.node.environment = self.clock.environment()
+        self.certificate = self.node.data / 'cluster/node.crt'
+        saved = self.node.data / 'cluster/cluster.json'
+        self.nodes.wait(lambda: len(json.loads(saved.read_text())['endpoints']) == 3, 60, 'it has saved all voters')
+
+    def boot(self, days):
+        self.nodes.crash([self.node])
+        self.clock.set(f'{days:+}d')
+        self.nodes.start(self.node.number, wait=False)
+
+    def await_explanation(self, days):
+        cause = f'clock is {abs(days)} days {"ahead of" if days > 0 else "behind"} the clock of 127.0.0.1:'
+        self.nodes.wait(lambda: cause in self.node.get('/readyz')[1].decode(), 60, 'readiness names the clock')
+        self.assertIn(cause, self.nodes.hansa('cluster', 'status', self.node.config, check=False).stdout)
+        self.nodes.wait(lambda: cause in self.node.log.read_text(), 10, 'the log names the clock')
+
+    def set_clock_and_push(self, tag):
+        self.clock.set('+0')
+        self.nodes.wait(self.node.is_ready, 60, 'the member has joined')
+        with contextlib.closing(cluster_testing.Node(self.node.url, 30.0)) as client:
+            self.nodes.wait(lambda: client.push_image('clock/app', tag), 30, 'a push through the member')
+        self.assertNotIn('cluster recover', self.node.log.read_text())
+
+    def test_the_member_keeps_its_certificate_names_the_clock_and_joins_once_it_is_right(self):
+        self.start()
+        before = self.certificate.read_bytes()
+        for days in (-3000, 400, 70):
+            self.boot(days)
+            if days == 70:  # The renewal seems due, but all certificates are valid.
+                self.nodes.wait(self.node.is_ready, 60, 'the member has joined')
+            else:
+                self.await_explanation(days)
+            self.set_clock_and_push(f'v{days}')
+            self.assertEqual(self.certificate.read_bytes(), before)
+
+    @pytest.mark.nightly
+    def test_a_member_that_boots_before_the_others_stays_acceptable_to_them(self):
+        self.start()
+        for days in (-3000, 400):
+            self.nodes.crash()
+            self.boot(days)
+            self.nodes.wait(lambda: self.node.etcd_pid, 60, 'it has started etcd')
+            for other in self.nodes.nodes[:-1]:
+                self.nodes.start(other.number, wait=False)
+            self.await_explanation(days)
+            self.set_clock_and_push(f'v{days}')
+
+    @pytest.mark.nightly
+    def test_a_certificate_that_turns_out_to_have_expired_is_renewed_during_the_start(self):
+        """The machine was off for months, and boots with the time of its shutdown."""
+        self.start()
+        self.nodes.crash([self.node])
+        directory, request = self.certificate.parent, self.directory / 'request'
+        past = os.environ | FakeClock(self.directory / 'past').environment() | {'FAKETIME': '-200d'}
+        openssl = functools.partial(subprocess.run, check=True, capture_output=True, cwd=directory, env=past)
+        openssl(f'openssl x509 -x509toreq -in node.crt -key node.key -copy_extensions copy -out {request}'.split())
+        issue = f'openssl x509 -req -in {request} -CA ca.crt -CAkey ca.key -copy_extensions copy -days 90 -out node.crt'
+        openssl(issue.split())
+        expired = self.certificate.read_bytes()
+        self.boot(-190)
+        self.nodes.wait(lambda: 'waiting for the metadata' in self.node.log_tail(5), 60, 'the others refuse it')
+        self.assertEqual(self.certificate.read_bytes(), expired)
+        self.set_clock_and_push('v1')
 
 
 class WallClock(cluster_testing.TestCase):
