@@ -2,7 +2,8 @@
 """Checks that features cost nothing until they are configured.
 
 It measures the memory of an idle node and the CPU time of a manifest GET by tag, beside nginx and, if ZOT_BIN is set,
-zot. ./dev bench measures both among many other cases.
+zot. --baseline adds an earlier version of Hansa. ./dev bench measures both among many
+other cases.
 """
 
 import statistics
@@ -15,11 +16,16 @@ import summary
 
 HEADING = '## Idle memory and the cost of a request'
 SETTLE_SECONDS, ROUNDS, SECONDS = 3, 5, 1
-CPU_BAR, LOG_BAR = 1.5, 1.25
+CPU_BAR, LOG_BAR, BASELINE_BAR = 1.5, 1.25, 1.05
 QUIET_HANSA, QUIET_NGINX = 'hansa without the access log', 'nginx without the access log'
 
 
-def table(memory, private, cpu, rate):
+def table(memory, private, cpu, rate, earlier):
+    changes = ''.join(
+        f'With the access log, it is {cpu["hansa"] / cpu[f"hansa {name}"]:.2f}x that of {name} '
+        f'(target {BASELINE_BAR}x).\n'
+        for name in earlier
+    )
     lines = ''.join(
         f'| {name} | {memory[name]:.1f} | {private[name]:.1f} | {cpu[name]:.1f} | '
         f'{cpu[name] / cpu["nginx"]:.2f}x | {rate[name]:,.0f} |\n'
@@ -35,15 +41,18 @@ Private memory (`RssAnon`) is the resident memory without the code of the progra
 |---|---|---|---|---|---|
 {lines}
 The access log raises Hansa's CPU time to {cpu['hansa'] / cpu[QUIET_HANSA]:.2f}x (target {LOG_BAR}x).
-"""
+{changes}"""
 
 
-def measure(directory):
+def measure(directory, earlier):
     peers = []
     try:
         for start in servers.starters():
             if start is not servers.start_registry:
                 peers.append(start(directory))
+        for name, program in earlier.items():
+            peers.append(servers.start_hansa(directory, 'hansa-earlier', program=program))
+            peers[-1].name = f'hansa {name}'
         peers.append(servers.start_hansa(directory, 'hansa-quiet', log={'level': 'warn'}))
         peers.append(servers.start_nginx(directory, 'nginx-quiet', logs=False))
         peers[-2].name, peers[-1].name = QUIET_HANSA, QUIET_NGINX
@@ -72,8 +81,8 @@ def measure(directory):
                     f'{kind} memory of an idle server', 'MiB', size['hansa'], 'zot', size['zot'], more_is_better=False
                 )
             )
-    return table(memory, private, cpu, rate), rows
+    return table(memory, private, cpu, rate, earlier), rows
 
 
 if __name__ == '__main__':
-    summary.run(__doc__, HEADING, 'footprint', measure)
+    summary.run(__doc__, HEADING, 'footprint', measure, has_baseline=True)

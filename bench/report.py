@@ -61,15 +61,21 @@ def replace_section(text, heading):
     PAGE.write_text(whole[:start] + text + ('' if end < 0 else whole[end:]))
 
 
-def run(description, heading, measure):
-    """Runs a benchmark. `measure(directory)` gets a temporary directory and returns the table. Returns true if
-    the table was written to the document."""
+def run(description, heading, measure, has_baseline=False):
+    """Runs a benchmark. `measure(directory)` gets a temporary directory and returns the table. With `has_baseline`,
+    it also gets {name: program} of an earlier binary, if there is one. Returns true if the table was written to the
+    document."""
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--write', action='store_true', help='update the table in docs/benchmarks.md')
-    options = parser.parse_args()
+    if has_baseline:
+        parser.add_argument('--baseline', type=pathlib.Path, metavar='BINARY', help='./dev also accepts a commit')
+        parser.add_argument('--baseline-name', default='baseline', metavar='TEXT', help='its name in the table')
+    options, more = parser.parse_args(), []
+    if has_baseline:
+        more.append({options.baseline_name: options.baseline.resolve()} if options.baseline else {})
     directory = pathlib.Path(tempfile.mkdtemp(prefix='hansa-bench-'))
     try:
-        text = measure(directory)
+        text = measure(directory, *more)
     except cluster_testing.tool.ClusterError as problem:
         sys.exit(f'{sys.argv[0]}: {problem}')
     finally:

@@ -44,15 +44,15 @@ class Row:
         return f'{factor:.{0 if factor >= 10 else 1}f}x {"better" if self.advantage > 1 else "worse"}'
 
 
-def run(description, heading, benchmark, measure):
+def run(description, heading, benchmark, measure, **options):
     """Like report.run(), for a `measure` that returns the table and the rows for the overview."""
     rows = []
 
-    def table(directory):
-        text, rows[:] = measure(directory)
+    def table(*arguments):
+        text, rows[:] = measure(*arguments)
         return text
 
-    if report.run(description, heading, table):
+    if report.run(description, heading, table, **options):
         record(benchmark, rows)
 
 

@@ -20,8 +20,10 @@ class SimLog final : public Logger {
     if (!prefix_.empty()) line += prefix_ + " ";
     line += message;
     for (const auto& field : fields) {
+      if (field.key.empty()) continue;
       line += " " + std::string(field.key) + "=";
       if (const auto* text = std::get_if<std::string>(&field.value)) line += *text;
+      if (const auto* text = std::get_if<std::string_view>(&field.value)) line += *text;
       if (const auto* number = std::get_if<std::uint64_t>(&field.value)) line += std::to_string(*number);
       if (const auto* number = std::get_if<std::int64_t>(&field.value)) line += std::to_string(*number);
       if (const auto* flag = std::get_if<bool>(&field.value)) line += *flag ? "true" : "false";

@@ -90,6 +90,9 @@ Result<void> Application::start() {
     HANSA_TRY(audit_, ServerLog::open(clock_, {.level = LogLevel::info, .file = config_.audit_output, .text = false}));
   }
   log_watch_.emplace(log_, audit_.get());
+  if (audit_) audit_limit_.emplace(clock_, *audit_);
+  metrics_ = std::make_unique<metrics::ServerMetrics>(metrics::BuildInfo{
+      .version = std::string(program_version), .spec_version = std::string(config::spec_version), .commit = ""});
   watch_ = FileWatch::open();
   if (watch_->descriptor() < 0) {
     log_.warn("failed to start inotify; polling for changed files instead (raise fs.inotify.max_user_instances)");
@@ -117,7 +120,7 @@ Result<void> Application::start() {
 }
 
 Result<void> Application::start_extensions() {
-  const auth::Audit audit(audit_.get());
+  const auth::Audit audit(audit_.get(), audit_limit_ ? &*audit_limit_ : nullptr);
   logins_.emplace(clock_, *random_, log_, audit, auth::AuthSettings());
   host_.emplace(SystemPorts{*disk_, clock_, *random_, *loops_, log_}, audit, *node_, *logins_,
                 std::bind_front(&api::Startup::set_activity, &startup_), [this] { return should_abort_start(); });
@@ -125,12 +128,17 @@ Result<void> Application::start_extensions() {
     if (type->make != nullptr) extensions_.emplace_back(type, type->make(*host_));
   }
   HANSA_RETURN_IF_ERROR(configure_logins());
-  metrics_ = std::make_unique<metrics::ServerMetrics>(metrics::BuildInfo{
-      .version = std::string(program_version), .spec_version = std::string(config::spec_version), .commit = ""});
   metrics_->set_source([this] { return numbers(); });
   add_process_metrics(metrics_->registry());
   metrics_->registry().before_scrape([this] { log_watch_->export_metrics(metrics_->registry()); });
   metrics_->registry().before_scrape([this] { export_jobs(node_->catalog(), metrics_->registry()); });
+  const auto suppressed =
+      metrics_->registry().counter("hansa_audit_suppressed_lines_total",
+                                   "Lines of refused requests that the audit log omitted because of their rate");
+  if (audit_limit_) {
+    metrics_->registry().before_scrape(
+        [this, suppressed] { suppressed.advance_to(static_cast<double>(audit_limit_->suppressed())); });
+  }
   metrics_->registry().before_scrape([this] { metrics::export_downloads(metrics_->registry(), traffic_); });
   endpoints_.emplace(metrics_->registry(), &node_->registry(),
                      std::bind_front(&node::Node::cluster_status, node_.get()), api::distribution::routes());
@@ -157,6 +165,7 @@ Result<void> Application::answer_during_startup() {
 }
 
 bootstrap::ClusterEnvironment Application::cluster_environment() {
+  const auto on_waits = [this](const io::RequestTrace& trace) { metrics_->requests().waited(trace); };
   return {.disk = *disk_,
           .clock = clock_,
           .random = *random_,
@@ -164,7 +173,8 @@ bootstrap::ClusterEnvironment Application::cluster_environment() {
           .log = log_,
           .traffic = traffic_,
           .pacer = pacer_.get(),
-          .certificates = certificates_};
+          .certificates = certificates_,
+          .on_waits = on_waits};
 }
 
 Result<void> Application::open_cluster() {
@@ -317,6 +327,8 @@ void Application::serve_api() {
       .cluster = endpoints_->status,
       .audit = audit_.get()};
   services.catalog = &node_->catalog();
+  services.audit_limit = audit_limit_ ? &*audit_limit_ : nullptr;
+  services.random = random_.get();
   services.pacer = pacer_.get();
   services.hydrate_blobs = std::bind_front(&Hydration::applies_to, &hydration_);
   services.space_advice = std::bind_front(node::advice_for_full_disk, std::ref(*node_));
@@ -417,6 +429,7 @@ void Application::run() {
     // Check the deadline on every iteration, so that a stream of events cannot postpone the reload or the poll.
     const io::MonotonicTime now = clock_.monotonic();
     heap.trim_if_due(now);
+    if (audit_limit_) audit_limit_->report_if_due();
     if (now >= next) {
       if (changed) {
         changed.reset();

@@ -121,6 +121,8 @@ class Application {
   std::unique_ptr<ServerLog> audit_;  // Null if there is no audit log.
   std::optional<LogWatch> log_watch_;
   std::optional<problems::Watch> credentials_watch_;  // Of cluster_.
+  std::optional<auth::RefusalLimit> audit_limit_;     // Set if there is an audit log.
+  std::unique_ptr<metrics::ServerMetrics> metrics_;
   std::unique_ptr<io::Random> random_;
   std::unique_ptr<io::Disk> disk_;
   io::Traffic traffic_;
@@ -139,7 +141,6 @@ class Application {
   std::optional<Host> host_;
   std::vector<std::pair<const ExtensionType*, std::unique_ptr<Extension>>> extensions_;
   std::optional<Endpoints> endpoints_;
-  std::unique_ptr<metrics::ServerMetrics> metrics_;
   std::atomic<bool> ready_ = false;
   StartNotifier notifier_{log_};
   bool waits_for_members_ = false;       // The start cannot end before other members have started.

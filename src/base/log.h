@@ -22,8 +22,8 @@ class ProblemTable;
 enum class LogLevel : std::uint8_t { debug, info, warn, error };
 
 struct LogField {
-  std::string_view key;
-  std::variant<std::int64_t, std::uint64_t, double, bool, std::string> value;
+  std::string_view key;  // A logger omits a field whose key is empty.
+  std::variant<std::int64_t, std::uint64_t, double, bool, std::string, std::string_view> value;
 
   LogField(std::string_view k, std::string_view v) : key(k), value(std::string(v)) {}
   LogField(std::string_view k, const char* v) : key(k), value(std::string(v)) {}
@@ -34,6 +34,17 @@ struct LogField {
   LogField(std::string_view k, long v) : key(k), value(static_cast<std::int64_t>(v)) {}
   LogField(std::string_view k, unsigned long v) : key(k), value(static_cast<std::uint64_t>(v)) {}
   LogField(std::string_view k, double v) : key(k), value(v) {}
+
+  // Returns a field that does not copy `text`, for lines that every request writes. It is omitted if `text` is empty.
+  static LogField view(std::string_view key, std::string_view text) {
+    LogField field(text.empty() ? std::string_view() : key, false);
+    field.value.emplace<std::string_view>(text);
+    return field;
+  }
+  static LogField only_if(bool condition, LogField field) {
+    if (!condition) field.key = {};
+    return field;
+  }
 };
 
 using LogFields = std::initializer_list<LogField>;

@@ -235,7 +235,10 @@ class Downloader::Reader final : public StreamingReader {
 };
 
 Downloader::Downloader(Environment& environment, blob::Cache& cache, Fills& fills)
-    : environment_(environment), cache_(cache), fills_(fills), hashes_(checksums_, bucket_stall_timeout) {}
+    : environment_(environment),
+      cache_(cache),
+      fills_(fills),
+      hashes_(checksums_, bucket_stall_timeout, io::Phase::bucket) {}
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> Downloader::open(Object object, std::vector<Span> spans,
                                                                      bool open_ended, std::string client) {

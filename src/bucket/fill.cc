@@ -93,7 +93,8 @@ io::Task<Result<std::size_t>> Fill::read(std::uint64_t offset, Bytes out) {
 }
 
 io::Task<Result<void>> Fill::await_written(std::uint64_t offset) {
-  return progressed_.wait([this, offset] {
+  const io::InPhase phase(co_await io::current_context(), io::Phase::bucket);
+  co_return co_await progressed_.wait([this, offset] {
     mutex_.assume_held();
     return outcome_ || available(offset) > 0;
   });
@@ -115,13 +116,15 @@ io::Task<Result<std::size_t>> Fill::read_when_written(std::uint64_t offset, Byte
 }
 
 io::Task<Result<void>> Fill::await_hashed(std::uint64_t count) {
-  return progressed_.wait([this, count] {
+  const io::InPhase phase(co_await io::current_context(), io::Phase::bucket);
+  co_return co_await progressed_.wait([this, count] {
     mutex_.assume_held();
     return outcome_ || hashed_ >= count;
   });
 }
 
 io::Task<Result<void>> Fill::await_end() {
+  const io::InPhase phase(co_await io::current_context(), io::Phase::bucket);
   HANSA_CO_RETURN_IF_ERROR(co_await progressed_.wait([this] {
     mutex_.assume_held();
     return outcome_.has_value();

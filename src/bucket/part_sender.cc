@@ -65,6 +65,7 @@ io::Task<void> PartSender::put(io::SharedBytes body, std::size_t index, bool& en
 }
 
 io::Task<Result<void>> PartSender::await_at_most(std::size_t limit) {
+  const io::InPhase phase(co_await io::current_context(), io::Phase::bucket);
   HANSA_CO_RETURN_IF_ERROR(co_await changed_.wait([this, limit] {
     mutex_.assume_held();
     return in_flight_ <= limit;

@@ -45,6 +45,7 @@ class Prefetcher::Request {
 
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) {
     const std::size_t at = offset - span.offset;
+    const io::InPhase phase(co_await io::current_context(), io::Phase::bucket);
     HANSA_CO_RETURN_IF_ERROR(co_await progressed_.wait([this, at] {
       mutex_.assume_held();
       return received_ > at || error_;

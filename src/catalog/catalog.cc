@@ -155,6 +155,7 @@ io::Task<Result<void>> detail::visit_view(Catalog& catalog, Freshness freshness,
 }
 
 io::Task<Result<meta::BarrierResult>> Catalog::barrier() {
+  const io::InPhase phase(co_await io::current_context(), io::Phase::barrier);
   const std::int64_t began = clock_.boot().since_boot.count();
   auto passed = co_await store_.barrier();
   if (passed) {
@@ -167,6 +168,7 @@ io::Task<Result<meta::BarrierResult>> Catalog::barrier() {
 
 io::Task<Result<void>> Catalog::await_stable(std::string_view scope, Revision revision) {
   if (is_stable(scope, revision)) co_return {};
+  const io::InPhase phase(co_await io::current_context(), io::Phase::peer);
   co_return co_await leases_.load()->await_stable(scope, revision);
 }
 
@@ -182,6 +184,7 @@ bool Catalog::passed_within(io::Duration span) const {
 }
 
 io::Task<Result<Submitted>> Catalog::submit(Change change) {
+  const io::InPhase phase(co_await io::current_context(), io::Phase::commit);
   Submission submission(*this, change);
   co_return co_await submission.run();
 }

@@ -54,7 +54,8 @@ io::Task<Result<std::optional<catalog::ManifestState>>> PeerManifestLookup::find
   const std::string arguments =
       Json{{"repository", repository.text()}, {"reference", oci::to_string(reference)}}.dump();
   io::TaskContext& context = co_await io::current_context();
-  io::TaskScope scope(context.executor());
+  const io::InPhase phase(context, io::Phase::peer);
+  io::TaskScope scope(context);
   FirstAnswer first;
   const auto members = members_.members();
   for (const auto* member : cluster::some_peers(members, members_.self(), static_cast<std::uint64_t>(now()))) {

@@ -139,7 +139,8 @@ io::Task<std::optional<std::string>> RecordReader::ask_peers(const std::string& 
     co_return std::nullopt;
   const std::string arguments = format_json({{"key", key}});
   io::TaskContext& context = co_await io::current_context();
-  io::TaskScope scope(context.executor());
+  const io::InPhase phase(context, io::Phase::peer);
+  io::TaskScope scope(context);
   std::optional<std::string> first;
   const auto members = cluster_->members->members();
   for (const auto* member :

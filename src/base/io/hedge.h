@@ -42,7 +42,7 @@ Task<Result<T>> hedged(std::optional<Duration> delay, HedgedRequest<T> first, He
   detail::Race<T> race;
   TaskContext& outer = co_await current_context();
   race.of_first.emplace(outer.executor(), &outer);
-  TaskScope of_second(outer.executor());
+  TaskScope of_second(outer);
   std::optional<TimerId> timer;
   if (delay)
     timer = outer.executor().start_timer(*delay, [&] { of_second.spawn("second request", race.run_second(second)); });

@@ -22,6 +22,7 @@ namespace detail {
 class LateCancellation final : private Waiting {
  public:
   LateCancellation(TaskContext& parent, Duration delay) : parent_(parent), context_(parent.executor()), delay_(delay) {
+    context_.continue_request_of(parent_);
     parent_.begin_wait(*this);
     if (parent_.cancelled()) cancel_wait();
   }

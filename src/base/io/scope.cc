@@ -18,6 +18,7 @@ RootTask TaskScope::run(TaskScope& scope, std::list<Entry>::iterator entry, Task
 
 void TaskScope::spawn(std::string_view name, Task<void> task) {
   const auto entry = entries_.emplace(entries_.end(), name, executor_);
+  entry->context.set_request_id(request_id_);
   if (cancelled_) entry->context.cancel();
   RootTask root = run(*this, entry, std::move(task));
   root.handle.promise().context = &entry->context;

@@ -19,6 +19,8 @@ namespace hansa::io {
 class TaskScope {
  public:
   explicit TaskScope(Executor& executor) : executor_(executor) {}
+  // For tasks that help the task of `owner` and end before it. They pass on the ID of its request.
+  explicit TaskScope(const TaskContext& owner) : executor_(owner.executor()), request_id_(owner.request_id()) {}
   ~TaskScope();
   TaskScope(const TaskScope&) = delete;
   TaskScope& operator=(const TaskScope&) = delete;
@@ -49,6 +51,7 @@ class TaskScope {
   void finished(std::list<Entry>::iterator entry);
 
   Executor& executor_;
+  const std::string_view request_id_;
   std::list<Entry> entries_;
   std::list<Work> when_empty_;
   bool cancelled_ = false;

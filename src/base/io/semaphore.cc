@@ -62,6 +62,7 @@ Work Semaphore::queue(Completion<bool> completion) {
 }
 
 Task<Result<void>> Semaphore::wait() {
+  const InPhase phase(co_await current_context(), Phase::queue);
   auto turn = wait_for<bool>([this](Completion<bool> completion) { return queue(std::move(completion)); });
   const bool acquired = co_await turn;
   if (!acquired) co_return make_error(ErrorCode::cancelled, "cancelled while waiting for a permit");

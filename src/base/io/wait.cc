@@ -18,6 +18,7 @@ Task<Result<void>> sleep_for(Duration duration) {
 
 Task<void> detail::run_blocking(Pool pool, void (*run)(void*), void* state) {
   TaskContext& context = co_await current_context();
+  const InPhase phase(context, pool == Pool::sync ? std::optional(Phase::disk_sync) : std::nullopt);
   auto wait = wait_for<bool>([&](Completion<bool> completion) -> Work {
     context.executor().run_blocking(pool, [run, state, completion] {
       run(state);

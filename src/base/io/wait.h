@@ -142,7 +142,9 @@ Task<void> yield();
 // Runs `task` so that a cancellation of the caller does not reach it. The task must therefore limit its own time.
 template <class T>
 Task<T> uncancelled(Task<T> task) {
-  TaskContext own((co_await current_context()).executor());
+  const TaskContext& outer = co_await current_context();
+  TaskContext own(outer.executor());
+  own.continue_request_of(outer);
   co_return co_await std::move(task).in(own);
 }
 

@@ -3,10 +3,12 @@
 #include <prometheus/counter.h>
 #include <prometheus/family.h>
 #include <prometheus/gauge.h>
-#include <prometheus/histogram.h>
 #include <prometheus/metric_family.h>
 #include <prometheus/registry.h>
 #include <prometheus/text_serializer.h>
+
+#include <algorithm>
+#include <limits>
 
 #include "base/mutex.h"
 
@@ -22,31 +24,34 @@ void Gauge::set(double value) const {
   impl_->Set(value);
 }
 void Histogram::observe(double value) const {
-  impl_->Observe(value);
-}
-void Summary::observe(double value) const {
-  cell_->count.fetch_add(1, std::memory_order_relaxed);
+  const auto bucket = std::ranges::lower_bound(cell_->bounds, value) - cell_->bounds.begin();
+  cell_->counts[static_cast<std::size_t>(bucket)].fetch_add(1, std::memory_order_relaxed);
   cell_->sum.fetch_add(value, std::memory_order_relaxed);
 }
 
 struct Registry::Impl {
   prometheus::Registry registry;  // Returns the existing metric if it is added again.
-  struct SummaryFamily {
+  struct HistogramFamily {
     std::string help;
-    std::map<Labels, Summary::Cell> cells;
+    std::map<Labels, Histogram::Cell> cells;
   };
   Mutex mutex;
-  std::map<std::string, SummaryFamily> summaries HANSA_GUARDED_BY(mutex);  // By name.
+  std::map<std::string, HistogramFamily> histograms HANSA_GUARDED_BY(mutex);  // By name.
   std::vector<std::function<void()>> refreshes HANSA_GUARDED_BY(mutex);
 };
 
 namespace {
 
-prometheus::ClientMetric exposed(const Labels& labels, const Summary::Cell& cell) {
+prometheus::ClientMetric exposed(const Labels& labels, const Histogram::Cell& cell) {
   prometheus::ClientMetric metric;
   for (const auto& [name, value] : labels) metric.label.push_back({name, value});
-  metric.summary.sample_count = cell.count.load(std::memory_order_relaxed);
-  metric.summary.sample_sum = cell.sum.load(std::memory_order_relaxed);
+  for (std::size_t i = 0; i < cell.counts.size(); ++i) {
+    metric.histogram.sample_count += cell.counts[i].load(std::memory_order_relaxed);
+    auto& bucket = metric.histogram.bucket.emplace_back();
+    bucket.cumulative_count = metric.histogram.sample_count;
+    bucket.upper_bound = i < cell.bounds.size() ? cell.bounds[i] : std::numeric_limits<double>::infinity();
+  }
+  metric.histogram.sample_sum = cell.sum.load(std::memory_order_relaxed);
   return metric;
 }
 
@@ -65,14 +70,15 @@ Gauge Registry::gauge(const std::string& name, const std::string& help, const La
 
 Histogram Registry::histogram(const std::string& name, const std::string& help, const Labels& labels,
                               const std::vector<double>& buckets) {
-  return Histogram(prometheus::BuildHistogram().Name(name).Help(help).Register(impl_->registry).Add(labels, buckets));
-}
-
-Summary Registry::summary(const std::string& name, const std::string& help, const Labels& labels) {
   const MutexLock lock(impl_->mutex);
-  auto& family = impl_->summaries[name];
+  auto& family = impl_->histograms[name];
   family.help = help;
-  return Summary(family.cells[labels]);
+  const auto [entry, is_new] = family.cells.try_emplace(labels);
+  if (is_new) {
+    entry->second.bounds = buckets;
+    entry->second.counts = std::vector<std::atomic<std::uint64_t>>(buckets.size() + 1);
+  }
+  return Histogram(entry->second);
 }
 
 void Registry::before_scrape(std::function<void()> refresh) {
@@ -87,11 +93,11 @@ std::string Registry::render() {
   }
   auto families = impl_->registry.Collect();
   const MutexLock lock(impl_->mutex);
-  for (const auto& [name, family] : impl_->summaries) {
+  for (const auto& [name, family] : impl_->histograms) {
     prometheus::MetricFamily out;
     out.name = name;
     out.help = family.help;
-    out.type = prometheus::MetricType::Summary;
+    out.type = prometheus::MetricType::Histogram;
     for (const auto& [labels, cell] : family.cells) out.metric.push_back(exposed(labels, cell));
     families.push_back(std::move(out));
   }

@@ -34,10 +34,11 @@ TEST(DownloadMetrics, FollowTheBacklogAndListEveryReasonForACut) {
 
 TEST(ServerMetrics, CountsRequestsByMethodAndCode) {
   ServerMetrics metrics(build());
-  metrics.request("GET", 200, 0.01, "a/b");
-  metrics.request("GET", 200, 0.6, "a/b");
-  metrics.request("PUT", 201, 0.01, "");
-  metrics.request("BREW", 405, 0.01, "");
+  metrics.requests().handled("GET", 200, 0.05);
+  metrics.requests().handled("GET", 200, 0.6);
+  metrics.requests().handled("PUT", 201, 0.01);
+  metrics.requests().handled("BREW", 405, 0.01);
+  for (const char* repository : {"a/b", "a/b", "", ""}) metrics.repositories().request(repository, 0.01, {}, false);
   const std::string text = metrics.render();
   EXPECT_TRUE(has_line(text, R"(zot_http_requests_total{code="200",method="GET"} 2)")) << text;
   EXPECT_TRUE(has_line(text, R"(zot_http_requests_total{code="201",method="PUT"} 1)"));
@@ -50,9 +51,9 @@ TEST(ServerMetrics, CountsRequestsByMethodAndCode) {
 
 TEST(ServerMetrics, CountsDownloadsAndUploadsByRepository) {
   ServerMetrics metrics(build());
-  metrics.download("r");
-  metrics.download("r");
-  metrics.upload("s");
+  metrics.repositories().download("r", {});
+  metrics.repositories().download("r", {});
+  metrics.repositories().upload("s", {});
   const std::string text = metrics.render();
   EXPECT_TRUE(has_line(text, R"(zot_repo_downloads_total{repo="r"} 2)")) << text;
   EXPECT_TRUE(has_line(text, R"(zot_repo_uploads_total{repo="s"} 1)"));
@@ -60,11 +61,27 @@ TEST(ServerMetrics, CountsDownloadsAndUploadsByRepository) {
 
 TEST(ServerMetrics, ManyRepositoriesShareOneLabel) {
   ServerMetrics metrics(build());
-  for (std::size_t i = 0; i < max_repository_labels + 50; ++i) metrics.download("r" + std::to_string(i));
+  for (std::size_t i = 0; i < max_repository_labels + 50; ++i) {
+    metrics.repositories().download("r" + std::to_string(i), {});
+  }
   const std::string text = metrics.render();
   EXPECT_TRUE(has_line(text, R"(zot_repo_downloads_total{repo="_other"} 50)"));
   EXPECT_TRUE(has_line(text, R"(zot_repo_downloads_total{repo="r999"} 1)"));
   EXPECT_EQ(text.find(R"(repo="r1000")"), std::string::npos);
+}
+
+TEST(RepositoryMetrics, IdleRepositoriesGiveUpTheirLabels) {
+  RepositoryMetrics metrics;
+  const io::MonotonicTime start;
+  for (std::size_t i = 0; i < max_repository_labels; ++i) metrics.download("r" + std::to_string(i), start);
+  metrics.download("r7", start + max_idle_label / 2);
+  metrics.download("early", start + max_idle_label / 2);
+  metrics.download("late", start + max_idle_label);
+  EXPECT_TRUE(metrics.render().ends_with(R"( counter
+zot_repo_downloads_total{repo="_other"} 1
+zot_repo_downloads_total{repo="late"} 1
+zot_repo_downloads_total{repo="r7"} 2
+)"));
 }
 
 TEST(ServerMetrics, NodeNumbersAreReadAtEachScrape) {
@@ -150,8 +167,9 @@ TEST(ServerMetrics, CountsConcurrentUpdates) {
   ServerMetrics metrics(build());
   const auto work = [&] {
     for (int i = 0; i < 1000; ++i) {
-      metrics.request("GET", 200, 0.001, "r" + std::to_string(i % 5));
-      metrics.download("r");
+      metrics.requests().handled("GET", 200, 0.001);
+      metrics.repositories().request("r" + std::to_string(i % 5), 0.001, {}, false);
+      metrics.repositories().download("r", {});
     }
   };
   {

@@ -1,34 +1,9 @@
 #include "base/metrics/server_metrics.h"
 
-#include <algorithm>
-
 namespace hansa::metrics {
-namespace {
-
-// "OTHER" covers all remaining methods, so that clients cannot create labels.
-constexpr std::array<std::string_view, 8> method_names = {"GET",   "HEAD",   "POST",    "PUT",
-                                                          "PATCH", "DELETE", "OPTIONS", "OTHER"};
-// Seconds. zot has only 0.05, 0.5, 1, 5, 30, 60 and 600, which are too far apart for percentiles.
-const std::vector<double> method_buckets = {0.001, 0.005, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 600};
-
-std::size_t index_of(std::string_view method) {
-  const auto found = std::ranges::find(method_names, method);
-  return found == method_names.end() ? method_names.size() - 1 : static_cast<std::size_t>(found - method_names.begin());
-}
-
-}  // namespace
 
 ServerMetrics::ServerMetrics(const BuildInfo& build)
-    : repository_latency_([this](const Labels& labels) {
-        return registry_.summary("zot_http_repo_latency_seconds", "Request latency in seconds, by repository", labels);
-      }),
-      downloads_([this](const Labels& labels) {
-        return registry_.counter("zot_repo_downloads_total", "Manifests pulled, by repository", labels);
-      }),
-      uploads_([this](const Labels& labels) {
-        return registry_.counter("zot_repo_uploads_total", "Manifests pushed, by repository", labels);
-      }),
-      sent_(registry_.counter("hansa_blob_sent_bytes_total", "Blob bytes sent to clients")),
+    : sent_(registry_.counter("hansa_blob_sent_bytes_total", "Blob bytes sent to clients")),
       received_(registry_.counter("hansa_body_received_bytes_total", "Request body bytes received from clients")),
       stale_answers_(registry_.counter(
           "hansa_stale_answers_total",
@@ -42,39 +17,6 @@ ServerMetrics::ServerMetrics(const BuildInfo& build)
       .gauge("hansa_info", "Build information in the labels; the value is always 1",
              {{"version", build.version}, {"commit", build.commit}})
       .set(1);
-  for (const auto name : method_names) {
-    latencies_.push_back(registry_.histogram("zot_http_method_latency_seconds",
-                                             "Request latency in seconds, by HTTP method",
-                                             {{"method", std::string(name)}}, method_buckets));
-  }
-}
-
-Counter ServerMetrics::requests_of(std::size_t method, int status) {
-  auto& slot = requests_[method][static_cast<std::size_t>(status)];
-  if (const Counter* known = slot.load(std::memory_order_acquire)) return *known;
-  const MutexLock lock(mutex_);
-  if (const Counter* known = slot.load(std::memory_order_acquire)) return *known;
-  request_counters_.push_back(std::make_unique<Counter>(
-      registry_.counter("zot_http_requests_total", "HTTP requests completed, by method and status code",
-                        {{"method", std::string(method_names[method])}, {"code", std::to_string(status)}})));
-  slot.store(request_counters_.back().get(), std::memory_order_release);
-  return *request_counters_.back();
-}
-
-void ServerMetrics::request(std::string_view method, int status, double seconds, const std::string& repository) {
-  const std::size_t index = index_of(method);
-  requests_of(index, std::clamp(status, 0, static_cast<int>(max_status) - 1)).add();
-  latencies_[index].observe(seconds);
-  static const std::string no_repository = "N/A";
-  repository_latency_.of(repository.empty() ? no_repository : repository).observe(seconds);
-}
-
-void ServerMetrics::download(const std::string& repository) {
-  downloads_.of(repository).add();
-}
-
-void ServerMetrics::upload(const std::string& repository) {
-  uploads_.of(repository).add();
 }
 
 void ServerMetrics::set_gauge(const std::string& name, std::uint64_t value, const std::string& help) {

@@ -6,8 +6,6 @@
 // Thread safety: all methods are thread-safe.
 #pragma once
 
-#include <array>
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -18,7 +16,8 @@
 #include <vector>
 
 #include "base/metrics/metrics.h"
-#include "base/mutex.h"
+#include "base/metrics/repository_metrics.h"
+#include "base/metrics/request_metrics.h"
 
 namespace hansa::metrics {
 
@@ -159,24 +158,18 @@ class ServerMetrics {
  public:
   explicit ServerMetrics(const BuildInfo& build);
 
-  // Records a completed request. `method` is upper case. Pass an empty `repository`, which is labeled "N/A", if the
-  // request has none or it may not exist.
-  void request(std::string_view method, int status, double seconds, const std::string& repository);
-  void download(const std::string& repository);                              // Counts a manifest pull.
-  void upload(const std::string& repository);                                // Counts a manifest push.
+  RequestMetrics& requests() { return requests_; }
+  RepositoryMetrics& repositories() { return repositories_; }
   void sent(std::uint64_t bytes) { sent_.add(static_cast<double>(bytes)); }  // Counts blob bytes sent.
   void stale_answer() { stale_answers_.add(); }  // Counts a response served without a quorum.
   void received(std::uint64_t bytes) { received_.add(static_cast<double>(bytes)); }  // Counts request body bytes.
 
   // Sets the callback that supplies the node's figures at each scrape. Call it once, before the first scrape.
   void set_source(std::function<NodeNumbers()> source);
-  std::string render() { return registry_.render(); }
+  std::string render() { return registry_.render() + repositories_.render(); }
   Registry& registry() { return registry_; }  // For registering further metrics.
 
  private:
-  static constexpr std::size_t methods = 8;  // The known HTTP methods and "OTHER".
-  static constexpr std::size_t max_status = 600;
-  Counter requests_of(std::size_t method, int status);
   // Exports the node's figures. Runs before each scrape.
   void export_node(const NodeNumbers& now);
   void export_replication(const NodeNumbers& now);
@@ -188,14 +181,8 @@ class ServerMetrics {
   void set_counter(const std::string& name, std::uint64_t total, const std::string& help);
 
   Registry registry_;
-  std::vector<Histogram> latencies_;  // Indexed by method.
-  // Entries are created on first use and then read without a lock.
-  std::array<std::array<std::atomic<const Counter*>, max_status>, methods> requests_{};
-  Mutex mutex_;
-  std::vector<std::unique_ptr<Counter>> request_counters_ HANSA_GUARDED_BY(mutex_);
-  PerRepository<Summary> repository_latency_;
-  PerRepository<Counter> downloads_;
-  PerRepository<Counter> uploads_;
+  RequestMetrics requests_{registry_};
+  RepositoryMetrics repositories_;
   Counter sent_;
   Counter received_;
   Counter stale_answers_;

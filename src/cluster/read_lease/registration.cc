@@ -32,6 +32,7 @@ io::Task<Result<meta::BarrierResult>> Registration::begin_read(std::string_view 
   // writes, the view would never catch up with the latest floor.
   const Revision floor = lease_.floor();
   if (leased && tracker_.verified().value() < floor) {
+    const io::InPhase phase(co_await io::current_context(), io::Phase::barrier);
     HANSA_CO_RETURN_IF_ERROR(co_await tracker_.verified().wait(floor, max_wait_for_floor));
     leased = has_lease() && tracker_.verified().value() >= floor;
   }

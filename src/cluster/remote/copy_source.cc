@@ -25,7 +25,9 @@ io::Task<Result<std::size_t>> CopySource::read(Bytes out) {
 io::Task<Result<void>> CopySource::read_stripes() {
   stripes_.resize(std::min<std::uint64_t>(concurrent_stripes * stripe_size, size_ - offset_));
   Result<void> outcome;
-  io::TaskScope reads((co_await io::current_context()).executor());
+  const io::TaskContext& context = co_await io::current_context();
+  const io::InPhase phase(context, io::Phase::peer);
+  io::TaskScope reads(context);
   for (std::size_t at = 0; at < stripes_.size(); at += stripe_size) {
     const Bytes stripe = Bytes(stripes_).subspan(at, std::min(stripe_size, stripes_.size() - at));
     reads.spawn("read a stripe of a blob", read_stripe(offset_ + at, stripe, outcome));

@@ -85,6 +85,7 @@ io::Task<Result<std::vector<catalog::ReplicaReceipt>>> QuorumWriter::replicate(
       {.node = std::move(own.node), .disk = std::move(own.disk), .tick = own.tick}};
   HANSA_CO_TRY(Quorum quorum, begin_quorum());
   if (quorum.is_complete()) co_return receipts;
+  const io::InPhase phase(co_await io::current_context(), io::Phase::replica);
   std::string failures;
   bool only_full_disks = true;
   auto targets = selector_.write_targets(digest);

@@ -131,6 +131,7 @@ bool Relay::delays_client() const {
 
 io::Task<void> Relay::write(ConstBytes bytes) {
   if (failed_) co_return;
+  const io::InPhase phase(co_await io::current_context(), io::Phase::replica);
   body_end_ += bytes.size();
   const io::MonotonicTime before = relays_.ports_.clock.monotonic();
   const bool taken = co_await feed_->write(bytes);

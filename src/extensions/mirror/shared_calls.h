@@ -38,7 +38,8 @@ class SharedCalls {
       co_return co_await call();
     };
     const auto spawn = [this](std::function<io::Task<void>()> task) { context_.spawn("mirror call", std::move(task)); };
-    return calls_.run({std::move(group), std::move(key)}, counted, admit, spawn);
+    const io::InPhase phase(co_await io::current_context(), io::Phase::upstream);
+    co_return co_await calls_.run({std::move(group), std::move(key)}, counted, admit, spawn);
   }
 
  private:

@@ -48,11 +48,14 @@ io::Task<auth::Verdict> LocalLogin::verify(const auth::UserPassword& sent) {
     co_return auth::unauthenticated_error("the password is not that of the htpasswd file");
   }
   if (user == nullptr || (!correct && shared_.of_local_users)) co_return std::nullopt;
-  if (!correct) co_return auth::unauthenticated_error("the password is not that of the local user");
+  const auto refusal = [&](const char* reason) {
+    return auth::refusal_of_user(auth::unauthenticated_error(reason), sent.user);
+  };
+  if (!correct) co_return refusal("the password is not that of the local user");
   if (user->disabled && user->suspended) {
-    co_return auth::unauthenticated_error("a restore has suspended the local user; see hansa suspended list");
+    co_return refusal("a restore has suspended the local user; see hansa suspended list");
   }
-  if (user->disabled) co_return auth::unauthenticated_error("the local user is disabled");
+  if (user->disabled) co_return refusal("the local user is disabled");
   co_return auth::Login{.identity = {.user = user->name, .groups = {}, .method = auth::Method::local},
                         .password_fingerprint = user->login_stamp,
                         .subject = user->id,

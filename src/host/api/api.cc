@@ -16,7 +16,9 @@
 #include "host/api/external_url.h"
 #include "host/api/mode_check.h"
 #include "host/api/operations.h"
+#include "host/api/request_kind.h"
 #include "host/api/spec_error.h"
+#include "net/http/protocol/request_id.h"
 #include "net/http/protocol/text.h"
 #include "net/http/server/client_network.h"
 #include "registry/auth/access.h"
@@ -154,11 +156,13 @@ Result<oci::RepositoryName> repository_of(const RouteTable::Match& match) {
 struct RequestInfo {
   io::MonotonicTime arrived;
   std::string external_url;  // See ChosenUrl.
-  std::string user;
+  LoggedFacts facts;
+  std::optional<metrics::Operation> operation = metrics::Operation::other;  // Empty if the metrics omit the request.
   std::string repository;
   bool cross_origin = false;  // The request is a forbidden cross-origin write.
   bool logged = true;
   bool audited = true;
+  bool is_open = true;  // The request has not passed any check of a permission.
   Caching caching = Caching::never;
   std::chrono::seconds public_lifetime = {};
 };
@@ -169,30 +173,24 @@ class Api {
       : services_(std::move(services)),
         table_(std::move(routes)),
         deny_all_(std::make_shared<DenyAll>()),
-        rate_limiter_(services_.options.rate_limits) {}
+        rate_limiter_(services_.options.rate_limits),
+        request_ids_(services_.random) {
+    for (const Route& route : table_.routes()) operations_.push_back(operation_of(route));
+  }
 
   io::Task<http::Response> handle(http::Request& request) {
-    const io::MonotonicTime start = services_.clock.monotonic();
+    io::TaskContext& context = co_await io::current_context();
+    request.trace = io::RequestTrace(request_ids_.id_for(request.headers), services_.clock);
+    const io::Traced traced(context, &request.trace);
     RequestInfo info;
-    info.arrived = start;
+    info.arrived = services_.clock.monotonic();
     http::Response response = co_await answer(request, info);
-    response.status = final_status(response.status, (co_await io::current_context()).cancelled());
+    response.status = final_status(response.status, context.cancelled());
     finish(request, info, response);
+    identify_response(response, request.trace.id(), services_.options.node);
     // A proxy cannot repeat a body that it sends just as a stopping node closes its idle connections.
     if (services_.started && !services_.started() && http::shows_sign_of_proxy(request)) response.close = true;
-    const io::Duration latency = services_.clock.monotonic() - start;
-    // Labels are permanent and limited in number, so failed requests must not create labels for made-up names.
-    const std::string repository = response.status < 400 ? info.repository : std::string();
-    services_.metrics.request(http::to_string(request.method), response.status,
-                              std::chrono::duration<double>(latency).count(), repository);
-    if (services_.audit != nullptr && info.audited) log_audit(*services_.audit, request, response, info.user);
-    const bool is_download = response.transfer.priority == http::Priority::download;
-    if (!info.logged || (!is_download && !services_.log.enabled(LogLevel::info))) co_return response;
-    response.on_end = [this, start, is_download, user = std::move(info.user)](const http::Request& answered,
-                                                                              const http::Delivery& delivery) {
-      if (is_download) services_.metrics.sent(delivery.bytes);
-      log_access(services_.log, answered, delivery, user, services_.clock.monotonic() - start);
-    };
+    record(request, std::move(info), response);
     co_return response;
   }
 
@@ -209,11 +207,42 @@ class Api {
     services_.log.info("received an admin command", {{"method", http::to_string(request.method)},
                                                      {"path", loggable_target(request)},
                                                      {"statusCode", response.status}});
-    if (services_.audit != nullptr) log_audit(*services_.audit, request, response, "local operator");
+    if (services_.audit != nullptr) log_audit({*services_.audit}, request, response, {.user = "local operator"}, false);
     co_return response;
   }
 
  private:
+  // Reports a request to the metrics and the logs, in part only when its response has ended.
+  void record(const http::Request& request, RequestInfo&& info, http::Response& response) const {
+    const auto seconds = [start = info.arrived](io::MonotonicTime now) {
+      return std::chrono::duration<double>(now - start).count();
+    };
+    if (info.operation) {
+      const io::MonotonicTime now = services_.clock.monotonic();
+      services_.metrics.requests().handled(http::to_string(request.method), response.status, seconds(now));
+      // Labels are limited in number, so failed requests must not create labels for made-up names.
+      if (response.status >= 400) info.repository.clear();
+      services_.metrics.repositories().request(info.repository, seconds(now), now,
+                                               info.operation == metrics::Operation::remove);
+    }
+    const bool is_audited = services_.audit != nullptr && info.audited && !only_reads(request.method);
+    const bool is_logged = info.logged && services_.log.enabled(LogLevel::info);
+    if (is_audited || is_logged) info.facts.digest = digest_of_response(response);
+    if (is_audited) log_audit({*services_.audit, services_.audit_limit}, request, response, info.facts, info.is_open);
+    if (!info.operation && !info.logged) return;
+    const bool is_download = info.logged && response.transfer.priority == http::Priority::download;
+    response.on_end = [this, seconds, is_download, is_logged, start = info.arrived, operation = info.operation,
+                       facts = std::move(info.facts)](const http::Request& answered, const http::Delivery& delivery) {
+      const io::MonotonicTime now = services_.clock.monotonic();
+      if (is_download) services_.metrics.sent(delivery.bytes);
+      if (operation) {
+        services_.metrics.requests().ended(*operation, delivery.status, seconds(now));
+        services_.metrics.requests().waited(answered.trace);
+      }
+      if (is_logged) log_access(services_.log, answered, delivery, facts, now - start);
+    };
+  }
+
   Cors cors() const {
     return {.allow_origin = services_.options.allow_origin,
             .own_urls = *services_.options.external_urls,
@@ -237,6 +266,10 @@ class Api {
       if (path) co_return redirect_to_path(request, *path);
     }
     const bool is_exempt = match.route != nullptr && match.route->is_exempt && match.route->is_exempt(request);
+    if (match.route != nullptr) {
+      const auto index = static_cast<std::size_t>(match.route - table_.routes().data());
+      info.operation = is_exempt ? std::nullopt : operations_[index];
+    }
     if (!is_exempt && (match.route == nullptr || match.route->rate_limited) &&
         !rate_limiter_.admit(request, services_.clock.monotonic())) {
       co_return error_response(make_error(ErrorCode::too_many, Subject::request,
@@ -302,7 +335,9 @@ class Api {
     if (route.need != Need::nothing && call.ticket.empty()) {
       HANSA_CO_TRY(call.caller, co_await services_.authenticator.authenticate(call.credentials));
       call.access = call.caller.access;
-      info.user = call.access.identity().user;
+      if (const auth::Identity& who = call.access.identity(); !who.anonymous()) {
+        info.facts = {.user = who.user, .auth_method = auth::to_string(who.method), .credential = who.credential};
+      }
       if (route.need == Need::push) {
         call.access.set_client(call.credentials.client);
         call.access.options.upload = {.token_fingerprint = auth::fingerprint_of_own_token(call.credentials),
@@ -319,7 +354,8 @@ class Api {
     // 3. Refuse a write that a foreign web page has caused.
     // This also applies to anonymous requests, because a browser can reach registries that the page's author cannot.
     // A cookie counts as a login, because the logout acts on it without authentication.
-    info.cross_origin = is_cross_origin_write(cors(), request, !info.user.empty() || request.headers.get("Cookie"));
+    info.cross_origin =
+        is_cross_origin_write(cors(), request, !info.facts.user.empty() || request.headers.get("Cookie"));
     if (info.cross_origin) {
       co_return make_error(
           ErrorCode::denied, Subject::request,
@@ -339,6 +375,7 @@ class Api {
     }
 
     // 5. Call the handler, such as get_blob() in distribution/blobs.cc.
+    info.is_open = route.need == Need::nothing;
     co_return co_await route.handler(call);
   }
 
@@ -352,7 +389,7 @@ class Api {
       if (call.caller.needs_wider_token) {
         refusal = auth::Refusal::scope;
         error = make_error(ErrorCode::unauthenticated, Subject::request, "the token does not cover this operation");
-      } else if (info.user.empty() && services_.authenticator.enabled()) {
+      } else if (info.facts.user.empty() && services_.authenticator.enabled()) {
         refusal = auth::Refusal::permission;  // An authenticated user may have the permission.
         error = make_error(ErrorCode::unauthenticated, Subject::request, "this operation requires a login");
       }
@@ -384,7 +421,8 @@ class Api {
                            services_.authenticator.challenge(call.credentials, auth::Refusal::permission));
     }
     if (response.status >= 500 && !is_local) {
-      services_.log.error("request failed", {{"method", http::to_string(request.method)},
+      services_.log.error("request failed", {{"request_id", request.trace.id()},
+                                             {"method", http::to_string(request.method)},
                                              {"path", loggable_target(request)},
                                              {"statusCode", response.status},
                                              {"error", describe(error)}});
@@ -409,6 +447,8 @@ class Api {
   const RouteTable table_;
   const std::shared_ptr<const auth::AccessPolicy> deny_all_;
   http::RateLimiter rate_limiter_;
+  http::RequestIds request_ids_;
+  std::vector<std::optional<metrics::Operation>> operations_;  // Parallel to the routes.
 };
 
 std::shared_ptr<Api> make_api(Services services, std::vector<Route> routes) {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/io/clock.h"
+#include "base/io/random.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/metrics/server_metrics.h"
@@ -24,6 +25,7 @@
 #include "net/http/server/rate_limiter.h"
 #include "net/http/server/server.h"
 #include "registry/auth/authenticator.h"
+#include "registry/auth/refusal_limit.h"
 #include "registry/registry.h"
 
 namespace hansa::catalog {
@@ -40,7 +42,7 @@ struct Options {
   // Starts with '/', and is neither "/" nor below "/v2". Empty disables the metrics endpoint.
   std::string metrics_path = "/metrics";
   std::shared_ptr<const ExternalUrls> external_urls = std::make_shared<ExternalUrls>();  // Never null.
-  std::string node = {};  // The member id that /readyz reports. Empty on a single node.
+  std::string node = {};  // The member id that responses name. Empty on a single node.
   http::RateLimits rate_limits = {};
   std::chrono::seconds public_blob_lifetime = {};  // http.publicBlobLifetime. With zero, no blob is public.
 };
@@ -71,7 +73,9 @@ struct Services {
   std::shared_ptr<AdminLimits> admin_limits = std::make_shared<AdminLimits>();
   FirstLoop* first_loop = nullptr;  // Required for long operations and AdminRoute::first_loop (host/api/admin/route.h).
   http::Pacer* pacer = nullptr;     // Null without http.limits.bandwidth.
-  catalog::Catalog* catalog = nullptr;  // The source of the mode. Without it, every route runs.
+  catalog::Catalog* catalog = nullptr;        // The source of the mode. Without it, every route runs.
+  auth::RefusalLimit* audit_limit = nullptr;  // If null, the lines of refused changes have no limit.
+  io::Random* random = nullptr;  // For the IDs of requests. If null, every process generates the same ones.
 };
 
 // Returns the handler for the network. It serves /livez, /readyz, /startupz, the metrics, and `routes` except those

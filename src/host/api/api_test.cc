@@ -180,7 +180,7 @@ TEST_F(ApiTest, PreflightNeedsNoLogin) {
   EXPECT_EQ(header(response, "Access-Control-Allow-Origin"), "*");
   EXPECT_EQ(header(response, "Allow"), "GET, HEAD, PUT, DELETE, OPTIONS");
   EXPECT_EQ(header(response, "Access-Control-Allow-Headers"),
-            "Authorization,content-type,X-ZOT-API-CLIENT,Accept,Cache-Control");
+            "Authorization,content-type,X-ZOT-API-CLIENT,Accept,Cache-Control,X-Request-Id,traceparent");
   EXPECT_FALSE(response.headers.get("Access-Control-Allow-Credentials"));
   EXPECT_EQ(fixture.send(Method::options, "/v2/a/blobs/x").status, 204);
   EXPECT_EQ(fixture.send(Method::options, "/nothing").status, 404);
@@ -295,7 +295,7 @@ TEST_F(ApiTest, TheAccessLogMasksCredentials) {
 TEST_F(ApiTest, AccessLogTruncatesLongClientInput) {
   const std::string long_value(3000, '\xff');
   testing::Fields fields = {{"Accept", "x"}, {"User-Agent", std::string(300, 'u')}};
-  for (int i = 0; i < 20; ++i) fields.emplace_back("X-" + std::to_string(i), long_value);
+  for (int i = 0; i < 20; ++i) fields.emplace_back("Via", long_value);
   fixture.get("/v2/a/tags/list?n=3&last=" + std::string(15'000, 'l'), fields);
   ASSERT_EQ(fixture.log.lines.size(), 1U);
   auto& line = fixture.log.lines[0];

@@ -41,7 +41,7 @@ void add_cors(const Cors& cors, http::Response& response) {
   const bool any = cors.allow_origin.empty() || cors.allow_origin == "*";
   response.headers.set("Access-Control-Allow-Origin", any ? "*" : cors.allow_origin);
   // A web page needs these headers to delete images and to page through lists.
-  response.headers.set("Access-Control-Expose-Headers", "Docker-Content-Digest,Link,ETag");
+  response.headers.set("Access-Control-Expose-Headers", "Docker-Content-Digest,Link,ETag,X-Request-Id");
   // Browsers reject credentials together with "*".
   if (cors.credentials && !any) response.headers.set("Access-Control-Allow-Credentials", "true");
 }
@@ -55,7 +55,7 @@ http::Response preflight(const Cors& cors, const std::vector<http::Method>& meth
   if (cors.allow_origin.empty()) std::erase_if(offered, [](http::Method method) { return !only_reads(method); });
   response.headers.add("Access-Control-Allow-Methods", method_list(offered));
   response.headers.add("Access-Control-Allow-Headers",
-                       "Authorization,content-type,X-ZOT-API-CLIENT,Accept,Cache-Control");
+                       "Authorization,content-type,X-ZOT-API-CLIENT,Accept,Cache-Control,X-Request-Id,traceparent");
   return response;
 }
 

@@ -29,7 +29,6 @@ Result<http::Response> health(bool good, std::string_view what) {
 io::Task<Result<http::Response>> ready(Call& call) {
   const std::string reason = call.services.unready_reason ? call.services.unready_reason() : std::string();
   HANSA_CO_TRY(http::Response response, health(reason.empty(), "ready: this node " + reason));
-  if (!call.services.options.node.empty()) response.headers.add(std::string(node_header), call.services.options.node);
   // HAProxy lets running requests finish only if a health check fails with 404 (`http-check disable-on-404`).
   if (response.status == 503 && call.request.query.get("unready") == "404") response.status = 404;
   co_return response;

@@ -158,9 +158,13 @@ Json error_json(const Error& error, ErrorDetail detail, std::string_view advice)
 
 http::Response error_response(const Error& error, ErrorDetail detail, std::string_view advice) {
   const SpecError spec = spec_error_of(error);
+  http::Failure failure{.code = spec.code, .message = error.message};
+  if (const auto reason = detail.find("reason"); reason != detail.end()) failure.message += "; " + reason->second;
+  if (error.details && error.details->contains("refusedBy")) failure.refused_by = error.details->at("refusedBy");
   const Json body = {{"errors", Json::array({error_json(error, std::move(detail), advice)})}};
   http::Response response;
   response.status = spec.status;
+  response.failure = std::move(failure);
   response.headers.add("Content-Type", "application/json");
   set_cache_control(response, Caching::never);  // A starting node and a cache node send errors without a route.
   if (spec.status == 429 || spec.status == 503) response.headers.add("Retry-After", std::string(retry_after_seconds));

@@ -24,7 +24,8 @@ SpecError spec_error_of(const Error& error);
 // message without the server's file paths, and for status 500 only a reference to the log. `advice` is appended to it.
 Json error_json(const Error& error, ErrorDetail detail = {}, std::string_view advice = {});
 
-// Returns a response with the body {"errors": [error_json()]}. Statuses 429 and 503 get Retry-After.
+// Returns a response with the body {"errors": [error_json()]}. Statuses 429 and 503 get Retry-After. The logs
+// get the whole message of the error.
 http::Response error_response(const Error& error, ErrorDetail detail = {}, std::string_view advice = {});
 
 }  // namespace hansa::api

@@ -94,6 +94,7 @@ Result<void> BucketBootstrap::open_peers() {
   options.traffic = &env_.traffic;
   options.pacer = env_.pacer;
   options.limits.response_timeout = peer_answer_limit;
+  options.reports = std::make_shared<peer::CallReports>(peer::CallReports{env_.clock, env_.log, env_.on_waits});
   options.tls = peer_tls();
   options.identity_is_host = true;
   auto peers = peer::HttpPeers::make(env_.loops, env_.random, std::move(options),

@@ -230,6 +230,7 @@ peer::PeerOptions ClusterBootstrap::peer_options() const {
   options.traffic = &env_.traffic;
   options.pacer = env_.pacer;
   options.limits.response_timeout = peer_answer_limit;
+  options.reports = std::make_shared<peer::CallReports>(peer::CallReports{env_.clock, env_.log, env_.on_waits});
   if (directory_ && directory_->managed) {
     options.tls = peer::PeerTls{.ca = paths.ca, .certificate = paths.certificate, .key = paths.key};
   } else if (config_.cluster.tls) {

@@ -34,6 +34,7 @@ struct ClusterEnvironment {
   io::Traffic& traffic;
   http::Pacer* pacer;  // Null without http.limits.bandwidth.
   server::CertificateExpiries& certificates;
+  std::function<void(const io::RequestTrace&)> on_waits;  // See peer::CallReports.
 };
 
 class MemberBootstrap {

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <cstdio>
 #include <nlohmann/json.hpp>
 
 #include <absl/time/time.h>
@@ -98,11 +97,16 @@ struct AppendField {
   void operator()(bool value) const { line += value ? "true" : "false"; }
   void operator()(double value) const {
     std::array<char, 32> text{};
-    std::snprintf(text.data(), text.size(), "%.9g", value);
-    const bool number = value - value == 0;  // JSON cannot represent infinity or NaN.
-    line += number || !json ? text.data() : "null";
+    const auto [end, error] = std::to_chars(text.data(), text.data() + text.size(), value, std::chars_format::fixed);
+    if (json && value - value != 0) {
+      line += "null";  // JSON cannot represent infinity or NaN.
+    } else if (error == std::errc()) {
+      line.append(text.data(), end);
+    } else {
+      line.append(text.data(), std::to_chars(text.data(), text.data() + text.size(), value).ptr);
+    }
   }
-  void operator()(const std::string& value) const {
+  void operator()(std::string_view value) const {
     if (json || value.empty() || !std::ranges::all_of(value, is_printable) || value.contains(' ') ||
         value.contains('"')) {
       append_quoted(line, value);
@@ -124,9 +128,10 @@ std::string json_log_line(io::WallTime time, LogLevel level, std::string_view me
   line += R"(","message":)";
   append_quoted(line, message);
   for (const LogField& field : fields) {
-    line += ',';
-    append_quoted(line, field.key);
-    line += ':';
+    if (field.key.empty()) continue;
+    line += ",\"";
+    line += field.key;  // A key is a constant that needs no escaping.
+    line += "\":";
     std::visit(AppendField{.line = line, .json = true}, field.value);
   }
   line += R"(,"caller":)";
@@ -147,7 +152,7 @@ std::string text_log_line(io::WallTime time, LogLevel level, std::string_view me
   line += name;
   line += message;
   for (const LogField& field : fields) {
-    if (field.key == "headers") continue;  // Too long for a terminal.
+    if (field.key.empty() || field.key == "headers") continue;  // The headers are too long for a terminal.
     line += "  " + std::string(field.key) + '=';
     std::visit(AppendField{.line = line, .json = false}, field.value);
   }

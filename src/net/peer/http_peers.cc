@@ -3,6 +3,8 @@
 
 #include <fmt/core.h>
 
+#include "net/http/protocol/request_id.h"
+
 namespace hansa::peer {
 namespace {
 
@@ -63,6 +65,10 @@ Result<std::unique_ptr<HttpPeers>> HttpPeers::make(io::asio::EventLoops& loops, 
 io::Task<Result<http::ClientResponse>> HttpPeers::send_call(const Call& call, const std::string& address,
                                                             const io::PeerRequest& request) {
   HANSA_CO_TRY(http::Headers headers, call_headers(call, secret().current));
+  const io::TaskContext& context = co_await io::current_context();
+  if (!context.request_id().empty())
+    headers.add(std::string(http::request_id_header), std::string(context.request_id()));
+  const io::InPhase phase(context, io::Phase::peer);
   http::ClientRequest message;
   message.method = http::Method::post;
   message.target = std::string(peer_path) + call.verb;

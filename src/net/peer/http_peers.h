@@ -51,6 +51,13 @@ struct PeerTls {
   bool requires_certificate = true;                                // Callers must present a certificate from the CA.
 };
 
+// Where a member reports the calls that it serves for the requests of other members.
+struct CallReports {
+  const io::Clock& clock;
+  Logger& log;
+  std::function<void(const io::RequestTrace&)> on_waits;  // Called on any event loop.
+};
+
 struct PeerOptions {
   io::NodeId self;
   KeyRing secret;              // The cluster secret.
@@ -61,9 +68,10 @@ struct PeerOptions {
                                .max_idle = max_idle_peer_connections,
                                .idle_timeout = peer_idle_timeout,
                                .abandoned_body_bytes = max_abandoned_answer_bytes};
-  io::Traffic* traffic = nullptr;        // Optional counter of body bytes. Must outlive HttpPeers.
-  http::Pacer* pacer = nullptr;          // If null, request bodies are not paced.
-  std::size_t replay_capacity = 65'536;  // The capacity of the ReplayGuard.
+  io::Traffic* traffic = nullptr;                        // Optional counter of body bytes. Must outlive HttpPeers.
+  http::Pacer* pacer = nullptr;                          // If null, request bodies are not paced.
+  std::size_t replay_capacity = 65'536;                  // The capacity of the ReplayGuard.
+  std::shared_ptr<const CallReports> reports = nullptr;  // Optional.
 };
 
 // Returns the "host:port" of a member, or nullopt, which fails the call with ErrorCode::unavailable. It is invoked for

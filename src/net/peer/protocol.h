@@ -7,6 +7,8 @@
 //   409 Hansa-Boot                       The boot nonce is outdated. Retry with this one.
 //   425 Hansa-Error                      The request is a duplicate.
 //
+// A call for the request of a client also has X-Request-Id, which only reaches the log and has no MAC.
+//
 // Field values are percent-encoded to printable ASCII. Requests and replies carry an HMAC-SHA256 of their
 // length-prefixed fields, keyed with the cluster secret. The MAC does not cover bodies. They are protected by TLS, or
 // without TLS only by the checks of the verb itself, such as digests.

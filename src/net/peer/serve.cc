@@ -1,4 +1,5 @@
 // The serving side of HttpPeers.
+#include "net/http/protocol/request_id.h"
 #include "net/peer/http_peers.h"
 #include "net/peer/protocol.h"
 
@@ -43,6 +44,35 @@ io::Task<http::Response> serve_join(JoinHandler join, http::Request* request) {
   http::Response response;
   response.body = std::move(*result);
   co_return response;
+}
+
+// A push or a pull may cause many calls, so only those that help to explain it are logged at the level `info`.
+void log_call(Logger& log, const Call& call, const io::RequestTrace& trace, io::Duration took, const Error* error) {
+  const bool is_notable = call.verb.starts_with("upload.") || took >= io::slow_request ||
+                          (error != nullptr && error->code != ErrorCode::not_found);
+  const LogLevel level = is_notable ? LogLevel::info : LogLevel::debug;
+  if (!log.enabled(level)) return;
+  trace.with_phase_fields([&](auto... phases) {
+    log.write(level, "served a call of another member",
+              {LogField::view("request_id", trace.id()),
+               LogField::view("peer", call.from),
+               LogField::view("verb", call.verb),
+               LogField::view("error", error != nullptr ? error->message : std::string_view()),
+               {"duration_ms", io::precise_milliseconds(took)},
+               std::move(phases)...},
+              std::source_location::current());
+  });
+}
+
+io::Task<Result<io::PeerResponse>> reported(const CallReports& reports, const Call& call, std::string_view request_id,
+                                            io::Task<Result<io::PeerResponse>> work) {
+  io::RequestTrace trace(std::string(request_id), reports.clock);
+  const io::Traced traced(co_await io::current_context(), &trace);
+  const io::MonotonicTime began = reports.clock.monotonic();
+  auto result = co_await std::move(work);
+  reports.on_waits(trace);
+  log_call(reports.log, call, trace, reports.clock.monotonic() - began, result ? nullptr : &result.error());
+  co_return result;
 }
 
 }  // namespace
@@ -124,6 +154,8 @@ io::Task<http::Response> HttpPeers::run(Call call, http::Request* request) {
   if (handler != nullptr) {
     const auto body = call.body ? std::make_shared<BorrowedBody>(request->body) : nullptr;
     auto work = (*handler)(io::NodeId(call.from), {call.verb, call.arguments, body});
+    const std::string_view request_id = http::received_request_id(request->headers);
+    if (options_.reports && !request_id.empty()) work = reported(*options_.reports, call, request_id, std::move(work));
     result = co_await std::move(work);
     if (body != nullptr) body->end();
   }

@@ -1,6 +1,7 @@
 // Records logins and changes to sessions and keys in the audit log (log.audit).
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -8,6 +9,10 @@
 #include "registry/auth/access.h"
 
 namespace hansa::auth {
+
+class RefusalLimit;
+
+inline constexpr std::size_t max_audited_value = 512;  // Bytes.
 
 // The value of AuditEvent::client for a request on the admin socket, which has no IP address.
 inline constexpr const char* admin_socket_address = "admin socket";
@@ -28,14 +33,15 @@ struct AuditEvent {
 // Thread-safe. Copies write to the same log.
 class Audit {
  public:
-  // `log` must outlive this object and its copies. If it is null, events are discarded.
-  explicit Audit(Logger* log = nullptr) : log_(log) {}
-  // Writes one "identity audit" line. Long values are truncated.
+  // The arguments must outlive this object and its copies. If `log` is null, events are discarded.
+  explicit Audit(Logger* log = nullptr, RefusalLimit* limit = nullptr) : log_(log), limit_(limit) {}
+  // Writes one "identity audit" line. Long values are truncated. The limit applies to "login_failed".
   void record(const AuditEvent& event) const;
   Logger* log() const { return log_; }  // For lines of other kinds. May be null.
 
  private:
   Logger* log_;
+  RefusalLimit* limit_;
 };
 
 }  // namespace hansa::auth

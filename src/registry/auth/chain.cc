@@ -105,12 +105,14 @@ bool names_robot(const Credentials& credentials) {
   return after_scheme(*credentials.authorization, "basic").value_or("").starts_with("cm9ib3Qv");
 }
 
-// Returns the user name for the log. A name that the configuration does not know may be a misplaced password or key.
-std::string loggable_user(const Credentials& credentials, const UserDirectory& users) {
+// Returns the user name for the log, or an empty string. An unknown name may be a misplaced password or key.
+std::string known_user(const Credentials& credentials, const Error& refusal, const UserDirectory& users) {
+  if (refusal.details && refusal.details->contains(refused_user_key)) return refusal.details->at(refused_user_key);
   const auto sent = parse_basic(credentials.authorization.value_or(""));
   if (!sent) return {};
-  const bool known = users.password_fingerprint(sent->user) || !users.configured_groups(sent->user).empty();
-  return known ? sent->user : "(not in htpasswd or accessControl.groups)";
+  const bool known = !namespace_of_robot(sent->user).empty() || users.password_fingerprint(sent->user) ||
+                     !users.configured_groups(sent->user).empty();
+  return known ? sent->user.substr(0, max_audited_value) : std::string();
 }
 
 std::vector<std::shared_ptr<PasswordVerifier>> verifiers_in_order(std::shared_ptr<PasswordVerifier> htpasswd,
@@ -315,12 +317,19 @@ std::shared_ptr<Chain::Methods> Chain::current() const {
 
 io::Task<Result<Admission>> Chain::authenticate(const Credentials& credentials) {
   const auto methods = current();
+  const io::TaskContext& context = co_await io::current_context();
+  std::optional<io::InPhase> phase(std::in_place, context, io::Phase::login);
   Result<Admission> admission = co_await methods->authenticate(credentials);
+  phase.reset();  // The fail delay is intended.
   if (admission || admission.error().code != ErrorCode::unauthenticated) co_return admission;
   if (has_authorization(credentials) || admission.error().cause != ErrorCause::no_credentials) {
-    log_.info("refused credentials", {{"client", credentials.address},
-                                      {"user", loggable_user(credentials, *this)},
+    std::string user = known_user(credentials, admission.error(), *this);
+    const bool is_hidden = user.empty() && parse_basic(credentials.authorization.value_or(""));
+    log_.info("refused credentials", {LogField::view("request_id", context.request_id()),
+                                      {"client", credentials.address},
+                                      {"user", is_hidden ? "(not in htpasswd or accessControl.groups)" : user},
                                       {"reason", admission.error().message}});
+    if (io::RequestTrace* trace = context.trace()) trace->refused_login = {std::move(user), admission.error().message};
   }
   if (!has_authorization(credentials)) co_return unauthenticated_error("authentication required");
   // Hansa's own tokens cannot be guessed, and expire in the normal course of a long transfer.

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/io/clock.h"
@@ -50,6 +51,13 @@ struct Login {
 // A login; or nullopt if the credentials are not of this kind, so that the next method is asked; or an error.
 // ErrorCode::unauthenticated refuses the request with 401. Any other error, such as unavailable, is sent as it is.
 using Verdict = Result<std::optional<Login>>;
+
+// A method that has found the user whom it refuses names the user in this detail of the error. Only the log shows it.
+inline constexpr const char* refused_user_key = "user";
+inline Error refusal_of_user(Error refusal, std::string user) {
+  if (refusal.code != ErrorCode::unauthenticated) return refusal;
+  return std::move(refusal).with_details({{refused_user_key, std::move(user)}});
+}
 
 class AuthMethod {
  public:

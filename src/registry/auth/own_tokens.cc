@@ -86,11 +86,13 @@ io::Task<Result<TokenLogin>> OwnTokens::check(std::string_view token, const Cred
   const io::Duration skew = clock_.max_skew();
   const TokenTolerance tolerance{.before_issue = skew, .after_expiry = began_upload ? upload_token_grace : skew};
   HANSA_CO_TRY(const TokenClaims claims, verify_token(token, *key, clock_.wall(), tolerance));
-  HANSA_CO_TRY(std::optional<Login> login, co_await resolve(claims));
-  if (!login) co_return unauthenticated_error("the password, session or API key of the token is no longer valid");
+  Verdict login = co_await resolve(claims);
+  if (login && !*login)
+    login = unauthenticated_error("the password, session or API key of the token is no longer valid");
+  if (!login) co_return refusal_of_user(std::move(login).error(), claims.identity.user);
   auto scope = std::make_shared<TokenScope>();
   scope->add(claims.scope);
-  co_return TokenLogin{.login = *std::move(login), .scope = std::move(scope)};
+  co_return TokenLogin{.login = **std::move(login), .scope = std::move(scope)};
 }
 
 io::Task<Verdict> OwnTokens::resolve(const TokenClaims& claims) const {

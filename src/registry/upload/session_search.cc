@@ -119,7 +119,8 @@ io::Task<SessionSearch::PeerClaims> SessionSearch::collect_claims(Query query, b
       Json{{"repository", query.repository.text()}, {"user", query.user}, {"session", query.id}}.dump();
   PeerClaims replies;
   io::TaskContext& context = co_await io::current_context();
-  io::TaskScope scope(context.executor());
+  const io::InPhase phase(context, io::Phase::peer);
+  io::TaskScope scope(context);
   for (const auto& member : deps_.members.members()) {
     if (member.id == deps_.members.self() || (only_live && !member.alive)) continue;
     scope.spawn("ask a peer for an upload", ask_peer(member, arguments, &replies));

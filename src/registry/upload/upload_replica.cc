@@ -12,8 +12,8 @@ constexpr std::size_t max_catch_up_attempts = 2;
 }  // namespace
 
 UploadReplica::Stream::Stream(UploadReplica& replica, cluster::RelayedUpload upload, catalog::Catalog& catalog,
-                              io::Executor& executor, std::uint64_t offset, std::size_t min_bytes)
-    : replica_(replica), upload_(std::move(upload)), catalog_(catalog), scope_(executor) {
+                              const io::TaskContext& owner, std::uint64_t offset, std::size_t min_bytes)
+    : replica_(replica), upload_(std::move(upload)), catalog_(catalog), scope_(owner) {
   if (replica_.relay_) {
     replica_.relay_->resume(scope_, offset, min_bytes);
   } else {
@@ -45,6 +45,7 @@ void UploadReplica::Stream::replace_failed_relay(std::uint64_t staged_size) {
 
 io::Task<void> UploadReplica::Stream::close() {
   if (replica_.relay_) replica_.relay_->settle();
+  const io::InPhase phase(co_await io::current_context(), io::Phase::replica);
   co_await scope_.join();
 }
 
@@ -58,7 +59,8 @@ io::Task<void> UploadReplica::catch_up(cluster::RelayedUpload upload, std::uint6
     if (!healthy()) begin(upload, relay_ ? relay_->to() : io::NodeId());
     if (!relay_) co_return;
     io::TaskContext& context = co_await io::current_context();
-    io::TaskScope scope(context.executor());
+    const io::InPhase phase(context, io::Phase::replica);
+    io::TaskScope scope(context);
     relay_->catch_up(scope, size);
     co_await scope.join();
   }

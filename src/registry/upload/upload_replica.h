@@ -23,8 +23,8 @@ class UploadReplica {
    public:
     // The body starts at `offset`. If nothing has been relayed yet, a body shorter than `min_bytes` is not relayed.
     // `catalog` serves as the clock. If the replica has no relay, write() keeps trying to start one.
-    Stream(UploadReplica& replica, cluster::RelayedUpload upload, catalog::Catalog& catalog, io::Executor& executor,
-           std::uint64_t offset, std::size_t min_bytes);
+    Stream(UploadReplica& replica, cluster::RelayedUpload upload, catalog::Catalog& catalog,
+           const io::TaskContext& owner, std::uint64_t offset, std::size_t min_bytes);
 
     // Relays bytes that have been appended to the staged file, whose size is now `staged_size`.
     io::Task<void> write(ConstBytes bytes, std::uint64_t staged_size);

@@ -85,7 +85,7 @@ io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSour
   const bool is_final = options.final_digest.has_value();
   const bool has_relay = co_await begin_relay(options);
   io::TaskContext& context = co_await io::current_context();
-  UploadReplica::Stream relay(replica_, relayed_upload(options.resumable), deps_.catalog, context.executor(), start,
+  UploadReplica::Stream relay(replica_, relayed_upload(options.resumable), deps_.catalog, context, start,
                               is_final ? cluster::min_relay_size : 1);
 
   // 3. Write each piece to the staged file and to the relay. Neither replica is synced yet, so a 202 promises no
@@ -127,9 +127,10 @@ io::Task<Result<StoredBlob>> UploadSession::store(oci::Digest digest) {
   const auto relay = replica_.release();
   std::optional<catalog::ReplicaReceipt> relay_receipt;
   io::TaskContext& context = co_await io::current_context();
-  io::TaskScope scope(context.executor());
+  io::TaskScope scope(context);
   if (relay && relay->good()) scope.spawn("finish a relay", finish_relay(relay, digest, size(), &relay_receipt));
   auto stored = co_await deps_.plane.store(*staged_, std::move(digest));
+  const io::InPhase phase(context, io::Phase::replica);
   co_await scope.join();
   if (!stored) co_return stored;
   staged_.reset();

@@ -86,6 +86,7 @@ class CountingStore final : public ObjectStore {
   io::Task<Result<T>> counted(std::string_view operation, io::Task<Result<T>> call,
                               std::optional<ObjectKind> stores = {}) {
     if (stores == ObjectKind::content) uploads_.begin();
+    const io::InPhase phase(co_await io::current_context(), io::Phase::bucket);
     auto result = co_await std::move(call);
     record(operation, result ? nullptr : &result.error(), stores == ObjectKind::content);
     co_return result;

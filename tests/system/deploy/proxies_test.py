@@ -276,5 +276,6 @@ class Proxies(cluster_testing.TestCase):
             for line in (node.directory / 'audit.log').read_text().splitlines()
         ]
         self.assertEqual(
-            {line['clientIP'] for line in lines if line['subject'] == 'admin' and 'clientIP' in line}, {CLIENT_ADDRESS}
+            {line['clientIP'] for line in lines if line.get('subject') == 'admin' and 'clientIP' in line},
+            {CLIENT_ADDRESS},
         )

@@ -191,7 +191,7 @@ class Matrix(hansa_testing.TestCase):
                 file.suffix in ('.cc', '.h')
                 and {'api', 'openid', 'setup', 'ui', 'app'} & set(file.relative_to(hansa_testing.ROOT).parts)
                 and not file.stem.endswith('_test')
-                and file.stem != 'config'
+                and file.stem not in ('config', 'request_kind')  # These name only prefixes.
             ):
                 found = re.findall(r'\.pattern = "([^"]+)"|"(/(?:v2/_|zot/)[^"]*)"', file.read_text())
                 other_routes.update(pattern or path for pattern, path in found)
@@ -305,7 +305,7 @@ class Matrix(hansa_testing.TestCase):
                     answers = []
                     for name in (NAME, 'team/absent'):
                         answer = self.target.request(method, f'/v2/{name}/{path}', user=user)
-                        fields = sorted((k, v) for k, v in answer.headers.items() if k != 'Date')
+                        fields = sorted((k, v) for k, v in answer.headers.items() if k not in ('Date', 'X-Request-Id'))
                         answers.append((answer.status, answer.body, fields))
                     self.assertEqual(answers[0], answers[1], f'{user} {method} {path}')
                     self.assertEqual(answers[0][0], status)
@@ -459,7 +459,7 @@ class Passwords(hansa_testing.TestCase):
                 start = time.monotonic()
                 answer = server.request('GET', '/v2/', user=f'{user}:wrong{turn}')
                 times[user].append(time.monotonic() - start)
-                fields = sorted((k, v) for k, v in answer.headers.items() if k != 'Date')
+                fields = sorted((k, v) for k, v in answer.headers.items() if k not in ('Date', 'X-Request-Id'))
                 answers.setdefault(user, (answer.status, answer.body, fields))
             known, unknown = min(times['alice']), min(times['guest'])
         self.assertEqual(answers['alice'], answers['guest'])

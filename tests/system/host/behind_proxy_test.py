@@ -61,13 +61,18 @@ class TrustedProxies(hansa_testing.TestCase):
             ]
             self.assertIn(429, (guess.result().status for guess in concurrent.futures.as_completed(guesses)))
             self.assertEqual(server.request('GET', '/v2/', headers=forwarded('192.0.2.7'), user='ann:word').status, 200)
-        lines = [json.loads(line) for line in audit.read_text().splitlines() if 'too many' not in line]
+        lines = [json.loads(line) for line in audit.read_text().splitlines() if 'identity audit' in line]
         self.assertEqual(
             {(line['action'], line['clientIP']) for line in lines},
             {('login_failed', '203.0.113.9'), ('login', '192.0.2.7')},
         )
-        overtaken = [line['action'] for line in reversed(lines)].index('login')
-        self.assertGreater(overtaken, 8)
+        # The audit log has only the first refusals of an address.
+        statuses = [
+            json.loads(line)['statusCode']
+            for line in server.complete_log().splitlines()
+            if 'ann' in line and '"HTTP API"' in line
+        ]
+        self.assertGreater(statuses[statuses.index(200) :].count(401), 8)
 
     def test_a_connection_of_the_proxy_counts_for_the_client_whose_request_it_carries(self):
         server = self.server(config={'http': TRUSTED | {'limits': {'connectionsPerClient': 2}}})

@@ -259,6 +259,7 @@ class Reload(hansa_testing.TestCase):
             [
                 ('identity audit', 'alice', 'login', None),
                 ('HTTP API Audit', 'alice', 'POST', 201),
+                ('HTTP API Audit', 'alice', 'DELETE', 404),
                 ('identity audit', 'alice', 'login_failed', None),
             ],
         )

@@ -87,6 +87,10 @@ io::Task<Result<http::Response>> forward_to(bearer::UpstreamEndpoint& upstream, 
   }
   http::Response response;
   response.status = answer->status;
+  if (response.status >= 400) {
+    response.failure = {.code = response.status >= 500 ? "UNAVAILABLE" : "DENIED",
+                        .message = "the token server, to which the request was forwarded, has refused it"};
+  }
   // An error page of the upstream must not run in a browser with the origin of the web interface.
   response.headers.add("Content-Type", "application/json");
   response.headers.add("X-Content-Type-Options", "nosniff");

@@ -9,6 +9,7 @@
 #include "base/metrics/download_metrics.h"
 #include "base/version.h"
 #include "host/api/access_log.h"
+#include "host/api/request_kind.h"
 #include "host/api/spec_error.h"
 
 namespace hansa::cache {
@@ -90,19 +91,26 @@ io::Task<http::Response> CacheNode::handle(http::Request& request) {
   }
   io::Clock& clock = ports_.system.clock;
   const io::MonotonicTime began = clock.monotonic();
+  io::TaskContext& context = co_await io::current_context();
+  request.trace = io::RequestTrace(request_ids_.id_for(request.headers), clock);
+  const io::Traced traced(context, &request.trace);
   const bool from_peer = request.method == http::Method::get && path.ends_with(blob_path);
   auto serve = from_peer ? proxy_.serve_peer(request) : proxy_.serve_client(request);
   auto served = co_await std::move(serve);
   http::Response response = served ? *std::move(served) : failure_response(std::move(served).error());
-  response.status = api::final_status(response.status, (co_await io::current_context()).cancelled());
+  response.status = api::final_status(response.status, context.cancelled());
   // The access log would show the grant of a peer.
   if (from_peer) co_return response;
+  api::identify_response(response, request.trace.id());
+  // A probe with a path prefix, or a scrape that this node does not answer itself, has gone to a store node.
+  if (api::is_probe_path(path) || path == "/metrics") co_return response;
   metrics_
       .counter("hansa_cache_node_requests_total", "Requests of clients, by status",
                {{"code", std::to_string(response.status)}})
       .add();
-  response.on_end = [this, began](const http::Request& answered, const http::Delivery& delivery) {
-    api::log_access(ports_.access_log, answered, delivery, {}, ports_.system.clock.monotonic() - began);
+  response.on_end = [this, began, facts = api::LoggedFacts{.digest = api::digest_of_response(response)}](
+                        const http::Request& answered, const http::Delivery& delivery) {
+    api::log_access(ports_.access_log, answered, delivery, facts, ports_.system.clock.monotonic() - began);
   };
   co_return response;
 }

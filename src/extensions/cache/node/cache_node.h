@@ -10,6 +10,7 @@
 #include "base/metrics/metrics.h"
 #include "extensions/cache/node/heartbeats.h"
 #include "extensions/cache/node/proxy.h"
+#include "net/http/protocol/request_id.h"
 #include "store/blob/cache/cache.h"
 
 namespace hansa::cache {
@@ -62,6 +63,7 @@ class CacheNode {
   SiteCache cache_;
   Proxy proxy_;
   Heartbeats heartbeats_;
+  http::RequestIds request_ids_{&ports_.system.random};
   metrics::Registry metrics_;
   io::TaskScope scope_;
 };

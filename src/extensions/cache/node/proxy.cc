@@ -88,6 +88,9 @@ http::Response forwarded_response(http::ClientResponse received, http::Method me
   http::Response response;
   response.status = received.status;
   response.headers = end_to_end_fields(received.headers);
+  if (response.status >= 400) {
+    response.failure = {.code = {}, .message = "a store node has sent this status; find the request_id in its log"};
+  }
   if (method == http::Method::head) {
     response.head_length = received.content_length;
   } else {

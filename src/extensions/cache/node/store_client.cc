@@ -8,6 +8,7 @@
 #include "base/io/stall_timeout.h"
 #include "base/io/wait.h"
 #include "extensions/cache/protocol.h"
+#include "net/http/protocol/request_id.h"
 
 namespace hansa::cache {
 namespace {
@@ -52,6 +53,9 @@ io::Task<Result<http::ClientResponse>> StoreClient::send_to(Server store, http::
   // A client uses the prefix when it follows a Location field.
   if (!request.target.starts_with(store.prefix + "/")) request.target.insert(0, store.prefix);
   request.headers.set(cache_header, credential_);
+  const io::TaskContext& context = co_await io::current_context();
+  if (!context.request_id().empty()) request.headers.set(http::request_id_header, std::string(context.request_id()));
+  const io::InPhase phase(context, io::Phase::peer);
   HANSA_CO_TRY(auto response, co_await http_.send(store.address, std::move(request)));
   stores_.note_response(store);
   HANSA_CO_RETURN_IF_ERROR(check_verdict(response, store));

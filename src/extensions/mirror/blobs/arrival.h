@@ -72,6 +72,7 @@ class Arrival {
 
   // Waits for `stage` or a later one. Fails only with ErrorCode::cancelled.
   io::Task<Result<State>> wait(Stage stage) {
+    const io::InPhase phase(co_await io::current_context(), io::Phase::upstream);
     const auto is_reached = [this, stage] {
       mutex_.assume_held();
       return state_.stage >= stage;

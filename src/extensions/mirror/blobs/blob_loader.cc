@@ -105,7 +105,9 @@ io::Task<Result<registry::StoredBlob>> fill_staged(registry::BlobPlane& plane, r
 }  // namespace
 
 BlobLoader::BlobLoader(Context& context, const Owners& owners)
-    : context_(context), owners_(owners), fetcher_(context.ports.plane.fetch_store(), download_stall_timeout) {}
+    : context_(context),
+      owners_(owners),
+      fetcher_(context.ports.plane.fetch_store(), download_stall_timeout, io::Phase::upstream) {}
 
 // Other members read the download from `window`, or from the staged file if that is null.
 std::unique_ptr<blob::BlobOrigin> BlobLoader::make_origin(const Attempt& attempt,

@@ -192,7 +192,8 @@ class LoginHandlers {
     const Call& call = attempt.call;
     const std::string_view reason = to_string(refusal.failure);
     count_login(attempt, reason);
-    call.services.log.warn("failed to log in at identity provider", {{"provider", attempt.known_provider()},
+    call.services.log.warn("failed to log in at identity provider", {{"request_id", call.request.trace.id()},
+                                                                     {"provider", attempt.known_provider()},
                                                                      {"reason", reason},
                                                                      {"username", refusal.user},
                                                                      {"error", refusal.detail}});
@@ -203,7 +204,9 @@ class LoginHandlers {
                             .detail = accounts::openid_origin(attempt.known_provider()) + ' ' + std::string(reason)});
     Error error = make_error(error_code_of(refusal.failure), Subject::request, std::string(explain(refusal.failure)));
     if (!call.request.headers.get("Accept").value_or("").contains("text/html")) return error;
-    return services_.has_login_page ? to_login_page(attempt, refusal.failure) : as_plain_text(error);
+    http::Response page = services_.has_login_page ? to_login_page(attempt, refusal.failure) : as_plain_text(error);
+    page.failure = {.code = spec_error_of(error).code, .message = error.message};
+    return page;
   }
 
   const OpenidServices services_;

@@ -34,6 +34,8 @@ constexpr io::Duration max_write_time = std::chrono::seconds(10);  // For one to
 http::Response graphql_response(int status, std::string json) {
   http::Response response = json_response(std::move(json));
   response.status = status;
+  // The errors quote the query, whose variables the log should not have.
+  if (status >= 400) response.failure = {.code = "UNSUPPORTED", .message = "the GraphQL request is not valid"};
   response.headers.add("X-Content-Type-Options", "nosniff");
   return response;
 }

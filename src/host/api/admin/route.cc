@@ -38,7 +38,9 @@ Result<Json> parse_admin_body(std::string_view text) {
 
 io::Task<void> complete_with_response(const AdminHandler& handler, AdminCall& call,
                                       io::Completion<Result<http::Response>> done) {
+  std::optional<io::Traced> traced(std::in_place, co_await io::current_context(), &call.request.trace);
   Result<http::Response> response = co_await call_guarded(handler, call);
+  traced.reset();
   done.complete(std::move(response));
 }
 

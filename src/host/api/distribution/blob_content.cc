@@ -167,6 +167,7 @@ Result<http::Response> with_content(http::Response response, const http::Headers
     return ranged(std::move(response), content, ranges);
   if (ranges.outcome == http::RangeOutcome::unsatisfiable) {
     response.status = 416;
+    response.failure = {.code = "SIZE_INVALID", .message = "the requested range is outside the blob"};
     response.headers.add("Content-Range", fmt::format("bytes */{}", content.head.size));
   } else {
     response.body = body_of(content.reader, 0, content.head.size);

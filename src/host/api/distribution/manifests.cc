@@ -25,7 +25,7 @@ Result<oci::Reference> existing_reference(const std::string& text) {
   return reference;
 }
 
-constexpr std::size_t usual_fields = 8;
+constexpr std::size_t usual_fields = 10;
 
 http::Response manifest_response(const registry::ManifestHead& head) {
   http::Response response;
@@ -110,7 +110,7 @@ ResponseTask get_manifest(Call& call) {
     response.status = 304;
     co_return response;
   }
-  call.services.metrics.download(call.repository.text());
+  call.services.metrics.repositories().download(call.repository.text(), call.services.clock.monotonic());
   response.body = content.body;
   co_return response;
 }
@@ -147,7 +147,7 @@ ResponseTask put_manifest(Call& call) {
   call.access.options.origin = origin_of(call);
   HANSA_CO_TRY(const auto pushed,
                co_await call.services.registry.put_manifest(call.access, call.repository, std::move(push)));
-  call.services.metrics.upload(call.repository.text());
+  call.services.metrics.repositories().upload(call.repository.text(), call.services.clock.monotonic());
   http::Response response;
   response.status = 201;
   response.headers.add("Location", manifest_path(call.repository, pushed.digest));

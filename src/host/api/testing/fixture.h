@@ -71,14 +71,16 @@ class RecordingLog final : public Logger {
   bool enabled(LogLevel) const override { return true; }
   void write(LogLevel, std::string_view message, LogFields fields, const std::source_location&) override {
     Line line{.message = std::string(message), .fields = {}};
-    for (const auto& field : fields) line.fields[std::string(field.key)] = std::visit(text_of, field.value);
+    for (const auto& field : fields) {
+      if (!field.key.empty()) line.fields[std::string(field.key)] = std::visit(text_of, field.value);
+    }
     lines.push_back(std::move(line));
   }
 
  private:
   static constexpr auto text_of = [](const auto& value) -> std::string {
-    if constexpr (std::is_same_v<std::decay_t<decltype(value)>, std::string>) {
-      return value;
+    if constexpr (std::is_convertible_v<decltype(value), std::string_view>) {
+      return std::string(value);
     } else {
       return std::to_string(value);
     }
@@ -124,7 +126,10 @@ class Fixture {
     io::MemorySource source(as_bytes(body));
     request.body = &source;
     http::Response response = sim::run(world, executor, handler(request));
-    if (response.on_end) response.on_end(request, {.status = response.status, .bytes = body_size(response.body)});
+    const http::Delivery delivery{.status = response.status,
+                                  .bytes = body_size(response.body),
+                                  .failure = response.failure ? &*response.failure : nullptr};
+    if (response.on_end) response.on_end(request, delivery);
     return response;
   }
   http::Response get(const std::string& target, const Fields& fields = {}) {

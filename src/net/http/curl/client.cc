@@ -20,8 +20,11 @@ namespace {
 
 class ResponseBody final : public io::ByteSource {
  public:
-  ResponseBody(io::Executor& executor, std::unique_ptr<Transfer> transfer)
-      : executor_(executor), transfer_(std::move(transfer)) {}
+  // A wait for the body belongs to the phase in which `sender` has waited for the head.
+  ResponseBody(const io::TaskContext& sender, std::unique_ptr<Transfer> transfer)
+      : executor_(sender.executor()),
+        phase_(sender.trace() != nullptr ? sender.trace()->phase() : std::nullopt),
+        transfer_(std::move(transfer)) {}
   ~ResponseBody() override {
     // The last owner of a body may be on any thread, but only the loop may stop a running transfer.
     if (transfer_->has_ended() || executor_.on_this_thread()) return;
@@ -29,11 +32,13 @@ class ResponseBody final : public io::ByteSource {
   }
   io::Task<Result<std::size_t>> read(Bytes out) override {
     HANSA_ASSERT(executor_.on_this_thread(), "a response body is read on the executor that sent the request");
+    const io::InPhase phase(co_await io::current_context(), phase_);
     co_return co_await transfer_->read(out);
   }
 
  private:
   io::Executor& executor_;
+  const std::optional<io::Phase> phase_;
   std::unique_ptr<Transfer> transfer_;
 };
 
@@ -66,7 +71,7 @@ class CurlClient final : public io::HttpClient {
   }
 
   io::Task<Result<io::HttpAnswer>> send(io::HttpExchange request) override {
-    io::Executor& executor = (co_await io::current_context()).executor();
+    const io::TaskContext& context = co_await io::current_context();
     Route route;
     route.unix_socket = unix_socket_;
     HANSA_CO_TRY(route.origin, parse_origin(request.url));
@@ -83,9 +88,9 @@ class CurlClient final : public io::HttpClient {
     if (route.origin.tls) {
       HANSA_CO_TRY(route.tls, co_await tls_.get(request.tls));
     }
-    auto transfer = std::make_unique<Transfer>(multi_of(executor), std::move(request), std::move(route));
+    auto transfer = std::make_unique<Transfer>(multi_of(context.executor()), std::move(request), std::move(route));
     HANSA_CO_TRY(io::HttpAnswer answer, co_await transfer->send(std::move(lines)));
-    answer.body = std::make_shared<ResponseBody>(executor, std::move(transfer));
+    answer.body = std::make_shared<ResponseBody>(context, std::move(transfer));
     co_return answer;
   }
 

@@ -97,6 +97,8 @@ struct Request {
   std::function<void()> exempt_from_client_limits = nullptr;
   // A handler sets this while it looks for a blob, so that the server counts the request as a waiting download.
   bool awaits_blob = false;
+  // A handler that measures its requests sets this. The server then adds the waits during the response.
+  io::RequestTrace trace = {};
 
   std::string_view path() const;  // Returns the target without the query.
 };
@@ -140,6 +142,13 @@ struct Transfer {
   io::Duration pull_age{};      // How long ago the pull began at the member that redirected the client.
 };
 
+// Why a request has failed, for the logs. The server does not send it. It must not contain a secret.
+struct Failure {
+  std::string_view code;  // In static storage, such as "DENIED".
+  std::string message;
+  std::string refused_by = {};  // The kind of rule that has refused the request, if any.
+};
+
 // How a response ended.
 //
 // The server cuts a response that it cannot finish. If the length was declared, it closes the connection in order: the
@@ -150,7 +159,8 @@ struct Delivery {
   int status = 0;           // Differs from the handler's status if the content turned out to be unreadable.
   std::uint64_t bytes = 0;  // Of the body and its chunk framing, as far as they were written to the connection.
   std::optional<io::CutReason> cut = std::nullopt;
-  std::string error = {};  // Describes the cut.
+  std::string error = {};            // Describes the cut.
+  const Failure* failure = nullptr;  // That of the response which was sent.
 };
 
 struct Response {
@@ -164,6 +174,7 @@ struct Response {
   // Set it only for an authenticated member, whose requests on this connection are all as cheap as a heartbeat.
   bool is_control = false;
   Transfer transfer = {};
+  std::optional<Failure> failure = std::nullopt;
   // Optional. The server calls it once, on the connection's loop, when the response has ended or has been cut.
   std::function<void(const Request&, const Delivery&)> on_end = nullptr;
 };

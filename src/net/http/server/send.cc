@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/io/wait.h"
+#include "net/http/protocol/request_id.h"
 #include "net/http/server/response.h"
 #include "net/http/transport/outgoing.h"
 
@@ -204,8 +205,13 @@ io::Task<Result<void>> send_response(LoopState& loop, Channel& channel, Response
   if (!prepared || !head) {
     const Error& error = prepared ? head.error() : prepared.error();
     loop.server.log.error("failed to prepare a response", {{"error", describe(error)}});
-    response =
+    Response refusal =
         text_response(prepared ? 500 : 503, prepared ? "the response is malformed" : "the content cannot be read now");
+    refusal.failure = {.code = prepared ? "UNKNOWN" : "UNAVAILABLE", .message = error.message};
+    if (const std::string_view id = (co_await io::current_context()).request_id(); !id.empty()) {
+      refusal.headers.add(std::string(request_id_header), std::string(id));
+    }
+    response = std::move(refusal);
     plan = plan_body(response, facts);
     head = make_head(response, plan, facts, loop.date());
   }

@@ -352,17 +352,24 @@ io::Task<Result<void>> Session::send_stream(Response& response, ResponseContext 
   co_return co_await send_response(loop_, channel_, response, facts).in(watched.context());
 }
 
-io::Task<bool> Session::deliver(const Request& request, Response& response, ResponseContext facts) {
+io::Task<bool> Session::deliver(Request& request, Response& response, ResponseContext facts) {
   const auto on_end = std::move(response.on_end);  // An error response may replace this one.
   sending_ = response.transfer.priority;
   delivering_ = true;
   auto sending = std::holds_alternative<StreamBody>(response.body) ? send_stream(response, facts)
                                                                    : send_response(loop_, channel_, response, facts);
-  const auto sent = co_await std::move(sending);
+  Result<void> sent;
+  {
+    io::TaskContext& context = co_await io::current_context();
+    const io::Traced traced(context, &request.trace);
+    const io::InPhase phase(context, io::Phase::send);
+    sent = co_await std::move(sending);
+  }
   delivering_ = false;
   channel_.flow.end();
 
   Delivery delivery{.status = response.status, .bytes = channel_.flow.body_written()};
+  if (response.failure) delivery.failure = &*response.failure;
   if (!sent) {
     const bool stopping = (co_await io::current_context()).cancelled();
     delivery.cut = cut_reason_of(sent.error().code, channel_.has_failed(), stopping);
@@ -408,7 +415,8 @@ io::Task<bool> Session::deliver(const Request& request, Response& response, Resp
                                .chunked = request.chunked,
                                .until_close = false,
                                .expects_continue = head->expect_continue,
-                               .min_progress = channel_.limits().min_progress});
+                               .min_progress = channel_.limits().min_progress,
+                               .phase = io::Phase::receive});
   request.body = &body;
   handled_ = &request;
   Response response = co_await call_handler(request);

@@ -87,7 +87,7 @@ class Session {
   io::Task<Response> call_handler(Request& request);
   io::Task<Result<void>> send_stream(Response& response, ResponseContext facts);
   // Sends the response and reports its end. Returns false, and sets end_, if the response was cut.
-  io::Task<bool> deliver(const Request& request, Response& response, ResponseContext facts);
+  io::Task<bool> deliver(Request& request, Response& response, ResponseContext facts);
   io::Task<void> refuse(Refusal refusal);
   io::Task<void> close_after_cut();
   io::Task<void> linger(io::Duration limit);

@@ -22,6 +22,7 @@ constexpr int drained_per_turn = 64;  // Yield after this many buffers, because 
 IncomingBody::IncomingBody(Channel& channel, BodyFraming framing)
     : channel_(channel),
       what_(framing.what),
+      phase_(framing.phase),
       chunked_(framing.chunked),
       until_close_(framing.until_close),
       expects_continue_(framing.expects_continue),
@@ -97,6 +98,7 @@ Error IncomingBody::wait_error(Wake wake) const {
 io::Task<Result<std::size_t>> IncomingBody::read(Bytes out) {
   if (broken_) co_return make_error(ErrorCode::disconnected, std::string(what_) + " has failed already");
   if (finished() || out.empty()) co_return std::size_t{0};
+  const io::InPhase phase(co_await io::current_context(), phase_);
   if (framed_ >= framing_per_turn) {
     framed_ = 0;
     co_await io::yield();

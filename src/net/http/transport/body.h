@@ -12,9 +12,10 @@ struct BodyFraming {
   const char* what = "the body";  // Names the body in error messages.
   std::uint64_t length = 0;       // Unused if chunked or until_close is set.
   bool chunked = false;
-  bool until_close = false;       // The body ends when the connection closes.
-  bool expects_continue = false;  // The first read sends "100 Continue".
-  std::size_t min_progress = 0;   // See Limits::min_progress.
+  bool until_close = false;           // The body ends when the connection closes.
+  bool expects_continue = false;      // The first read sends "100 Continue".
+  std::size_t min_progress = 0;       // See Limits::min_progress.
+  io::Phase phase = io::Phase::peer;  // Of a request that waits for the body.
 };
 
 class IncomingBody final : public io::ByteSource {
@@ -44,6 +45,7 @@ class IncomingBody final : public io::ByteSource {
 
   Channel& channel_;
   const char* what_;
+  io::Phase phase_;
   bool chunked_;
   bool until_close_;
   bool expects_continue_;

@@ -113,6 +113,7 @@ class RemoteClient final : public Client {
 
   template <class T>
   io::Task<Result<T>> call(Subject subject, std::string context, io::Task<Result<T>> operation) {
+    const io::InPhase phase(co_await io::current_context(), io::Phase::upstream);
     auto result = co_await io::with_deadline(settings_.sync_timeout, std::move(operation));
     if (result) co_return result;
     Error error = std::move(result).error();

@@ -49,8 +49,12 @@ io::Task<Result<std::shared_ptr<BlobReader>>> Fetcher::open_fetched(oci::Digest 
 // ---- Sharing one fetch among callers ----------------------------------------------------------------------------
 
 io::Task<Result<FetchResult>> Fetcher::join(FetchRequest request, WaitUntil until) {
+  const io::TaskContext& context = co_await io::current_context();
+  const io::InPhase phase(context, phase_);
   auto wait = io::wait_for<Result<FetchResult>>([&](InFlightFetches::Waiter waiter) -> io::Work {
-    if (in_flight_.join(request.key, request.background, until, waiter)) start(std::move(request));
+    if (in_flight_.join(request.key, request.background, until, waiter)) {
+      start(std::move(request), std::string(context.request_id()));
+    }
     return [waiter] { waiter.complete(make_error(ErrorCode::cancelled, "cancelled while fetching a blob")); };
   });
   co_return co_await wait;
@@ -61,12 +65,16 @@ void Fetcher::prefetch(FetchRequest request) {
 }
 
 // Tasks may be spawned only on the scope's own thread, so this posts to its executor.
-void Fetcher::start(FetchRequest request) {
+void Fetcher::start(FetchRequest request, std::string request_id) {
   HANSA_ASSERT(scope_ != nullptr, "run() must be called before the first fetch");
-  scope_->executor().post([this, request = std::move(request)] { scope_->spawn("fetch", run_fetch(request)); });
+  scope_->executor().post([this, request = std::move(request), id = std::move(request_id)] {
+    scope_->spawn("fetch", run_fetch(request, id));
+  });
 }
 
-io::Task<void> Fetcher::run_fetch(FetchRequest request) {
+// The calls of a fetch have the ID of the request that has started it.
+io::Task<void> Fetcher::run_fetch(FetchRequest request, std::string request_id) {
+  (co_await io::current_context()).set_request_id(request_id);
   const auto result = co_await store_or_buffer(request);
   in_flight_.finish(request.key, result);
 }
@@ -123,7 +131,7 @@ io::Task<Result<void>> Fetcher::transfer(Download& download) {
     // Check the free space first, so that no reader starts on a blob that cannot be completed.
     HANSA_CO_RETURN_IF_ERROR(
         co_await download.staged->check_space(opened.size - std::min(opened.size, download.staged->size())));
-    download.partial = std::make_shared<PartialBlob>(*download.staged_id, opened.size);
+    download.partial = std::make_shared<PartialBlob>(*download.staged_id, opened.size, phase_);
     download.origin.on_partial(download.partial);
     in_flight_.set_partial(download.key, download.partial);
   }

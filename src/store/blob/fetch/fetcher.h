@@ -45,8 +45,9 @@ struct FetchRequest {
 
 class Fetcher {
  public:
-  // A transfer fails if no byte arrives for `stall_timeout`.
-  Fetcher(FetchStore& store, io::Duration stall_timeout) : store_(store), stall_timeout_(stall_timeout) {}
+  // A transfer fails if no byte arrives for `stall_timeout`. A request that waits for a fetch is in `phase`.
+  Fetcher(FetchStore& store, io::Duration stall_timeout, io::Phase phase = io::Phase::peer)
+      : store_(store), stall_timeout_(stall_timeout), phase_(phase) {}
 
   // Sets the scope in which fetches run. Call it before the first fetch. Closing the scope cancels the fetches.
   void run(io::TaskScope& scope) { scope_ = &scope; }
@@ -67,8 +68,8 @@ class Fetcher {
   struct Download;
 
   io::Task<Result<std::shared_ptr<BlobReader>>> open_fetched(oci::Digest digest, FetchResult result);
-  void start(FetchRequest request);
-  io::Task<void> run_fetch(FetchRequest request);
+  void start(FetchRequest request, std::string request_id = {});
+  io::Task<void> run_fetch(FetchRequest request, std::string request_id);
   io::Task<Result<FetchResult>> store_or_buffer(const FetchRequest& request);
   io::Task<Result<void>> store(const FetchKey& key, BlobOrigin& origin, const io::Semaphore::Permit& permit);
   io::Task<Result<void>> transfer_with_retries(Download& download);
@@ -78,6 +79,7 @@ class Fetcher {
 
   FetchStore& store_;
   const io::Duration stall_timeout_;
+  const io::Phase phase_;
   InFlightFetches in_flight_;
   io::TaskScope* scope_ = nullptr;
 };

@@ -46,6 +46,7 @@ io::Task<Result<std::uint64_t>> PartialBlob::wait_for_releasable(std::uint64_t o
 }
 
 io::Task<Result<std::uint64_t>> PartialBlob::wait_beyond(std::uint64_t offset, Limit limit) {
+  const io::InPhase phase(co_await io::current_context(), phase_);
   const auto has_arrived = [this, offset, limit] {
     mutex_.assume_held();
     return available(limit) > offset || ended_;

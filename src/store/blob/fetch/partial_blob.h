@@ -23,8 +23,9 @@ inline constexpr std::uint64_t withheld_tail = 64 * 1024;
 // Thread safety: all methods are thread-safe. A waiting task resumes on its own executor.
 class PartialBlob {
  public:
-  // `size` is the final size of the blob in bytes.
-  PartialBlob(std::string staged_id, std::uint64_t size) : staged_id_(std::move(staged_id)), size_(size) {}
+  // `size` is the final size of the blob in bytes. A request that waits for bytes is in `phase`.
+  PartialBlob(std::string staged_id, std::uint64_t size, io::Phase phase = io::Phase::peer)
+      : staged_id_(std::move(staged_id)), size_(size), phase_(phase) {}
 
   const std::string& staged_id() const { return staged_id_; }
   std::uint64_t size() const { return size_; }
@@ -56,6 +57,7 @@ class PartialBlob {
 
   const std::string staged_id_;
   const std::uint64_t size_;
+  const io::Phase phase_;
   std::atomic<bool> wrong_ = false;
   mutable Mutex mutex_;
   std::uint64_t written_ HANSA_GUARDED_BY(mutex_) = 0;

@@ -163,7 +163,7 @@ class Content(Case):
         ]
 
         def answer(server, method, target, headers):
-            response = server.request(method, target, headers=headers)
+            response = server.request(method, target, headers=headers | {'X-Request-Id': 'same'})
             return response.status, sorted(pair for pair in response.getheaders() if pair[0] != 'Date'), response.body
 
         answers = [[answer(node, *request) for request in requests] for node in nodes]
