@@ -13,7 +13,7 @@ PYTEST_PACKAGES=(python3 python3-pytest python3-pytest-xdist python3-pytest-time
   python3-yaml python3-jsonschema)
 BASIC_TEST_PACKAGES=(openssl apache2-utils curl skopeo etcd-server etcd-client chromium docker-registry slapd ldap-utils
   chromium-driver chromium-headless-shell nats-server openapi-specification)
-TEST_PACKAGES=(podman buildah umoci haproxy nginx-light varnish iproute2 redis-server prometheus procps zstd)
+TEST_PACKAGES=(podman buildah umoci haproxy nginx-light varnish iproute2 redis-server prometheus procps zstd jq)
 # Docker's build of containerd also works, and installing Debian's would replace it.
 command -v containerd >/dev/null && command -v ctr >/dev/null || TEST_PACKAGES+=(containerd)
 NEMESIS_PACKAGES=(iproute2 nftables faketime)

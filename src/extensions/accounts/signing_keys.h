@@ -27,7 +27,8 @@ namespace hansa::accounts {
 inline constexpr io::Duration signing_key_lifetime = std::chrono::days(7);
 // How long a replaced key still verifies. It covers the lifetime of tokens, the uploads that they may finish
 // afterwards, and nodes that sign with a stale view.
-inline constexpr io::Duration retired_key_lifetime = auth::upload_token_grace + std::chrono::hours(2);
+inline constexpr io::Duration retired_key_lifetime =
+    auth::max_exchange_lifetime + auth::upload_token_grace + std::chrono::hours(2);
 inline constexpr std::size_t max_signing_keys = 16;  // Further rotations revoke the oldest keys early.
 
 // The total length of the user names that revoke_tokens() remembers, each for retired_key_lifetime. A call that would

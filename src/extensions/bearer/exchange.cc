@@ -8,6 +8,7 @@
 
 #include "net/http/protocol/text.h"
 #include "registry/auth/namespaces.h"
+#include "registry/auth/token.h"
 
 #include "base/strings.h"
 
@@ -18,7 +19,7 @@ using Step = ExchangePlan::Step;
 
 constexpr std::string_view api_key_start = "zak_";
 // The beginnings of Hansa's own tokens, and of zot's, which contain an API key.
-constexpr std::array<std::string_view, 2> own_token_starts = {"hansa1.", "zot_cred_v1."};
+constexpr std::array<std::string_view, 2> own_token_starts = {auth::token_prefix, "zot_cred_v1."};
 // A shorter user name or parameter that begins like a key or a token is not one.
 constexpr std::size_t min_own_secret_bytes = 32;
 constexpr std::array<std::string_view, 4> token_parameters = {"id_token", "access_token", "refresh_token", "token"};
@@ -69,6 +70,9 @@ std::optional<ExchangePlan> plan_for_own(const auth::UserPassword& sent, const E
   };
   if (claims && (is_one_of(rules.workload_tokens, *claims) || std::ranges::any_of(rules.workload_tokens, has_issued)))
     return ExchangePlan{Step::check_workload_token, {"", secret}};
+  if (rules.exchanges_workload_tokens && auth::key_id_of_token(secret)) {
+    return ExchangePlan{Step::check_workload_token, {"", secret}};
+  }
   if (rules.is_local_user(sent.user)) return ExchangePlan{Step::check_password, sent};
   if (is_own_token(secret) || (claims && is_one_of(rules.browser_tokens, *claims))) return ExchangePlan{};
   return std::nullopt;

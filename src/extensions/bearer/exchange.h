@@ -42,12 +42,13 @@ struct ExchangeRules {
   std::function<bool(const std::string& user)> is_local_user;  // The password file has this user.
   bool has_directory = false;  // With LDAP or stored users, any name may belong to a user of this registry.
   bool has_upstream = false;
+  bool exchanges_workload_tokens = false;  // One of Hansa's own tokens may then stand for the token of a workload.
 };
 
 struct ExchangePlan {
   enum class Step : std::uint8_t {
     refuse,
-    check_workload_token,  // Return the token itself if it is valid.
+    check_workload_token,  // Return the token itself, or the one that it is exchanged for, if it is valid.
     check_password,        // Return one of Hansa's own tokens if the password or API key is valid.
     admit_anonymous,       // Return one of Hansa's own tokens if clients need no login.
     forward,

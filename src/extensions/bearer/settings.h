@@ -41,6 +41,7 @@ struct WorkloadSettings {
   bool check_token_issuer = true;
   std::string token_file = {};                  // See jose::IssuerOptions::token_file.
   std::vector<std::string> allowed_hosts = {};  // See cloud::OutgoingPolicy.
+  io::Duration exchange_lifetime = {};          // Zero if the issuer's tokens are not exchanged.
   bool operator==(const WorkloadSettings&) const = default;
 };
 
@@ -81,6 +82,9 @@ struct Settings {
   std::string name_of(const WorkloadSettings& workload) const {
     const auto is_other = [&workload](const WorkloadSettings& one) { return one.issuer != workload.issuer; };
     return std::ranges::any_of(workloads, is_other) ? workload.issuer : "";
+  }
+  bool exchanges_tokens() const {
+    return std::ranges::any_of(workloads, [](const auto& one) { return one.exchange_lifetime > io::Duration::zero(); });
   }
   bool has_token_server() const { return !key_file.empty() || secret; }
   bool accepts_tokens() const { return has_token_server() || !workloads.empty(); }

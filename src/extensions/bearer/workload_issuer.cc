@@ -1,5 +1,8 @@
 #include "extensions/bearer/workload_issuer.h"
 
+#include <algorithm>
+#include <optional>
+
 namespace hansa::bearer {
 
 jose::IssuerOptions issuer_options(const WorkloadSettings& settings) {
@@ -15,10 +18,34 @@ jose::IssuerOptions issuer_options(const WorkloadSettings& settings) {
 
 io::Task<Result<VerifiedToken>> WorkloadIssuer::verify(const jose::Token& token) {
   HANSA_CO_TRY(KeyVersion keys, co_await issuer_->verify(token, audiences_));
-  HANSA_CO_TRY(auth::Identity identity, mapper_.map(token.claims.json));
-  co_return VerifiedToken{.login = {.identity = std::move(identity), .issuer = name_},
-                          .valid_until = *token.claims.expires,
-                          .keys = std::move(keys)};
+  HANSA_CO_TRY(auth::Login login, login_for(token.claims.json));
+  co_return VerifiedToken{.login = std::move(login), .valid_until = *token.claims.expires, .keys = std::move(keys)};
+}
+
+bool WorkloadIssuer::is_responsible_for(const std::string& url, const jose::Claims& claims) const {
+  return issuer_->options().issuer == url && may_have_issued(claims) &&
+         std::ranges::find_first_of(claims.audiences, audiences_) != claims.audiences.end();
+}
+
+Result<auth::Login> WorkloadIssuer::login_for(const std::string& claims) const {
+  HANSA_TRY(auth::Identity identity, mapper_.map(claims));
+  auth::Login login{.identity = std::move(identity), .issuer = name_};
+  if (exchange_lifetime_ > std::chrono::seconds::zero()) {
+    login.exchange = {.issuer = issuer_->options().issuer, .lifetime = exchange_lifetime_};
+  }
+  return login;
+}
+
+io::Task<auth::Verdict> WorkloadResolver::resolve(const auth::Identity& named) {
+  const std::optional<jose::Claims> claims = named.claims ? jose::parse_claims(*named.claims) : std::nullopt;
+  auth::Verdict verdict = std::nullopt;
+  for (const auto& issuer : issuers_) {
+    if (!claims || !issuer->is_responsible_for(named.credential, *claims)) continue;
+    Result<auth::Login> login = issuer->login_for(*named.claims);
+    if (login) co_return *std::move(login);
+    verdict = std::move(login).error();
+  }
+  co_return verdict;
 }
 
 }  // namespace hansa::bearer

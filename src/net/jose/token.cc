@@ -55,8 +55,7 @@ bool read_member(const Json& value, std::vector<std::string>& out) {
   return true;
 }
 
-std::optional<Claims> decode_claims(std::string_view payload) {
-  const std::optional<Json> object = decode_object(payload);
+std::optional<Claims> read_claims(const std::optional<Json>& object) {
   if (!object) return std::nullopt;
   const auto read = [&object](const char* name, auto& out) { return read_member(json_member(*object, name), out); };
   Claims claims;
@@ -69,7 +68,15 @@ std::optional<Claims> decode_claims(std::string_view payload) {
   return claims;
 }
 
+std::optional<Claims> decode_claims(std::string_view payload) {
+  return read_claims(decode_object(payload));
+}
+
 }  // namespace
+
+std::optional<Claims> parse_claims(std::string_view json) {
+  return read_claims(parse_object(json));
+}
 
 io::WallTime numeric_date(double seconds) {
   constexpr double latest = 9e9;  // The year 2255. Nanoseconds overflow in 2262.

@@ -52,6 +52,9 @@ Result<Token> parse_token(std::string_view compact);
 // decide who is responsible for a token.
 std::optional<Claims> peek_claims(std::string_view compact);
 
+// Reads Claims::json again. Returns nullopt if it is malformed.
+std::optional<Claims> parse_claims(std::string_view json);
+
 // Succeeds if one of `keys` made the signature. If both the token and a key have an id, they must be equal.
 Result<void> verify_signature(const Token& token, const KeySet& keys);
 

@@ -31,7 +31,7 @@ struct Admission {
   Access access;
   Login login = {};  // As its method returned it, without the configured groups.
   Privileges privileges = {};
-  bool own_token = false;  // The request carries one of Hansa's own tokens.
+  bool own_token = false;  // The request carries one of Hansa's own tokens, and that token has a scope.
   // The request carries a token that may not cover its target, so a denial asks the client to fetch another.
   bool needs_wider_token = false;
   std::vector<std::string> set_cookies = {};  // Values of Set-Cookie fields for the response.
@@ -62,8 +62,8 @@ class Authenticator {
   // Returns the WWW-Authenticate value for a 401 response.
   virtual std::string challenge(const Credentials& credentials, Refusal refusal) const = 0;
   // Issues one of Hansa's own tokens (registry/auth/token.h). `scopes` are the values of the request's "scope"
-  // parameters. Fails with unauthenticated if the caller was itself admitted by a token, and with invalid if the token
-  // would be too long. `caller` must outlive the task.
+  // parameters. Fails with unauthenticated if the caller was itself admitted by a token and has no Login::exchange, and
+  // with invalid if the token would be too long. `caller` must outlive the task.
   virtual io::Task<Result<IssuedToken>> issue_token(const Admission& caller, std::vector<std::string> scopes) = 0;
 };
 

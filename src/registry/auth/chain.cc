@@ -6,6 +6,7 @@
 
 #include "base/io/wait.h"
 #include "base/oci/clients.h"
+#include "base/strings.h"
 #include "registry/auth/admission.h"
 #include "registry/auth/basic.h"
 #include "registry/auth/htpasswd_verifier.h"
@@ -100,6 +101,14 @@ bool has_own_token(const Credentials& credentials) {
   return bearer_token_of(credentials).value_or("").starts_with(token_prefix);
 }
 
+// Returns the password of the request if it has the form of one of Hansa's own tokens.
+std::optional<std::string> own_token_in_password(const Credentials& credentials) {
+  const auto sent = decode_basic(*credentials.authorization);
+  // A token that was read from a file often ends with a line break.
+  const std::string_view password = sent ? strings::trim(sent->password) : std::string_view();
+  return key_id_of_token(password) ? std::optional(std::string(password)) : std::nullopt;
+}
+
 // Compares the encoded form of robot_prefix, so that other passwords are not decoded twice.
 bool names_robot(const Credentials& credentials) {
   return after_scheme(*credentials.authorization, "basic").value_or("").starts_with("cm9ib3Qv");
@@ -178,8 +187,8 @@ class Chain::Methods {
   }
 
   // Sessions and keys check their owners themselves, and the name in a token server's token is only a label.
-  bool is_from_other_source(const std::optional<Login>& login) const {
-    const Method method = login && settings.names ? login->identity.method : Method::anonymous;
+  bool is_from_other_source(const Login& login) const {
+    const Method method = settings.names ? login.identity.method : Method::anonymous;
     return method == Method::ldap || method == Method::certificate || method == Method::workload;
   }
 
@@ -234,7 +243,7 @@ class Chain::Methods {
   io::Task<Result<Proof>> by_login(const Credentials& credentials) {
     if (has_authorization(credentials)) {
       HANSA_CO_TRY(std::optional<Login> login, co_await by_authorization(credentials));
-      if (is_from_other_source(login)) HANSA_CO_RETURN_IF_ERROR(co_await settings.names->claim(*login));
+      if (login && is_from_other_source(*login)) HANSA_CO_RETURN_IF_ERROR(co_await settings.names->claim(*login));
       if (login) co_return Proof{.login = *std::move(login)};
     }
     HANSA_CO_TRY(std::optional<Login> login, co_await by_cookie_or_certificate(credentials));
@@ -245,9 +254,7 @@ class Chain::Methods {
 
   io::Task<Result<Proof>> by_own_token(const Credentials& credentials) {
     HANSA_CO_TRY(TokenLogin token, co_await tokens.check(*bearer_token_of(credentials), credentials));
-    if (token.login.identity.method == Method::ldap && settings.names) {
-      HANSA_CO_RETURN_IF_ERROR(co_await settings.names->claim(token.login));
-    }
+    if (is_from_other_source(token.login)) HANSA_CO_RETURN_IF_ERROR(co_await settings.names->claim(token.login));
     if (!token.login.identity.anonymous()) co_return Proof{std::move(token.login), std::move(token.scope)};
     // An anonymous token shows only that the client has been asked to log in. It neither grants nor limits anything.
     HANSA_CO_TRY(std::optional<Login> login, co_await by_cookie_or_certificate(credentials));
@@ -255,6 +262,11 @@ class Chain::Methods {
   }
 
   io::Task<Verdict> by_authorization(const Credentials& credentials) {
+    if (const auto password = settings.workloads ? own_token_in_password(credentials) : std::nullopt) {
+      HANSA_CO_TRY(TokenLogin token, co_await tokens.check(*password, credentials));
+      if (!token.login.exchange) co_return unauthenticated_error("only a workload can use a token as its password");
+      co_return std::move(token.login);
+    }
     if (settings.namespaces != nullptr && names_robot(credentials)) {
       Verdict verdict = co_await settings.namespaces->robots().authenticate(credentials);
       if (!verdict || *verdict) co_return verdict;
@@ -276,7 +288,7 @@ class Chain::Methods {
     }
     if (!settings.certificates || !credentials.certificate) co_return std::nullopt;
     HANSA_CO_TRY(std::optional<Login> login, co_await settings.certificates->authenticate(credentials));
-    if (is_from_other_source(login)) HANSA_CO_RETURN_IF_ERROR(co_await settings.names->claim(*login));
+    if (login && is_from_other_source(*login)) HANSA_CO_RETURN_IF_ERROR(co_await settings.names->claim(*login));
     co_return login;
   }
 

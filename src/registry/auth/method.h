@@ -5,6 +5,7 @@
 // every refusal with a uniform one, so the message of a refusal reaches only the log.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -31,6 +32,13 @@ enum class Rights : std::uint8_t {
   replaced,
 };
 
+// The terms on which the token of a workload is exchanged for one of Hansa's own (registry/auth/own_tokens.h).
+struct ExchangeTerms {
+  std::string issuer;  // The URL of the configured issuer that has verified the workload's token.
+  std::chrono::seconds lifetime{};
+  std::optional<io::WallTime> issued = std::nullopt;  // Set if the request carries the result of an exchange.
+};
+
 // A proven identity.
 struct Login {
   // `groups` holds only the groups that the method itself knows, such as those of a directory or an identity provider.
@@ -45,7 +53,8 @@ struct Login {
   std::string subject = {};
   std::string origin = {};  // For a session or an API key, the source of its owner (extensions/accounts/records.h).
   std::string issuer = {};  // For Method::workload, if the configuration has several issuers.
-  Role robot_role = Role::none;  // For Method::robot.
+  Role robot_role = Role::none;                          // For Method::robot.
+  std::optional<ExchangeTerms> exchange = std::nullopt;  // For Method::workload, if its issuer permits an exchange.
 };
 
 // A login; or nullopt if the credentials are not of this kind, so that the next method is asked; or an error.
@@ -98,12 +107,14 @@ class PasswordVerifier {
   virtual bool only_own_passwords() const { return false; }
 };
 
-// Looks up the session or API key that one of Hansa's own tokens names. Each request with such a token asks it.
+// Looks up the session, API key or workload that one of Hansa's own tokens names. Each request with such a token
+// asks it.
 class CredentialResolver {
  public:
   virtual ~CredentialResolver() = default;
   // `named` has the user, the method and the credential id. Returns the login as it is now, with its groups and
-  // restrictions, or nullopt if it has been revoked or has expired. `named` outlives the task.
+  // restrictions, or nullopt if it has been revoked or has expired. `named` outlives the task. For a workload, `named`
+  // also has the claims, and its credential id is ExchangeTerms::issuer.
   virtual io::Task<Verdict> resolve(const Identity& named) = 0;
 };
 

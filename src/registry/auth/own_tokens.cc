@@ -60,7 +60,32 @@ Result<TokenClaims> OwnTokens::claims_for(const Admission& caller) const {
   return claims;
 }
 
+// A second exchange keeps the time of the first, so that it escapes neither the expiry nor a revocation.
+io::Task<Result<IssuedToken>> OwnTokens::exchange(const Login& workload) const {
+  HANSA_CO_TRY(const SigningKey key, co_await settings_.signing_keys->current());
+  const ExchangeTerms& terms = workload.exchange.value();
+  const io::WallTime now = clock_.wall();
+  const TokenClaims claims{.identity = {.user = workload.identity.user,
+                                        .groups = {},
+                                        .method = Method::workload,
+                                        .credential = terms.issuer,
+                                        .claims = workload.identity.claims},
+                           .issued = terms.issued.value_or(now),
+                           .lifetime = terms.lifetime};
+  std::string token = sign_token(claims, key);
+  if (token.size() > max_token) {
+    co_return make_error(ErrorCode::invalid, Subject::request,
+                         fmt::format("the workload's claims do not fit into a token of {} bytes; let {} send fewer "
+                                     "claims, or remove its exchangeLifetime from http.auth.bearer.oidc",
+                                     max_token, terms.issuer));
+  }
+  // Clients take 0 for a missing value, and then assume a minute.
+  const auto left = std::chrono::floor<std::chrono::seconds>(claims.issued + claims.lifetime - now);
+  co_return IssuedToken{.token = std::move(token), .expires_in = std::max(left, std::chrono::seconds(1))};
+}
+
 io::Task<Result<IssuedToken>> OwnTokens::issue(const Admission& caller, const std::vector<std::string>& scopes) const {
+  if (caller.login.exchange) co_return co_await exchange(caller.login);
   HANSA_CO_TRY(TokenClaims claims, claims_for(caller));
   TokenScope scope;
   for (const auto& list : scopes) scope.add(list);
@@ -82,10 +107,16 @@ io::Task<Result<TokenLogin>> OwnTokens::check(std::string_view token, const Cred
                co_await settings_.signing_keys->find(std::move(key_id), credentials.client));
   if (!key) co_return unauthenticated_error("the token's signing key is unknown or has been retired");
   const std::string& upload = credentials.target.upload;
-  const bool began_upload = !upload.empty() && upload.contains(fingerprint_of_own_token(credentials));
+  // A token that was sent as a password has no fingerprint.
+  const std::string uploader = upload.empty() ? std::string() : fingerprint_of_own_token(credentials);
+  const bool began_upload = !uploader.empty() && upload.contains(uploader);
   const io::Duration skew = clock_.max_skew();
   const TokenTolerance tolerance{.before_issue = skew, .after_expiry = began_upload ? upload_token_grace : skew};
   HANSA_CO_TRY(const TokenClaims claims, verify_token(token, *key, clock_.wall(), tolerance));
+  if (claims.identity.method == Method::workload) {
+    HANSA_CO_TRY(Login workload, co_await resolve_workload(claims));
+    co_return TokenLogin{.login = std::move(workload), .scope = nullptr};
+  }
   Verdict login = co_await resolve(claims);
   if (login && !*login)
     login = unauthenticated_error("the password, session or API key of the token is no longer valid");
@@ -93,6 +124,23 @@ io::Task<Result<TokenLogin>> OwnTokens::check(std::string_view token, const Cred
   auto scope = std::make_shared<TokenScope>();
   scope->add(claims.scope);
   co_return TokenLogin{.login = **std::move(login), .scope = std::move(scope)};
+}
+
+io::Task<Result<Login>> OwnTokens::resolve_workload(const TokenClaims& claims) const {
+  std::optional<Login> login;
+  if (settings_.workloads) {
+    HANSA_CO_TRY(login, co_await settings_.workloads->resolve(claims.identity));
+  }
+  if (!login || !login->exchange) {
+    co_return unauthenticated_error("the issuer of the workload has been removed, or no longer permits the exchange");
+  }
+  // A revocation names the user, so it would miss a token whose user has changed.
+  if (login->identity.user != claims.identity.user) {
+    co_return unauthenticated_error("claimMapping gives the workload another name than at the exchange");
+  }
+  login->exchange->issued = claims.issued;
+  login->exchange->lifetime = claims.lifetime;
+  co_return *std::move(login);
 }
 
 io::Task<Verdict> OwnTokens::resolve(const TokenClaims& claims) const {

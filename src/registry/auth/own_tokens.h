@@ -4,6 +4,9 @@
 // A token names the htpasswd entry, local user, session, API key or robot that requested it, and is valid only as long
 // as that credential is. The token of an LDAP user names the directory entry. It is valid until it expires or is
 // revoked, or until another entry logs in under the same name.
+//
+// A workload can exchange its token for one that lasts longer (Login::exchange). That token carries the workload's
+// claims and has no scope, so it stands for the workload's token everywhere. It is also accepted as a password.
 #pragma once
 
 #include <memory>
@@ -25,8 +28,8 @@ namespace hansa::auth {
 std::string fingerprint_of_own_token(const Credentials& credentials);
 
 struct TokenLogin {
-  Login login;  // Anonymous if the token was requested without a login.
-  std::shared_ptr<const TokenScope> scope;
+  Login login;                              // Anonymous if the token was requested without a login.
+  std::shared_ptr<const TokenScope> scope;  // Null for a workload.
 };
 
 // Thread-safe. The arguments of the constructor must outlive it, and those of a method must outlive its task.
@@ -45,6 +48,8 @@ class OwnTokens {
 
  private:
   Result<TokenClaims> claims_for(const Admission& caller) const;
+  io::Task<Result<IssuedToken>> exchange(const Login& workload) const;
+  io::Task<Result<Login>> resolve_workload(const TokenClaims& claims) const;
   io::Task<Verdict> resolve(const TokenClaims& claims) const;
 
   const AuthSettings& settings_;

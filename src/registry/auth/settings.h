@@ -50,8 +50,9 @@ struct AuthSettings {
   // Asked if there is no method. If it returns true, no request is admitted. May be null.
   std::function<bool()> logins_required;
 
-  std::shared_ptr<SigningKeys> signing_keys;     // If null, Hansa's own tokens are valid only in this process.
-  std::shared_ptr<CredentialResolver> resolver;  // If null, tokens that name a session or an API key are refused.
+  std::shared_ptr<SigningKeys> signing_keys;      // If null, Hansa's own tokens are valid only in this process.
+  std::shared_ptr<CredentialResolver> resolver;   // If null, tokens that name a session or an API key are refused.
+  std::shared_ptr<CredentialResolver> workloads;  // Null unless an issuer permits the exchange of its tokens.
 
   // If set, every challenge is a Bearer challenge for this service (http.auth.bearer).
   std::optional<TokenService> token_service;

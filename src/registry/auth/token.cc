@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <iterator>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -20,7 +21,17 @@ namespace hansa::auth {
 namespace {
 
 // The claims are a sequence of "<length>:<bytes>" in this order. All further fields are groups.
-enum ClaimField : std::uint8_t { issued_at, method_name, user_name, credential_id, fingerprint, scope_list, groups };
+enum ClaimField : std::uint8_t {
+  issued_at,
+  lifetime_seconds,
+  method_name,
+  user_name,
+  credential_id,
+  fingerprint,
+  scope_list,
+  workload_claims,
+  groups
+};
 
 constexpr std::size_t max_signing_key_id = 64;
 
@@ -43,7 +54,7 @@ std::vector<std::string> split_claims(std::string_view text) {
 
 std::optional<Method> token_method(std::string_view name) {
   for (const Method method : {Method::anonymous, Method::htpasswd, Method::local, Method::ldap, Method::api_key,
-                              Method::session, Method::robot}) {
+                              Method::session, Method::robot, Method::workload}) {
     if (to_string(method) == name) return method;
   }
   return std::nullopt;
@@ -54,21 +65,29 @@ Result<TokenClaims> parse_claims(std::string_view encoded, io::WallTime now, Tok
   if (fields.size() < groups) return unauthenticated_error("the token is malformed");
   const auto issued = strings::parse_number<std::int64_t>(fields[issued_at]);
   const auto method = token_method(fields[method_name]);
-  if (!issued || !method) return unauthenticated_error("the token is malformed");
-  if (*issued < io::unix_ms(now - token_lifetime - token_leeway - tolerance.after_expiry)) {
+  const auto seconds = strings::parse_number<std::uint32_t>(fields[lifetime_seconds]);
+  if (!issued || !method || !seconds) return unauthenticated_error("the token is malformed");
+  const std::chrono::seconds lifetime(*seconds);
+  const bool is_workload = *method == Method::workload;
+  // An administrator has chosen the lifetime of a workload's token, and expects it to end then.
+  const io::Duration leeway = is_workload ? io::Duration::zero() : token_leeway;
+  if (*issued < io::unix_ms(now - lifetime - leeway - tolerance.after_expiry)) {
     return unauthenticated_error("the token has expired");
   }
   if (*issued > io::unix_ms(now + token_leeway + tolerance.before_issue)) {
     return unauthenticated_error("the token was issued in the future; check the clocks of the nodes");
   }
+  auto claims = is_workload ? std::make_shared<const std::string>(std::move(fields[workload_claims])) : nullptr;
   return TokenClaims{
       .identity = {.user = std::move(fields[user_name]),
                    .groups = {std::make_move_iterator(fields.begin() + groups), std::make_move_iterator(fields.end())},
                    .method = *method,
-                   .credential = std::move(fields[credential_id])},
+                   .credential = std::move(fields[credential_id]),
+                   .claims = std::move(claims)},
       .password_fingerprint = std::move(fields[fingerprint]),
       .scope = std::move(fields[scope_list]),
-      .issued = io::WallTime(std::chrono::milliseconds(*issued))};
+      .issued = io::WallTime(std::chrono::milliseconds(*issued)),
+      .lifetime = lifetime};
 }
 
 }  // namespace
@@ -77,11 +96,13 @@ std::string sign_token(const TokenClaims& claims, const SigningKey& key) {
   std::string text;
   const auto add = [&text](std::string_view field) { text.append(fmt::format("{}:", field.size())).append(field); };
   add(std::to_string(io::unix_ms(claims.issued)));
+  add(std::to_string(claims.lifetime.count()));
   add(to_string(claims.identity.method));
   add(claims.identity.user);
   add(claims.identity.credential);
   add(claims.password_fingerprint);
   add(claims.scope);
+  add(claims.identity.claims ? std::string_view(*claims.identity.claims) : std::string_view());
   for (const auto& group : claims.identity.groups) add(group);
   const std::string signed_part = std::string(token_prefix) + key.id + "." + crypto::base64url_encode(text);
   return signed_part + "." + token_signature(signed_part, key.secret.current);

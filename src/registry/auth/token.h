@@ -21,6 +21,8 @@ inline constexpr std::size_t max_token = 8000;
 inline constexpr std::chrono::seconds token_lifetime = std::chrono::minutes(5);  // The lifetime reported to clients.
 // Extra validity that allows for requests in transit and clock skew between nodes.
 inline constexpr std::chrono::seconds token_leeway = std::chrono::minutes(5);
+// The longest lifetime of a token that a workload gets in exchange for its own. Such a token has no token_leeway.
+inline constexpr std::chrono::seconds max_exchange_lifetime = std::chrono::hours(12);
 // For this long after its expiry, a token may still finish an upload that it began. A proxy that buffers a slow body
 // delivers the token only with the last byte, and docker does not repeat a layer after a 401.
 inline constexpr std::chrono::seconds upload_token_grace = std::chrono::hours(24);
@@ -32,10 +34,11 @@ struct TokenTolerance {
 };
 
 struct TokenClaims {
-  Identity identity;                      // Without `claims`.
+  Identity identity;                      // Only a workload has `claims`.
   std::string password_fingerprint = {};  // See Login::password_fingerprint.
   std::string scope = {};                 // See TokenScope::text().
   io::WallTime issued = {};               // Kept to the millisecond.
+  std::chrono::seconds lifetime = token_lifetime;
 };
 
 std::string sign_token(const TokenClaims& claims, const SigningKey& key);

@@ -24,6 +24,14 @@ TEST(TokenFormat, KeepsClaimsWhileItIsValid) {
   EXPECT_FALSE(verify_token(token, first_key, noon - token_leeway - std::chrono::seconds(1)));
 }
 
+TEST(TokenFormat, TokenOfAWorkloadKeepsItsClaimsAndEndsWithoutLeeway) {
+  Identity job{.user = "job", .groups = {}, .method = Method::workload};
+  job.claims = std::make_shared<const std::string>(R"({"ref":"main"})");
+  const std::string token = sign_token({.identity = job, .issued = noon, .lifetime = max_exchange_lifetime}, first_key);
+  EXPECT_EQ(*verify_token(token, first_key, noon + max_exchange_lifetime).value().identity.claims, *job.claims);
+  EXPECT_FALSE(verify_token(token, first_key, noon + max_exchange_lifetime + std::chrono::milliseconds(1)));
+}
+
 TEST(TokenFormat, RejectsModifiedOrTruncatedTokenAndWrongKey) {
   const std::string good = sign_token({.identity = {}, .issued = noon}, first_key);
   ASSERT_TRUE(verify_token(good, first_key, noon));

@@ -46,9 +46,13 @@ io::Task<Result<auth::Admission>> log_in_with(const Call& call, std::optional<st
   co_return co_await call.services.authenticator.authenticate(credentials);
 }
 
-// Returning the token itself keeps its claims available to the conditions of the policy.
+// Without an exchange, returning the token itself keeps its claims available to the conditions of the policy.
 io::Task<Result<http::Response>> return_workload_token(const Call& call, std::string token) {
   HANSA_CO_TRY(const auth::Admission caller, co_await log_in_with(call, "Bearer " + token));
+  if (caller.login.exchange) {
+    HANSA_CO_TRY(const auto issued, co_await call.services.authenticator.issue_token(caller, {}));
+    co_return token_response(issued);
+  }
   const std::optional<jose::Claims> claims = jose::peek_claims(token);
   if (caller.login.identity.method != auth::Method::workload || !claims || !claims->expires) {
     co_return auth::unauthenticated_error("the token does not identify a workload");

@@ -1,6 +1,7 @@
 #include "extensions/bearer/setup/config.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <string>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "extensions/bearer/claim_mapper.h"
 #include "net/cloud/url.h"
 #include "net/http/protocol/text.h"
+#include "registry/auth/token.h"
 
 namespace hansa::config {
 namespace {
@@ -54,6 +56,10 @@ void read_workload(const Keys& in, bearer::WorkloadSettings& out) {
   in.bind(out.check_token_issuer, "skipIssuerVerification", "false",
           "Accept any iss in tokens that the issuer's keys have signed; for tests", to_opposite, Type::boolean)
       .warn_if(!out.check_token_issuer, "is meant only for tests");
+  in.bind(
+      out.exchange_lifetime, "exchangeLifetime", "",
+      "Lifetime of the token that a workload gets in exchange for its own; default: no exchange (not in zot)",
+      {std::chrono::seconds(1), auth::max_exchange_lifetime, "must be from {min} to {max}, with a unit as in \"1h\""});
   if (const auto url = cloud::parse_url(out.issuer); !url || !url->query.empty()) {
     issuer.error("must be the URL that the tokens name in \"iss\", such as https://gitlab.com");
   } else if (!url->is_https() && token_file.filled()) {

@@ -39,7 +39,7 @@ class BearerLogin final : public Extension {
   void stop() override { io::asio::run_and_wait(host_.loops.executor(0), credential_fetches_.close()); }
 
  private:
-  Result<std::vector<std::shared_ptr<bearer::TokenIssuer>>> make_issuers(const bearer::Settings& wanted);
+  Result<void> add_token_logins(const bearer::Settings& wanted, auth::AuthSettings& settings);
   std::shared_ptr<jose::Issuer> provider_for(const jose::IssuerOptions& options);
   Result<std::shared_ptr<bearer::ServerKeys>> keys_in_secret(const bearer::SecretSettings& secret);
   std::shared_ptr<const api::TokenEndpoint> make_endpoint(const config::Auth& config,
@@ -91,10 +91,7 @@ Result<void> check_bearer_files(const bearer::Settings& settings) {
 
 Result<void> BearerLogin::prepare_logins(const config::Config& config, auth::AuthSettings& settings) {
   const bearer::Settings& wanted = config.http.auth.settings.get<bearer::Settings>();
-  HANSA_TRY(auto issuers, make_issuers(wanted));
-  if (!issuers.empty()) {
-    settings.token_methods.push_back(std::make_shared<bearer::TokenMethod>(host_.clock, counts_, std::move(issuers)));
-  }
+  HANSA_RETURN_IF_ERROR(add_token_logins(wanted, settings));
   // As in zot, a password file alone keeps the Basic challenge.
   if (!wanted.realm.empty() && (wanted.accepts_tokens() || config.http.auth.api_keys)) {
     settings.token_service = api::token_service_at(wanted.realm, wanted.service, config.http.external_urls);
@@ -109,20 +106,24 @@ void BearerLogin::commit_logins() {
 }
 
 // The order is zot's: workloads first, and then the token server.
-Result<std::vector<std::shared_ptr<bearer::TokenIssuer>>> BearerLogin::make_issuers(const bearer::Settings& wanted) {
-  std::vector<std::shared_ptr<bearer::TokenIssuer>> issuers;
+Result<void> BearerLogin::add_token_logins(const bearer::Settings& wanted, auth::AuthSettings& settings) {
+  std::vector<std::shared_ptr<bearer::WorkloadIssuer>> workloads;
   for (const bearer::WorkloadSettings& workload : wanted.workloads) {
     HANSA_RETURN_IF_ERROR(check_workload_files(*disk_, workload));
     HANSA_TRY(bearer::ClaimMapper mapper, bearer::ClaimMapper::compile(workload.mapping));
-    issuers.push_back(std::make_shared<bearer::WorkloadIssuer>(provider_for(bearer::issuer_options(workload)),
-                                                               workload.audiences, std::move(mapper),
-                                                               wanted.name_of(workload)));
+    workloads.push_back(std::make_shared<bearer::WorkloadIssuer>(
+        provider_for(bearer::issuer_options(workload)), workload, std::move(mapper), wanted.name_of(workload)));
   }
+  if (wanted.exchanges_tokens()) settings.workloads = std::make_shared<bearer::WorkloadResolver>(workloads);
+  std::vector<std::shared_ptr<bearer::TokenIssuer>> issuers(workloads.begin(), workloads.end());
   if (wanted.has_token_server()) {
     HANSA_TRY(auto keys, wanted.secret ? keys_in_secret(*wanted.secret) : keys_in_file(*disk_, wanted.key_file));
     issuers.push_back(std::make_shared<bearer::TokenServerIssuer>(host_.clock, wanted, std::move(keys)));
   }
-  return issuers;
+  if (!issuers.empty()) {
+    settings.token_methods.push_back(std::make_shared<bearer::TokenMethod>(host_.clock, counts_, std::move(issuers)));
+  }
+  return {};
 }
 
 std::shared_ptr<jose::Issuer> BearerLogin::provider_for(const jose::IssuerOptions& options) {
@@ -170,6 +171,7 @@ std::shared_ptr<const api::TokenEndpoint> BearerLogin::make_endpoint(const confi
   endpoint->directory = settings.directory;
   endpoint->stored_users = settings.stored_users;
   rules.has_directory = settings.directory != nullptr || settings.stored_users != nullptr;
+  rules.exchanges_workload_tokens = wanted.exchanges_tokens();
   rules.has_upstream = wanted.upstream.has_value();
   if (wanted.upstream) endpoint->upstream = std::make_shared<bearer::UpstreamEndpoint>(http_client(), *wanted.upstream);
   return endpoint;
@@ -209,7 +211,8 @@ nlohmann::json token_values(const bearer::Settings& settings) {
   for (const bearer::WorkloadSettings& one : settings.workloads) {
     const bearer::ClaimMapping& mapping = one.mapping;
     all.push_back(nlohmann::json::array({one.issuer, one.audiences, one.check_token_issuer, one.ca_text,
-                                         content_of_file(one.ca_file), mapping.username, mapping.groups}));
+                                         content_of_file(one.ca_file), mapping.username, mapping.groups,
+                                         one.exchange_lifetime.count()}));
     for (const auto& [name, expression] : mapping.variables) all.push_back(name + "=" + expression);
     for (const auto& validation : mapping.validations) all.push_back(validation.expression);
   }

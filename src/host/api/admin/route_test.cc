@@ -260,6 +260,22 @@ TEST_F(AdminRoutes, OperationOutlastsTheTokenOfAWorkload) {
   EXPECT_TRUE(await(io::read_to_end(source, MiB)).value().contains("finished"));
 }
 
+TEST_F(AdminRoutes, OperationEndsIfAnExchangedTokenIsRevokedAfterTheWorkloadsOwnHasExpired) {
+  serve_stream([](Progress&) -> JsonAnswer {
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(3 * stream_login_interval));
+    co_return Json("finished");
+  });
+  auth::Login job{.identity = {.user = "alice", .groups = {}, .method = auth::Method::workload}};
+  job.identity.claims = std::make_shared<const std::string>(R"({"exp":0})");
+  job.exchange = {.issuer = "https://ci", .lifetime = std::chrono::hours(1), .issued = fixture.clock.wall()};
+  fixture.users.answer.emplace(auth::Admission{.access = auth::Access(job.identity, fixture.users.rights),
+                                               .login = job,
+                                               .privileges = {.account = true, .admin = true}});
+  const auto source = source_of(send());
+  fixture.users.answer.emplace(make_error(ErrorCode::unauthenticated, "revoked"));
+  EXPECT_FALSE(await(io::read_to_end(source, MiB)).value().contains("finished"));
+}
+
 TEST_F(AdminRoutes, LongOperationsAreLimitedOnlyOnTheNetwork) {
   serve_stream([](Progress&) -> JsonAnswer { co_return Json(0); });
   std::vector<http::Response> open;

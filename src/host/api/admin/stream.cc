@@ -90,7 +90,10 @@ class StreamLogin {
         credentials_(call.credentials),
         granted_(call.caller.privileges) {
     const auth::Identity& caller = call.caller.login.identity;
-    if (caller.method == auth::Method::workload && caller.claims) {
+    if (const auto& exchange = call.caller.login.exchange; exchange && exchange->issued) {
+      const std::chrono::duration<double> expiry = (*exchange->issued + exchange->lifetime).time_since_epoch();
+      token_expiry_ = expiry.count();
+    } else if (caller.method == auth::Method::workload && caller.claims) {
       const Json expiry = json_member(parse_json(*caller.claims), "exp");
       if (expiry.is_number()) token_expiry_ = std::floor(expiry.get<double>());
     }
