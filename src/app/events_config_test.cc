@@ -40,6 +40,14 @@ TEST(EventsConfig, SinkKeepsItsIdWhenCredentialsAndOrderChange) {
   EXPECT_NE(twice.sinks.at(0).id, twice.sinks.at(1).id);
 }
 
+TEST(EventsConfig, SinksThatDifferInTheirFiltersKeepTheirIdsInAnyOrder) {
+  const std::string web = R"({"type":"http","address":"http://a","repositories":["web/**"]})";
+  const std::string all = R"({"type":"http","address":"http://a"})";
+  const auto first = parse_events(enabled_sinks(web + "," + all)).value().extensions.get<events::Settings>();
+  const auto second = parse_events(enabled_sinks(all + "," + web)).value().extensions.get<events::Settings>();
+  EXPECT_EQ(first.sinks.at(0).id, second.sinks.at(1).id);
+}
+
 TEST(EventsConfig, NamesTheKeyOfAMistakeAndNoSecret) {
   const std::string http = R"({"type":"http","address":"http://a",)";
   const std::vector<std::pair<std::string, std::string>> mistakes = {

@@ -34,7 +34,7 @@ CloudEvent make_event(const Record& record, std::size_t index, const Producer& p
   }
   return {.id = event_id(record.operation, index),
           .source = producer.source,
-          .type = producer.type_prefix + "." + std::string(is_creation ? "repository.created" : to_string(record.kind)),
+          .type = producer.type_prefix + "." + std::string(record.type_of(index)),
           .time = cloud::format_rfc3339_nano(record.time),
           .data = format_json(data)};
 }

@@ -52,6 +52,7 @@ struct Statistics {
 struct NamedSink {
   std::string id;  // SinkSettings::id.
   Sink& sink;
+  EventFilter filter = {};
 };
 
 // The referenced objects must outlive the delivery.

@@ -42,6 +42,7 @@ class ScriptedSink final : public Sink {
     return out;
   }
 
+  EventFilter filter;
   std::function<std::optional<ErrorCode>(const CloudEvent&)> answer;
   std::vector<CloudEvent> attempts;
   std::vector<CloudEvent> received;
@@ -54,9 +55,15 @@ class EventsTest : public ::testing::Test {
 
   std::unique_ptr<Dispatcher> started_dispatcher(Statistics& numbers) {
     const auto read = [this](oci::RepositoryName, oci::Digest, std::uint64_t size) { return read_manifest(size); };
-    auto made = std::make_unique<Dispatcher>(
-        DeliveryPorts{*fixture.store, *fixture.catalog, fixture.log, numbers, read, {{"a", a}, {"b", b}}, {}, limits},
-        fixture.executor);
+    auto made = std::make_unique<Dispatcher>(DeliveryPorts{*fixture.store,
+                                                           *fixture.catalog,
+                                                           fixture.log,
+                                                           numbers,
+                                                           read,
+                                                           {{"a", a, a.filter}, {"b", b, b.filter}},
+                                                           {},
+                                                           limits},
+                                             fixture.executor);
     sim::run(fixture.world, fixture.executor, start_task(made.get()));
     return made;
   }
@@ -182,17 +189,50 @@ TEST_F(EventsTest, FullOutboxDropsAndCountsTheOldestEvents) {
   EXPECT_EQ(statistics.sinks[1].overflowed, 3U);
 }
 
+TEST_F(EventsTest, EventsThatASinkDoesNotSelectNeitherWaitForItNorDisplaceItsOwn) {
+  limits.records = 3;
+  b.filter = {.repositories = {oci::Glob::compile("web/**").value()}, .types = {"image.updated"}};
+  b.go_down();
+  start();
+  fixture.must(pushing("web/shop", "one", {"v1"}));
+  for (const char* tag : {"v1", "v2", "v3", "v4", "v5"}) {
+    push(tag);
+    settle();
+  }
+  EXPECT_EQ(statistics.sinks[1].pending, 1U);
+  EXPECT_EQ(stored_records(), 2U) << "the record that b waits for, and the last one of a";
+  stop();
+  b.answer = nullptr;
+  start();
+  settle();
+  EXPECT_EQ(a.received.size(), 8U) << "the new leader repeats nothing";
+  EXPECT_EQ(b.lines(), (Lines{"web/shop:v1"}));
+  EXPECT_EQ(statistics.sinks[1].overflowed, 0U);
+  EXPECT_EQ(stored_records(), 0U);
+}
+
+TEST(Backlog, KeepsThePlaceOfASinkThatAdvancesDuringARemoval) {
+  Backlog backlog(2, {});
+  backlog.add({{{1, "a"}, {1, {1, 1}}}, {{2, "b"}, {1, {0, 0}}}});
+  const std::vector<Position> removed = backlog.removable(10);
+  ASSERT_EQ(removed, (std::vector<Position>{{2, "b"}}));
+  backlog.set_delivered(0, {1, "a"});
+  EXPECT_EQ(backlog.advance(0), std::nullopt);
+  EXPECT_EQ(backlog.remove(removed), (std::vector<std::uint64_t>{0, 0}));
+  EXPECT_EQ(backlog.delivered(0), (Position{1, "a"}));
+}
+
 TEST(Backlog, LimitsTheBytes) {
   Backlog backlog(1, {.records = 10, .bytes = 100});
-  backlog.add({{{1, "b"}, {60, 1}}, {{2, "a"}, {60, 1}}, {{3, "c"}, {40, 1}}});
+  backlog.add({{{1, "b"}, {60, {1}}}, {{2, "a"}, {60, {1}}}, {{3, "c"}, {40, {1}}}});
   EXPECT_EQ(backlog.removable(10), (std::vector<Position>{{1, "b"}}));
 }
 
 TEST(Backlog, SkipsNothingAfterARestoreChangedTheRevisions) {
   Backlog backlog(1, {});
   backlog.set_delivered(0, {900, "a"});
-  backlog.replace({{{5, "b"}, {1, 1}}});
-  EXPECT_EQ(backlog.next(0), (Position{5, "b"}));
+  backlog.replace({{{5, "b"}, {1, {1}}}});
+  EXPECT_EQ(backlog.advance(0), (Position{5, "b"}));
 }
 
 TEST_F(EventsTest, RefusedEventAndUnreadableRecordDoNotBlockTheNext) {

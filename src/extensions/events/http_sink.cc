@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
+#include "base/crypto/mac.h"
 #include "base/io/wait.h"
 #include "net/cloud/exchange.h"
 
@@ -30,6 +31,11 @@ io::HttpExchange make_request(const SinkSettings& settings, CloudEvent event) {
     request.headers.emplace_back("Authorization", "Basic " + login);
   } else if (!settings.token.empty()) {
     request.headers.emplace_back("Authorization", "Bearer " + settings.token);
+  }
+  if (!settings.signing_secret.empty()) {
+    // This is the form that the receiver "generic-hmac" of Flux checks.
+    request.headers.emplace_back("X-Signature",
+                                 "sha256=" + crypto::hmac_sha256_hex(settings.signing_secret, event.data));
   }
   request.headers.insert(request.headers.end(), settings.headers.begin(), settings.headers.end());
   // Some gateways refuse requests without this header.

@@ -19,31 +19,34 @@ bool is_event_key(std::string_view key) {
   return key.starts_with(record_prefix);
 }
 
-void add_entry(Backlog::Entries& entries, const meta::KeyValue& stored) {
+void add_entry(Backlog::Entries& entries, const meta::KeyValue& stored, const std::vector<NamedSink>& sinks) {
   const auto record = decode_record(stored.value);
-  entries[{.revision = stored.create, .key = stored.key}] = {.bytes = stored.key.size() + stored.value.size(),
-                                                             .events = record ? record->count_events() : 1,
-                                                             .time = record ? record->time : io::WallTime()};
+  Backlog::Entry entry{.bytes = stored.key.size() + stored.value.size(),
+                       .time = record ? record->time : io::WallTime()};
+  for (std::size_t sink = 0; sink < sinks.size(); ++sink) {
+    entry.events.at(sink) = record ? static_cast<std::uint32_t>(record->count_events(sinks[sink].filter)) : 1;
+  }
+  entries[{.revision = stored.create, .key = stored.key}] = entry;
 }
 
 // The keys are not in the order of the commits, so pages from different snapshots could miss a record that is older
 // than others on them.
-Result<Backlog::Entries> read_all_entries(meta::Snapshot& snapshot) {
+Result<Backlog::Entries> read_all_entries(meta::Snapshot& snapshot, const std::vector<NamedSink>& sinks) {
   Backlog::Entries entries;
   for (catalog::RecordScan pages(record_prefix); !pages.done();) {
     HANSA_TRY(const auto page, pages.next(snapshot));
-    for (const meta::KeyValue& stored : page) add_entry(entries, stored);
+    for (const meta::KeyValue& stored : page) add_entry(entries, stored, sinks);
   }
   return entries;
 }
 
-Result<Backlog::Entries> read_entries(meta::MetadataStore& store, const jobs::FeedBatch& batch) {
-  HANSA_TRY(const auto snapshot, store.snapshot());
-  if (batch.rescan) return read_all_entries(*snapshot);
+Result<Backlog::Entries> read_entries(const DeliveryPorts& ports, const jobs::FeedBatch& batch) {
+  HANSA_TRY(const auto snapshot, ports.store.snapshot());
+  if (batch.rescan) return read_all_entries(*snapshot, ports.sinks);
   Backlog::Entries entries;
   for (const std::string& key : batch.keys) {
     HANSA_TRY(const auto stored, snapshot->get(key));
-    if (stored) add_entry(entries, *stored);
+    if (stored) add_entry(entries, *stored, ports.sinks);
   }
   return entries;
 }
@@ -97,7 +100,7 @@ io::Task<Result<void>> LeaderTerm::start() {
 io::Task<Result<void>> LeaderTerm::read_changes() {
   const jobs::FeedBatch batch = feed_.peek(records_per_read);
   if (!batch.rescan && batch.keys.empty()) co_return {};
-  auto read = [this, &batch] { return read_entries(ports_.store, batch); };
+  auto read = [this, &batch] { return read_entries(ports_, batch); };
   // The receiver of an event may pull from any node at once.
   HANSA_CO_TRY(auto entries, co_await ports_.catalog.read(catalog::Freshness::monotonic,
                                                           io::blocking(io::Pool::metadata, std::move(read))));

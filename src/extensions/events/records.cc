@@ -1,7 +1,7 @@
 #include "extensions/events/records.h"
 
 #include <algorithm>
-#include <array>
+#include <span>
 
 #include "base/json_fields.h"
 #include "extensions/events/event_json.h"
@@ -27,8 +27,8 @@ void for_fields(Is<Position> auto& position, auto field) {
 namespace {
 
 constexpr std::uint64_t outbox_format = 1;
-constexpr std::array<std::string_view, 4> kind_names = {"image.updated", "image.deleted", "image.lint_failed",
-                                                        "image.scanned"};
+constexpr std::string_view creation_type = event_types.back();
+constexpr auto kind_names = std::span(event_types).first<event_types.size() - 1>();
 
 Error unreadable_record() {
   return make_error(ErrorCode::corrupt, "a record of the outbox is malformed or was written by a newer version");
@@ -45,7 +45,17 @@ Cause read_cause(const Json& json) {
 }  // namespace
 
 std::string_view to_string(Kind kind) {
-  return kind_names.at(static_cast<std::size_t>(kind));
+  return event_types.at(static_cast<std::size_t>(kind));
+}
+
+std::size_t Record::count_events(const EventFilter& filter) const {
+  if (!filter.selects_repository(repository)) return 0;
+  return (filter.selects_type(to_string(kind)) ? references.size() : 0) +
+         (created && filter.selects_type(creation_type) ? 1 : 0);
+}
+
+std::string_view Record::type_of(std::size_t index) const {
+  return created && index == 0 ? creation_type : to_string(kind);
 }
 
 meta::Put encode_record(const Record& record) {

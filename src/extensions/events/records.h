@@ -16,6 +16,7 @@
 #include "base/io/clock.h"
 #include "base/result.h"
 #include "catalog/records/key_names.h"
+#include "extensions/events/filter.h"
 #include "extensions/events/recorder.h"
 #include "store/meta/store.h"
 
@@ -45,6 +46,9 @@ struct Record {
   Cause cause;
 
   std::size_t count_events() const { return references.size() + (created ? 1 : 0); }
+  std::size_t count_events(const EventFilter& filter) const;
+  // Returns an element of event_types. REQUIRES: index < count_events().
+  std::string_view type_of(std::size_t index) const;
   bool operator==(const Record&) const = default;
 };
 

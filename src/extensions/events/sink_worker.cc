@@ -30,7 +30,7 @@ bool is_unreferenced(catalog::Catalog& catalog, const oci::Digest& digest) {
 io::Task<void> SinkWorker::run() {
   const io::TaskContext& context = co_await io::current_context();
   while (!context.cancelled()) {
-    const std::optional<Position> position = backlog_.next(sink_);
+    const std::optional<Position> position = backlog_.advance(sink_);
     if (!position) {
       co_await grown_.wait();
       continue;
@@ -54,6 +54,7 @@ io::Task<Result<void>> SinkWorker::deliver_record(Position position) {
   }
   if (record->stored_size != 0) HANSA_CO_RETURN_IF_ERROR(co_await load_manifest(*record));
   for (std::size_t index = 0; index < record->count_events(); ++index) {
+    if (!ports_.sinks.at(sink_).filter.selects_type(record->type_of(index))) continue;
     auto make = [&] { return make_event(*record, index, ports_.producer); };
     CloudEvent event = co_await registry::offload_if_large(record->manifest.size(), std::move(make));
     HANSA_CO_RETURN_IF_ERROR(co_await deliver_event(position, std::move(event)));

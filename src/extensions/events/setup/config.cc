@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/crypto/digest.h"
+#include "base/strings.h"
 #include "net/http/protocol/text.h"
 
 namespace hansa::config {
@@ -47,6 +48,8 @@ void read_sink_headers(const Setting& key, events::SinkSettings& out) {
       key.error("\"" + name + "\" is set by Hansa; remove it");
     } else if (has_login && lower(name) == "authorization") {
       key.error("\"" + name + "\" conflicts with credentials; remove one of them");
+    } else if (!out.signing_secret.empty() && lower(name) == "x-signature") {
+      key.error("\"" + name + "\" conflicts with signingSecret; remove one of them");
     } else {
       out.headers.emplace_back(name, value.text);
     }
@@ -107,6 +110,27 @@ void read_sink_tls(const Keys& in, events::SinkSettings& out) {
                "because address starts with http://; use https://, or remove this");
 }
 
+void read_sink_filter(const Keys& in, events::EventFilter& out) {
+  const Setting repositories =
+      in.bind(out.repositories, "repositories", "",
+              "Glob patterns of the repositories to report; default: all (not in zot)", to_patterns<oci::Glob>,
+              Type::texts)
+          .error_if(out.repositories.size() > events::max_sink_patterns,
+                    fmt::format("must have at most {} patterns; use wildcards", events::max_sink_patterns));
+  const Setting types = in.bind(out.types, "eventTypes", "",
+                                "Types to send, without typePrefix, such as image.updated; default: all (not in zot)");
+  const std::vector<std::string> known(events::event_types.begin(), events::event_types.end());
+  for (const std::string& type : out.types) {
+    if (std::ranges::find(known, type) != known.end()) continue;
+    types.error(fmt::format("\"{}\" is not a type of event; write one of {}, without typePrefix", type,
+                            strings::join(known, ", ")));
+  }
+  // A template that yields no entries must not send the events of all teams.
+  for (const Setting& key : {repositories, types}) {
+    key.error_if(key.present() && key.texts().empty(), "is empty; add an entry, or remove the key to select all");
+  }
+}
+
 events::SinkSettings read_sink(const Keys& in) {
   events::SinkSettings out;
   std::string type;
@@ -118,6 +142,11 @@ events::SinkSettings read_sink(const Keys& in) {
   in.bind_timeout(out.timeout, "timeout", "30s", "Time limit for one attempt");
   const Setting proxy = in.bind(out.proxy, "proxy", "", "URL of a proxy, instead of HTTP_PROXY; http only");
   const Setting headers = in.declare(Type::free, "headers", "", "Further request headers by name; http only");
+  const Setting secret =
+      in.bind(out.signing_secret, "signingSecret", "",
+              "Key of the HMAC-SHA256 of the body in the header X-Signature; http only (not in zot)");
+  secret.error_if(secret.present() && !secret.filled(), "is empty; set the receiver's secret, or remove the key");
+  read_sink_filter(in, out.filter);
   read_sink_login(in.section("credentials", "Login at the receiver"), out);
   read_sink_tls(in.section("tlsConfig", "TLS settings; all files are PEM"), out);
   if (type == "http") {
@@ -125,10 +154,10 @@ events::SinkSettings read_sink(const Keys& in) {
     read_sink_headers(headers, out);
   } else if (type == "nats") {
     read_nats_sink(address, channel, out);
-    for (const Setting& key : {proxy, headers}) key.warn_if(key.present(), "has no effect on a nats sink");
+    for (const Setting& key : {proxy, headers, secret}) key.warn_if(key.present(), "has no effect on a nats sink");
     out.proxy.clear();
   }
-  const std::string hash = crypto::sha256(type + "\n" + out.address + "\n" + out.channel);
+  const std::string hash = crypto::sha256(type + "\n" + out.address + "\n" + out.channel + out.filter.text());
   out.id = hex_encode(as_bytes(hash)).substr(0, sink_id_digits);
   return out;
 }

@@ -134,7 +134,8 @@ void EventService::start_delivery() {
                                  .sinks = {},
                                  .producer = settings_.producer};
   for (const events::SinkSettings& sink : settings_.sinks) {
-    delivery.sinks.push_back({.id = sink.id, .sink = *sinks_.emplace_back(make_event_sink(sink, host_.loops))});
+    delivery.sinks.push_back(
+        {.id = sink.id, .sink = *sinks_.emplace_back(make_event_sink(sink, host_.loops)), .filter = sink.filter});
   }
   measured_sinks_ = std::max(measured_sinks_.load(), sinks_.size());
   io::Executor& executor = host_.loops.executor(0);

@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import hmac
 import json
 import pathlib
 import shutil
@@ -11,7 +12,10 @@ import tempfile
 import unittest.mock
 import uuid
 
+import yaml
+
 import cluster_testing
+import containers
 import event_sinks
 import hansa_testing
 import mirror_testing
@@ -265,6 +269,54 @@ class Sinks(hansa_testing.TestCase):
         node.config['extensions']['events']['sinks'] = [http.start().sink()]
         node.start()
         http.wait('app', 2)
+
+    def test_the_guides_sink_for_flux_gets_signed_events_of_its_team_only(self):
+        flux, everything = self.enterContext(event_sinks.HttpReceiver()), event_sinks.HttpReceiver()
+        self.enterContext(everything).start()
+        secret = self.directory / 'secret'
+        secret.write_text('flux-word')
+        guide = yaml.safe_load(containers.code_blocks('send-events.md', 'yaml')[1])['extensions']['events']['sinks'][0]
+        node = self.node(guide | flux.sink(signingSecret=f'${{file:{secret}}}'), everything.sink())
+        node.push_image('webshop', 'v1')
+        node.push_image('web/shop', 'v1')
+        self.assertEqual(node.request('DELETE', '/v2/web/shop/manifests/v1').status, 202)
+        node.push_image('data/etl', 'v1')
+        everything.wait('data/etl', 2)
+        self.wait_for_failures(0)
+        self.deployment.wait(
+            lambda: [self.deployment.metric('hansa_events_pending', sink=sink) for sink in (0, 1)] == [1, 0],
+            'only the selected event is pending',
+        )
+        flux.start()
+        node.push_image('web/shop', 'v2', seed=2)
+        flux.wait('web/shop', 2)
+        self.assertEqual(flux.changes('web/shop'), [('updated', 'v1'), ('updated', 'v2')])
+        self.assertEqual(len(flux.requests), 2)
+        for request in flux.requests:
+            expected = 'sha256=' + hmac.digest(b'flux-word', request.body, 'sha256').hex()
+            self.assertEqual(request.headers.get_all('X-Signature'), [expected])
+        self.assertNotIn('X-Signature', everything.requests[0].headers)
+        self.assertNotIn('flux-word', node.complete_log())
+
+    def test_a_bad_filter_or_secret_is_refused_with_its_key(self):
+        file = self.directory / 'config.json'
+        for keys, problem in [
+            ({'repositories': ['web/[']}, 'repositories: '),
+            ({'repositories': []}, 'repositories: is empty'),
+            ({'repositories': [f'team{n}' for n in range(101)]}, 'repositories: must have at most 100'),
+            ({'eventTypes': []}, 'eventTypes: is empty'),
+            ({'eventTypes': ['zotregistry.image.updated']}, 'write one of image.updated, '),
+            ({'signingSecret': ''}, 'signingSecret: is empty'),
+            ({'signingSecret': 'flux-word', 'headers': {'x-signature': 'a'}}, 'conflicts with signingSecret'),
+        ]:
+            with self.subTest(problem):
+                config = event_sinks.config({'type': 'http', 'address': 'http://a'} | keys)
+                file.write_text(json.dumps(config | {'storage': {'rootDirectory': str(self.directory)}}))
+                done = hansa_testing.run(hansa_testing.BINARY, 'verify', file, check=False)
+                self.assertEqual(done.returncode, 1)
+                self.assertIn(problem, done.stderr)
+                self.assertIn('extensions.events.sinks[0].', done.stderr)
+                self.assertNotIn('flux-word', done.stderr)
 
     def test_reload_turns_events_on_and_off_and_keeps_usable_settings(self):
         http = self.enterContext(event_sinks.HttpReceiver()).start()
