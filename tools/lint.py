@@ -47,6 +47,7 @@ BANNED = [
             'src/host/server/',
             'src/host/cli/',
             'src/extensions/migrate/',
+            'src/extensions/namespaces/setup/team_files.cc',
             'src/extensions/backup/setup/',
             'src/extensions/mirror/setup/command.cc',
             'tests/tools/replay_main.cc',

@@ -1347,6 +1347,7 @@ paths:
                 name: &namespaceName {type: string, maxLength: 64, description: One component of a repository name.}
                 visibility: *visibility
                 description: &namespaceDescription {type: string, description: At most 1024 bytes.}
+                managedBy: &managedBy {type: string, maxLength: 256, description: The file that manages it with `hansa apply`. Empty or absent if none does.}
                 members: &memberList {type: array, maxItems: 500, items: {$ref: '#/components/schemas/MemberRequest'}}
                 history: &historySettings
                   type: object
@@ -1360,7 +1361,8 @@ paths:
                   description: |
                     Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror
                     destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a
-                    change that removes or demotes the last owner.
+                    change that removes or demotes the last owner, and an applyNamespaces that shortens a history with
+                    content.
       responses:
         '201': {$ref: '#/components/responses/Namespace'}
         default: {$ref: '#/components/responses/Error'}
@@ -1414,12 +1416,17 @@ paths:
         content:
           application/json:
             example: {name: ci, role: writer}
-            schema: &robotRequest
+            schema:
               type: object
               required: [name, role]
               properties:
                 name: {type: string, maxLength: 64, description: Like one component of a repository name.}
                 role: &robotRole {type: string, enum: [reader, writer, maintainer]}
+                scopes: &robotScopes
+                  type: array
+                  maxItems: 32
+                  items: {type: string}
+                  description: Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit.
                 description: {type: string}
                 expiresAt: &robotExpiry {type: string, format: date-time, nullable: true, description: Null means never.}
                 disabled: {type: boolean}
@@ -1473,6 +1480,7 @@ paths:
               type: object
               properties:
                 role: *robotRole
+                scopes: *robotScopes
                 description: {type: string}
                 expiresAt: *robotExpiry
                 disabled: {type: boolean}
@@ -1602,6 +1610,7 @@ paths:
               properties:
                 visibility: *visibility
                 description: *namespaceDescription
+                managedBy: *managedBy
                 members: *memberList
                 history: *historySettings
                 quota: *quota
@@ -1626,8 +1635,9 @@ paths:
       tags: [namespaces]
       summary: Makes the listed namespaces equal to their documents, after checking all of them. Others are not changed.
       description: |
-        An omitted field gets its default, except that an omitted `quota`, `robots` or `disabled` stays as it is. Each
-        namespace is one commit. If a later one fails, the response has `error`, and a repetition does the rest.
+        An omitted field gets its default, except that an omitted `quota`, `managedBy`, `robots` or `disabled` stays as
+        it is. Each namespace is one commit. If a later one fails, the response has `error`, and a repetition does the
+        rest. The refusal of an entry has its position in `detail.entry`.
         An entry may also be a namespace as the API returns it. Its version and the fields that cannot be set are then
         ignored. An entry of listNamespaces gets no defaults.
       requestBody:
@@ -1649,14 +1659,30 @@ paths:
                       name: *namespaceName
                       visibility: *visibility
                       description: *namespaceDescription
+                      managedBy: *managedBy
                       members: *memberList
                       publicSuspended: {type: boolean, description: Keeps the suspension of public access after a restore.}
-                      robots: {type: array, maxItems: 50, items: *robotRequest}
+                      robots:
+                        type: array
+                        maxItems: 50
+                        items:
+                          type: object
+                          required: [name, role]
+                          properties:
+                            name: {type: string, maxLength: 64}
+                            role: *robotRole
+                            scopes: *robotScopes
+                            description: {type: string}
+                            expiresAt: *robotExpiry
+                            disabled: {type: boolean}
+                            secretHash: {type: string, description: '"sha256:" and the hash of a secret that starts with hrs_. It replaces another secret.'}
+                            keepOldFor: {type: string, default: 0s, description: How long the secret that `secretHash` replaces stays valid.}
                       history: *historySettings
                       quota: *quota
                       retention: *retention
                       rules: *rules
                 dryRun: {type: boolean, description: Changes nothing and needs no confirmation.}
+                deleteRobots: {type: boolean, description: Deletes the robots that a list `robots` omits. Otherwise they are in `kept`.}
                 confirm: *confirm
       responses:
         '200':
@@ -1676,10 +1702,12 @@ paths:
                         name: {type: string}
                         result: {type: string, enum: [created, changed, unchanged]}
                         changes: {type: array, items: {type: string}, description: 'One line each, starting with +, - or ~.'}
+                        kept: {type: array, items: {type: string}, description: 'The differences that remain, each with its reason.'}
+                        shortensHistory: {type: boolean, description: Present if it lowers keepContentFor while the history has content.}
                         removesLastOwner: {type: boolean, description: Present if no owner remains.}
                         covers: {type: string, description: What a new namespace covers.}
                         warnings: {type: array, items: {type: string}}
-                        robots: {type: array, items: {$ref: '#/components/schemas/Robot'}, description: The new robots with their secrets.}
+                        robots: {type: array, items: {$ref: '#/components/schemas/Robot'}, description: The new robots whose secrets the server has made.}
                   error: {type: string, description: Why the namespaces after the listed ones were not changed.}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/local/resume-robots:
@@ -2684,7 +2712,9 @@ components:
               source: {type: string}
               role: &memberRole {type: string, enum: [reader, writer, maintainer, owner]}
               stale: {type: boolean, description: 'Present if the name is no longer that of the user who was added. Remove the member, and add the new user.'}
+              pending: {type: boolean, description: Present until the first login of this name from this source.}
               suspended: {type: boolean, description: Present if a restore has suspended the role. Setting the role resumes it.}
+        managedBy: *managedBy
         history: *historySettings
         quota: *quota
         retention: {<<: *retention, nullable: false}
@@ -2743,7 +2773,7 @@ components:
       description: Has either `user` or `group`.
       required: [role]
       properties:
-        user: {type: string, description: A user of an identity provider must have logged in once.}
+        user: {type: string, description: A user whom `source` does not have yet becomes a pending member.}
         group: {type: string}
         source:
           type: string
@@ -2753,6 +2783,7 @@ components:
             A robot of another namespace is the user robot/NAMESPACE/NAME of the source `robot`, and cannot be an owner.
         role: *memberRole
         stale: {type: boolean, description: The member is kept but never added.}
+        pending: {type: boolean, description: Ignored.}
         suspended: {type: boolean, description: The role stays suspended.}
         confirm: {type: boolean, description: Only for setMember. Needed to demote the last owner.}
     Robot:
@@ -2763,6 +2794,7 @@ components:
         username: {type: string, description: 'For docker login: robot/NAMESPACE/NAME.'}
         secret: {type: string, description: The password. Present only when it is made.}
         role: *robotRole
+        scopes: *robotScopes
         description: {type: string}
         disabled: {type: boolean}
         expiresAt: {type: string, format: date-time, description: Absent if it never expires.}

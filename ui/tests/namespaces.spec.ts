@@ -119,6 +119,45 @@ test('members and robots are managed, and access is explained', async ({ page })
   await expect(main(page)).toContainText('There are no robots');
 });
 
+test('a namespace from a file says so, and shows pending members and the scopes of robots', async ({ page }) => {
+  const managedBy = 'https://git.example.org/platform/registry/blob/main/teams/payments.yaml';
+  const members = [
+    { user: 'ann', role: 'owner' },
+    { user: 'newhire', source: 'local', role: 'writer' },
+  ];
+  const robots = [{ name: 'deploy', role: 'reader', description: 'Pulls for the production cluster' }];
+  const data = { namespaces: [{ name: 'payments', description: 'Cards and invoices', managedBy, members, robots }] };
+  await expect(await page.request.post('v2/_hansa/apply', { headers, data })).toBeOK();
+  await logIn(page, 'root', 'root-secret', '/namespaces/payments/members');
+  await expect(main(page)).toContainText(`A file manages this namespace: ${managedBy}`);
+  await expect(page.getByRole('row').last()).toContainText(/newhire.*pending until the first login/);
+  await inspect(page, 'managed-members');
+
+  await tab(page, 'Robots').click();
+  await button(page, 'New robot').click();
+  await field(page, 'Name').fill('ci');
+  await field(page, 'Scopes').fill('repository:api:pull,push');
+  await button(page, 'Create the robot').click();
+  await expectRefusalAt(page, 'Scopes', /use full names/);
+  const scopes = ['repository:payments/api:pull,push', 'repository:payments/base-images/**:pull'];
+  await field(page, 'Scopes').fill(scopes.join('\n'));
+  await inspect(page, 'robot-scopes');
+  await button(page, 'Create the robot').click();
+  await expect(page.getByRole('dialog')).toContainText('add registry-login to the imagePullSecrets');
+  await inspect(page, 'robot-secret');
+  await submit(page, 'Done');
+  await button(page, 'Edit ci').click();
+  await field(page, 'Description').fill('Builds the API');
+  await submit(page, 'Save');
+  await expect(page.getByRole('row', { name: /Builds the API/ }).getByRole('listitem')).toHaveText(scopes);
+  await inspect(page, 'managed-robots');
+  await button(page, 'Edit ci').click();
+  await field(page, 'Scopes').clear();
+  await submit(page, 'Save');
+  await expect(page.getByRole('list', { name: 'Scopes of ci' })).toHaveCount(0);
+  await expect(await page.request.delete('v2/_hansa/namespaces/payments?purge=true', { headers })).toBeOK();
+});
+
 test('the preview warns of kinds that a policy removes without naming them', async ({ page }) => {
   await changeElsewhere(page, { retention: [{ keepTags: [{ patterns: ['^v'] }, { kinds: ['image', 'chart'] }] }] });
   await logIn(page, 'root', 'root-secret', '/namespaces/shop/retention');

@@ -122,6 +122,8 @@ void for_fields(Is<RobotRecord> auto& record, auto field) {
   field.required("secretId", record.secret_id);
   field.required("hash", record.hash);
   field.sparse("oldSecrets", record.old_secrets);
+  field.sparse("replaced", record.replaced);
+  field.sparse("scopes", record.scopes);
   field("disabled", record.disabled);
   field("suspended", record.suspended);
   field("created", record.created_ms);
@@ -168,7 +170,8 @@ std::string keys::totals_of_user_key(std::string_view key) {
   return std::string(catalog::key_name::account_totals).append(key.substr(key.rfind('/') + 1, 1));
 }
 
-static Result<void> compile_stored_scopes(ApiKeyRecord& record) {
+template <class Record>
+static Result<void> compile_stored_scopes(Record& record) {
   record.policy = ScopePolicy::of_stored(record.scopes);
   return {};
 }
@@ -184,13 +187,14 @@ constinit const catalog::Codec<SessionRecord> SessionRecord::codec = catalog::js
 constinit const catalog::Codec<RevocationRecord> RevocationRecord::codec =
     catalog::json::codec<RevocationRecord>("account");
 constinit const catalog::Codec<ApiKeyRecord> ApiKeyRecord::codec =
-    catalog::json::codec<ApiKeyRecord, compile_stored_scopes>("account");
+    catalog::json::codec<ApiKeyRecord, compile_stored_scopes<ApiKeyRecord>>("account");
 constinit const catalog::Codec<KeyHashRecord> KeyHashRecord::codec = catalog::json::codec<KeyHashRecord>("account");
 constinit const catalog::Codec<SigningKeysRecord> SigningKeysRecord::codec =
     catalog::json::codec<SigningKeysRecord, check_stored_signing_keys>("account");
 constinit const catalog::Codec<CacheCredentialRecord> CacheCredentialRecord::codec =
     catalog::json::codec<CacheCredentialRecord>("account");
-constinit const catalog::Codec<RobotRecord> RobotRecord::codec = catalog::json::codec<RobotRecord>("account");
+constinit const catalog::Codec<RobotRecord> RobotRecord::codec =
+    catalog::json::codec<RobotRecord, compile_stored_scopes<RobotRecord>>("account");
 constinit const catalog::Codec<LoginRequirementRecord> LoginRequirementRecord::codec =
     catalog::json::codec<LoginRequirementRecord>("account");
 constinit const catalog::Codec<MarksRecord> MarksRecord::codec = catalog::json::codec<MarksRecord>("account");

@@ -205,6 +205,9 @@ struct RobotRecord : catalog::RecordBase {
   std::string secret_id;                    // Public. Each secret has another.
   std::string hash;                         // The SHA-256 of the secret, in hexadecimal.
   std::vector<OldRobotSecret> old_secrets;  // An expired one stays until the next rotation.
+  std::vector<std::string> replaced;  // The starts of the hashes of its last secrets, which no file can bring back.
+  std::vector<std::string> scopes;
+  std::shared_ptr<const ScopePolicy> policy;  // Compiled from `scopes` by the decoder. Null if there are none.
   bool disabled = false;
   bool suspended = false;  // Set by a restore (extensions/backup/access/grants.h).
   std::int64_t created_ms = 0;

@@ -60,7 +60,7 @@ Result<void> ScopePolicy::check(const std::vector<std::string>& scopes) {
   for (const std::string& scope : scopes) bytes += scope.size();
   if (scopes.size() > max_scopes || bytes > max_scope_bytes) {
     return make_error(ErrorCode::invalid, Subject::request,
-                      fmt::format("a key may have at most {} scopes of {} bytes in all", max_scopes, max_scope_bytes));
+                      fmt::format("there may be at most {} scopes of {} bytes in all", max_scopes, max_scope_bytes));
   }
   ScopePolicy policy;
   for (const std::string& scope : scopes) {

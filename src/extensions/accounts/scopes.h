@@ -1,4 +1,4 @@
-// The scopes of an API key. They only restrict: a key never has a right that its owner lacks.
+// The scopes of an API key or a robot. They only restrict: a key never has a right that its owner lacks.
 //
 //   scope   = "admin" | "metrics" | "repository:" pattern ":" action *("," action)
 //   action  = "pull" | "push" | "delete" | "*"

@@ -84,6 +84,7 @@ struct NamespaceMember {
   std::string role = {};
   bool suspended = false;
   bool stale = false;
+  bool pending = false;
 };
 void for_fields(Is<NamespaceMember> auto& self, auto field) {
   field.sparse("user", self.user);
@@ -92,6 +93,7 @@ void for_fields(Is<NamespaceMember> auto& self, auto field) {
   field("role", self.role);
   field.sparse("suspended", self.suspended);
   field.sparse("stale", self.stale);
+  field.sparse("pending", self.pending);
 }
 
 struct HistorySettings {
@@ -117,6 +119,7 @@ struct Namespace : NamespaceSummary {
   std::optional<std::vector<NamespaceMember>> members = {};
   std::optional<HistorySettings> history = {};
   std::optional<NamespaceUsage> usage = {};
+  std::string managed_by = {};
   std::string created_at = {};
   std::optional<std::string> version = {};
   std::vector<std::string> warnings = {};
@@ -132,6 +135,7 @@ void for_fields(Is<Namespace> auto& self, auto field) {
   field.sparse("members", self.members);
   field.sparse("history", self.history);
   field.sparse("usage", self.usage);
+  field.sparse("managedBy", self.managed_by);
   field.sparse("createdAt", self.created_at);
   field.sparse("version", self.version);
   field.sparse("warnings", self.warnings);
@@ -145,6 +149,7 @@ struct Robot {
   std::string username = {};
   std::string role = {};
   std::string description = {};
+  std::vector<std::string> scopes = {};
   bool disabled = false;
   bool expired = false;
   bool expires_soon = false;
@@ -164,6 +169,7 @@ void for_fields(Is<Robot> auto& self, auto field) {
   field("username", self.username);
   field("role", self.role);
   field("description", self.description);
+  field.sparse("scopes", self.scopes);
   field("disabled", self.disabled);
   field("expired", self.expired);
   field("expiresSoon", self.expires_soon);
@@ -259,7 +265,9 @@ struct AppliedNamespace {
   std::string name = {};
   std::string result = {};
   std::vector<std::string> changes = {};
+  std::vector<std::string> kept = {};
   bool removes_last_owner = false;
+  bool shortens_history = false;
   std::string covers = {};
   std::vector<std::string> warnings = {};
   std::vector<Robot> robots = {};
@@ -268,7 +276,9 @@ void for_fields(Is<AppliedNamespace> auto& self, auto field) {
   field("name", self.name);
   field("result", self.result);
   field("changes", self.changes);
+  field.sparse("kept", self.kept);
   field.sparse("removesLastOwner", self.removes_last_owner);
+  field.sparse("shortensHistory", self.shortens_history);
   field.sparse("covers", self.covers);
   field.sparse("warnings", self.warnings);
   field.sparse("robots", self.robots);

@@ -161,7 +161,7 @@ Result<Preview> preview_in_view(catalog::Snapshot& view, const Request& request,
   }
   for (const Member& member : preview.outcome.record.members) {
     const auto is_added = [&](const MemberEdit& one) { return one.resolved && one.member.name == member.name; };
-    if (member.source != auth::robot_source || std::ranges::any_of(edit.members, is_added)) continue;
+    if (member.is_group || (!member.former && std::ranges::any_of(edit.members, is_added))) continue;
     HANSA_TRY(const bool stale, configured->people.is_stale(view, member));
     if (stale)
       preview.warnings.push_back(member.name + " is a stale member and grants nothing; remove it, and add it again");
@@ -202,6 +202,8 @@ answers::AppliedNamespace applied_answer(const Request& request, const Outcome& 
       .result = outcome.created ? "created" : (outcome.changes.empty() ? "unchanged" : "changed")};
   for (const Change& change : outcome.changes) applied.changes.push_back(change.line());
   if (outcome.removes_last_owner) applied.removes_last_owner = true;
+  applied.kept = outcome.kept;
+  applied.shortens_history = outcome.shortens_history;
   applied.covers = covers;
   for (const Outcome::Robot& robot : outcome.robots) {
     if (with_secrets && !robot.password.empty()) applied.robots.push_back(robot_answer(request, robot));

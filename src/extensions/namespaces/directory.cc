@@ -6,6 +6,8 @@
 
 #include "base/io/wait.h"
 #include "extensions/accounts/stored.h"
+#include "extensions/namespaces/pending_members.h"
+#include "registry/auth/audited_change.h"
 
 namespace hansa::namespaces {
 namespace {
@@ -148,6 +150,33 @@ io::Task<Result<auth::TablePtr>> Directory::during_outage(const registry::ReadPo
   table = table->with(changes, "near " + newest.operation, newest.serial);
   publish(table);
   co_return table;
+}
+
+io::Task<Result<void>> Directory::bind_each(const auth::Login& login, const std::vector<std::string>& names) {
+  for (const std::string& name : names) {
+    std::optional<Change> bound;
+    catalog::Planner planner = [&](const catalog::Planning& planning) {
+      return plan_bind_member(planning, name, login, bound);
+    };
+    HANSA_CO_RETURN_IF_ERROR(co_await auth::audited_change(catalog_.submit(std::move(planner))));
+    if (!bound) continue;
+    audit_.record({.action = bound->action,
+                   .user = login.identity.user,
+                   .method = login.identity.method,
+                   .object = name,
+                   .detail = bound->line()});
+  }
+  co_return {};
+}
+
+io::Task<bool> Directory::bind_pending(const auth::Login& login, std::vector<std::string> names) {
+  if (catalog_.boot_time().since_boot < binds_from_.load()) co_return false;
+  const Result<void> done = co_await io::with_deadline(max_wait_for_pending_roles, bind_each(login, names));
+  if (done || done.error().code == ErrorCode::cancelled) co_return done.has_value();
+  binds_from_ = catalog_.boot_time().since_boot + pending_roles_backoff;
+  log_.info("failed to give a pending member its role",
+            {{"user", login.identity.user}, {"error", done.error().message}});
+  co_return false;
 }
 
 io::Task<Result<void>> Directory::announce() {

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/io/semaphore.h"
 #include "base/log.h"
@@ -27,6 +28,9 @@ inline constexpr io::Duration unused_for = std::chrono::seconds(1);
 inline constexpr io::Duration wait_for_first_namespace = unused_for + unused_for / 4;
 
 inline constexpr io::Duration max_wait_for_load = std::chrono::seconds(30);
+// A request stores its pending roles for this long. After a failure, as at a standby, no request tries for a while.
+inline constexpr io::Duration max_wait_for_pending_roles = std::chrono::seconds(3);
+inline constexpr io::Duration pending_roles_backoff = std::chrono::seconds(10);
 
 // Remembers the result for each stored value, so that reading all records decodes only those that have changed.
 struct CompiledNamespace {
@@ -37,14 +41,16 @@ using CompiledNamespaces = std::map<std::string, CompiledNamespace>;  // By key.
 
 class Directory final : public auth::Namespaces {
  public:
-  Directory(catalog::Catalog& catalog, registry::RecordReader& reader, RobotLogin& robots, Logger& log)
-      : catalog_(catalog), reader_(reader), robots_(robots), log_(log) {}
+  Directory(catalog::Catalog& catalog, registry::RecordReader& reader, RobotLogin& robots, Logger& log,
+            auth::Audit audit = auth::Audit())
+      : catalog_(catalog), reader_(reader), robots_(robots), log_(log), audit_(audit) {}
 
   bool are_unused() const override { return catalog_.boot_time().since_boot < unused_until_.load(); }
   bool were_unused_recently() const override { return catalog_.boot_time().since_boot < unused_in_view_until_.load(); }
   io::Task<Result<Current>> current(std::optional<auth::PassedBarrier> passed) override;
   io::Task<Result<auth::TablePtr>> recent() override;
   auth::TablePtr known() const override;
+  io::Task<bool> bind_pending(const auth::Login& login, std::vector<std::string> names) override;
   auth::AuthMethod& robots() override { return robots_; }
   auth::CredentialResolver& robot_resolver() override { return robots_; }
 
@@ -58,15 +64,18 @@ class Directory final : public auth::Namespaces {
   io::Task<Result<auth::TablePtr>> load(bool only_forward, std::string wanted = {});
   Result<auth::TablePtr> load_now(bool only_forward);  // Blocks.
   io::Task<Result<auth::TablePtr>> during_outage(const registry::ReadPoint& point);
+  io::Task<Result<void>> bind_each(const auth::Login& login, const std::vector<std::string>& names);
   void publish(auth::TablePtr table);
 
   catalog::Catalog& catalog_;
   registry::RecordReader& reader_;
   RobotLogin& robots_;
   Logger& log_;
+  const auth::Audit audit_;
   const std::string index_key_{keys::index};
   std::atomic<io::Duration> unused_until_ = io::Duration::zero();  // In boot time, like the next.
   std::atomic<io::Duration> unused_in_view_until_ = io::Duration::zero();
+  std::atomic<io::Duration> binds_from_ = io::Duration::zero();  // In boot time.
   io::Semaphore loading_{"loads of the namespaces", 1};
   CompiledNamespaces compiled_;  // Only for the task with the permit of `loading_`.
   mutable Mutex mutex_;

@@ -1,5 +1,7 @@
 #include "extensions/namespaces/members.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -38,6 +40,30 @@ Result<Member> resolve_robot(catalog::Catalog& catalog, const MemberEdit& edit, 
   return member;
 }
 
+// A pending member needs its source, so that neither a mistyped name nor a user of another source gets the role.
+Result<Member> resolve_unknown_user(catalog::Catalog& catalog, const MemberEdit& edit,
+                                    const std::vector<std::string>& sources) {
+  Member member = edit.member;
+  if (member.source.empty()) {
+    return field_error(
+        ErrorCode::invalid, edit.path + "user",
+        fmt::format("there is no user \"{}\"; to add someone who has not logged in yet, a certificate or "
+                    "a workload, also give the source, which is one of {}",
+                    member.name, strings::join(sources, ", ")));
+  }
+  // The sessions and keys of a deleted LDAP entry work until the next check, and must not take the role.
+  HANSA_TRY(const accounts::UserRecord account, account_of(catalog, member.name));
+  if (account.binding_of(member.source) != nullptr) {
+    return field_error(
+        ErrorCode::invalid, edit.path + "user",
+        fmt::format("\"{}\" is the name of an account that {} no longer has; omit the member, or free the "
+                    "name with `hansa auth release --user`",
+                    member.name, member.source));
+  }
+  member.pending = true;
+  return member;
+}
+
 }  // namespace
 
 std::vector<std::string> People::group_sources() const {
@@ -68,8 +94,8 @@ io::Task<Result<auth::Login>> People::find(const std::string& name, std::string 
   if (account.bindings.empty()) {
     co_return field_error(ErrorCode::invalid, field,
                           "there is no user \"" + name +
-                              "\"; a user of an identity provider must log in once first, and a certificate or a "
-                              "workload needs its source");
+                              "\"; a user of an identity provider is unknown until the first login, and a certificate "
+                              "or a workload needs its source");
   }
   if (account.bindings.size() > 1) {
     co_return field_error(ErrorCode::invalid, source_field, "is needed, because several sources have this name");
@@ -113,9 +139,11 @@ io::Task<Result<Member>> People::resolve(const MemberEdit& edit, const DeclaredR
   }
   const std::string field = edit.path + "user";
   if (names_robot(member)) co_return resolve_robot(catalog_, edit, declared);
-  HANSA_CO_TRY(auth::Login login, co_await find(member.name, member.source, field, source_field));
-  member.source = std::move(login.origin);
-  member.subject = std::move(login.subject);
+  Result<auth::Login> login = co_await find(member.name, member.source, field, source_field);
+  if (!login && field_of(login.error()) == field) co_return resolve_unknown_user(catalog_, edit, sources_.origins);
+  if (!login) co_return std::move(login).error();
+  member.source = std::move(login->origin);
+  member.subject = std::move(login->subject);
   co_return member;
 }
 
@@ -125,12 +153,14 @@ Result<bool> People::is_stale(catalog::Snapshot& view, const Member& member) con
     return !robot || subject_of(*robot) != member.subject;
   }
   if (member.source != auth::file_group_source && !sources_.has(member.source)) return true;
-  if (member.is_group) return false;
+  if (member.is_group || member.pending) return false;
+  if (member.former) return true;
   if (member.source == accounts::htpasswd_origin) return !file_.password_fingerprint(member.name);
   HANSA_TRY(const auto account, catalog::find_record<accounts::UserRecord>(view, accounts::keys::user(member.name)));
   const accounts::Binding* const binding = account ? account->binding_of(member.source) : nullptr;
-  // Without a binding, only a local user is stale. A user of another source may not have logged in yet.
-  return binding != nullptr ? binding->subject != member.subject : member.source == accounts::local_origin;
+  if (binding != nullptr) return binding->subject != member.subject;
+  // Local users and those of a provider had a binding when they got their role. The others may never have logged in.
+  return member.source == accounts::local_origin || api::is_provider(member.source);
 }
 
 }  // namespace hansa::namespaces

@@ -31,8 +31,8 @@ class People {
                                      const std::string& source_field) const;
   // Returns why every login of a user from find() is refused, or empty text.
   Result<std::string> refusal_of(const auth::Login& login) const;
-  // Returns the member with the source and subject that its name has now. Fails like find(), and for an unknown
-  // robot, a stale member or a group without a known source.
+  // Returns the member with the source and subject that its name has now, or as pending if it names a source that has
+  // no such user. Fails like find(), and for an unknown robot, a stale member or a group without a known source.
   io::Task<Result<Member>> resolve(const MemberEdit& edit, const DeclaredRobots& declared) const;
   // Returns true if the user or robot that was added no longer has the name.
   Result<bool> is_stale(catalog::Snapshot& view, const Member& member) const;

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <limits>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -13,7 +12,8 @@
 #include "catalog/plan/plan_namespace.h"
 #include "catalog/query/usage.h"
 #include "extensions/accounts/stored.h"
-#include "extensions/accounts/times.h"
+#include "extensions/namespaces/pending_members.h"
+#include "extensions/namespaces/robot_plans.h"
 #include "host/config/units.h"
 
 namespace hansa::namespaces {
@@ -71,10 +71,25 @@ Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out)
   const auto keep_ms = edit.keep_content_for.transform([](io::Duration time) { return io::milliseconds_in(time); });
   set("history.keepContentFor", record.keep_content_ms, keep_ms,
       [](std::int64_t ms) { return config::format_duration(std::chrono::milliseconds(ms)); });
+  // The name of a file is no difference from that file, which may have been renamed or piped.
+  if (edit.is_applied) record.managed_by = edit.managed_by.value_or(record.managed_by);
+  set("managedBy", record.managed_by, edit.managed_by, [](const std::string& text) { return format_json(text); });
   set("quota", record.quota, edit.quota, shown);
   set("retention", record.retention, edit.retention, shown);
   set("rules", record.rules, edit.rules, shown);
   return {};
+}
+
+// Content that the history gives up cannot be restored, and a file shortens the time by merely omitting it.
+Result<void> check_shorter_history(catalog::Snapshot& view, const Edit& edit, std::int64_t former_ms, Outcome& out) {
+  if (!edit.is_applied || out.created || out.record.keep_content_ms >= former_ms) return {};
+  HANSA_TRY(const std::uint64_t kept, catalog::Usage(view).kept_by(edit.name));
+  out.shortens_history = kept > 0;
+  if (!out.shortens_history || edit.confirmed) return {};
+  return field_error(ErrorCode::wrong_state, "confirm",
+                     fmt::format("this would lower history.keepContentFor from {}, and older content of the history "
+                                 "would be lost; keep that time, or repeat this with confirm (--confirm)",
+                                 config::format_duration(std::chrono::milliseconds(former_ms))));
 }
 
 // If a new or lower quota is less than what the namespace stores, exempts those bytes from the limit of the history.
@@ -112,7 +127,7 @@ Error ambiguous_member(const MemberEdit& edit) {
 
 // Adds the member or sets its role, and returns its position. An existing member keeps its subject, so that sending a
 // list again gives nothing to a new user of the same name.
-Result<std::size_t> put_member(const MemberEdit& edit, Outcome& out) {
+Result<std::size_t> put_member(const MemberEdit& edit, bool is_applied, Outcome& out) {
   std::vector<Member>& members = out.record.members;
   const auto found = find_members(members, edit.member);
   if (found.size() > 1) return ambiguous_member(edit);
@@ -122,7 +137,12 @@ Result<std::size_t> put_member(const MemberEdit& edit, Outcome& out) {
                          "is a robot of this namespace; set its role with `hansa robots update`");
     }
     HANSA_TRY(Member member, edit.resolved);
-    out.changes.push_back({'+', "member_added", label_of(member), role_text(member)});
+    if (member.pending && is_applied && was_member(out.record, member)) {
+      member.pending = false;
+      member.former = true;
+    }
+    const char* const state = member.pending ? ", pending until the first login" : (member.former ? ", stale" : "");
+    out.changes.push_back({'+', "member_added", label_of(member), role_text(member) + state});
     members.push_back(std::move(member));
     return members.size() - 1;
   }
@@ -140,7 +160,7 @@ Result<void> edit_members(const Edit& edit, Outcome& out) {
   std::vector<Member>& members = out.record.members;
   std::set<std::size_t> listed;
   for (const MemberEdit& one : edit.members) {
-    HANSA_TRY(const std::size_t position, put_member(one, out));
+    HANSA_TRY(const std::size_t position, put_member(one, edit.is_applied, out));
     if (listed.insert(position).second) continue;
     return field_error(ErrorCode::invalid, one.path + (one.member.is_group ? "group" : "user"), "is listed twice");
   }
@@ -156,6 +176,7 @@ Result<void> edit_members(const Edit& edit, Outcome& out) {
   for (std::size_t i = 0; i < members.size(); ++i) {
     if (std::ranges::count(removed, i) > 0 || (edit.removes_other_members && !listed.contains(i))) {
       out.changes.push_back({'-', "member_removed", label_of(members[i]), role_text(members[i])});
+      remember_former_member(out.record, members[i]);
     } else {
       kept.push_back(std::move(members[i]));
     }
@@ -165,10 +186,10 @@ Result<void> edit_members(const Edit& edit, Outcome& out) {
   return field_error(ErrorCode::invalid, "members", fmt::format("there may be at most {}; use groups", max_members));
 }
 
-// Returns true if a member can manage the namespace. A suspended or stale owner cannot.
+// Returns true if a member can manage the namespace. A suspended, pending or stale owner cannot.
 Result<bool> has_owner(catalog::Snapshot& view, const Namespace& record, const Editor& editor) {
   for (const Member& member : record.members) {
-    if (member.suspended || auth::parse_role(member.role) != auth::Role::owner) continue;
+    if (member.suspended || member.pending || auth::parse_role(member.role) != auth::Role::owner) continue;
     HANSA_TRY(const bool stale, editor.is_stale ? editor.is_stale(view, member) : false);
     if (!stale) return true;
   }
@@ -186,125 +207,6 @@ Result<void> edit_members_keeping_an_owner(catalog::Snapshot& view, const Edit& 
   return field_error(ErrorCode::wrong_state, "confirm",
                      "this would remove the last owner, and only administrators could manage the namespace; keep an "
                      "owner among the members, or repeat this with confirm (--confirm)");
-}
-
-// The API prints whole seconds, so an expiry that a client sends back counts as the stored one.
-bool is_same_expiry(std::int64_t one_ms, std::int64_t other_ms) {
-  return accounts::format_time(one_ms) == accounts::format_time(other_ms);
-}
-
-// Applies the values of `edit`, and returns a description of those that have changed.
-std::string set_robot_values(const RobotEdit& edit, RobotRecord& robot) {
-  std::string changed;
-  const auto set = [&changed](auto& value, const auto& wanted, const std::string& text) {
-    if (wanted && std::exchange(value, *wanted) != *wanted) strings::append_item(changed, ", ", text);
-  };
-  const std::int64_t expires_ms = edit.expires_ms.value_or(0);
-  set(robot.role, edit.role, edit.role.value_or(""));
-  set(robot.description, edit.description, "description " + format_json(edit.description.value_or("")));
-  set(robot.expires_ms, is_same_expiry(robot.expires_ms, expires_ms) ? std::nullopt : edit.expires_ms,
-      "expires " + (expires_ms == 0 ? "never" : accounts::format_time(expires_ms)));
-  set(robot.disabled, edit.disabled, edit.disabled == true ? "disabled" : "enabled");
-  set(robot.suspended, edit.resumes ? std::optional(false) : std::nullopt, "no longer suspended");
-  return changed;
-}
-
-Result<void> check_robot_edit(const RobotEdit& edit, const std::optional<RobotRecord>& stored, std::int64_t now_ms) {
-  using Kind = RobotEdit::Kind;
-  if (stored && edit.kind == Kind::create) return field_error(ErrorCode::exists, "name", "this robot already exists");
-  if (!stored && edit.kind != Kind::create && edit.kind != Kind::declare) {
-    return make_error(ErrorCode::not_found, Subject::request, "the namespace has no robot \"" + edit.name + "\"");
-  }
-  if (stored && !edit.version.empty() && edit.version != stored->operation) return outdated_version();
-  const std::int64_t expires_ms = edit.expires_ms.value_or(0);
-  if (expires_ms != 0 && expires_ms <= now_ms && (!stored || !is_same_expiry(stored->expires_ms, expires_ms))) {
-    return field_error(ErrorCode::invalid, edit.path + "expiresAt", "is in the past");
-  }
-  return {};
-}
-
-std::string rotation_text(const RobotRecord& rotated, const std::string& changed, std::int64_t now_ms) {
-  std::string text = "new secret";
-  if (const auto end_ms = end_of_old_secrets(rotated, now_ms)) {
-    text += ", the old one is valid until " + accounts::format_time(*end_ms);
-  }
-  return changed.empty() ? text : text + ", " + changed;
-}
-
-Result<void> edit_robot(const catalog::Planning& planning, const RobotEdit& edit, meta::Commit& commit, Outcome& out) {
-  const std::string key = keys::robot(out.record.name, edit.name);
-  const std::int64_t now_ms = io::unix_ms(planning.wall);
-  HANSA_TRY(const auto stored, catalog::find_for_update<RobotRecord>(planning.view, key, commit));
-  HANSA_RETURN_IF_ERROR(check_robot_edit(edit, stored, now_ms));
-  Outcome::Robot& result = out.robots.emplace_back(stored.value_or(RobotRecord{}));
-  RobotRecord& robot = result.record;
-  const std::string label = "robot " + edit.name;
-  if (edit.kind == RobotEdit::Kind::remove) {
-    commit.deletes.push_back(key);
-    out.changes.push_back({'-', "robot_deleted", label, robot.role});
-    return {};
-  }
-  if (edit.kind == RobotEdit::Kind::rotate) {
-    HANSA_TRY(robot.old_secrets, secrets_kept_by_rotation(*stored, edit.keep_old_for, now_ms));
-  }
-  const std::string changed = set_robot_values(edit, robot);
-  if (!stored || edit.kind == RobotEdit::Kind::rotate) {
-    robot.id = out.record.name + "/" + edit.name;
-    robot.secret_id = edit.secret.id;
-    robot.hash = hash_of_robot_secret(edit.secret.password);
-    robot.secret_set_ms = now_ms;
-    robot.suspended = false;  // A new secret ends a suspension, which only guards the restored secret.
-    if (!stored) robot.created_ms = now_ms;
-    if (!stored) robot.unique_id = edit.secret.id;
-    result.password = edit.secret.password;
-    out.changes.push_back(stored ? Change{'~', "robot_rotated", label, rotation_text(robot, changed, now_ms)}
-                                 : Change{'+', "robot_created", label, changed});
-  } else if (edit.kind == RobotEdit::Kind::revoke_old) {
-    if (std::exchange(robot.old_secrets, {}).empty()) return {};
-    out.changes.push_back({'~', "robot_changed", label, "old secret revoked"});
-  } else {
-    if (changed.empty()) return {};
-    out.changes.push_back({'~', "robot_changed", label, changed});
-  }
-  robot.operation = planning.operation;
-  catalog::put_record(commit, key, robot);
-  return {};
-}
-
-Result<void> edit_robots(const catalog::Planning& planning, const Edit& edit, meta::Commit& commit, Outcome& out) {
-  if (edit.robots.empty() && !edit.removes_other_robots) return {};
-  HANSA_TRY(const auto before, robots_in(planning.view, edit.name));
-  for (const RobotEdit& robot : edit.robots) HANSA_RETURN_IF_ERROR(edit_robot(planning, robot, commit, out));
-  if (!edit.removes_other_robots) {
-    if (before.size() < max_robots || edit.robots[0].kind != RobotEdit::Kind::create) return {};
-    return field_error(ErrorCode::invalid, "name", fmt::format("a namespace may have at most {} robots", max_robots));
-  }
-  for (const RobotRecord& robot : before) {
-    const std::string name = short_name_of(robot);
-    if (std::ranges::count(edit.robots, name, &RobotEdit::name) > 0) continue;
-    HANSA_RETURN_IF_ERROR(edit_robot(planning, {.kind = RobotEdit::Kind::remove, .name = name}, commit, out));
-    out.robots.pop_back();
-  }
-  return {};
-}
-
-// A credential that expires must not obtain a secret that outlives it, nor prolong or enable one that it may know.
-Result<void> check_lifetimes(catalog::Snapshot& view, const Edit& edit, std::int64_t latest_ms, const Outcome& out) {
-  const auto end_of = [](const RobotRecord& robot) {
-    return robot.expires_ms == 0 ? std::numeric_limits<std::int64_t>::max() : robot.expires_ms;
-  };
-  for (std::size_t i = 0; i < edit.robots.size(); ++i) {
-    const RobotRecord& after = out.robots[i].record;
-    HANSA_TRY(const auto before, catalog::find_record<RobotRecord>(view, keys::robot(edit.name, edit.robots[i].name)));
-    const bool gains = !before || before->secret_id != after.secret_id || end_of(after) > end_of(*before) ||
-                       (before->disabled && !after.disabled);
-    if (!gains || end_of(after) <= latest_ms) continue;
-    return field_error(
-        ErrorCode::denied, edit.robots[i].path + "expiresAt",
-        "the robot would outlive the token, certificate or API key of this request, which counts until " +
-            accounts::format_time(latest_ms) + "; use a password or the web UI, or an earlier expiry");
-  }
-  return {};
 }
 
 Result<void> begin_edit(const catalog::Planning& planning, const Edit& edit, const Editor& editor, meta::Commit& commit,
@@ -356,10 +258,13 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
   meta::Commit commit = catalog::empty_commit(planning);
   HANSA_RETURN_IF_ERROR(begin_edit(planning, edit, editor, commit, outcome));
   const std::uint64_t former_quota = outcome.record.max_bytes();
+  const std::int64_t former_keep_ms = outcome.record.keep_content_ms;
+  const std::string former_manager = outcome.record.managed_by;
   HANSA_RETURN_IF_ERROR(edit_settings(edit, editor, outcome));
+  HANSA_RETURN_IF_ERROR(check_shorter_history(planning.view, edit, former_keep_ms, outcome));
   HANSA_RETURN_IF_ERROR(exempt_stored_bytes(planning.view, outcome.record, former_quota, commit));
   HANSA_RETURN_IF_ERROR(edit_members_keeping_an_owner(planning.view, edit, editor, outcome));
-  if (!outcome.changes.empty()) {
+  if (!outcome.changes.empty() || outcome.record.managed_by != former_manager) {
     outcome.record.operation = planning.operation;
     catalog::put_record(commit, keys::name_space(edit.name), outcome.record);
     if (commit.puts.back().value.size() > max_record_bytes) {

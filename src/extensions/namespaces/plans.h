@@ -44,10 +44,12 @@ struct Outcome {
   Namespace record = {};  // As it is afterwards.
   bool created = false;
   bool removes_last_owner = false;
+  bool shortens_history = false;  // A file lowers keepContentFor while the history keeps content.
   std::vector<Change> changes = {};
+  std::vector<std::string> kept = {};  // The differences from a file that the edit leaves, each with its reason.
   struct Robot {
     accounts::RobotRecord record;
-    std::string password = {};  // Set if it is new.
+    std::string password = {};  // Set if the server has just made it.
   };
   std::vector<Robot> robots = {};  // One for each of Edit::robots.
 };

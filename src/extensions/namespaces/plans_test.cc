@@ -9,7 +9,9 @@
 #include "catalog/testing/fixture.h"
 #include "extensions/accounts/times.h"
 #include "extensions/namespaces/caller.h"
+#include "extensions/namespaces/pending_members.h"
 #include "extensions/namespaces/removal.h"
+#include "extensions/namespaces/robot_plans.h"
 
 namespace hansa::namespaces::plans_test {
 namespace {
@@ -120,6 +122,26 @@ TEST_F(NamespacePlans, AFileKeepsTheSecretTheExpiryAndTheDisablingOfARobot) {
   const std::string robot =
       R"({"name": "ci", "role": "writer", "expiresAt": ")" + accounts::format_time(soon_ms + 250) + "\"}";
   EXPECT_EQ(apply(R"("members": [{"user": "ann", "role": "owner"}], "robots": [)" + robot + "]"), "unchanged");
+}
+
+TEST_F(NamespacePlans, AFileCannotBringBackOneOfTheLastSecretsOfARobot) {
+  const auto declare = [this](std::size_t number) {
+    return change_ci({.kind = RobotEdit::Kind::declare, .secret_hash = hash_of_robot_secret(std::to_string(number))});
+  };
+  for (std::size_t i = 0; i <= max_replaced_secrets + 1; ++i) EXPECT_EQ(declare(i), "changed");
+  EXPECT_EQ(declare(1), "unchanged");
+  EXPECT_EQ(outcome.kept.size(), 1U);
+  EXPECT_EQ(declare(0), "changed");
+}
+
+TEST(FormerMembers, OnlyTheOldestIsForgottenBeyondTheLimit) {
+  const auto user = [](std::size_t number) {
+    return Member{.name = std::to_string(number), .source = "local", .subject = "id", .role = "reader"};
+  };
+  Namespace record;
+  for (std::size_t i = 0; i <= max_former_members; ++i) remember_former_member(record, user(i));
+  EXPECT_FALSE(was_member(record, user(0)));
+  EXPECT_TRUE(was_member(record, user(1)));
 }
 
 TEST_F(NamespacePlans, ARobotBeyondTheLimitIsRefused) {

@@ -139,6 +139,7 @@ Result<std::vector<answers::NamespaceMember>> members_answer(catalog::Snapshot& 
   std::vector<answers::NamespaceMember> members;
   for (const Member& member : record.members) {
     answers::NamespaceMember one{.source = member.source, .role = member.role, .suspended = member.suspended};
+    one.pending = member.pending;
     (member.is_group ? one.group : one.user) = member.name;
     HANSA_TRY(one.stale, configured->people.is_stale(view, member));
     members.push_back(std::move(one));
@@ -283,6 +284,7 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
     return {};
   };
   HANSA_RETURN_IF_ERROR(request.ports.catalog.read(add_usage));
+  shown.managed_by = record.managed_by;
   shown.quota = record.quota;
   shown.retention = record.retention;
   shown.rules = record.rules;
@@ -318,6 +320,7 @@ answers::Robot robot_answer(const Request& request, const Outcome::Robot& robot)
                        .username = user_name_of(record),
                        .role = record.role,
                        .description = record.description,
+                       .scopes = record.scopes,
                        .disabled = record.disabled,
                        .expired = record.expired_at(now_ms),
                        .expires_soon = expires_soon(record, now_ms),

@@ -44,6 +44,8 @@ std::shared_ptr<const auth::NamespaceRules> compile(const Namespace& record) {
   for (const Member& member : record.members) {
     const auto role = auth::parse_role(member.role);
     if (member.suspended || (member.source == auth::robot_source && role == auth::Role::owner)) continue;
+    if (member.pending) rules->add_pending(member.source, member.name);
+    if (member.pending || member.former) continue;
     if (role && member.is_group) rules->add_group(*role, member.source, member.name);
     if (role && !member.is_group) rules->add_user(*role, member.source, member.subject, member.name);
   }
@@ -67,6 +69,8 @@ auth::Login login_of(const accounts::RobotRecord& robot) {
                        .groups = {},
                        .method = auth::Method::robot,
                        .credential = robot.secret_id},
+          .rights = robot.policy ? auth::Rights::narrowed : auth::Rights::configured,
+          .policy = robot.policy,
           .subject = subject_of(robot),
           .robot_role = auth::parse_role(robot.role).value_or(auth::Role::none)};
 }
@@ -82,6 +86,8 @@ void for_fields(Is<Member> auto& member, auto field) {
   field.sparse("subject", member.subject);
   field.required("role", member.role);
   field.sparse("suspended", member.suspended);
+  field.sparse("pending", member.pending);
+  field.sparse("former", member.former);
 }
 
 void for_fields(Is<Namespace> auto& record, auto field) {
@@ -96,6 +102,8 @@ void for_fields(Is<Namespace> auto& record, auto field) {
   }
   field("description", record.description);
   field("members", record.members);
+  field.sparse("formerMembers", record.former_members);
+  field.sparse("managedBy", record.managed_by);
   field("keepContent", record.keep_content_ms);
   field.sparse("quota", record.quota, Json());
   field.sparse("retention", record.retention, Json());

@@ -43,6 +43,9 @@ struct Member {
   std::string subject;     // See accounts::Binding and subject_of(). Empty for a group.
   std::string role;        // One that this version does not know grants nothing.
   bool suspended = false;  // After a restore, the role grants nothing until the operator resumes it.
+  // These two have no subject, and grant nothing (pending_members.h).
+  bool pending = false;  // The first login with this name and source gets the role.
+  bool former = false;   // A file names a former member who has no account now. It is stale.
 };
 
 // A namespace with its members and settings. Its version is the id of the commit that wrote it. Times are Unix
@@ -55,6 +58,8 @@ struct Namespace : catalog::RecordBase {
   auth::Visibility suspended_visibility = auth::Visibility::members;
   std::string description;
   std::vector<Member> members;
+  std::vector<std::string> former_members;  // See remember_former_member().
+  std::string managed_by;                   // The file that `hansa apply` has last applied to it, or empty.
   std::int64_t keep_content_ms = io::milliseconds_in(default_keep_content_for);
   // As in the API, or null. Other extensions enforce them.
   Json quota;

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/oci/digest.h"
 #include "catalog/internal_repository.h"
 #include "extensions/accounts/times.h"
 #include "host/cli/values.h"
@@ -69,6 +70,7 @@ Result<MemberEdit> read_member(RequestFields& fields, std::string path) {
     fields.refuse("role", "must be reader, writer or maintainer for a robot");
   // A role that is sent back as suspended stays so. Otherwise applying an export would resume it without a review.
   edit.member.suspended = fields.flag("suspended");
+  fields.flag("pending");  // The API prints it, but only the server decides it.
   HANSA_RETURN_IF_ERROR(fields.finish());
   return edit;
 }
@@ -80,6 +82,39 @@ void read_robot_expiry(RequestFields& fields, RobotEdit& edit) {
   if (!edit.expires_ms) fields.refuse("expiresAt", "must be null or an RFC 3339 time, such as 2030-01-31T00:00:00Z");
 }
 
+void read_robot_scopes(RequestFields& fields, RobotEdit& edit) {
+  const bool is_null = fields.value("scopes").is_null() && fields.has("scopes");
+  edit.scopes = is_null ? std::vector<std::string>() : fields.optional<std::vector<std::string>>("scopes");
+  if (!edit.scopes) return;
+  if (!std::ranges::all_of(*edit.scopes, [](const std::string& scope) { return scope.starts_with("repository:"); }))
+    fields.refuse("scopes", "each must be repository:PATTERN:ACTIONS, such as repository:team/app:pull,push");
+  if (const auto checked = accounts::ScopePolicy::check(*edit.scopes); !checked)
+    fields.refuse("scopes", checked.error().message);
+}
+
+void read_keep_old_for(RequestFields& fields, RobotEdit& edit) {
+  const std::string text = fields.word("keepOldFor");
+  // An empty text may be an unset variable of a script, and must not end the secret that clients use.
+  const auto duration = fields.has("keepOldFor") ? cli::parse_duration(text) : io::Duration::zero();
+  if (!duration || *duration < io::Duration::zero() || *duration > max_keep_old_secret_for) {
+    fields.refuse("keepOldFor", "must be a duration from 0s to 90d, such as 1h or 7d");
+  }
+  edit.keep_old_for = duration.value_or(io::Duration::zero());
+}
+
+// No error quotes the value, which may be a secret that is in the wrong field.
+void read_declared_secret(RequestFields& fields, RobotEdit& edit) {
+  const std::string text = fields.word("secretHash");
+  read_keep_old_for(fields, edit);
+  if (text.starts_with(secret_hash_prefix) && oci::Digest::parse(text)) {
+    edit.secret_hash = text.substr(secret_hash_prefix.size());
+  } else if (fields.has("secretHash")) {
+    fields.refuse("secretHash", "must be sha256: and the 64 lower-case hexadecimal digits of the secret's hash");
+  } else if (fields.has("keepOldFor")) {
+    fields.refuse("keepOldFor", "has no effect unless the robot's secret or its hash is given");
+  }
+}
+
 void read_robot_values(RequestFields& fields, RobotEdit& edit) {
   edit.role = fields.text("role");
   if ((edit.role || edit.kind != RobotEdit::Kind::update) &&
@@ -87,6 +122,7 @@ void read_robot_values(RequestFields& fields, RobotEdit& edit) {
     fields.refuse("role", "must be reader, writer or maintainer");
   }
   edit.description = fields.text("description", max_description_bytes);
+  read_robot_scopes(fields, edit);
   edit.disabled = fields.optional<bool>("disabled");
   read_robot_expiry(fields, edit);
 }
@@ -96,6 +132,8 @@ Result<RobotEdit> read_whole_robot(RequestFields& fields, RobotEdit::Kind kind, 
   RobotEdit edit{.kind = kind, .path = std::move(path), .name = read_name(fields)};
   read_robot_values(fields, edit);
   edit.description = edit.description.value_or("");
+  if (kind == RobotEdit::Kind::declare) read_declared_secret(fields, edit);
+  if (!edit.scopes) edit.scopes.emplace();
   edit.expires_ms = edit.expires_ms.value_or(0);
   HANSA_RETURN_IF_ERROR(fields.finish());
   return edit;
@@ -110,6 +148,7 @@ Result<Edit> read_settings(RequestFields& fields, Edit edit) {
     if (!edit.visibility) fields.refuse("visibility", "must be private, internal or public");
   }
   edit.description = fields.text("description", max_description_bytes);
+  edit.managed_by = fields.text("managedBy", max_managed_by_bytes);
   HANSA_TRY(const io::Duration keep_content_for, read_history(fields.value("history")));
   if (fields.has("history")) edit.keep_content_for = keep_content_for;
   edit.quota = read_restriction(fields, "quota", Json::value_t::object);
@@ -152,7 +191,7 @@ void add_defaults(Edit& edit) {
   edit.removes_other_members = true;
 }
 
-Result<Edit> read_declared(const Json& object) {
+Result<Edit> read_declared(const Json& object, Edit::OtherRobots other_robots) {
   RequestFields fields(object);
   const bool was_printed = fields.has("role");
   if (was_printed)
@@ -162,7 +201,8 @@ Result<Edit> read_declared(const Json& object) {
   const Json& robots = fields.list("robots", max_robots);
   HANSA_TRY(Edit edit, read_settings(fields, {.kind = Edit::Kind::declare, .name = read_name(fields)}));
   HANSA_TRY(edit.robots, read_declared_robots(robots));
-  edit.removes_other_robots = fields.has("robots");
+  if (fields.has("robots")) edit.other_robots = other_robots;
+  edit.is_applied = true;
   // An entry of a printed list has no version. It gets no defaults, which would remove the members and rules it omits.
   if (!was_printed || fields.has("version")) add_defaults(edit);
   edit.keeps_suspension = public_suspended && edit.visibility == auth::Visibility::members;
@@ -180,10 +220,11 @@ Result<Application> parse_application(RequestFields& body) {
   const Json& entries = body.list("namespaces", max_applied_namespaces);
   Application all{.edits = {}, .dry_run = body.flag("dryRun")};
   const bool confirmed = body.flag("confirm");
+  const auto other_robots = body.flag("deleteRobots") ? Edit::OtherRobots::remove : Edit::OtherRobots::report;
   HANSA_RETURN_IF_ERROR(body.finish());
   std::set<std::string> names;
   for (const Json& item : entries) {
-    Result<Edit> edit = read_declared(item);
+    Result<Edit> edit = read_declared(item, other_robots);
     if (edit && !names.insert(edit->name).second) edit = field_error(ErrorCode::invalid, "name", "is listed twice");
     if (!edit) return in_application(std::move(edit).error(), all.edits.size(), json_string(item, "name"));
     edit->confirmed = confirmed || all.dry_run;
@@ -238,14 +279,8 @@ Result<RobotEdit> parse_robot_change(std::string name, RequestFields& body) {
 Result<RobotEdit> parse_rotation(std::string name, RequestFields& body) {
   RobotEdit edit{.kind = RobotEdit::Kind::rotate, .name = std::move(name)};
   read_robot_expiry(body, edit);
-  const std::string text = body.word("keepOldFor");
-  // An empty text may be an unset variable of a script, and must not end the secret that clients use.
-  const auto duration = body.has("keepOldFor") ? cli::parse_duration(text) : io::Duration::zero();
-  if (!duration || *duration < io::Duration::zero() || *duration > max_keep_old_secret_for) {
-    body.refuse("keepOldFor", "must be a duration from 0s to 90d, such as 1h or 7d");
-  }
+  read_keep_old_for(body, edit);
   HANSA_RETURN_IF_ERROR(body.finish());
-  edit.keep_old_for = *duration;
   return edit;
 }
 
@@ -278,8 +313,8 @@ Error in_application(Error error, std::size_t position, std::string_view name) {
   const std::string entry = fmt::format("namespaces[{}]", position);
   const std::string field = field_of(error);
   error.message = (is_name(name) ? "namespace " + std::string(name) : entry) + ": " + error.message;
-  if (field == "confirm") return error;
-  return std::move(error).with_details({{"field", field.empty() ? entry : entry + "." + field}});
+  const std::string path = field == "confirm" ? field : (field.empty() ? entry : entry + "." + field);
+  return std::move(error).with_details({{"field", path}, {"entry", std::to_string(position)}});
 }
 
 }  // namespace hansa::namespaces

@@ -25,6 +25,8 @@ inline constexpr std::size_t max_members = 500;
 inline constexpr std::size_t max_robots = 50;  // One commit can replace all of them.
 inline constexpr std::size_t max_description_bytes = 1 * KiB;
 inline constexpr std::size_t max_repository_description_bytes = 4 * KiB;
+inline constexpr std::size_t max_managed_by_bytes = 256;
+inline constexpr std::string_view secret_hash_prefix = "sha256:";
 inline constexpr std::size_t max_applied_namespaces = 1000;
 inline constexpr std::size_t max_request_bytes = 1 * MiB;
 inline constexpr io::Duration max_keep_content_for = std::chrono::days(366);
@@ -46,11 +48,13 @@ struct RobotEdit {
   std::string name = {};
   std::optional<std::string> role = {};
   std::optional<std::string> description = {};
-  std::optional<std::int64_t> expires_ms = {};  // 0 means never.
+  std::optional<std::vector<std::string>> scopes = {};  // An empty list removes the limit.
+  std::optional<std::int64_t> expires_ms = {};          // 0 means never.
   std::optional<bool> disabled = {};
   bool resumes = false;            // It ends a suspension.
   std::string version = {};        // If set, the robot must still have this version.
   RobotSecret secret = {};         // Used if it needs a new one.
+  std::string secret_hash = {};    // Of the secret that a file declares, in hexadecimal. It replaces `secret.password`.
   io::Duration keep_old_for = {};  // How long a rotation leaves the old secret valid.
 };
 
@@ -62,6 +66,7 @@ struct Edit {
   std::optional<auth::Visibility> visibility = {};
   bool keeps_suspension = false;  // Otherwise `visibility` also replaces a suspended one.
   std::optional<std::string> description = {};
+  std::optional<std::string> managed_by = {};
   std::optional<io::Duration> keep_content_for = {};
   std::optional<Json> quota = {};  // For these three, a null value removes the setting.
   std::optional<Json> retention = {};
@@ -70,9 +75,12 @@ struct Edit {
   bool removes_other_members = false;
   std::optional<MemberEdit> removed_member = {};
   std::vector<RobotEdit> robots = {};
-  bool removes_other_robots = false;
+  // What happens to the robots that are not in `robots`. A deleted robot cannot be restored.
+  enum class OtherRobots : std::uint8_t { ignore, report, remove };
+  OtherRobots other_robots = OtherRobots::ignore;
+  bool is_applied = false;   // It is an entry of an Application.
   bool restores = false;     // It undoes the deletion of the namespace.
-  bool confirmed = false;    // It may remove the last owner, or cover existing names with a new namespace.
+  bool confirmed = false;    // It may remove the last owner, shorten the history, or cover existing names.
   std::string version = {};  // If set, the namespace must still have this version.
 };
 
@@ -106,7 +114,7 @@ bool names_robot(const Member& member);
 bool is_name(std::string_view name);
 // Returns the field of the request that `error` names, or an empty string.
 std::string field_of(const Error& error);
-// Returns `error` as one about the entry of that position in an Application.
+// Returns `error` as one about the entry of that position in an Application. The detail "entry" has the position.
 Error in_application(Error error, std::size_t position, std::string_view name);
 
 }  // namespace hansa::namespaces

@@ -56,6 +56,17 @@ TEST(Grants, AChangeThatGrantsAndRevokesIsSplit) {
   EXPECT_TRUE(without_new_grants(Shared::robot, before, after).is_null());
 }
 
+TEST(Grants, ARobotKeepsOnlyTheScopesOfBothValues) {
+  const auto robot = [](const std::string& fields) { return parse_json(R"({"created": 1)" + fields + "}"); };
+  const Json wide = robot("");
+  const Json narrow = robot(R"(, "scopes": ["a"])");
+  EXPECT_EQ(without_new_grants(Shared::robot, narrow, wide), narrow);
+  EXPECT_EQ(without_new_grants(Shared::robot, narrow, robot(R"(, "scopes": ["a", "b"])")), narrow);
+  EXPECT_TRUE(json_flag(without_new_grants(Shared::robot, narrow, robot(R"(, "scopes": ["b"])")), "disabled"));
+  EXPECT_TRUE(revokes(Shared::robot, wide, narrow));
+  EXPECT_FALSE(revokes(Shared::robot, narrow, wide));
+}
+
 // Returns what `name` stores while east is the primary of west in epoch 1.
 Pairing paired(const std::string& name) {
   Pairing pairing;

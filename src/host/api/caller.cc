@@ -31,7 +31,7 @@ bool permitted(const Call& call, const Route& route) {
   return false;
 }
 
-// Returns true if the caller uses an API key whose scopes alone forbid the request, whatever its owner may do.
+// Returns true if the caller is a robot or uses an API key, and its scopes alone forbid the request.
 bool outside_key_scopes(const Call& call, Need need) {
   const auth::Login& login = call.caller.login;
   if (login.rights != auth::Rights::narrowed) return false;
@@ -56,9 +56,14 @@ bool outside_key_scopes(const Call& call, Need need) {
 
 Error not_permitted(const Call& call, Need need) {
   const std::string& user = call.access.identity().user;
+  const bool is_outside = outside_key_scopes(call, need);
+  if (is_outside && call.access.identity().method == auth::Method::robot) {
+    return make_error(ErrorCode::denied, Subject::repository,
+                      "the scopes of this robot do not allow this operation; ask an owner of its namespace");
+  }
   return make_error(
       ErrorCode::denied, Subject::repository,
-      outside_key_scopes(call, need)
+      is_outside
           ? "the scopes of this API key do not allow this operation; use another key"
           : "\"" + user + "\" does not have permission for this operation; contact the registry's administrator");
 }

@@ -3,10 +3,14 @@
 #include <fmt/core.h>
 #include <yaml-cpp/yaml.h>
 
+#include <optional>
 #include <sstream>
+#include <utility>
 
+#include "base/strings.h"
 #include "host/config/tree_bounds.h"
 #include "host/config/value.h"
+#include "host/config/yaml_stream.h"
 
 namespace hansa::config {
 namespace {
@@ -60,8 +64,13 @@ Result<Value> convert(const YAML::Node& node, std::size_t depth, TreeBounds& bou
 // 0.7 consumes nothing and reports empty documents forever. Throwing is the only way to stop its parser.
 class Bounds final : public YAML::EventHandler {
  public:
+  explicit Bounds(bool is_stream) : is_stream_(is_stream) {}
+
   void OnDocumentStart(const YAML::Mark& mark) override {
-    if (++documents_ > 1) throw YAML::ParserException(mark, "more than one document in the file, or a stray character");
+    const std::optional<int> previous = std::exchange(document_start_, mark.pos);
+    if (previous && !is_stream_)
+      throw YAML::ParserException(mark, "more than one document in the file, or a stray character");
+    if (previous == mark.pos) throw YAML::ParserException(mark, "a stray character");
   }
   void OnNull(const YAML::Mark& mark, YAML::anchor_t) override { count(mark); }
   void OnAlias(const YAML::Mark& mark, YAML::anchor_t) override { count(mark); }
@@ -93,18 +102,34 @@ class Bounds final : public YAML::EventHandler {
     }
   }
 
-  std::size_t documents_ = 0;
+  const bool is_stream_;
+  std::optional<int> document_start_;
   std::size_t nodes_ = 0;
   std::size_t depth_ = 0;
 };
 
-YAML::Node load_within_bounds(const std::string& text) {
+std::vector<YAML::Node> load_within_bounds(const std::string& text, bool is_stream) {
   std::istringstream stream(text);
   YAML::Parser parser(stream);
-  Bounds bounds;
+  Bounds bounds(is_stream);
   while (parser.HandleNextDocument(bounds)) {
   }
-  return YAML::Load(text);
+  return YAML::LoadAll(text);
+}
+
+// Returns the position of `path` below `node`, or `here` if not even its first step exists. The position of a field is
+// that of its key.
+YAML::Mark mark_of_path(const YAML::Node& node, std::string_view path, const YAML::Mark& here) {
+  if (path.starts_with('.')) path.remove_prefix(1);
+  const std::string_view step = path.substr(0, path.find_first_of(".[", 1));
+  std::size_t position = 0;
+  for (const auto& child : node) {
+    if (node.IsSequence() && step == fmt::format("[{}]", position++))
+      return mark_of_path(child, path.substr(step.size()), child.Mark());
+    if (node.IsMap() && child.first.IsScalar() && strings::equal_ignoring_case(child.first.Scalar(), step))
+      return mark_of_path(child.second, path.substr(step.size()), child.first.Mark());
+  }
+  return here;
 }
 
 }  // namespace
@@ -112,9 +137,38 @@ YAML::Node load_within_bounds(const std::string& text) {
 Result<Value> parse_yaml(std::string_view text) {
   try {
     TreeBounds bounds;
-    return convert(load_within_bounds(std::string(text)), 0, bounds);
+    const auto documents = load_within_bounds(std::string(text), false);
+    return documents.empty() ? Value{} : convert(documents[0], 0, bounds);
   } catch (const YAML::Exception& error) {
     return yaml_error(error.mark, error.msg);
+  }
+}
+
+Result<std::vector<Value>> parse_yaml_stream(std::string_view text) {
+  try {
+    TreeBounds bounds;
+    std::vector<Value> values;
+    for (const YAML::Node& document : load_within_bounds(std::string(text), true)) {
+      HANSA_TRY(Value value, convert(document, 0, bounds));
+      values.push_back(std::move(value));
+    }
+    return values;
+  } catch (const YAML::Exception& error) {
+    return yaml_error(error.mark, error.msg);
+  }
+}
+
+std::size_t line_of_path(std::string_view text, std::size_t document, std::string_view path) {
+  // YAML refuses the surrogate pairs of JSON's escapes, and only the positions matter here.
+  std::string plain(text);
+  for (std::size_t at = plain.find("\\u"); at != std::string::npos; at = plain.find("\\u", at)) plain[at + 1] = 'n';
+  try {
+    const auto documents = load_within_bounds(plain, true);
+    if (document >= documents.size()) return 0;
+    const YAML::Mark mark = mark_of_path(documents[document], path, documents[document].Mark());
+    return mark.is_null() ? 0 : static_cast<std::size_t>(mark.line) + 1;
+  } catch (const YAML::Exception&) {
+    return 0;
   }
 }
 

@@ -53,7 +53,7 @@ class NarrowedPolicy final : public AccessPolicy {
   }
   Explanation explain(const Identity& caller, Action action, const oci::RepositoryName& repository) const override {
     if (limit_->allows(caller, action, repository)) return base_->explain(caller, action, repository);
-    return {Explanation::Rule::scope, "the scopes of the API key or token do not include it"};
+    return {Explanation::Rule::scope, "the scopes of the API key, robot or token do not include it"};
   }
 
  private:

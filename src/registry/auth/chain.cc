@@ -156,6 +156,13 @@ class Chain::Methods {
     if (may_have_namespaces(credentials, proof.login)) {
       HANSA_CO_TRY(namespaces, co_await namespaces_for(credentials, proof.login));
     }
+    if (auto awaiting = namespaces ? namespaces->awaiting(proof.login) : std::vector<std::string>();
+        !awaiting.empty()) {
+      if (co_await settings.namespaces->bind_pending(proof.login, std::move(awaiting))) {
+        proof.login.barrier.reset();  // It is older than the new roles.
+        HANSA_CO_TRY(namespaces, co_await namespaces_for(credentials, proof.login));
+      }
+    }
     if (settings.has_methods())
       HANSA_CO_RETURN_IF_ERROR(check_admissible({settings, namespaces.get()}, credentials, proof));
     Admission admission = admit(settings, credentials, std::move(proof.login), namespaces, std::move(proof.scope));

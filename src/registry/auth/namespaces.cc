@@ -190,6 +190,10 @@ void NamespaceRules::add_group(Role role, std::string_view source, std::string_v
   policy_.policies[grant_of(role)].groups.push_back(group_principal(source, group));
 }
 
+void NamespaceRules::add_pending(std::string_view source, std::string_view name) {
+  pending_.push_back(user_principal(source, "", name));
+}
+
 Role NamespaceRules::role_of(const Identity& principal) const {
   Role highest = Role::none;
   for (const Role role : member_roles) {
@@ -203,6 +207,12 @@ TablePtr NamespaceTable::with(const Entries& changes, std::string version, std::
   next->version_ = std::move(version);
   next->serial_ = serial;
   std::map<std::size_t, std::shared_ptr<Entries>> copies;
+  std::shared_ptr<PendingSet> copied_pending;
+  const auto pending = [&]() -> PendingSet& {
+    if (!copied_pending)
+      next->pending_ = copied_pending = std::make_shared<PendingSet>(pending_ ? *pending_ : PendingSet());
+    return *copied_pending;
+  };
   for (const auto& [name, rules] : changes) {
     const std::size_t shard = shard_of(name);
     std::shared_ptr<Entries>& copy = copies[shard];
@@ -210,11 +220,13 @@ TablePtr NamespaceTable::with(const Entries& changes, std::string version, std::
     if (const auto old = copy->extract(name)) {
       --next->size_;
       if (old.mapped()->is_public()) --next->public_;
+      for (const std::string& principal : old.mapped()->pending()) pending().erase({principal, name});
     }
     if (rules == nullptr) continue;
     copy->emplace(name, rules);
     ++next->size_;
     if (rules->is_public()) ++next->public_;
+    for (const std::string& principal : rules->pending()) pending().emplace(principal, name);
   }
   return next;
 }
@@ -246,6 +258,16 @@ std::vector<std::string> NamespaceTable::groups_with_roles(std::string_view sour
     if (used.contains(strings::lower(group_principal(source, group)))) found.push_back(group);
   }
   return found;
+}
+
+std::vector<std::string> NamespaceTable::awaiting(const Login& login) const {
+  if (pending_ == nullptr || pending_->empty() || login.identity.anonymous() || login.rights == Rights::replaced)
+    return {};
+  const std::string principal = user_principal(source_of(login), "", login.identity.user);
+  std::vector<std::string> names;
+  for (auto one = pending_->lower_bound({principal, ""}); one != pending_->end() && one->first == principal; ++one)
+    names.push_back(one->second);
+  return names;
 }
 
 bool has_principal(const Login& login, const TablePtr& table) {

@@ -9,8 +9,10 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "registry/auth/method.h"
@@ -47,6 +49,9 @@ class NamespaceRules {
   // or by `source` and `name` if `subject` is empty.
   void add_user(Role role, std::string_view source, std::string_view subject, std::string_view name);
   void add_group(Role role, std::string_view source, std::string_view group);
+  // Notes a member who has not logged in yet, and has no role until Namespaces::bind_pending().
+  void add_pending(std::string_view source, std::string_view name);
+  const std::vector<std::string>& pending() const { return pending_; }  // Principals.
 
   Visibility visibility() const { return visibility_; }
   bool is_public() const { return visibility_ == Visibility::everyone; }
@@ -63,6 +68,7 @@ class NamespaceRules {
   bool is_closed_;
   bool may_restrict_ = true;
   RepositoryPolicy policy_;  // It has one grant for each role, from the reader's to the owner's.
+  std::vector<std::string> pending_;
 };
 
 // All namespaces at one time. Immutable and thread-safe.
@@ -79,6 +85,8 @@ class NamespaceTable {
   void for_each(const std::function<void(const std::string&, const NamespaceRules&)>& visit) const;  // In any order.
   // Returns those of `groups` that have a role. It reads the whole table.
   std::vector<std::string> groups_with_roles(std::string_view source, const std::vector<std::string>& groups) const;
+  // Returns the namespaces that have a pending member with the source and the name of `login`.
+  std::vector<std::string> awaiting(const Login& login) const;
 
   bool empty() const { return size_ == 0; }
   bool has_public() const { return public_ > 0; }
@@ -89,7 +97,9 @@ class NamespaceTable {
   static constexpr std::size_t shard_count = 1024;
   static std::size_t shard_of(std::string_view name) { return std::hash<std::string_view>{}(name) % shard_count; }
 
-  std::array<std::shared_ptr<const Entries>, shard_count> shards_;  // Each may be null.
+  std::array<std::shared_ptr<const Entries>, shard_count> shards_;   // Each may be null.
+  using PendingSet = std::set<std::pair<std::string, std::string>>;  // Pairs of a principal and a namespace.
+  std::shared_ptr<const PendingSet> pending_;                        // May be null.
   std::size_t size_ = 0;
   std::size_t public_ = 0;
   std::string version_;
@@ -118,6 +128,9 @@ class Namespaces {
   virtual io::Task<Result<TablePtr>> recent() = 0;
   // Returns the table that current() or recent() has last loaded, or null.
   virtual TablePtr known() const = 0;
+  // Gives the pending roles in the namespaces `names` to the subject of `login`, which outlives the task. It waits for
+  // a bounded time. Returns false if the change cannot be stored. The roles then stay pending until a later request.
+  virtual io::Task<bool> bind_pending(const Login& login, std::vector<std::string> names) = 0;
 
   virtual AuthMethod& robots() = 0;
   virtual CredentialResolver& robot_resolver() = 0;

@@ -29,6 +29,8 @@ interface Rotation {
 
 export interface RobotChange {
   role?: Role;
+  /** An empty list removes the limit. */
+  scopes?: string[];
   description?: string;
   expiresAt?: string | null;
   disabled?: boolean;

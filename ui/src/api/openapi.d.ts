@@ -1112,8 +1112,9 @@ export interface paths {
         put?: never;
         /**
          * Makes the listed namespaces equal to their documents, after checking all of them. Others are not changed.
-         * @description An omitted field gets its default, except that an omitted `quota`, `robots` or `disabled` stays as it is. Each
-         *     namespace is one commit. If a later one fails, the response has `error`, and a repetition does the rest.
+         * @description An omitted field gets its default, except that an omitted `quota`, `managedBy`, `robots` or `disabled` stays as
+         *     it is. Each namespace is one commit. If a later one fails, the response has `error`, and a repetition does the
+         *     rest. The refusal of an entry has its position in `detail.entry`.
          *     An entry may also be a namespace as the API returns it. Its version and the fields that cannot be set are then
          *     ignored. An entry of listNamespaces gets no defaults.
          */
@@ -1798,9 +1799,13 @@ export interface components {
                 role: "reader" | "writer" | "maintainer" | "owner";
                 /** @description Present if the name is no longer that of the user who was added. Remove the member, and add the new user. */
                 stale?: boolean;
+                /** @description Present until the first login of this name from this source. */
+                pending?: boolean;
                 /** @description Present if a restore has suspended the role. Setting the role resumes it. */
                 suspended?: boolean;
             }[];
+            /** @description The file that manages it with `hansa apply`. Empty or absent if none does. */
+            managedBy?: string;
             history?: {
                 /**
                  * @description A duration such as 336h, 14d or 0s, at most 366d. Responses use h, m and s.
@@ -1958,7 +1963,7 @@ export interface components {
         };
         /** @description Has either `user` or `group`. */
         MemberRequest: {
-            /** @description A user of an identity provider must have logged in once. */
+            /** @description A user whom `source` does not have yet becomes a pending member. */
             user?: string;
             group?: string;
             /**
@@ -1971,6 +1976,8 @@ export interface components {
             role: "reader" | "writer" | "maintainer" | "owner";
             /** @description The member is kept but never added. */
             stale?: boolean;
+            /** @description Ignored. */
+            pending?: boolean;
             /** @description The role stays suspended. */
             suspended?: boolean;
             /** @description Only for setMember. Needed to demote the last owner. */
@@ -1984,6 +1991,8 @@ export interface components {
             secret?: string;
             /** @enum {string} */
             role: "reader" | "writer" | "maintainer";
+            /** @description Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit. */
+            scopes?: string[];
             description: string;
             disabled: boolean;
             /**
@@ -4653,6 +4662,8 @@ export interface operations {
                     visibility?: "private" | "internal" | "public";
                     /** @description At most 1024 bytes. */
                     description?: string;
+                    /** @description The file that manages it with `hansa apply`. Empty or absent if none does. */
+                    managedBy?: string;
                     members?: components["schemas"]["MemberRequest"][];
                     history?: {
                         /**
@@ -4672,7 +4683,8 @@ export interface operations {
                     /**
                      * @description Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror
                      *     destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a
-                     *     change that removes or demotes the last owner.
+                     *     change that removes or demotes the last owner, and an applyNamespaces that shortens a history with
+                     *     content.
                      */
                     confirm?: boolean;
                 };
@@ -4782,6 +4794,8 @@ export interface operations {
                     name: string;
                     /** @enum {string} */
                     role: "reader" | "writer" | "maintainer";
+                    /** @description Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit. */
+                    scopes?: string[];
                     description?: string;
                     /**
                      * Format: date-time
@@ -4893,6 +4907,8 @@ export interface operations {
                 "application/json": {
                     /** @enum {string} */
                     role?: "reader" | "writer" | "maintainer";
+                    /** @description Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit. */
+                    scopes?: string[];
                     description?: string;
                     /**
                      * Format: date-time
@@ -5135,6 +5151,8 @@ export interface operations {
                     visibility?: "private" | "internal" | "public";
                     /** @description At most 1024 bytes. */
                     description?: string;
+                    /** @description The file that manages it with `hansa apply`. Empty or absent if none does. */
+                    managedBy?: string;
                     members?: components["schemas"]["MemberRequest"][];
                     history?: {
                         /**
@@ -5154,7 +5172,8 @@ export interface operations {
                     /**
                      * @description Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror
                      *     destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a
-                     *     change that removes or demotes the last owner.
+                     *     change that removes or demotes the last owner, and an applyNamespaces that shortens a history with
+                     *     content.
                      */
                     confirm?: boolean;
                     /**
@@ -5214,14 +5233,17 @@ export interface operations {
                         visibility?: "private" | "internal" | "public";
                         /** @description At most 1024 bytes. */
                         description?: string;
+                        /** @description The file that manages it with `hansa apply`. Empty or absent if none does. */
+                        managedBy?: string;
                         members?: components["schemas"]["MemberRequest"][];
                         /** @description Keeps the suspension of public access after a restore. */
                         publicSuspended?: boolean;
                         robots?: {
-                            /** @description Like one component of a repository name. */
                             name: string;
                             /** @enum {string} */
                             role: "reader" | "writer" | "maintainer";
+                            /** @description Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit. */
+                            scopes?: string[];
                             description?: string;
                             /**
                              * Format: date-time
@@ -5229,6 +5251,13 @@ export interface operations {
                              */
                             expiresAt?: string | null;
                             disabled?: boolean;
+                            /** @description "sha256:" and the hash of a secret that starts with hrs_. It replaces another secret. */
+                            secretHash?: string;
+                            /**
+                             * @description How long the secret that `secretHash` replaces stays valid.
+                             * @default 0s
+                             */
+                            keepOldFor?: string;
                         }[];
                         history?: {
                             /**
@@ -5248,10 +5277,13 @@ export interface operations {
                     }[];
                     /** @description Changes nothing and needs no confirmation. */
                     dryRun?: boolean;
+                    /** @description Deletes the robots that a list `robots` omits. Otherwise they are in `kept`. */
+                    deleteRobots?: boolean;
                     /**
                      * @description Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror
                      *     destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a
-                     *     change that removes or demotes the last owner.
+                     *     change that removes or demotes the last owner, and an applyNamespaces that shortens a history with
+                     *     content.
                      */
                     confirm?: boolean;
                 };
@@ -5271,12 +5303,16 @@ export interface operations {
                             result: "created" | "changed" | "unchanged";
                             /** @description One line each, starting with +, - or ~. */
                             changes: string[];
+                            /** @description The differences that remain, each with its reason. */
+                            kept?: string[];
+                            /** @description Present if it lowers keepContentFor while the history has content. */
+                            shortensHistory?: boolean;
                             /** @description Present if no owner remains. */
                             removesLastOwner?: boolean;
                             /** @description What a new namespace covers. */
                             covers?: string;
                             warnings?: string[];
-                            /** @description The new robots with their secrets. */
+                            /** @description The new robots whose secrets the server has made. */
                             robots?: components["schemas"]["Robot"][];
                         }[];
                         /** @description Why the namespaces after the listed ones were not changed. */

@@ -31,8 +31,9 @@ export function NewSecret({ what, secret, user, onClose }: NewSecretProps) {
       <p>Enter it as the password of this command:</p>
       <CopyField text={`docker login ${location.host} --username ${shellWord(user)}`} what="the login command" />
       <p>
-        For Kubernetes, copy it as the pull secret <code>{pullSecretName}</code> and paste that into{' '}
-        <code>kubectl create -f -</code> <CopyButton text={pullSecret(user, secret)} what="the Kubernetes secret" />
+        For Kubernetes, copy the manifest of a Secret{' '}
+        <CopyButton text={pullSecret(user, secret)} what="the Kubernetes secret" /> and create it with{' '}
+        <code>kubectl</code>. Then add <code>{pullSecretName}</code> to the <code>imagePullSecrets</code> of your pods.
       </p>
       <div class="dialog-actions">
         <button class="button primary" onClick={onClose}>

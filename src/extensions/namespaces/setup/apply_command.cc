@@ -1,9 +1,9 @@
-// `hansa apply` makes namespaces equal to a file, and `hansa namespaces export` prints such a file.
+// `hansa apply` makes namespaces equal to files, and `hansa namespaces export` prints such a file.
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
-#include <fstream>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -11,16 +11,20 @@
 #include "base/strings.h"
 #include "extensions/namespaces/api/routes.h"
 #include "extensions/namespaces/setup/commands.h"
+#include "extensions/namespaces/setup/team_files.h"
 #include "host/config/value.h"
 
 namespace hansa::cli {
 namespace {
 
+constexpr int apply_found_drift = 3;  // An exit code.
+
 constexpr const char* apply_help =
-    R"(Every namespace of the file is checked before any is changed. Others are left alone.
-An omitted field gets its default, except that an omitted quota or list of robots stays as it is. The file holds no
-secrets: those of new robots are printed once. To change a namespace, start from `hansa namespaces export`. The output
-of `hansa namespaces show --json` and `list --json` is accepted too. See docs/how-to/set-up-a-team.md#keep-it-in-a-file.
+    R"(Every namespace of the files is checked before any is changed. A directory means the .yaml, .yml and .json files
+below it, and a YAML file may have several documents. An omitted field gets its default, except that an omitted quota or
+list of robots stays as it is. With --dry-run, the exit code is 3 if the registry differs from the files.
+`hansa namespaces export` prints such a file, and `hansa namespaces schema` its JSON schema.
+See docs/how-to/manage-teams-from-git.md.
 
 Example of a file:
   namespaces:
@@ -29,75 +33,156 @@ Example of a file:
         - {user: ann, role: owner}
         - {group: dev, source: ldap, role: writer}
       robots:
-        - {name: ci, role: writer})";
-
-// Returns the JSON for a value of the file. Only counts and sizes become numbers, so "description: 2024" stays text.
-// A quota may be just a size, and an expiry just a date, as in the options of the commands.
-Json json_of_file_value(const config::Value& value, std::string_view key) {
-  using Kind = config::Value::Kind;
-  Json json = value.kind == Kind::map ? Json::object() : Json::array();
-  switch (value.kind) {
-    case Kind::null: return nullptr;
-    case Kind::boolean: return value.text == "true";
-    case Kind::number:
-    case Kind::text: {
-      const auto number = parse_size(value.text);
-      if (number && key == "quota") return Json{{"maxBytes", *number}};
-      if (key == "expiresAt" && !value.text.empty() && !value.text.contains(':')) return value.text + "T00:00:00Z";
-      return number && (key.ends_with("Count") || key.ends_with("Bytes")) ? Json(*number) : Json(value.text);
-    }
-    case Kind::list:
-      for (const config::Value& item : value.items) json.push_back(json_of_file_value(item, key));
-      break;
-    case Kind::map:
-      for (const auto& field : value.fields) json[field.name] = json_of_file_value(field.value, field.name);
-      break;
-  }
-  return json;
-}
+        - {name: ci, role: writer, secret: {env: TEAM_CI_SECRET}})";
 
 void print_applied(const answers::AppliedNamespace& entry, bool dry_run) {
   const std::string& result = entry.result;
   const std::string unconfirmed = dry_run ? ", which needs --confirm" : "";
   print_line(entry.name + ": " + (dry_run && result != "unchanged" ? "would be " : "") + result);
   for (const std::string& line : entry.changes) print_line("  " + line);
+  for (const std::string& line : entry.kept) print_line("  ! " + line);
   for (const std::string& warning : entry.warnings) print_line("  warning: " + warning);
   if (!entry.covers.empty()) print_line("  covers " + entry.covers + unconfirmed);
   if (entry.removes_last_owner) print_line("  removes the last owner" + unconfirmed);
-  for (const answers::Robot& robot : entry.robots) print_robot_secret(robot);
+  if (entry.shortens_history) print_line("  shortens the history" + unconfirmed);
+  for (const answers::Robot& robot : entry.robots) {
+    if (robot.secret.empty()) {
+      print_line(
+          fmt::format("  the secret of {0} is not shown; `hansa robots rotate {0}` prints a new one", robot.username));
+    } else {
+      print_robot_secret(robot);
+    }
+  }
 }
 
 // Returns false for a namespace that the API has listed as deleted, or with another role than owner.
-bool is_managed_namespace(const Json& entry) {
+bool is_owned_namespace(const Json& entry) {
   const auto summary = read_answer<answers::NamespaceSummary>(entry);
   return summary.deleted_at.empty() && (summary.role.empty() || summary.role == "owner");
 }
 
-// Skips the entries of a printed list that the caller cannot change. If there is no other, the server refuses them.
-Json applicable_namespaces(const Json& entries) {
-  if (!entries.is_array() || std::none_of(entries.begin(), entries.end(), is_managed_namespace)) return entries;
-  Json kept = Json::array();
-  for (const Json& entry : entries) {
-    if (is_managed_namespace(entry)) {
-      kept.push_back(entry);
-    } else {
-      print_note(json_string(entry, "name") + ": skipped, because the file lists it as deleted or as not yours");
-    }
+Result<std::vector<std::string>> owned_namespaces(Call& call) {
+  HANSA_TRY(const Json visible,
+            call.collect({.path = namespaces::namespaces_path}, &answers::NamespacePage::namespaces));
+  std::vector<std::string> names;
+  for (const Json& entry : visible) {
+    if (is_owned_namespace(entry)) names.push_back(read_answer<answers::NamespaceSummary>(entry).name);
   }
-  return kept;
+  return names;
+}
+
+// Skips the entries of a printed list that the caller cannot change. If there is no other, the server refuses them.
+void skip_foreign_namespaces(std::vector<TeamEntry>& entries) {
+  if (std::ranges::none_of(entries, is_owned_namespace, &TeamEntry::fields)) return;
+  std::erase_if(entries, [](const TeamEntry& entry) {
+    if (is_owned_namespace(entry.fields)) return false;
+    print_note(json_string(entry.fields, "name") + ": skipped, because the file lists it as deleted or as not yours");
+    return true;
+  });
+}
+
+// Puts the file and the line before a refusal by the server.
+Error located_in_files(Error error, const std::vector<TeamEntry>& entries) {
+  if (!error.details || !error.details->contains("entry")) return error;
+  const auto position = strings::parse_number<std::size_t>(error.details->at("entry"));
+  if (!position || *position >= entries.size()) return error;
+  const std::string path = namespaces::field_of(error);
+  const std::size_t dot = path.find('.');
+  return std::move(error).with_context(
+      entries[*position].place_of(dot == std::string::npos ? "" : path.substr(dot + 1)));
+}
+
+Result<Json> send_team_entries(Call& call, std::vector<TeamEntry> entries) {
+  skip_foreign_namespaces(entries);
+  Json body = call.fields();
+  body["namespaces"] = Json::array();
+  for (TeamEntry& entry : entries) {
+    HANSA_RETURN_IF_ERROR(hash_robot_secrets(entry));
+    // What the API has printed has a role. It is applied by hand, and no file manages the namespace because of that.
+    if (entry.fields.is_object() && !entry.fields.contains("managedBy") && !entry.fields.contains("role"))
+      entry.fields["managedBy"] = entry.file.substr(entry.file.rfind('/') + 1);
+    body["namespaces"].push_back(entry.fields);
+  }
+  if (format_json(body).size() > namespaces::max_request_bytes) {
+    return make_error(ErrorCode::too_large, "the namespaces of the files exceed " +
+                                                format_size(namespaces::max_request_bytes) +
+                                                "; divide them between several commands");
+  }
+  auto answer = call.send({.method = "POST", .path = namespaces::apply_path, .body = std::move(body)});
+  if (!answer) return located_in_files(std::move(answer).error(), entries);
+  return answer;
+}
+
+// Returns why --prune leaves a namespace that the files omit, or empty text. It never deletes an image.
+Result<std::string> reason_to_keep(Call& call, const answers::Namespace& omitted) {
+  const std::string& name = omitted.name;
+  if (omitted.managed_by.empty())
+    return "no file has managed it; add it to a file, or run `hansa namespaces delete " + name + "`";
+  if (!omitted.may.delete_namespace) return "only an administrator may delete it";
+  HANSA_TRY(const Json repositories, call.collect({.path = namespaces::repositories_path, .names = {name}},
+                                                  &answers::RepositoryPage::repositories));
+  for (const Json& repository : repositories) {
+    if (read_answer<answers::DescribedRepository>(repository).manifests.value_or(0) > 0)
+      return "it has images; `hansa namespaces delete " + name + " --with-repositories` deletes them too";
+  }
+  return "";
+}
+
+Result<answers::AppliedNamespace> prune_namespace(Call& call, const std::string& name) {
+  HANSA_TRY(const auto omitted, call.get<answers::Namespace>({.path = namespaces::namespace_path, .names = {name}}));
+  HANSA_TRY(const std::string reason, reason_to_keep(call, omitted));
+  if (!reason.empty())
+    return answers::AppliedNamespace{
+        .name = name, .result = "unchanged", .kept = {"is not in the files, but " + reason}};
+  if (!call.has("--dry-run")) {
+    const Json query = {{"version", omitted.version.value_or("")}};
+    HANSA_RETURN_IF_ERROR(
+        call.send({.method = "DELETE", .path = namespaces::namespace_path, .names = {name}, .query = query}));
+  }
+  return answers::AppliedNamespace{.name = name, .result = "deleted", .changes = {"- namespace " + name}};
+}
+
+// Adds a result for each of the caller's namespaces that `entries` omit to `results`.
+Result<void> prune_namespaces(Call& call, const std::vector<TeamEntry>& entries, Json& results) {
+  std::set<std::string> listed;
+  for (const TeamEntry& entry : entries) listed.insert(json_string(entry.fields, "name"));
+  HANSA_TRY(const auto owned, owned_namespaces(call));
+  for (const std::string& name : owned) {
+    if (listed.contains(name)) continue;
+    auto result = prune_namespace(call, name);
+    if (!result) return std::move(result).error().with_context("namespace " + name);
+    results.push_back(json_of(*result));
+  }
+  return {};
+}
+
+void hide_new_secrets(Json& results) {
+  for (Json& result : results) {
+    if (!result.contains("robots")) continue;
+    for (Json& robot : result["robots"]) robot.erase("secret");
+  }
 }
 
 Result<void> run_apply_command(Call& call) {
-  HANSA_TRY(const Json file, read_namespaces_file(call.text("--file")));
-  Json body = call.fields();
-  body["namespaces"] = applicable_namespaces(file["namespaces"]);
-  HANSA_TRY(const Json answer, call.send({.method = "POST", .path = namespaces::apply_path, .body = std::move(body)}));
+  HANSA_TRY(const auto entries, read_team_files(call.texts("--file")));
+  if (entries.empty() && call.has("--prune"))
+    return make_error(ErrorCode::invalid, "the files list no namespace, so --prune would delete all; check them");
+  HANSA_TRY(Json answer, send_team_entries(call, entries));
+  Json& results = answer[FieldName(&answers::AppliedNamespaces::namespaces).text];
+  if (!call.has("--show-secrets")) hide_new_secrets(results);
+  // The results so far are printed also after a failure, because they may have secrets.
+  std::optional<std::string> failure = read_answer<answers::AppliedNamespaces>(answer).error;
+  if (!failure && call.has("--prune")) {
+    if (const auto pruned = prune_namespaces(call, entries, results); !pruned) failure = pruned.error().message;
+  }
   const auto applied = read_answer<answers::AppliedNamespaces>(answer);
   call.print(answer, [&](const Json&) {
     for (const auto& entry : applied.namespaces) print_applied(entry, call.has("--dry-run"));
   });
-  if (!applied.error) return {};
-  return make_error(ErrorCode::unavailable, *applied.error + "\nRepeat the command to apply the rest.");
+  if (failure) return make_error(ErrorCode::unavailable, *failure + "\nRepeat the command to apply the rest.");
+  const auto differs = [](const answers::AppliedNamespace& one) { return !one.changes.empty() || !one.kept.empty(); };
+  if (call.has("--dry-run") && std::ranges::any_of(applied.namespaces, differs)) call.set_exit_code(apply_found_drift);
+  return {};
 }
 
 constexpr std::array exported_fields{"name",  "visibility", "publicSuspended", "description", "history",
@@ -118,7 +203,7 @@ Result<Json> exported_namespace(Call& call, const std::string& name) {
   HANSA_TRY(shown["robots"],
             call.collect({.path = namespaces::robots_path, .names = {name}}, &answers::RobotList::robots));
   for (Json& robot : shown["robots"]) {
-    robot = exported_part(robot, std::array{"name", "role", "description", "expiresAt", "disabled"});
+    robot = exported_part(robot, std::array{"name", "role", "description", "scopes", "expiresAt", "disabled"});
   }
   return exported_part(shown, exported_fields);
 }
@@ -155,11 +240,7 @@ Result<void> export_namespaces(Call& call) {
   constexpr std::size_t namespaces_per_note = 500;
   std::vector<std::string> names = call.texts("NAME");
   if (names.empty()) {
-    HANSA_TRY(const Json visible,
-              call.collect({.path = namespaces::namespaces_path}, &answers::NamespacePage::namespaces));
-    for (const Json& entry : visible) {
-      if (is_managed_namespace(entry)) names.push_back(read_answer<answers::NamespaceSummary>(entry).name);
-    }
+    HANSA_TRY(names, owned_namespaces(call));
   }
   Json entries = Json::array();
   std::string text = "namespaces:";
@@ -178,32 +259,22 @@ Result<void> export_namespaces(Call& call) {
   return {};
 }
 
-Result<Json> read_namespaces_file(const std::string& file) {
-  std::ifstream stream(file == "-" ? "/dev/stdin" : file, std::ios::binary);
-  std::string text(config::max_config_file + 1, '\0');
-  stream.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!stream.is_open() || stream.bad()) return make_error(ErrorCode::io, "cannot read " + file);
-  text.resize(static_cast<std::size_t>(stream.gcount()));
-  if (text.size() > config::max_config_file) {
-    return make_error(ErrorCode::too_large, file + ": is larger than " + format_size(config::max_config_file));
-  }
-  const auto value = config::parse_file(file, text);
-  if (!value) return Error(value.error()).with_context(file);
-  Json body = json_of_file_value(*value, "");
-  if (body.contains("name")) return Json{{"namespaces", Json::array({body})}};
-  // Other keys are refused, so that a file cannot set "confirm" for itself.
-  if (body.size() == 1 && body.contains("namespaces")) return body;
-  return make_error(ErrorCode::invalid, file + ": must have the key \"namespaces\" and no other, or be one namespace");
-}
-
 void add_apply_command(Commands& commands) {
-  commands.add(Topic::access, "apply", "Make namespaces equal to a YAML or JSON file")
+  commands.add(Topic::access, "apply", "Make namespaces equal to YAML or JSON files")
       .details(apply_help)
-      .with({text_option("-f,--file", "FILE", "The file, or - for standard input").required(),
-             flag("--dry-run", "Only show the difference").field("dryRun"),
-             flag("--confirm", "Remove a last owner, or take over repositories, patterns and mirror destinations")
-                 .field("confirm")})
+      .with({text_option("-f,--file", "PATH", "A file, a directory, or - for standard input").required().repeated(),
+             flag("--dry-run", "Only show the difference, and exit with 3 if there is one").field("dryRun"),
+             flag("--confirm", "Remove a last owner, shorten a history, or take over existing names").field("confirm"),
+             flag("--delete-robots", "Delete the robots that a namespace's list omits").field("deleteRobots"),
+             flag("--prune", "List the namespaces that the files omit, and delete the empty ones that a file managed"),
+             flag("--show-secrets", "Print the secrets that the registry makes for new robots")})
       .anywhere(run_apply_command);
+  commands.find("namespaces")
+      .verb("schema", "Print the JSON schema of the files for hansa apply")
+      .standalone([](Call&) {
+        print_line(team_file_schema().dump(2));
+        return Result<void>();
+      });
 }
 
 }  // namespace hansa::cli

@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "extensions/namespaces/api/routes.h"
 #include "extensions/namespaces/setup/commands.h"
+#include "extensions/namespaces/setup/team_files.h"
 
 namespace hansa::cli {
 namespace {
@@ -47,6 +48,7 @@ void print_namespace_members(const answers::Namespace& name_space) {
                                                {"GROUP", &answers::NamespaceMember::group},
                                                {"SOURCE", &answers::NamespaceMember::source},
                                                {"ROLE", &answers::NamespaceMember::role},
+                                               {"PENDING", &answers::NamespaceMember::pending},
                                                {"STALE", &answers::NamespaceMember::stale},
                                                {"SUSPENDED", &answers::NamespaceMember::suspended}});
   }
@@ -71,6 +73,7 @@ void print_namespace(const answers::Namespace& name_space) {
                                        {"description", &answers::Namespace::description},
                                        {"your role", &answers::Namespace::role}});
   if (!name_space.members) return;  // Only members see the rest.
+  if (!name_space.managed_by.empty()) print_line("managed by: " + name_space.managed_by);
   const auto kept_for = name_space.history ? parse_duration(name_space.history->keep_content_for) : std::nullopt;
   if (kept_for) print_line("history: keeps content for " + format_duration(*kept_for));
   const std::uint64_t quota = json_number(name_space.quota, "maxBytes");
@@ -144,9 +147,10 @@ Result<void> list_namespaces(Call& call) {
 
 Result<Json> proposed_retention(const Call& call) {
   if (!call.has("--file")) return Json::object();
-  HANSA_TRY(const Json file, read_namespaces_file(call.text("--file")));
-  for (const Json& entry : json_member(file, "namespaces")) {
-    if (json_string(entry, "name") == call.text("NAME")) return Json{{"retention", json_member(entry, "retention")}};
+  HANSA_TRY(const auto entries, read_team_files(call.texts("--file")));
+  for (const TeamEntry& entry : entries) {
+    if (json_string(entry.fields, "name") == call.text("NAME"))
+      return Json{{"retention", json_member(entry.fields, "retention")}};
   }
   return make_error(ErrorCode::invalid, call.text("--file") + ": has no namespace \"" + call.text("NAME") + "\"");
 }
@@ -209,8 +213,12 @@ void add_namespace_verbs(Command& command, const Option& name) {
       .with(settings)
       .with({flag("--confirm", "Take over existing repositories, patterns and mirror destinations").field("confirm")})
       .anywhere(create_namespace);
+  Options changes = settings;
+  changes.push_back(text_option("--managed-by", "TEXT", "The file that manages it; empty if none does any more")
+                        .may_be_empty()
+                        .field("managedBy"));
   command.verb("update", "Change the settings of a namespace", {name})
-      .at_least_one_of(settings)
+      .at_least_one_of(changes)
       .anywhere(update_namespace);
   command.verb("delete", "Delete a namespace, which stays restorable for the minimum time of the history")
       .with({name, flag("--purge", "Remove it at once, with its robots and its history").field("purge")})
@@ -220,7 +228,7 @@ void add_namespace_verbs(Command& command, const Option& name) {
         return change_namespace(call, namespace_request(call, "PATCH", {{"deleted", false}}), "restored");
       });
   command.verb("preview-retention", "List the tags that retention would remove now", {name})
-      .with({text_option("-f,--file", "FILE", "Use the policies in this file for hansa apply, not the stored ones")})
+      .with({text_option("-f,--file", "PATH", "Use the policies in these files for hansa apply, not the stored ones")})
       .anywhere(preview_namespace_retention);
   command.verb("repositories", "List the repositories with their sizes and descriptions", {name})
       .anywhere([](Call& call) {

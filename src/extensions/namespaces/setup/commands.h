@@ -15,8 +15,6 @@ void add_space_command(Commands& commands);
 
 // Runs `hansa namespaces export`.
 Result<void> export_namespaces(Call& call);
-// Returns a file for `hansa apply` as the body of its request. "-" names standard input.
-Result<Json> read_namespaces_file(const std::string& file);
 
 enum class SpaceAdvice : std::uint8_t { always, near_a_limit };  // When to say how space can be freed.
 void print_space(const answers::Space& space, SpaceAdvice advice);

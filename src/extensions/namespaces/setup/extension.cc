@@ -150,7 +150,7 @@ class NamespaceService final : public Extension {
       : host_(host),
         robot_usage_(host.node.catalog()),
         robots_(accounts::of(host.node).reader(), robot_usage_, host.clock, host.audit),
-        directory_(host.node.catalog(), accounts::of(host.node).reader(), robots_, host.log),
+        directory_(host.node.catalog(), accounts::of(host.node).reader(), robots_, host.log, host.audit),
         space_(host, *node::part_of<RestrictionsPart>(host.node).restrictions),
         ports_{.catalog = host.node.catalog(),
                .directory = directory_,

@@ -14,6 +14,7 @@ constexpr const char* robots_help = R"(A robot logs in as robot/NAMESPACE/NAME, 
 
 Examples:
   hansa robots create team/ci --role writer --expires 90d --registry registry.example.org
+  hansa robots update team/ci --scope 'repository:team/app:pull,push' --registry registry.example.org
   hansa robots rotate team/ci --keep-old 7d --expires 90d --registry registry.example.org
   hansa robots revoke-old team/ci --registry registry.example.org
   hansa robots enable team/ci config.json       On a node, this also ends the suspension after a restore)";
@@ -62,6 +63,7 @@ Result<void> change_robot(Call& call, const std::string& method, const Json& bod
 Result<void> list_robots(Call& call) {
   const Columns columns{{"USER NAME", &answers::Robot::username},
                         {"ROLE", &answers::Robot::role},
+                        {"SCOPES", &answers::Robot::scopes},
                         {"DISABLED", &answers::Robot::disabled},
                         {"SUSPENDED", &answers::Robot::suspended},
                         {"EXPIRES", &answers::Robot::expires_at},
@@ -126,17 +128,26 @@ void add_robots_command(Commands& commands) {
       text_option("--description", "TEXT", "What the robot is for").may_be_empty().field("description");
   const Option expiry =
       future_time_option("--expires", "Such as 90d, 2030-01-31 or never").or_word("never").field("expiresAt");
+  const Option scope = text_option("--scope", "SCOPE", "Limit it to repository:PATTERN:ACTIONS, as for an API key")
+                           .repeated()
+                           .field("scopes");
+  const Option no_scopes = flag("--no-scopes", "Let it use its role in all repositories").excludes("--scope");
   const Option keep_old =
       duration_option("--keep-old", "How long the old secret stays valid, such as 7d; default: it ends now")
           .field("keepOldFor");
   Command& command = commands.add(Topic::access, "robots", "Manage the robots of a namespace").details(robots_help);
   command.verb("list", "List the robots of a namespace", {argument("NAMESPACE", "Name of the namespace")})
       .anywhere(list_robots);
-  command.verb("create", "Create a robot and print its secret", {robot, Option(role).required(), purpose, expiry})
+  command
+      .verb("create", "Create a robot and print its secret", {robot, Option(role).required(), scope, purpose, expiry})
       .anywhere(create_robot);
-  command.verb("update", "Change a robot", {robot}).at_least_one_of({role, purpose, expiry}).anywhere([](Call& call) {
-    return change_robot(call, "PATCH", call.fields(), "updated");
-  });
+  command.verb("update", "Change a robot", {robot})
+      .at_least_one_of({role, scope, no_scopes, purpose, expiry})
+      .anywhere([](Call& call) {
+        Json body = call.fields();
+        if (call.has("--no-scopes")) body["scopes"] = Json::array();
+        return change_robot(call, "PATCH", body, "updated");
+      });
   command.verb("rotate", "Replace the secret, and print the new one", {robot, keep_old, expiry}).anywhere(rotate_robot);
   command.verb("revoke-old", "Refuse the secrets that a rotation has kept, and their tokens", {robot})
       .anywhere(revoke_old_secret);

@@ -30,6 +30,17 @@ Json common_readers(const Json& own, const Json& wanted) {
   return common;
 }
 
+// Keeps the scopes of a robot that both values have. An empty list would allow everything, so a robot without a common
+// scope is disabled instead.
+void keep_common_scopes(const Json& own, Json& wanted) {
+  const Json& present = json_member(own, "scopes");
+  if (present.empty()) return;
+  const Json& scopes = json_member(wanted, "scopes");
+  const Json common = scopes.empty() ? present : common_readers(present, scopes);
+  wanted["scopes"] = common.empty() ? present : common;
+  if (common.empty()) wanted["disabled"] = true;
+}
+
 }  // namespace
 
 bool is_same_object(const Json& one, const Json& other) {
@@ -49,6 +60,7 @@ Json without_new_grants(Shared kind, const Json& own, Json wanted) {
   for (const char* restriction : {"disabled", "suspended", "deleted"}) {
     if (json_flag(own, restriction) || json_number(own, restriction) != 0) wanted[restriction] = own[restriction];
   }
+  keep_common_scopes(own, wanted);
   if (kind == Shared::name_space) wanted["members"] = common_readers(json_member(own, "members"), wanted["members"]);
   if (kind == Shared::user) wanted["groups"] = common_readers(json_member(own, "groups"), wanted["groups"]);
   if (kind != Shared::identity) return wanted;

@@ -220,7 +220,7 @@ class Move(cluster_testing.TestCase):
         self.tool('crane', 'auth', 'login', self.gateway.name, '-u', 'mover', '-p', 'secret')  # Writes docker's file.
         self.finish(self.start('hansa login new.example.com', '-u', 'root'), stdin='root-secret')
         (self.directory / 'teams.yaml').write_text(containers.code_blocks(GUIDE.name, 'yaml')[0])
-        self.hansa('hansa apply -f teams.yaml')
+        self.hansa('hansa apply -f teams.yaml --show-secrets')
 
     def check_dry_run(self):
         self.assertIn(f'3 repositories with {len(pull_all(self.old))} tags', self.hansa(IMPORT + ' --dry-run'))

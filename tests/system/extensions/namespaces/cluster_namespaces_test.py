@@ -90,6 +90,14 @@ class Cluster:
         ok(self.url, 'DELETE', f'{NAMESPACES}/quick?purge=true')
         self.expect('quick/app', ann, 'r')
 
+    def test_a_pending_member_gets_the_role_with_the_first_request_to_any_node(self):
+        member = {'user': 'nina', 'source': 'local', 'role': 'writer'}
+        namespace_testing.create_namespace(self.url, 'hire')
+        ok(self.url, 'PUT', f'{NAMESPACES}/hire/members', member)
+        ok(self.url, 'POST', USERS, {'name': 'nina', 'password': 'nina-secret'})
+        self.expect('hire/app', [password_of('nina')], 'rw')
+        self.assertEqual(ok(self.url, 'GET', f'{NAMESPACES}/hire')['members'], [member])
+
     def test_a_robot_ends_at_once_with_its_tokens(self):
         self.team('bots')
         path = f'{NAMESPACES}/bots/robots/ci'

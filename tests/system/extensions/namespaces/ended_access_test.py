@@ -107,7 +107,7 @@ class OneNode(Case, hansa_testing.TestCase):
             ]:
                 response = call(url, *request, caller)
                 self.assertEqual((response.status, b'would outlive' in response.body), (403, True), request)
-            ok(url, 'POST', '/v2/_hansa/apply', application('lasting'), caller)
+            ok(url, 'POST', '/v2/_hansa/apply', application('lasting') | {'deleteRobots': True}, caller)
         self.assertEqual(
             refusal(call(url, 'POST', USERS, {'name': 'ann', 'password': 'ann-secret'}, key)), (403, 'password')
         )

@@ -293,11 +293,12 @@ class Commands(OneNode):
         self.assertIn(
             'namespace open: members[0].user', apply(FILE + '    members: [{user: x, role: owner}]', check=False).stderr
         )
-        planned = apply(FILE, '--dry-run').stdout
+        planned = apply(FILE, '--dry-run', '--show-secrets', check=False).stdout
         self.assertIn('team: would be created\n  + namespace team\n', planned)
         self.assertNotIn('hrs_', planned)
         self.assertEqual(ok(url, 'GET', NAMESPACES)['namespaces'], [])
-        robot = namespace_testing.login_of(json.loads(apply(FILE, '--json').stdout)['namespaces'][0]['robots'][0])
+        applied = json.loads(apply(FILE, '--json', '--show-secrets').stdout)
+        robot = namespace_testing.login_of(applied['namespaces'][0]['robots'][0])
         shown = ok(url, 'GET', TEAM)
         self.assertEqual(
             [shown[field] for field in ('description', 'history', 'quota')],
@@ -319,7 +320,9 @@ class Commands(OneNode):
         self.assertEqual((rights(url, 'team/app', robot), ok(url, 'GET', TEAM)['quota']), ('rw', shown['quota']))
         self.assertIn(
             '- robot ci',
-            self.hansa('apply', '-f', '-', stdin=json.dumps({'namespaces': [smaller | {'robots': []}]})).stdout,
+            self.hansa(
+                'apply', '-f', '-', '--delete-robots', stdin=json.dumps({'namespaces': [smaller | {'robots': []}]})
+            ).stdout,
         )
         self.assertEqual(rights(url, 'team/app', robot), '')
         lines = [json.loads(line) for line in self.audit.read_text().splitlines()]
@@ -427,7 +430,7 @@ class Commands(OneNode):
         fay = self.start_with_a_team()
         self.assertIn(
             'removes the last owner, which needs --confirm',
-            self.remote(fay, 'apply', '-f', '-', '--dry-run', stdin='name: team').stdout,
+            self.remote(fay, 'apply', '-f', '-', '--dry-run', stdin='name: team', check=False).stdout,
         )
         for words in (
             'apply -f -',

@@ -91,7 +91,7 @@ class Sharing(hansa_testing.TestCase):
             )
         )
         robot = namespace_testing.login_of(
-            json.loads(self.hansa('apply', '--json', '-f', file))['namespaces'][1]['robots'][0]
+            json.loads(self.hansa('apply', '--json', '--show-secrets', '-f', file))['namespaces'][1]['robots'][0]
         )
 
         def reapplied():

@@ -20,7 +20,7 @@ type MemberKind = 'user' | 'group';
 const nameOf = (member: Member) => member.user ?? `the group ${member.group}`;
 const isRobot = ({ source }: Member) => source === 'robot';
 
-const owns = ({ role, stale, suspended }: Member) => role === 'owner' && !stale && !suspended;
+const owns = ({ role, stale, suspended, pending }: Member) => role === 'owner' && !stale && !suspended && !pending;
 const isLastOwner = (member: Member, all: Member[]) => owns(member) && all.filter(owns).length === 1;
 
 const orders = {
@@ -38,7 +38,13 @@ function SourceField({ kind }: { kind: MemberKind }) {
       {({ userSources, groupSources }) => {
         const options = (kind === 'user' ? userSources : groupSources).map((name) => [name, name] as const);
         return (
-          <Field name="source" label="Source" hint="The login method that has it.">
+          <Field
+            name="source"
+            label="Source"
+            hint={
+              kind === 'user' ? 'Choose it for someone who has not logged in yet.' : 'The login method that has it.'
+            }
+          >
             <Select key={kind} options={kind === 'user' ? [['', 'Automatic'], ...options] : options} />
           </Field>
         );
@@ -134,6 +140,7 @@ function MemberList({ namespace }: SectionProps) {
       <th scope="row">
         {member.user ?? member.group}{' '}
         {member.stale && <span class="badge warn">no longer this {isRobot(member) ? 'robot' : 'user'}</span>}
+        {member.pending && <span class="badge">pending until the first login</span>}{' '}
         {member.suspended && <span class="badge warn">suspended by a restore</span>}
         <span class="detail">
           {isRobot(member) ? 'robot of another namespace' : `${member.user ? 'user' : 'group'}, ${member.source}`}

@@ -3,7 +3,7 @@ import { hasStatus } from '../../api/http';
 import { fetchNamespace, type Namespace } from '../../api/namespaces';
 import { Icon } from '../../components/Icon';
 import { Tabs } from '../../components/navigation';
-import { Async, EmptyState } from '../../components/states';
+import { Async, EmptyState, Notice } from '../../components/states';
 import { VisibilityBadge } from '../../components/VisibilityBadge';
 import { useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
@@ -24,6 +24,8 @@ interface Section {
   label: string;
   View: FunctionComponent<SectionProps>;
   isShown: (namespace: Namespace) => boolean;
+  /** What `hansa apply` does with the changes that are made on this tab. */
+  whenApplied?: string;
 }
 
 const toMembers = ({ members }: Namespace) => members !== undefined;
@@ -33,18 +35,26 @@ const Activity = ({ namespace }: SectionProps) => (
   <NamespaceActivity namespace={namespace.name} mayRestore={namespace.may.push} />
 );
 
+const undone = 'undoes the changes that you make here';
+
 const sections: Section[] = [
   { path: '', label: 'Overview', View: Overview, isShown: () => true },
-  { path: 'members', label: 'Members', View: Members, isShown: toMembers },
-  { path: 'robots', label: 'Robots', View: Robots, isShown: toOwners },
-  { path: 'retention', label: 'Retention', View: Retention, isShown: toMembers },
-  { path: 'rules', label: 'Rules', View: Rules, isShown: toMembers },
+  { path: 'members', label: 'Members', View: Members, isShown: toMembers, whenApplied: undone },
+  {
+    path: 'robots',
+    label: 'Robots',
+    View: Robots,
+    isShown: toOwners,
+    whenApplied: 'resets the robots that the file lists, and may delete the others',
+  },
+  { path: 'retention', label: 'Retention', View: Retention, isShown: toMembers, whenApplied: undone },
+  { path: 'rules', label: 'Rules', View: Rules, isShown: toMembers, whenApplied: undone },
   { path: 'activity', label: 'Activity', View: Activity, isShown: toMembers },
-  { path: 'settings', label: 'Settings', View: Settings, isShown: toOwners },
+  { path: 'settings', label: 'Settings', View: Settings, isShown: toOwners, whenApplied: undone },
 ];
 
 function NamespaceView({ namespace, section }: SectionProps & { section: Section }) {
-  const { name, description, visibility, deletedAt, role } = namespace;
+  const { name, description, visibility, deletedAt, role, managedBy } = namespace;
   const tabs = sections
     .filter(({ isShown }) => isShown(namespace))
     .map(({ path, label }) => ({ label, to: paths.namespace(name, path), current: path === section.path }));
@@ -61,11 +71,18 @@ function NamespaceView({ namespace, section }: SectionProps & { section: Section
         </div>
         <div class="actions">
           <VisibilityBadge visibility={visibility} deletedAt={deletedAt} />
+          {managedBy && <span class="badge">managed by a file</span>}
           {role !== 'none' && <span class="badge">your role: {role}</span>}
         </div>
       </div>
       {!deletedAt && toOwners(namespace) && <ExpiringRobots namespace={namespace} />}
       {!deletedAt && tabs.length > 1 && <Tabs label="Namespace" tabs={tabs} />}
+      {!deletedAt && managedBy && section.whenApplied && toOwners(namespace) && (
+        <Notice tone="warn">
+          A file manages this namespace: <code class="managed-by">{managedBy}</code>. Change it there, because the next{' '}
+          <code>hansa apply</code> {section.whenApplied}.
+        </Notice>
+      )}
       {deletedAt ? (
         <DeletedNamespace namespace={namespace} />
       ) : section.isShown(namespace) ? (

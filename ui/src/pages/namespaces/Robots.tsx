@@ -49,10 +49,17 @@ const ExpiryField = ({ robot }: { robot?: Robot }) => (
   </Field>
 );
 
-function RobotFields({ robot }: { robot?: Robot }) {
+function RobotFields({ namespace, robot }: SectionProps & { robot?: Robot }) {
   return (
     <>
       <RoleField role={robot?.role} forRobot />
+      <Field
+        name="scopes"
+        label="Scopes"
+        hint={`One on each line, such as repository:${namespace.name}/app:pull,push. They limit the role to these repositories.`}
+      >
+        <textarea {...verbatim} rows={2} placeholder="All repositories" defaultValue={robot?.scopes?.join('\n')} />
+      </Field>
       <Field name="description" label="Description">
         <input autocomplete="off" placeholder="What the robot is for" defaultValue={robot?.description} />
       </Field>
@@ -68,7 +75,13 @@ function expiryIn(fields: FormData, robot?: Robot) {
 }
 
 function valuesIn(fields: FormData, robot?: Robot) {
-  return { role: roleIn(fields), description: textIn(fields, 'description'), expiresAt: expiryIn(fields, robot) };
+  const scopes = textIn(fields, 'scopes').split(/\s+/).filter(Boolean);
+  return {
+    role: roleIn(fields),
+    scopes,
+    description: textIn(fields, 'description'),
+    expiresAt: expiryIn(fields, robot),
+  };
 }
 
 const RobotSecret = ({ robot, onClose }: { robot: Robot; onClose: () => void }) => (
@@ -97,7 +110,7 @@ function NewRobotDialog({ namespace, onClose }: NamespaceDialogProps) {
           <Field name="name" label="Name" hint={`It logs in as robot/${namespace.name}/NAME.`}>
             <input {...verbatim} required />
           </Field>
-          <RobotFields />
+          <RobotFields namespace={namespace} />
         </Form>
       )}
     </Dialog>
@@ -145,7 +158,7 @@ function EditRobotDialog({ namespace, robot, onClose }: RobotDialogProps) {
   }
   return (
     <FormDialog title={`Edit ${robot.name}`} verb="Save" action={action} onClose={onClose}>
-      <RobotFields robot={robot} />
+      <RobotFields namespace={namespace} robot={robot} />
       <Field name="disabled" label="Disabled: refuse the secret">
         <input type="checkbox" defaultChecked={robot.disabled} />
       </Field>
@@ -195,6 +208,15 @@ export function Robots({ namespace }: SectionProps) {
         {robot.expiresSoon && <span class="badge warn">expires soon</span>}{' '}
         {robot.suspended && <span class="badge warn">suspended: rotate the secret</span>}
         <span class="detail">{robot.description}</span>
+        {robot.scopes && (
+          <ul class="chips" aria-label={`Scopes of ${robot.name}`}>
+            {robot.scopes.map((scope) => (
+              <li key={scope} class="chip">
+                {scope}
+              </li>
+            ))}
+          </ul>
+        )}
         {robot.oldSecretExpiresAt && (
           <span class="detail">
             {robot.usedOldSecretExpiresAt && <span class="badge warn">old secret in use</span>} The old secret ends{' '}
