@@ -104,6 +104,7 @@ cluster() {
 reference() {
   if [ -z "${HANSA_BINARY:-}" ]; then build quick hansa; fi
   python3 packaging/reference.py
+  python3 packaging/chart_schema.py
 }
 
 package() {

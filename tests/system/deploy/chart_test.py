@@ -10,6 +10,7 @@ import urllib.request
 import pytest
 import yaml
 
+import chart_schema
 import hansa_testing
 import helm_chart
 import store_servers
@@ -17,6 +18,7 @@ import store_servers
 API_SERVER = hansa_testing.CLIENTS / 'kubernetes/bin/kube-apiserver'
 TOKEN = 'administrator-token'
 START_SECONDS = 300
+ACCOUNT_TOKEN = '/var/run/secrets/kubernetes.io/serviceaccount/token'
 BUCKET = {'storage': {'storageDriver': {'name': 's3', 'bucket': 'images'}}}
 # Every optional part of the pod that the guide does not use.
 EXTRAS = {
@@ -97,6 +99,21 @@ class Templates(hansa_testing.TestCase):
         ]:
             self.assertIn(message, helm_chart.template(values, check=False).stderr)
 
+    def test_the_schema_has_the_current_keys_of_the_configuration(self):
+        text = chart_schema.FILE.read_text()
+        self.assertTrue(text == chart_schema.updated(text, hansa_testing.BINARY), 'run ./dev reference')
+
+    def test_a_mistyped_key_of_the_configuration_is_refused_with_its_path(self):
+        for config, message in [
+            ({'http': {'auth': {'localUser': True}}}, "'/config/http/auth'.*'localUser'"),
+            ({'http': {'accessControl': {'repositories': {'**': {'policies': [{'user': 'a'}]}}}}}, "/0'.*'user'"),
+            ({'log': 'debug'}, "'/config/log'.*object"),
+            # Hansa would accept this spelling, which the chart's check of the keys that it sets would miss.
+            ({'storage': {'rootdirectory': '/a'}}, "'rootdirectory'"),
+        ]:
+            self.assertRegex(helm_chart.template({'config': config}, check=False).stderr, message)
+        helm_chart.template({'config': {'http': {'auth': {'localUsers': '${env:USERS}'}}, 'extensions': {'ui': None}}})
+
     def test_a_new_configuration_restarts_the_pods_but_a_new_pod_does_not(self):
         def pod(values):
             return helm_chart.workload(helm_chart.render(values))['spec']['template']
@@ -140,7 +157,7 @@ class Templates(hansa_testing.TestCase):
         self.assertEqual(sources({}), ['configMap'])
         for values in (
             {'serviceAccount': {'mountToken': True}},
-            {'config': {'a': '/var/run/secrets/kubernetes.io/serviceaccount/token'}},
+            {'config': {'http': {'auth': {'bearer': {'oidc': [{'tokenFile': ACCOUNT_TOKEN}]}}}}},
         ):
             self.assertEqual(sources(values), ['configMap', 'serviceAccountToken'])
 
