@@ -29,11 +29,11 @@ def changelog(release):
 def content(release, embedded):
     support = install.support_files(release, '/usr')
     tree = Tree()
-    # Debian 12 is the last release that has its units outside /usr.
-    unit = install.UNIT if SYSTEM['VERSION_CODENAME'] == 'bookworm' else f'usr/{install.UNIT}'
-    tree.file(unit, support.entries[install.UNIT].content)
     for path, entry in support.files().items():
-        if path not in (install.UNIT, 'share/doc/hansa/LICENSE'):
+        # Debian 12 is the last release that has its units outside /usr.
+        if path.startswith(install.UNIT_DIRECTORY) and SYSTEM['VERSION_CODENAME'] == 'bookworm':
+            tree.put(path, entry)
+        elif path != 'share/doc/hansa/LICENSE':
             tree.put(f'usr/{path}', entry)
     tree.file('usr/bin/hansa', release.binary, 0o755)
     tree.file(CONFIGURATION, install.configuration())

@@ -14,7 +14,8 @@ import manual
 from release import ROOT, PackagingError, Release, template
 from tree import Tree, compressed
 
-UNIT = 'lib/systemd/system/hansa.service'
+UNIT_DIRECTORY = 'lib/systemd/system'
+UNITS = ('hansa.service', 'hansa-backup.service', 'hansa-backup.timer')
 
 
 def configuration(address='127.0.0.1'):
@@ -25,7 +26,8 @@ def configuration(address='127.0.0.1'):
 def support_files(release, prefix):
     """Returns the files relative to `prefix`, the directory in which the service finds bin/hansa."""
     root, tree = commands.read_commands(release.binary), Tree()
-    tree.file(UNIT, template('files/hansa.service', program=f'{prefix}/bin/hansa'))
+    for unit in UNITS:
+        tree.file(f'{UNIT_DIRECTORY}/{unit}', template(f'files/{unit}', program=f'{prefix}/bin/hansa'))
     tree.file('share/man/man1/hansa.1.gz', compressed(manual.manual_page(root, release)))
     tree.file('share/bash-completion/completions/hansa', completions.bash(root))
     # Debian's zsh has a directory of its own for packages.

@@ -7,6 +7,7 @@ from release import SUMMARY
 FILES = {
     '/etc/hansa/config.json': 'The configuration of the service hansa.service.',
     '/etc/default/hansa': 'Environment variables of the service, such as HANSA_JOIN. The file is optional.',
+    '/etc/default/hansa-backup': 'DESTINATION, KEEP and credentials for the daily backups of hansa-backup.timer.',
     '/var/lib/hansa': 'The data directory of the service. Run commands as its owner, the user hansa.',
     '~/.config/hansa/logins.json': 'The logins and the default registry of hansa login.',
 }

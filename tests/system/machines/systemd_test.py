@@ -18,6 +18,7 @@ from isolation import isolated
 
 pytestmark = pytest.mark.nightly
 README, INSTALL, SINGLE, CLUSTER = '../../README.md', 'install.md', 'run-a-single-node.md', 'set-up-a-cluster.md'
+BACKUP = 'back-up-and-restore.md'
 CONFIG = '/etc/hansa/config.json'
 HEALTHCHECK = f'sudo -u hansa hansa healthcheck {CONFIG}'
 CURL = 'curl -fsSL -u admin:secret --cacert /srv/ca.crt'
@@ -130,6 +131,31 @@ class Systemd(hansa_testing.TestCase):
         node.shell(inline(SINGLE, 'systemctl stop'))
         self.assertEqual(node.shell('systemctl show -p Result hansa'), 'Result=success')
         node.shell(f'apt purge hansa; [ -f /var/lib/hansa/hansa.db ]; [ ! -f {CONFIG} ]')
+
+    @isolated
+    def test_timer_writes_backups_once_it_has_a_destination(self, stack):
+        node, timer = self.single_node(stack), 'hansa-backup.timer'
+        self.assertEqual(node.attempt(f'systemctl is-enabled {timer}').stdout, 'disabled\n')
+        self.assertNotEqual(node.attempt('systemctl start hansa-backup').returncode, 0)
+        node.wait('journalctl -u hansa-backup | grep "set it in /etc/default/hansa-backup"')
+
+        node.shell(push('http://127.0.0.1:5000'))
+        [steps] = [block for block in code_blocks(BACKUP, 'sh') if timer in block]
+        node.shell(steps)
+        # The timer makes up for a run that it has missed, also while the server is still starting.
+        node.shell(f"""
+            mkdir /etc/systemd/system/{timer}.d
+            printf '[Timer]\\nRandomizedDelaySec=0\\n' >/etc/systemd/system/{timer}.d/now.conf
+            touch -d '2 days ago' /var/lib/systemd/timers/stamp-{timer}""")
+        node.reboot()
+        node.wait('journalctl -b -u hansa-backup | grep "wrote generation 2"')
+        node.wait('systemctl show -p ActiveState hansa-backup | grep =inactive')
+        node.shell('sudo -u hansa hansa backup --verify /mnt/backup')
+
+        node.shell('systemctl stop hansa')
+        self.assertNotEqual(node.attempt('systemctl start hansa-backup').returncode, 0)
+        node.shell('apt purge hansa; [ -n "$(ls /mnt/backup)" ]')
+        self.assertNotEqual(node.attempt(f'systemctl is-active {timer}').returncode, 0)
 
     @isolated
     def test_cluster_of_the_readme(self, stack):

@@ -152,6 +152,30 @@ class Packages(hansa_testing.TestCase):
         self.assertNotIn('hansa', hansa_testing.run('systemd-analyze', 'verify', '--man=no', unit).stderr)
         hansa_testing.run('systemd-analyze', 'security', '--offline=true', '--threshold=20', unit)
 
+    def test_backup_units_are_valid_and_confined(self):
+        require('systemd-analyze')
+        for unit in (self.installed / 'lib/systemd/system').iterdir():
+            text = unit.read_text().replace('/usr/bin/hansa', f'{self.installed}/usr/bin/hansa')
+            (self.directory / unit.name).write_text(text)
+        service, timer = (self.directory / f'hansa-backup.{kind}' for kind in ('service', 'timer'))
+        self.assertNotIn('hansa', hansa_testing.run('systemd-analyze', 'verify', '--man=no', service, timer).stderr)
+        hansa_testing.run('systemd-analyze', 'security', '--offline=true', '--threshold=25', service)
+
+    def test_command_of_the_backup_service_needs_a_destination_and_prunes(self):
+        text = (self.installed / 'lib/systemd/system/hansa-backup.service').read_text()
+        destination = self.directory / 'with space'
+        with hansa_testing.Server(self.directory / 'server') as server:
+            line = re.search(r'(?m)^ExecStart=(.*)', text)[1].replace('$$', '$')
+            line = line.replace('/usr/bin/hansa', str(hansa_testing.BINARY))
+            command = shlex.split(line.replace('/etc/hansa/config.json', str(server.config_file)))
+            refused = hansa_testing.run(*command, env={'KEEP': '1'}, check=False)
+            self.assertNotEqual(refused.returncode, 0)
+            self.assertIn('DESTINATION: set it in /etc/default/hansa-backup', refused.stderr)
+            for _ in range(2):
+                hansa_testing.run(*command, env={'KEEP': '1', 'DESTINATION': str(destination)})
+        listed = json.loads(hansa_testing.run(hansa_testing.BINARY, 'backup', '--list', '--json', destination).stdout)
+        self.assertEqual([one['generation'] for one in listed['generations']], [2])
+
     def test_default_configuration_is_a_valid_conffile_on_loopback(self):
         file = self.installed / 'etc/hansa/config.json'
         self.assertEqual(hansa_testing.run(hansa_testing.BINARY, 'verify', file).stderr, '')
