@@ -11,6 +11,7 @@ import hansa_testing
 
 CHART = hansa_testing.ROOT / 'deploy/helm/hansa'
 KUBERNETES_VERSION = '1.34.3'
+JOBS_GUIDE = 'manage-teams-and-backups-on-kubernetes.md'
 
 
 def guide_values(mode):
@@ -22,10 +23,25 @@ def guide_values(mode):
     return common
 
 
-def daemon_set_steps(language):
-    """Returns the fenced blocks in the numbered steps of the guide to the DaemonSet."""
-    text = (hansa_testing.ROOT / 'docs/how-to/distribute-large-models.md').read_text()
+def steps(guide, language):
+    """Returns the fenced blocks in the numbered steps of a guide."""
+    text = (hansa_testing.ROOT / 'docs/how-to' / guide).read_text()
     return [textwrap.dedent(block) for block in re.findall(rf'^ +```{language}\n(.*?)^ +```', text, re.M | re.S)]
+
+
+def backup_values():
+    [block] = containers.code_blocks(JOBS_GUIDE, 'yaml')
+    return yaml.safe_load(block)
+
+
+def restore_values(mode):
+    """Returns what the guide adds to backup_values() for a restore."""
+    [values] = map(yaml.safe_load, steps(JOBS_GUIDE, 'yaml'))
+    return values if mode == 'disk' else {'replicaCount': 0, 'backup': values['backup']}
+
+
+def daemon_set_steps(language):
+    return steps('distribute-large-models.md', language)
 
 
 def daemon_set_values():
@@ -40,7 +56,7 @@ def helm(*words, values=None, check=True):
     return hansa_testing.run(hansa_testing.CLIENTS / 'helm', *words, *options, stdin=json.dumps(values), check=check)
 
 
-def template(values, check=True):
+def template(values, check=True, chart=CHART):
     """Renders offline, which requires existing Secrets. They have the names of the generated ones unless `values`
     differ."""
     complete = {'clusterSecret': {'existingSecret': 'hansa-cluster'}, 'logins': {'existingSecret': 'hansa-logins'}}
@@ -48,7 +64,7 @@ def template(values, check=True):
     return helm(
         'template',
         'hansa',
-        CHART,
+        chart,
         '--namespace=registry',
         f'--kube-version={KUBERNETES_VERSION}',
         values=complete,
@@ -66,6 +82,14 @@ def workload(objects):
     return (
         objects.get(('StatefulSet', 'hansa')) or objects.get(('DaemonSet', 'hansa')) or objects['Deployment', 'hansa']
     )
+
+
+def pod_templates(objects):
+    """Returns those of the workload and of all Jobs, by their label app.kubernetes.io/name."""
+    specs = [one.get('spec', {}) for one in objects.values()]
+    specs = [spec['jobTemplate']['spec'] if 'jobTemplate' in spec else spec for spec in specs]
+    pods = [spec['template'] for spec in specs if 'template' in spec]
+    return {pod['metadata']['labels']['app.kubernetes.io/name']: pod for pod in pods}
 
 
 def config_map(objects):

@@ -52,9 +52,9 @@ class Release:
         )
 
     def remove(self):
-        self.kubectl('delete', 'statefulsets,deployments,daemonsets,jobs', '--all', '--wait=false')
+        self.kubectl('delete', 'statefulsets,deployments,daemonsets,cronjobs,jobs', '--all', '--wait=false')
         self.kubectl('delete', 'pods', '--all', '--grace-period=1', '--wait=false')
-        self.kubectl('delete', 'namespace', self.namespace, '--wait=false')
+        self.kubectl('delete', 'namespace', self.namespace, '--wait=false', '--ignore-not-found')
 
     def kubectl(self, *words, **options):
         return self.cluster.kubectl(f'--namespace={self.namespace}', *words, **options)
@@ -114,7 +114,7 @@ class Release:
 
     def describe(self):
         text = self.kubectl('get', 'pods').stdout
-        for name in self.pods():
+        for name in self.kubectl('get', 'pods', '--output=name').stdout.split():
             lines = self.kubectl('logs', name, check=False).stdout.splitlines()
             text += f'--- {name}\n' + ''.join(
                 line + '\n' for line in [one for one in lines if '"path":"/' not in one][-15:]

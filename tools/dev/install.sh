@@ -37,6 +37,7 @@ clients() {
   module_program notation "$NOTATION_MODULE/cmd/notation" "$NOTATION_MODULE" "$NOTATION_VERSION"
   etcd_clients
   own_program porcupine-check tests/tools/porcupine
+  own_program httproute-check tests/tools/httproute
   fleet
 }
 

@@ -14,6 +14,7 @@ image:
 imagePullSecrets: []
 fullnameOverride: ""
 clusterDomain: cluster.local
+commonLabels: {}  # For all objects and pods of the chart. No selector uses them.
 
 # Hansa's configuration (docs/reference/configuration.md). The chart adds the addresses, the paths and the logins.
 # Keep secrets out of it: write ${env:NAME} or ${file:PATH}, and supply them with envFrom or extraVolumes.
@@ -35,6 +36,7 @@ disk:
   # cluster.route. Most clients, including the kubelet, cannot follow a redirect to the name of a pod.
   route: local
   scaleDownFrom: 0   # To lower replicaCount, drain the last pods first, and then set this to the current count.
+  jobPod: 0          # The number of the pod whose volume the Jobs for teams and backups share, on its machine.
   maintenance: false # Start the pods without Hansa, for commands that need a stopped server.
 
 bucket:
@@ -73,14 +75,28 @@ service:
   type: ClusterIP
   port: 5000
   annotations: {}
+  nodePort: 0                   # Default: Kubernetes chooses one.
+  externalTrafficPolicy: ""     # With Local, the pods see the addresses of the clients.
+  loadBalancerSourceRanges: []
 
-# The addresses or ranges of the ingress controller, whose X-Forwarded-For then names the client in limits, conditions
-# and logs. Every pod in such a range can claim any address, so the chart trusts none by default.
+# The addresses or ranges of the gateway or the ingress controller, whose X-Forwarded-For then names the client in
+# limits, conditions and logs. Every pod in such a range can claim any address, so the chart trusts none by default.
 trustedProxies: []
 
 # http.limits.bandwidth: the rate at which one pod can send, such as 10Gbit/s or 500MB/s. With it, the first workers of
 # a rollout finish first, and pushes stay quick. The chart cannot know the rate, so by default nothing is paced.
 bandwidth: ""
+
+# A route of the Gateway API. With tls.existingSecret, add a BackendTLSPolicy to extraObjects.
+httpRoute:
+  enabled: false
+  parentRefs: []  # The Gateways, such as {name: public, namespace: gateway, sectionName: https}.
+  hostnames: []   # The names of the registry.
+  scheme: https   # That of the Gateway's listener. For an unusual port, set config.http.externalUrl.
+  # The limit for a whole request. A layer can take hours, and Hansa ends a stalled transfer itself. Leave it empty for
+  # a gateway that refuses routes with timeouts, and raise that gateway's own limit.
+  timeout: 24h
+  annotations: {}
 
 ingress:
   enabled: false
@@ -88,7 +104,45 @@ ingress:
   host: ""
   extraHosts: []  # Further names of the registry. The certificate in tlsSecret must have them too.
   tlsSecret: ""
-  annotations: {}  # Lift the controller's limit on the size of a request here, because layers are large.
+  annotations: {}  # Lift the controller's limits on the size and the time of a request, because layers are large.
+
+# Only the pods of this release may reach the ports of the members and of etcd. Outgoing connections are not limited.
+networkPolicy:
+  enabled: false
+  from: []  # The peers that may reach the registry's port, including the gateway and Prometheus. Default: everyone.
+
+# A Job runs `hansa apply` after each installation and upgrade (docs/how-to/manage-teams-and-backups-on-kubernetes.md).
+teams:
+  file: ""  # The text of the file, as from --set-file teams.file=teams.yaml.
+  args: []  # Further options of the command, such as --confirm.
+  # The remaining keys apply only to the Job. On a bucket, it also has those of the pods.
+  env: []
+  envFrom: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  resources: {}  # Default: small requests on disks, and those of the pods on a bucket.
+
+# A CronJob runs `hansa backup` (docs/how-to/manage-teams-and-backups-on-kubernetes.md).
+backup:
+  enabled: false
+  schedule: "17 2 * * *"
+  timeZone: ""       # Default: that of the Kubernetes cluster.
+  keep: 14           # Generations.
+  destination: ""    # A URL such as s3://backups/registry?region=eu-central-1, or a path. Default: /backup/hansa.
+  existingClaim: ""  # A PersistentVolumeClaim, which is mounted at /backup.
+  # Ends a run, so that it cannot block the following ones. The next run continues with the remaining blobs.
+  activeDeadlineSeconds: 82800
+  # A Job restores from the destination into a new registry, which must be stopped.
+  restore:
+    enabled: false
+    args: []  # Options of `hansa restore`, such as --credentials=suspend.
+  # The remaining keys apply only to the Jobs, as those of `teams` do.
+  serviceAccount: ""  # An existing one, for example with a cloud role for the destination. Default: that of the pods.
+  env: []
+  envFrom: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  resources: {}
 
 monitoring:
   labels: {}  # For the ServiceMonitor and the PrometheusRule, so that your Prometheus selects them.
@@ -98,6 +152,10 @@ monitoring:
     tlsConfig: {}  # Required with tls.existingSecret.
   alerts:
     enabled: false
+    labels: {}  # For each alert, so that Alertmanager can route it. An alert keeps its own severity.
+    # The URL under which docs/how-to/runbook.md is found, such as https://git.example/hansa/blob/v0.1.0.
+    # Default: this version in the repository that `sources` of Chart.yaml names, if it names one.
+    runbookBaseUrl: ""
   dashboard:
     enabled: false
     labels: {grafana_dashboard: "1"}
@@ -105,6 +163,14 @@ monitoring:
 # A CPU limit also limits the number of threads. On disks, a memory limit includes etcd and should be 512Mi or more.
 resources:
   requests: {cpu: 250m, memory: 512Mi}
+
+# For a Deployment, that is, on a bucket and for cache nodes. It replaces replicaCount, unless that is 0.
+autoscaling:
+  enabled: false
+  minReplicas: 2
+  maxReplicas: 6  # With antiAffinity: required, each pod needs a machine.
+  targetCPUUtilizationPercentage: 80
+  behavior: {}
 
 # Whether the pods must be on different machines: required, preferred or none. `affinity` replaces this rule.
 antiAffinity: required
@@ -136,6 +202,9 @@ env: []
 envFrom: []
 extraVolumes: []
 extraVolumeMounts: []
+initContainers: []   # They also run in each Job that reads the configuration.
+extraContainers: []
+extraObjects: []     # Further objects, each as a map or as text. Both are rendered as templates.
 
 podSecurityContext:
   runAsNonRoot: true

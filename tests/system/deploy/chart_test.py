@@ -1,6 +1,7 @@
 """Checks the Helm chart with helm, and installs it on a real Kubernetes API server that has no nodes."""
 
 import json
+import re
 import shutil
 import ssl
 import subprocess
@@ -16,10 +17,13 @@ import helm_chart
 import store_servers
 
 API_SERVER = hansa_testing.CLIENTS / 'kubernetes/bin/kube-apiserver'
+ROUTE_CHECK = hansa_testing.CLIENTS / 'httproute-check'
+JOBS = ('hansa-check', 'hansa-teams', 'hansa-backup', 'hansa-restore')
 TOKEN = 'administrator-token'
 START_SECONDS = 300
 ACCOUNT_TOKEN = '/var/run/secrets/kubernetes.io/serviceaccount/token'
 BUCKET = {'storage': {'storageDriver': {'name': 's3', 'bucket': 'images'}}}
+RESTRICTED = {'image': 'a', 'securityContext': {'allowPrivilegeEscalation': False, 'capabilities': {'drop': ['ALL']}}}
 # Every optional part of the pod that the guide does not use.
 EXTRAS = {
     'tls': {'existingSecret': 'tls'},
@@ -33,7 +37,18 @@ EXTRAS = {
     'extraVolumes': [{'name': 'more', 'emptyDir': {}}],
     'extraVolumeMounts': [{'name': 'more', 'mountPath': '/more'}],
     'image': {'digest': hansa_testing.sha256(b'')},
-    'service': {'type': 'NodePort', 'annotations': {'note': 'c'}},
+    'service': {
+        'type': 'LoadBalancer',
+        'annotations': {'note': 'c'},
+        'externalTrafficPolicy': 'Local',
+        'loadBalancerSourceRanges': ['192.0.2.0/24'],
+    },
+    'ingress': {'enabled': True, 'host': 'old.example'},
+    'commonLabels': {'team': 'b', 'release': 'c', 'cost': '1'},
+    'initContainers': [{'name': 'first', 'volumeMounts': [{'name': 'data', 'mountPath': '/data'}]} | RESTRICTED],
+    'extraContainers': [{'name': 'second'} | RESTRICTED],
+    'teams': {'file': 'namespaces: []'},
+    'backup': {'enabled': True, 'existingClaim': 'backups', 'timeZone': 'Etc/UTC'},
     'monitoring': {'serviceMonitor': {'tlsConfig': {'serverName': 'registry.example'}}},
 }
 
@@ -80,6 +95,7 @@ class Templates(hansa_testing.TestCase):
 
     def test_bad_values_are_explained(self):
         monitor = {'serviceMonitor': {'enabled': True}}
+        cache, daemon_set = helm_chart.guide_values('cache'), helm_chart.daemon_set_values()
         for values, message in [
             ({'replicas': 3}, "'replicas' not allowed"),
             ({'mode': 's3'}, "'disk', 'bucket'"),
@@ -95,6 +111,22 @@ class Templates(hansa_testing.TestCase):
             ({'clusterSecret': {'existingSecret': ''}}, 'would generate new Secrets'),
             ({'logins': {'existingSecret': ''}}, 'would generate new Secrets'),
             ({'ingress': {'enabled': True}}, 'ingress.host is missing'),
+            ({'httpRoute': {'enabled': True}}, 'httpRoute.parentRefs is missing'),
+            ({'httpRoute': {'enabled': True, 'parentRefs': [{'name': 'a'}]}}, 'httpRoute.hostnames is missing'),
+            ({'httpRoute': {'timeout': '1d'}}, '/httpRoute/timeout'),
+            ({'service': {'nodePort': 30500}}, 'NodePort or LoadBalancer'),
+            ({'service': {'type': 'NodePort', 'loadBalancerSourceRanges': ['::/0']}}, 'type is LoadBalancer'),
+            ({'commonLabels': {'app.kubernetes.io/name': 'a'}}, 'remove it from commonLabels'),
+            ({'autoscaling': {'enabled': True}}, 'without a drain can lose images'),
+            (daemon_set | {'autoscaling': {'enabled': True}}, 'one pod on each worker'),
+            (daemon_set | {'networkPolicy': {'enabled': True}}, 'use their firewall'),
+            (cache | {'autoscaling': {'enabled': True, 'minReplicas': 7}}, 'exceeds autoscaling.maxReplicas'),
+            (cache | {'autoscaling': {'enabled': True}, 'resources': None}, 'needs resources.requests.cpu'),
+            (cache | {'teams': {'file': 'a'}}, 'do not apply to cache nodes'),
+            ({'disk': {'jobPod': 3}}, 'names no pod'),
+            ({'backup': {'enabled': True}}, 'have no destination'),
+            ({'backup': {'enabled': True, 'destination': '/mnt'}}, 'has no volume for it'),
+            ({'backup': {'existingClaim': 'a', 'restore': {'enabled': True}}}, 'disk.maintenance=true'),
             ({'monitoring': monitor, 'tls': {'existingSecret': 'a'}}, 'tlsConfig is missing'),
         ]:
             self.assertIn(message, helm_chart.template(values, check=False).stderr)
@@ -161,14 +193,146 @@ class Templates(hansa_testing.TestCase):
         ):
             self.assertEqual(sources(values), ['configMap', 'serviceAccountToken'])
 
-    def test_the_alerts_and_the_dashboard_are_unchanged(self):
-        objects, source = helm_chart.render(helm_chart.guide_values('disk')), hansa_testing.ROOT / 'deploy/monitoring'
-        self.assertEqual(
-            objects['PrometheusRule', 'hansa']['spec'], yaml.safe_load((source / 'alerts.yml').read_text())
-        )
+    def test_the_alerts_gain_only_links_and_labels_and_the_dashboard_is_unchanged(self):
+        values, source = helm_chart.guide_values('disk'), hansa_testing.ROOT / 'deploy/monitoring'
+        expected = yaml.safe_load((source / 'alerts.yml').read_text())
+        plain = helm_chart.render({'monitoring': {'alerts': {'enabled': True}}})
+        self.assertEqual(plain['PrometheusRule', 'hansa']['spec'], expected)
+        for rule in (rule for group in expected['groups'] for rule in group['rules'] if 'alert' in rule):
+            rule['labels']['team'] = 'platform'
+            path = rule['annotations']['runbook_url']
+            rule['annotations']['runbook_url'] = f'https://git.example/hansa/blob/v0.1.0/{path}'
+        values['monitoring']['alerts']['labels']['severity'] = 'none'
+        objects = helm_chart.render(values)
+        self.assertEqual(objects['PrometheusRule', 'hansa']['spec'], expected)
         self.assertEqual(
             objects['ConfigMap', 'hansa-dashboard']['data']['hansa.json'], (source / 'dashboard.json').read_text()
         )
+
+    def test_the_links_of_the_alerts_default_to_the_sources_of_the_chart(self):
+        chart = shutil.copytree(helm_chart.CHART, self.directory / 'hansa')
+        metadata = yaml.safe_load((chart / 'Chart.yaml').read_text()) | {'sources': ['https://git.example/a']}
+        (chart / 'Chart.yaml').write_text(yaml.safe_dump(metadata))
+        self.assertIn(
+            f'runbook_url: https://git.example/a/blob/v{metadata["appVersion"]}/docs/how-to/runbook.md#',
+            helm_chart.template({'monitoring': {'alerts': {'enabled': True}}}, chart=chart).stdout,
+        )
+
+    def test_the_readme_names_every_value_and_its_example_is_valid(self):
+        readme = helm_chart.helm('show', 'readme', helm_chart.CHART).stdout
+        for name in yaml.safe_load((helm_chart.CHART / 'values.yaml').read_text()):
+            self.assertIn(f'`{name}`', readme)
+        helm_chart.template(yaml.safe_load(re.search(r'```yaml\n(.*?)```', readme, re.S)[1]))
+
+    def test_the_route_has_the_types_of_the_gateway_api_and_allows_long_requests(self):
+        if not ROUTE_CHECK.exists():
+            hansa_testing.missing_tool('httproute-check is not built; run ./dev clients')
+        objects = helm_chart.render(helm_chart.guide_values('disk') | {'ingress': EXTRAS['ingress']})
+        route = objects['HTTPRoute', 'hansa']
+        self.assertEqual(json.loads(hansa_testing.run(ROUTE_CHECK, stdin=json.dumps(route)).stdout), route['spec'])
+        mistyped = json.dumps(route).replace('backendRequest', 'backendrequest')
+        self.assertIn('unknown field', hansa_testing.run(ROUTE_CHECK, stdin=mistyped, check=False).stderr)
+        [rule] = route['spec']['rules']
+        self.assertEqual(rule['timeouts'], {'request': '24h', 'backendRequest': '24h'})
+        [backend] = rule['backendRefs']
+        self.assertEqual(objects['Service', backend['name']]['spec']['ports'][0]['port'], backend['port'])
+        config = json.loads(helm_chart.config_map(objects)['data']['config.json'])
+        self.assertEqual(config['http']['externalUrl'], ['https://registry.example', 'http://old.example'])
+        values = helm_chart.guide_values('cache') | {'httpRoute': route['spec'] | {'enabled': True, 'timeout': ''}}
+        del values['httpRoute']['rules']
+        self.assertNotIn('timeouts', helm_chart.render(values)['HTTPRoute', 'hansa']['spec']['rules'][0])
+
+    def test_the_network_policy_opens_the_ports_of_the_members_only_to_the_release(self):
+        def matches(selector, labels):
+            return selector['matchLabels'].items() <= labels.items() and all(
+                labels.get(one['key']) in one['values'] for one in selector.get('matchExpressions', [])
+            )
+
+        def open_ports(policy, labels):
+            return {
+                port['port']
+                for rule in policy['ingress']
+                if 'from' not in rule or any(matches(peer['podSelector'], labels) for peer in rule['from'])
+                for port in rule['ports']
+            }
+
+        objects = helm_chart.render(EXTRAS | {'networkPolicy': {'enabled': True}})
+        policy, pods = objects['NetworkPolicy', 'hansa']['spec'], helm_chart.pod_templates(objects)
+        ports = {port['containerPort'] for port in pods['hansa']['spec']['containers'][0]['ports']}
+        for pod in pods.values():
+            labels = pod['metadata']['labels']
+            self.assertTrue(matches(policy['podSelector'], labels))
+            self.assertEqual(open_ports(policy, labels), ports)
+            self.assertEqual(open_ports(policy, labels | {'app.kubernetes.io/instance': 'other'}), {5000})
+        clients = [{'podSelector': {'matchLabels': {'app': 'gateway'}}}]
+        objects = helm_chart.render({'networkPolicy': {'enabled': True, 'from': clients}})
+        policy = objects['NetworkPolicy', 'hansa']['spec']
+        self.assertEqual([open_ports(policy, {'app': app}) for app in ('gateway', 'other')], [{5000}, set()])
+
+    def test_common_labels_are_on_all_objects_and_pods_but_in_no_selector(self):
+        values = helm_chart.guide_values('disk')
+        before = helm_chart.workload(helm_chart.render(values))['spec']
+        hansa_testing.merge(values, EXTRAS)
+        objects = helm_chart.render(values)
+        for one in (*objects.values(), *helm_chart.pod_templates(objects).values()):
+            self.assertEqual(one['metadata']['labels']['cost'], '1', one['metadata'])
+        after = helm_chart.workload(objects)['spec']
+        for immutable in ('selector', 'volumeClaimTemplates'):
+            self.assertEqual(after[immutable], before[immutable])
+        # A more specific value wins.
+        self.assertEqual(after['template']['metadata']['labels']['team'], 'a')
+        self.assertEqual(objects['PrometheusRule', 'hansa']['metadata']['labels']['release'], 'kube-prometheus-stack')
+
+    def test_further_objects_containers_and_fields_of_the_service_are_added(self):
+        extra = [
+            {'kind': 'ConfigMap', 'metadata': {'name': '{{ .Release.Name }}-map'}},
+            'kind: ConfigMap\nmetadata: {name: {{ .Release.Name }}-text}',
+        ]
+        objects = helm_chart.render(
+            EXTRAS | {'extraObjects': extra, 'service': EXTRAS['service'] | {'nodePort': 30500}}
+        )
+        self.assertLessEqual({('ConfigMap', 'hansa-map'), ('ConfigMap', 'hansa-text')}, objects.keys())
+        pods = {name: pod['spec'] for name, pod in helm_chart.pod_templates(objects).items()}
+        self.assertEqual([one['name'] for one in pods['hansa']['containers']], ['hansa', 'second'])
+        for name in ('hansa', 'hansa-check'):
+            self.assertEqual(pods[name]['initContainers'], EXTRAS['initContainers'])
+        service = objects['Service', 'hansa']['spec']
+        self.assertEqual(service['ports'][0]['nodePort'], 30500)
+        for key in ('externalTrafficPolicy', 'loadBalancerSourceRanges'):
+            self.assertEqual(service[key], EXTRAS['service'][key])
+
+    def test_the_autoscaler_owns_the_count_of_a_deployment(self):
+        for mode in ('bucket', 'cache'):
+            objects = helm_chart.render(helm_chart.guide_values(mode) | {'autoscaling': {'enabled': True}})
+            target = objects['HorizontalPodAutoscaler', 'hansa']['spec']['scaleTargetRef']
+            self.assertNotIn('replicas', objects[target['kind'], target['name']]['spec'])
+
+    def test_on_disks_the_jobs_get_no_secret_of_the_pods_and_the_pods_none_of_the_backups(self):
+        objects = helm_chart.render(EXTRAS | helm_chart.backup_values() | {'disk': {'jobPod': 2}})
+        pods = helm_chart.pod_templates(objects)
+        self.assertNotIn('hansa-backup', json.dumps(pods['hansa']))
+        self.assertFalse({'Role', 'ClusterRole'} & {kind for kind, _ in objects})
+        for name in ('hansa-teams', 'hansa-backup'):
+            spec = pods[name]['spec']
+            self.assertFalse(spec['automountServiceAccountToken'])
+            self.assertNotIn('secret', json.dumps(spec['volumes']))
+            self.assertTrue(all(mount['readOnly'] for mount in spec['containers'][0]['volumeMounts']))
+            self.assertEqual(spec['volumes'][0]['persistentVolumeClaim'], {'claimName': 'data-hansa-2'})
+            self.assertIn('"hansa-2"', json.dumps(spec['affinity']['podAffinity']))
+
+    def test_nothing_else_touches_a_registry_that_is_being_restored(self):
+        for mode in ('disk', 'bucket'):
+            values = helm_chart.guide_values(mode) | helm_chart.backup_values() | {'teams': EXTRAS['teams']}
+            hansa_testing.merge(values, helm_chart.restore_values(mode) | {'autoscaling': {'enabled': mode != 'disk'}})
+            objects = helm_chart.render(values)
+            self.assertEqual(set(helm_chart.pod_templates(objects)), {'hansa', *JOBS} - {'hansa-teams'})
+            self.assertTrue(objects['CronJob', 'hansa-backup']['spec']['suspend'])
+            self.assertNotIn(('HorizontalPodAutoscaler', 'hansa'), objects)
+
+    def test_the_names_of_the_jobs_fit_with_the_longest_name_of_a_release(self):
+        values = EXTRAS | {'fullnameOverride': 'a' * 52}
+        for kind, name in helm_chart.render(values):
+            self.assertLessEqual(len(name), {'CronJob': 52, 'Job': 63}.get(kind, 253))
 
 
 @pytest.mark.slow
@@ -214,7 +378,8 @@ class ApiServer(hansa_testing.TestCase):
         )
         self.assertIsNone(server.poll(), (self.directory / 'log').read_text()[-3000:])
         for kind in ('ServiceMonitor', 'PrometheusRule'):
-            self.define(kind)
+            self.define('monitoring.coreos.com', kind)
+        self.define('gateway.networking.k8s.io', 'HTTPRoute')
 
     def spawn(self, *command):
         with open(self.directory / 'log', 'ab') as log:
@@ -244,14 +409,14 @@ class ApiServer(hansa_testing.TestCase):
         status, text = self.request(path, body)
         self.assertEqual(status, 201, text)
 
-    def define(self, kind):
-        """Defines a kind of the Prometheus operator, without its schema."""
-        group, plural = 'monitoring.coreos.com', kind.lower() + 's'
+    def define(self, group, kind):
+        """Defines a kind without its schema."""
+        plural = kind.lower() + 's'
         schema = {'openAPIV3Schema': {'type': 'object', 'x-kubernetes-preserve-unknown-fields': True}}
         self.create(
             '/apis/apiextensions.k8s.io/v1/customresourcedefinitions',
             {
-                'metadata': {'name': f'{plural}.{group}'},
+                'metadata': {'name': f'{plural}.{group}', 'annotations': {'api-approved.kubernetes.io': 'unapproved'}},
                 'spec': {
                     'group': group,
                     'scope': 'Namespaced',
@@ -289,17 +454,13 @@ class ApiServer(hansa_testing.TestCase):
     def check_pod(self, namespace, values):
         """Creates the pods as the controllers would, because the Pod Security level is enforced only for pods."""
         objects = helm_chart.render(values)
-        [job] = [one for (kind, _), one in objects.items() if kind == 'Job']
-        for workload in (helm_chart.workload(objects), job):
-            self.check_template(namespace, workload)
+        for name, pod in helm_chart.pod_templates(objects).items():
+            if name == 'hansa' and 'volumeClaimTemplates' in helm_chart.workload(objects)['spec']:
+                pod['spec']['volumes'].append({'name': 'data', 'persistentVolumeClaim': {'claimName': 'a'}})
+            self.check_template(namespace, pod)
 
-    def check_template(self, namespace, workload):
-        pod = workload['spec']['template']
+    def check_template(self, namespace, pod):
         pod['metadata']['name'] = 'hansa-0'
-        for claim in workload['spec'].get('volumeClaimTemplates', []):
-            pod['spec']['volumes'].append(
-                {'name': claim['metadata']['name'], 'persistentVolumeClaim': {'claimName': 'a'}}
-            )
         path = f'/api/v1/namespaces/{namespace}/pods?dryRun=All&fieldValidation=Strict'
         self.create(path, pod)
         del pod['spec']['securityContext']
@@ -315,7 +476,7 @@ class ApiServer(hansa_testing.TestCase):
             self.assertIn('hansa cluster status', installed.stdout)
             self.check_pod(mode, values)
             secrets = self.generated_secrets(mode)
-            hansa_testing.merge(values, EXTRAS | {'replicaCount': 4})
+            hansa_testing.merge(values, EXTRAS | {'replicaCount': 4, 'autoscaling': {'enabled': mode == 'bucket'}})
             upgraded = self.install(mode, values)
             self.assertNotIn('unknown field', installed.stderr + upgraded.stderr)
             self.check_pod(mode, values)

@@ -286,6 +286,104 @@ def test_a_workload_logs_in_with_its_token_and_cache_nodes_serve_the_images(new_
     release.check_images(site.url())
 
 
+def teams_file(role):
+    members = [{'user': 'prometheus', 'role': role}]
+    return {'teams': {'file': yaml.safe_dump({'namespaces': [{'name': 'web', 'members': members}]})}}
+
+
+def run_from_the_guide(release, script):
+    """Returns the output. A Job that fails would otherwise be awaited for hours."""
+    script = re.sub(r'--timeout=\w+', f'--timeout={kubernetes_cluster.WAIT_SECONDS}s', script)
+    script = script.replace('-n registry', f'-n {release.namespace}')
+    done = hansa_testing.run('bash', '-ec', script, env=release.cluster.environment, check=False)
+    assert done.returncode == 0, done.stderr + release.describe()
+    return done.stdout
+
+
+def on_any_pod(release, *words):
+    return json.loads(release.hansa(*words, '--json', pod=min(release.pod_ids()), check=False).stdout or '{}')
+
+
+def roles(release):
+    return [member['role'] for member in on_any_pod(release, 'namespaces', 'show', 'web')['members']]
+
+
+def give_backup_claim(release, directory):
+    """Creates the claim "backups" on `directory`, which several releases can share."""
+    name = f'backups-{release.namespace}'
+    common = {'accessModes': ['ReadWriteOnce'], 'storageClassName': name}
+    volume = common | {'capacity': {'storage': '1Gi'}, 'hostPath': {'path': str(directory)}}
+    claim = common | {'resources': {'requests': {'storage': '1Gi'}}}
+    release.cluster.create(
+        {'apiVersion': 'v1', 'kind': 'PersistentVolume', 'metadata': {'name': name}, 'spec': volume},
+        {
+            'apiVersion': 'v1',
+            'kind': 'PersistentVolumeClaim',
+            'metadata': {'name': 'backups', 'namespace': release.namespace},
+            'spec': claim,
+        },
+    )
+
+
+@pytest.mark.parametrize('mode', ['disk', 'bucket'])
+def test_teams_are_applied_and_a_scheduled_backup_is_restored(new_release, bucket, tmp_path_factory, mode):
+    """A cluster on disks is backed up to a bucket, and one on a bucket to a claim."""
+    old, new, count = new_release(), new_release(), 3 if mode == 'disk' else 1
+    backups = tmp_path_factory.mktemp('backups')
+    backups.chmod(0o777)
+    for release in (old, new):
+        values = helm_chart.backup_values() | {'logins': {'enabled': True}, 'replicaCount': count, 'mode': mode}
+        values['config'] = {
+            'http': {'accessControl': {'repositories': {'**': {'anonymousPolicy': hansa_testing.ALL_ACTIONS}}}}
+        }
+        release.create_secret('hansa-backup', store_servers.AWS_CREDENTIALS)
+        if mode == 'disk':
+            query = f'region=us-east-1&regionendpoint={bucket["regionendpoint"]}&secure=false&forcepathstyle=true'
+            values['backup']['destination'] = f's3://{store_servers.BUCKET}/backups?{query}'
+        else:
+            give_backup_claim(release, backups)
+            values['envFrom'] = values['backup'].pop('envFrom')
+            values['backup'] |= {'destination': '', 'existingClaim': 'backups'}
+            values['config']['storage'] = {'storageDriver': bucket | {'rootdirectory': f'/{release.namespace}'}}
+        hansa_testing.merge(release.values, values | teams_file('reader'))
+
+    # Without --wait, the Job starts before the registry does.
+    done = old.upgrade({}, check=False)
+    assert done.returncode == 0, done.stderr + old.describe()
+    old.wait_ready(count)
+    assert roles(old) == ['reader']
+    before = old.pod_ids()
+    refused = old.upgrade(teams_file('boss'), check=False)
+    assert refused.returncode != 0 and 'teams.yaml' in refused.stdout + refused.stderr
+    assert roles(old) == ['reader']
+
+    old.push(3, 2_000_000)
+    old.upgrade(teams_file('writer'))
+    assert roles(old) == ['writer']
+    old.upgrade({'backup': {'schedule': '* * * * *'}, 'teams': {'file': ''}}, '--no-hooks')
+    old.wait(lambda: 'lastSuccessfulTime' in old.get('cronjob', 'hansa-backup')['status'], 'a scheduled backup')
+    old.upgrade({'teams': {'file': ''}}, '--no-hooks')
+    old.push(1, 1000)
+    [trial] = [block for block in containers.code_blocks(helm_chart.JOBS_GUIDE, 'sh') if 'cronjob' in block]
+    run_from_the_guide(old, trial)
+    assert old.pod_ids() == before
+    old.wait(lambda: on_any_pod(old, 'cluster', 'status').get('health') == 'healthy', 'the Jobs have left no member')
+    old.remove()
+
+    wait_for_restore, delete_pods = helm_chart.steps(helm_chart.JOBS_GUIDE, 'sh')
+    new.upgrade(helm_chart.restore_values(mode))
+    run_from_the_guide(new, wait_for_restore)
+    new.upgrade({}, '--no-hooks')
+    if mode == 'disk':
+        run_from_the_guide(new, delete_pods)
+    new.wait_ready(count)
+    new.images = old.images
+    new.check_images()
+    assert roles(new) == ['writer']
+    new.upgrade(teams_file('owner'))
+    assert roles(new) == ['owner']
+
+
 def push_private_image(store, tag, seed):
     """Returns the size of the image's blobs. Its files are random, so its pod pulls it but cannot start."""
     layout = store.directory / f'layout{seed}'

@@ -35,7 +35,7 @@ cache:
 cluster:
   {{- if eq .Values.mode "disk" }}
   {{- $name := include "hansa.name" . }}
-  {{- $domain := printf "%s-pods.%s.svc.%s" $name .Release.Namespace .Values.clusterDomain }}
+  {{- $domain := include "hansa.podDomain" . }}
   node:
     url: {{ include "hansa.scheme" . }}://${env:POD_NAME}.{{ $domain }}:5000
     peer: ${env:POD_NAME}.{{ $domain }}:5001
@@ -65,12 +65,8 @@ cluster:
 
 {{- define "hansa.defaultConfig" -}}
 http:
-  {{- if and .Values.ingress.enabled (ne .Values.mode "cache") }}
-  externalUrl:
-    - {{ include "hansa.ingressUrl" . }}
-    {{- range .Values.ingress.extraHosts }}
-    - {{ ternary "http" "https" (empty $.Values.ingress.tlsSecret) }}://{{ . }}
-    {{- end }}
+  {{- if and (include "hansa.externalUrls" .) (ne .Values.mode "cache") }}
+  externalUrl: {{ include "hansa.externalUrls" . | splitList "\n" | toJson }}
   {{- end }}
   {{- with .Values.bandwidth }}
   limits: {bandwidth: {{ quote . }}}

@@ -13,15 +13,46 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{ include "hansa.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- with .Values.commonLabels }}
+{{ toYaml . }}
+{{- end }}
 {{- end -}}
 
-{{/* The metadata of an object whose name ends with `suffix`. Takes (list ROOT SUFFIX); more labels may follow. */}}
+{{/* The metadata of an object whose name ends with SUFFIX. Takes (list ROOT SUFFIX), or (list ROOT SUFFIX LABELS). */}}
 {{- define "hansa.metadata" -}}
 {{- $root := index . 0 -}}
+{{- $labels := append . dict | rest | rest | first | default dict -}}
 name: {{ include "hansa.name" $root }}{{ index . 1 }}
 namespace: {{ $root.Release.Namespace | quote }}
 labels:
+  {{- mergeOverwrite (include "hansa.labels" $root | fromYaml) $labels | toYaml | nindent 2 }}
+{{- end -}}
+
+{{/* The same for a kind whose names have at most LENGTH characters. Takes (list ROOT SUFFIX LENGTH). */}}
+{{- define "hansa.shortMetadata" -}}
+{{- $root := index . 0 -}}
+{{- $suffix := index . 1 -}}
+name: {{ include "hansa.name" $root | trunc (sub (index . 2) (len $suffix) | int) | trimSuffix "-" }}{{ $suffix }}
+namespace: {{ $root.Release.Namespace | quote }}
+labels:
   {{- include "hansa.labels" $root | nindent 2 }}
+{{- end -}}
+
+{{- define "hansa.serviceAccount" -}}
+{{- .Values.serviceAccount.existing | default (include "hansa.name" .) -}}
+{{- end -}}
+
+{{- define "hansa.podDomain" -}}
+{{- include "hansa.name" . }}-pods.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain -}}
+{{- end -}}
+
+{{/* Not empty if no pod runs a server, as before a restore. */}}
+{{- define "hansa.isStopped" -}}
+{{- if ternary .Values.disk.maintenance (eq (int .Values.replicaCount) 0) (eq .Values.mode "disk") }}true{{ end -}}
+{{- end -}}
+
+{{- define "hansa.isAutoscaled" -}}
+{{- if and .Values.autoscaling.enabled (not (include "hansa.isStopped" .)) }}true{{ end -}}
 {{- end -}}
 
 {{- define "hansa.clusterSecret" -}}
@@ -54,6 +85,22 @@ labels:
 {{- ternary "http" "https" (empty .Values.tls.existingSecret) -}}
 {{- end -}}
 
-{{- define "hansa.ingressUrl" -}}
-{{- ternary "http" "https" (empty .Values.ingress.tlsSecret) }}://{{ .Values.ingress.host -}}
+{{/* The URLs of the HTTPRoute and of the Ingress, one on each line. */}}
+{{- define "hansa.externalUrls" -}}
+{{- $urls := list -}}
+{{- with .Values.httpRoute }}{{ if .enabled -}}
+  {{- range .hostnames }}{{ $urls = append $urls (printf "%s://%s" $.Values.httpRoute.scheme .) }}{{ end -}}
+{{- end }}{{ end -}}
+{{- with .Values.ingress }}{{ if .enabled -}}
+  {{- $scheme := ternary "http" "https" (empty .tlsSecret) -}}
+  {{- range prepend (.extraHosts | default list) .host }}{{ $urls = append $urls (printf "%s://%s" $scheme .) }}{{ end -}}
+{{- end }}{{ end -}}
+{{- uniq $urls | join "\n" -}}
+{{- end -}}
+
+{{/* The URL of the source tree, which has the runbook. It is empty if neither the values nor Chart.yaml name one. */}}
+{{- define "hansa.runbookBaseUrl" -}}
+{{- $default := "" -}}
+{{- with .Chart.Sources }}{{ $default = printf "%s/blob/v%s" (first .) $.Chart.AppVersion }}{{ end -}}
+{{- .Values.monitoring.alerts.runbookBaseUrl | default $default | trimSuffix "/" -}}
 {{- end -}}

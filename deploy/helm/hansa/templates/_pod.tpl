@@ -11,13 +11,12 @@
 {{- end -}}
 metadata:
   labels:
-    {{- include "hansa.labels" . | nindent 4 }}
-    {{- with .Values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
+    {{- mergeOverwrite (include "hansa.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 4 }}
   {{- with .Values.podAnnotations }}
   annotations: {{ toJson . }}
   {{- end }}
 spec:
-  serviceAccountName: {{ .Values.serviceAccount.existing | default (include "hansa.name" .) }}
+  serviceAccountName: {{ include "hansa.serviceAccount" . }}
   automountServiceAccountToken: false
   # The variables of a Service named hansa would begin with HANSA_.
   enableServiceLinks: false
@@ -28,7 +27,7 @@ spec:
   {{- end }}
   terminationGracePeriodSeconds: {{ ternary 1 .Values.terminationGracePeriodSeconds $maintenance }}
   securityContext: {{ toJson .Values.podSecurityContext }}
-  {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
+  {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" "initContainers" }}
   {{- with get $.Values $key }}
   {{ $key }}: {{ toJson . }}
   {{- end }}
@@ -99,6 +98,7 @@ spec:
     {{- if $daemon.containerd.registries }}
     {{- include "hansa.containerdContainer" . | nindent 4 }}
     {{- end }}
+    {{- with .Values.extraContainers }}{{ toYaml . | nindent 4 }}{{ end }}
   volumes:
     {{- if $daemon.containerd.registries }}
     - {name: containerd, hostPath: {path: {{ $daemon.containerd.configPath }}, type: DirectoryOrCreate}}

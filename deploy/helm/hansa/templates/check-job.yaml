@@ -1,27 +1,13 @@
 {{- /* Tries a revision before it replaces a pod. The hook precedes the ConfigMap, so it brings its own configuration. */ -}}
 {{- define "hansa.checkPod" -}}
 {{- $askMembers := and (eq .Values.mode "disk") (not .Values.disk.maintenance) -}}
-metadata:
-  # These labels do not match the selector of the Services and the disruption budget.
-  labels:
-    app.kubernetes.io/name: hansa-check
-    app.kubernetes.io/instance: {{ .Release.Name | quote }}
-    {{- with .Values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
-  annotations:
-    hansa/config: {{ include "hansa.config" . | quote }}
-    {{- with .Values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
-spec:
-  restartPolicy: Never
+{{- include "hansa.jobHead" (list . "check" (dict "hansa/config" (include "hansa.config" .))) }}
   {{- with .Values.serviceAccount.existing }}
   serviceAccountName: {{ . }}
   {{- end }}
-  automountServiceAccountToken: false
-  enableServiceLinks: false
-  securityContext: {{ toJson .Values.podSecurityContext }}
-  {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
-  {{- with get $.Values $key }}
-  {{ $key }}: {{ toJson . }}
-  {{- end }}
+  {{- with .Values.initContainers }}
+  # They may write files that the configuration names.
+  initContainers: {{ toJson . }}
   {{- end }}
   {{- with dig "nodeAffinity" nil (.Values.affinity | default dict) }}
   affinity: {nodeAffinity: {{ toJson . }}}
@@ -51,8 +37,14 @@ spec:
       resources: {requests: {cpu: 10m, memory: 64Mi}, limits: {cpu: 500m, memory: 256Mi}}
       securityContext: {{ toJson .Values.securityContext }}
       volumeMounts:
+        {{- if .Values.initContainers }}
+        - {name: data, mountPath: /var/lib/hansa}
+        {{- end }}
         {{- include "hansa.mounts" . | nindent 8 }}
   volumes:
+    {{- if .Values.initContainers }}
+    - {name: data, emptyDir: {}}
+    {{- end }}
     - name: config
       downwardAPI: {items: [{path: config.json, fieldRef: {fieldPath: "metadata.annotations['hansa/config']"}}]}
     {{- range include "hansa.volumes" . | fromYamlArray }}
@@ -67,11 +59,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  # The template of a Job is immutable, so `kubectl apply` needs a new name for each one.
-  name: {{ include "hansa.name" . | trunc 46 | trimSuffix "-" }}-check-{{ sha256sum $pod | trunc 10 }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "hansa.labels" . | nindent 4 }}
+  {{- include "hansa.jobMetadata" (list . "check" $pod) | nindent 2 }}
   annotations:
     helm.sh/hook: pre-upgrade,pre-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded

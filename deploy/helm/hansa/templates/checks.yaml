@@ -54,6 +54,62 @@
 {{- if and .Values.ingress.enabled (not .Values.ingress.host) -}}
   {{- fail "ingress.host is missing; set it to the name that clients use" -}}
 {{- end -}}
+{{- with .Values.httpRoute -}}
+  {{- if and .enabled (not .parentRefs) -}}
+    {{- fail "httpRoute.parentRefs is missing; name the Gateway, as in [{name: public, namespace: gateway}]" -}}
+  {{- end -}}
+  {{- if and .enabled (not .hostnames) -}}
+    {{- fail "httpRoute.hostnames is missing; list the names that clients use" -}}
+  {{- end -}}
+{{- end -}}
+{{- with .Values.service -}}
+  {{- if and (eq .type "ClusterIP") (or .nodePort .externalTrafficPolicy) -}}
+    {{- fail "service.nodePort and service.externalTrafficPolicy apply only if service.type is NodePort or LoadBalancer" -}}
+  {{- end -}}
+  {{- if and (ne .type "LoadBalancer") .loadBalancerSourceRanges -}}
+    {{- fail "service.loadBalancerSourceRanges applies only if service.type is LoadBalancer" -}}
+  {{- end -}}
+{{- end -}}
+{{- range list "name" "instance" "version" "managed-by" "component" -}}
+  {{- if hasKey ($.Values.commonLabels | default dict) (printf "app.kubernetes.io/%s" .) -}}
+    {{- fail (printf "the label app.kubernetes.io/%s is set by the chart; remove it from commonLabels" .) -}}
+  {{- end -}}
+{{- end -}}
+{{- if and .Values.networkPolicy.enabled .Values.cache.daemonSet.enabled -}}
+  {{- fail "a NetworkPolicy does not apply to the DaemonSet, which is in the network of the workers; use their firewall" -}}
+{{- end -}}
+{{- with .Values.autoscaling }}{{ if .enabled -}}
+  {{- if $disk -}}
+    {{- fail "autoscaling is not supported on disks, because removing a pod without a drain can lose images and the quorum; use a bucket, or install cache nodes and scale those" -}}
+  {{- end -}}
+  {{- if $.Values.cache.daemonSet.enabled -}}
+    {{- fail "autoscaling does not apply to the DaemonSet, which has one pod on each worker" -}}
+  {{- end -}}
+  {{- if gt (int .minReplicas) (int .maxReplicas) -}}
+    {{- fail "autoscaling.minReplicas exceeds autoscaling.maxReplicas" -}}
+  {{- end -}}
+  {{- $resources := $.Values.resources | default dict -}}
+  {{- if not (or (get ($resources.requests | default dict) "cpu") (get ($resources.limits | default dict) "cpu")) -}}
+    {{- fail "autoscaling needs resources.requests.cpu, because its target is a share of that request" -}}
+  {{- end -}}
+{{- end }}{{ end -}}
+{{- if and $disk (ge (int .Values.disk.jobPod) (int .Values.replicaCount)) -}}
+  {{- fail "disk.jobPod names no pod; it must be less than replicaCount" -}}
+{{- end -}}
+{{- if and $cache (or .Values.teams.file .Values.backup.enabled .Values.backup.restore.enabled) -}}
+  {{- fail "teams and backup do not apply to cache nodes; set them in the release of the registry" -}}
+{{- end -}}
+{{- with .Values.backup }}{{ if or .enabled .restore.enabled -}}
+  {{- if not (or .destination .existingClaim) -}}
+    {{- fail "the backups have no destination; set backup.destination to the URL of a bucket, or backup.existingClaim" -}}
+  {{- end -}}
+  {{- if not (or .existingClaim (contains "://" .destination) .extraVolumeMounts (and (not $disk) $.Values.extraVolumeMounts)) -}}
+    {{- fail "backup.destination is a path, but the Job has no volume for it; set backup.existingClaim or backup.extraVolumeMounts" -}}
+  {{- end -}}
+  {{- if and .restore.enabled (not (include "hansa.isStopped" $)) -}}
+    {{- fail (printf "backup.restore needs a new registry that has never started; install it with %s" (ternary "disk.maintenance=true" "replicaCount=0" $disk)) -}}
+  {{- end -}}
+{{- end }}{{ end -}}
 {{- with .Values.monitoring.serviceMonitor -}}
   {{- if and .enabled (not (dig "extensions" "metrics" "enable" false $config)) -}}
     {{- fail "the ServiceMonitor needs config.extensions.metrics.enable" -}}

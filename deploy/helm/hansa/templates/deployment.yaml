@@ -4,7 +4,9 @@ kind: Deployment
 metadata:
   {{- include "hansa.metadata" (list . "") | nindent 2 }}
 spec:
+  {{- if not (include "hansa.isAutoscaled" .) }}
   replicas: {{ .Values.replicaCount }}
+  {{- end }}
   minReadySeconds: 5
   strategy:
     # If the pods must be on different machines, there may be no machine for an additional one.

@@ -4,8 +4,7 @@
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  {{- include "hansa.metadata" (list $ "") | nindent 2 }}
-    {{- with .labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "hansa.metadata" (list $ "" .labels) | nindent 2 }}
 spec:
   selector:
     matchLabels:
@@ -31,22 +30,27 @@ spec:
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
 {{- end }}
 {{- if .alerts.enabled }}
+{{- $alerts := $.Files.Get "files/alerts.yml" | fromYaml }}
+{{- $base := include "hansa.runbookBaseUrl" $ }}
+{{- $labels := .alerts.labels | default dict }}
+{{- range $alerts.groups }}{{ range .rules }}{{ if .alert }}
+  {{- $_ := set . "labels" (merge (.labels | default dict) $labels) }}
+  {{- if $base }}{{ $_ = set .annotations "runbook_url" (printf "%s/%s" $base .annotations.runbook_url) }}{{ end }}
+{{- end }}{{ end }}{{ end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  {{- include "hansa.metadata" (list $ "") | nindent 2 }}
-    {{- with .labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "hansa.metadata" (list $ "" .labels) | nindent 2 }}
 spec:
-  {{- $.Files.Get "files/alerts.yml" | nindent 2 }}
+  {{- toYaml $alerts | nindent 2 }}
 {{- end }}
 {{- if .dashboard.enabled }}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "hansa.metadata" (list $ "-dashboard") | nindent 2 }}
-    {{- with .dashboard.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "hansa.metadata" (list $ "-dashboard" .dashboard.labels) | nindent 2 }}
 data:
   hansa.json: {{ $.Files.Get "files/dashboard.json" | toJson }}
 {{- end }}

@@ -7,10 +7,21 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
+  {{- range $key := list "externalTrafficPolicy" "loadBalancerSourceRanges" }}
+  {{- with get $.Values.service $key }}
+  {{ $key }}: {{ toJson . }}
+  {{- end }}
+  {{- end }}
   selector:
     {{- include "hansa.selector" . | nindent 4 }}
   ports:
-    - {name: registry, port: {{ .Values.service.port }}, targetPort: registry, appProtocol: {{ include "hansa.scheme" . }}}
+    - name: registry
+      port: {{ .Values.service.port }}
+      targetPort: registry
+      appProtocol: {{ include "hansa.scheme" . }}
+      {{- with .Values.service.nodePort }}
+      nodePort: {{ . }}
+      {{- end }}
 ---
 # Names each pod for the others and for Prometheus, also while it is not ready.
 apiVersion: v1
