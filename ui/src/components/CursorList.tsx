@@ -3,7 +3,8 @@
 import { numberText } from '../lib/format';
 import { useQuery } from '../lib/query';
 import { useLocation } from '../lib/router';
-import { CursorPagination, Pagination, usePaging } from './navigation';
+import { CursorPagination } from './navigation';
+import { Pagination, usePaging } from './Pagination';
 
 const maxArranged = 10_000;
 const maxPerRequest = 1000;

@@ -1,10 +1,7 @@
 // Controls whose state is part of the address, so that every view can be shared as a link.
 import { Link } from 'wouter-preact';
-import { numberText } from '../lib/format';
 import { changedQuery, updateQuery, useLocation } from '../lib/router';
 import { Icon } from './Icon';
-
-const maxPageNumber = 1_000_000;
 
 export interface Tab {
   label: string;
@@ -20,45 +17,6 @@ export function Tabs({ label, tabs }: { label: string; tabs: Tab[] }) {
           {tab.label}
         </Link>
       ))}
-    </nav>
-  );
-}
-
-/** Returns the part of a list that a query parameter selects. */
-export function usePaging(limit: number, parameter = 'page') {
-  const wanted = Math.trunc(Number(useLocation().query.get(parameter))) || 1;
-  const number = Math.min(Math.max(wanted, 1), maxPageNumber);
-  return { parameter, number, range: { limit, offset: (number - 1) * limit } };
-}
-
-export function Pagination({
-  paging,
-  total,
-  label = 'Pages',
-}: {
-  paging: ReturnType<typeof usePaging>;
-  total: number;
-  label?: string;
-}) {
-  const { parameter, number, range } = paging;
-  const last = Math.max(1, Math.ceil(total / range.limit));
-  if (last === 1 && number === 1) return null;
-  const pageAt = (page: number) => changedQuery({ [parameter]: page > 1 ? page : undefined });
-  return (
-    <nav class="pagination" aria-label={label}>
-      <span>
-        Page {numberText(number)} of {numberText(last)}
-      </span>
-      {number > 1 && (
-        <Link class="button" to={pageAt(Math.min(number - 1, last))}>
-          <Icon name="left" /> Previous
-        </Link>
-      )}
-      {number < last && (
-        <Link class="button" to={pageAt(number + 1)}>
-          Next <Icon name="right" />
-        </Link>
-      )}
     </nav>
   );
 }

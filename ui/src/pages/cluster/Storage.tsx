@@ -2,7 +2,7 @@ import { Link } from 'wouter-preact';
 import { search, type RepositorySummary } from '../../api/search';
 import { Bar, RepositoryName, Table, Tile, Time } from '../../components/display';
 import { IndexNotice, useCatalog } from '../../components/IndexNotice';
-import { Pagination, usePaging } from '../../components/navigation';
+import { Pagination, usePaging } from '../../components/Pagination';
 import { Async, EmptyState } from '../../components/states';
 import { numberText, sizeText } from '../../lib/format';
 import { paths } from '../../lib/paths';

@@ -3,7 +3,8 @@ import { search, type Filter, type SortOrder } from '../../api/search';
 import { Icon } from '../../components/Icon';
 import { IndexNotice, useCatalog } from '../../components/IndexNotice';
 import { ResultList } from '../../components/lists';
-import { FilterField, Pagination, SortSelect, usePaging } from '../../components/navigation';
+import { FilterField, SortSelect } from '../../components/navigation';
+import { Pagination, useResizablePaging } from '../../components/Pagination';
 import { showsScan } from '../../components/Severity';
 import { Async, EmptyState } from '../../components/states';
 import { counted } from '../../lib/format';
@@ -14,8 +15,6 @@ import { chosen, useLocation } from '../../lib/router';
 import { searchText } from '../../model/reference';
 import { vulnerabilityId } from '../../model/vulnerabilities';
 import { Filters, valuesOf } from './Filters';
-
-const pageSize = 20;
 
 type Orders = Record<string, { label: string; sortBy: SortOrder }>;
 const imageOrders: Orders = {
@@ -45,7 +44,7 @@ function filterOf(query: URLSearchParams): Filter {
 export function ExplorePage() {
   const { query } = useLocation();
   const catalog = useCatalog();
-  const paging = usePaging(pageSize);
+  const paging = useResizablePaging();
   const text = useDebounced(searchText(query.get('q') ?? ''));
   const findsImages = text.includes(':');
   const orders = findsImages ? imageOrders : repositoryOrders;

@@ -1,7 +1,7 @@
 import { fetchRelated } from '../../api/search';
 import { Card } from '../../components/display';
 import { ResultList } from '../../components/lists';
-import { Pagination, usePaging } from '../../components/navigation';
+import { Pagination, usePaging } from '../../components/Pagination';
 import { Async } from '../../components/states';
 import { counted } from '../../lib/format';
 import { useQuery } from '../../lib/query';

@@ -1,6 +1,7 @@
 import { fetchBlob } from '../../api/content';
 import { Card, Table } from '../../components/display';
-import { FilterField, Pagination, usePaging } from '../../components/navigation';
+import { FilterField } from '../../components/navigation';
+import { Pagination, usePaging } from '../../components/Pagination';
 import { Async, EmptyState, Notice } from '../../components/states';
 import { counted, numberText } from '../../lib/format';
 import { useQuery } from '../../lib/query';

@@ -4,7 +4,8 @@ import { fetchImmutable } from '../../api/images';
 import { fetchTags, type ImageSummary, type SortOrder } from '../../api/search';
 import { DeleteTagsDialog } from '../../components/DeleteTagsDialog';
 import { Icon } from '../../components/Icon';
-import { FilterField, Pagination, SortSelect, usePaging } from '../../components/navigation';
+import { FilterField, SortSelect } from '../../components/navigation';
+import { Pagination, useResizablePaging } from '../../components/Pagination';
 import { showsScan } from '../../components/Severity';
 import { Async, EmptyState } from '../../components/states';
 import { counted } from '../../lib/format';
@@ -13,8 +14,6 @@ import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { chosen, useLocation } from '../../lib/router';
 import { TagTable } from './TagTable';
-
-const pageSize = 25;
 
 const orders = {
   pushed: { label: 'Recently pushed', sortBy: 'PUSH_TIME' },
@@ -45,7 +44,7 @@ interface TagListProps {
 
 export function TagList({ repository, mayDelete }: TagListProps) {
   const { query } = useLocation();
-  const paging = usePaging(pageSize);
+  const paging = useResizablePaging();
   const text = useDebounced(query.get('q')?.trim() ?? '');
   const order = chosen(query.get('sort'), orders);
   const page = { ...paging.range, sortBy: orders[order].sortBy };

@@ -3,7 +3,7 @@ import { Link } from 'wouter-preact';
 import { fetchOverview, type OverviewImage } from '../../api/vulnerabilities';
 import { Card, RepositoryName, Tile } from '../../components/display';
 import { Icon } from '../../components/Icon';
-import { Pagination, usePaging } from '../../components/navigation';
+import { Pagination, usePaging } from '../../components/Pagination';
 import { ScanBadges } from '../../components/Severity';
 import { Async, EmptyState, Notice } from '../../components/states';
 import { numberText, sentence, shortDigest } from '../../lib/format';
