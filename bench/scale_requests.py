@@ -1,10 +1,11 @@
 """The lists that `./dev bench scale` times, and the requests of each page of the web interface that shows content.
 
-A request is a path or a GraphQL selection. The selections follow ui/src/api/search.ts.
+A request is a path, a GraphQL selection or a whole GraphQL request. The selections follow ui/src/api/search.ts.
 """
 
 import json
 
+import hansa_testing
 import search_catalog
 from bulk_load import LARGE, NAMESPACES, SMALL
 
@@ -22,6 +23,7 @@ IMAGE = (
     'LastPullTimestamp Manifests {Digest Size Platform {Os Arch}}'
 )
 FIGURES = 'Name Description Size UntaggedSize TagCount DownloadCount LastPushTimestamp LastPullTimestamp'
+TAGGED_IMAGES = (hansa_testing.ROOT / 'ui/src/api/taggedImages.graphql').read_text()
 TOTALS = 'Catalog {RepoCount TagCount Size Platforms {Os Arch} IndexState}'
 
 
@@ -35,8 +37,13 @@ def search(text, order, condition=''):
     )
 
 
-def tags(repository, order='PUSH_TIME', text=''):
-    return paged('Tags', f'repo: "{repository}", query: "{text}"', order)
+def tagged_images(repository, order='PUSH_TIME', text='', offset=0, limit=PAGE):
+    page = {'limit': limit, 'offset': offset, 'sortBy': order}
+    return {'query': TAGGED_IMAGES, 'variables': {'repository': repository, 'text': text, 'page': page}}
+
+
+def tag_marks(repository, names):
+    return f'/v2/_hansa/tags?repository={repository}&names={",".join(names)}&checkPulls=true'
 
 
 def repositories_of(namespace, order, text=''):
@@ -48,8 +55,8 @@ def repositories_of(namespace, order, text=''):
 def repository_page(name, tag):
     return [
         f'Repository(name: "{name}") {{{REPOSITORY} IsStarred IsBookmarked LastPullTimestamp Permissions {{Delete}}}}',
-        tags(name),
-        f'/v2/_hansa/tags?repository={name}&names={",".join([tag] * PAGE)}',
+        tagged_images(name),
+        tag_marks(name, [tag] * PAGE),
     ]
 
 
@@ -64,6 +71,7 @@ def groups(image, other):
         'list: referrers': [referrers],
         'page: home': [
             TOTALS,
+            '/v2/_hansa/namespaces?own=true&n=25',
             search('', 'UPDATE_TIME'),
             search('', 'DOWNLOADS'),
             search('', 'DOWNLOADS', 'IsBookmarked: true'),
@@ -76,9 +84,9 @@ def groups(image, other):
         'page: small repository': repository_page(SMALL, image.tag),
         'page: large repository': repository_page(LARGE, image.tag),
         'page: tags in other orders': [
-            tags(LARGE, order) for order in ('NATURAL_ASC', 'PULL_TIME', 'DOWNLOADS', 'SIZE')
+            tagged_images(LARGE, order) for order in ('NATURAL_ASC', 'PULL_TIME', 'DOWNLOADS', 'SIZE')
         ],
-        'page: filtered tags': [tags(LARGE, text=image.tag[:12])],
+        'page: filtered tags': [tagged_images(LARGE, text=image.tag[:12])],
         'page: untagged images': [f'/v2/_hansa/untagged?n={PAGE}&repository={LARGE}', permissions],
         'page: image': [
             f'Image({named}) {{{IMAGE} Description PushedBy PushTimestamp IsDeletable}}',
@@ -110,13 +118,18 @@ def groups(image, other):
     }
 
 
+def send_query(client, request):
+    body, headers = json.dumps(request).encode(), {'Content-Type': 'application/json'}
+    answer = json.loads(client.expect(200, 'POST', search_catalog.PATH, body, headers).body)
+    assert not answer.get('errors') and answer['data']['result'], answer
+    return answer['data']['result']
+
+
 def send(client, requests):
     for request in requests:
-        if request.startswith('/'):
+        if isinstance(request, dict):
+            send_query(client, request)
+        elif request.startswith('/'):
             client.expect(200, 'GET', request)
-            continue
-        body = json.dumps({'query': f'{{result: {request}}}'}).encode()
-        answer = json.loads(
-            client.expect(200, 'POST', search_catalog.PATH, body, {'Content-Type': 'application/json'}).body
-        )
-        assert not answer.get('errors') and answer['data']['result'], answer
+        else:
+            send_query(client, {'query': f'{{result: {request}}}'})

@@ -1,7 +1,7 @@
 # Builds the web UI and embeds it in the module `extensions/ui`, as a generated C++ source. Only programs that link that
 # module need Node.js; the simulator and the fuzz targets do not.
 set(ui ${CMAKE_SOURCE_DIR}/ui)
-file(GLOB_RECURSE ui_files CONFIGURE_DEPENDS ${ui}/src/*)
+file(GLOB_RECURSE ui_files CONFIGURE_DEPENDS ${ui}/src/* ${CMAKE_SOURCE_DIR}/docs/how-to/*.md)  # It has some guides.
 set(ui_source ${CMAKE_BINARY_DIR}/generated/web_ui.cc)
 add_custom_command(
   OUTPUT ${ui_source}

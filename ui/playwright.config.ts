@@ -8,11 +8,11 @@ export default defineConfig({
   forbidOnly: true,
   // The machine may be busy with other tests.
   timeout: 600_000,
-  expect: { timeout: 60_000 },
+  expect: { timeout: 15_000 },
   maxFailures: 3,
   use: {
     baseURL: process.env.HANSA_URL,
-    actionTimeout: 60_000,
+    actionTimeout: 15_000,
     launchOptions: { executablePath: process.env.HANSA_CHROMIUM, args: ['--disable-gpu'] },
   },
 });

@@ -21,5 +21,5 @@ export default defineConfig({
     modulePreload: false,
     reportCompressedSize: false,
   },
-  server: { proxy: { '/v2': registry, '/zot': registry } },
+  server: { proxy: { '/v2': registry, '/zot': registry }, fs: { allow: ['.', '../docs/how-to'] } },
 });

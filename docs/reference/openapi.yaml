@@ -1130,6 +1130,7 @@ paths:
         - {name: repository, in: query, required: true, example: app, schema: {type: string}}
         - {name: digest, in: query, schema: {type: string}}
         - {name: names, in: query, description: Separated by commas. Ignored with `digest`., schema: {type: string}}
+        - {name: checkPulls, in: query, description: Asks the pull rules about each tag. That counts as no pull and waits for no scan., schema: {type: boolean}}
       responses:
         '200':
           description: The tags.
@@ -1141,7 +1142,15 @@ paths:
                 properties:
                   tags:
                     type: array
-                    items: {type: object, required: [name, digest, immutable], properties: {name: {type: string}, digest: {type: string}, immutable: {type: boolean}}}
+                    items:
+                      type: object
+                      required: [name, digest, immutable]
+                      properties:
+                        name: {type: string}
+                        digest: {type: string}
+                        immutable: {type: boolean}
+                        blocked: {type: string, description: With `checkPulls`. Why a pull rule would refuse the caller's pull now.}
+                        unchecked: {type: boolean, description: With `checkPulls`. Present if the rules reached no verdict within 5 seconds.}
                   truncated: {type: boolean}
         default: {$ref: '#/components/responses/Error'}
   /v2/_hansa/copies:
@@ -1297,6 +1306,7 @@ paths:
       parameters:
         - {name: member, in: query, description: 'Lists instead those in which this user or robot has a role, also through a group. For administrators, and for the owners of the robot.', schema: {type: string}}
         - {name: source, in: query, description: The source of that user., schema: {type: string}}
+        - {name: own, in: query, description: 'Like `member`, for the caller. It omits those that an administrator sees without being a member.', schema: {type: boolean}}
         - {name: prefix, in: query, description: The start of the names., schema: {type: string}}
         - {name: names, in: query, description: 'Only these names, separated by commas, in at most 6,500 bytes.', schema: {type: string}}
         - &pageSize {name: n, in: query, description: The page size., schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}

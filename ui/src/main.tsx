@@ -10,6 +10,7 @@ import './styles/controls.css';
 import './styles/layout.css';
 import './styles/content.css';
 import './styles/catalog.css';
+import './styles/repository.css';
 import './styles/image.css';
 import './styles/vulnerabilities.css';
 import './styles/cluster.css';

@@ -8,9 +8,10 @@ import { AdminPage } from './pages/account/AdminPage';
 import { ClusterPage } from './pages/cluster/ClusterPage';
 import { ComparePage } from './pages/compare/ComparePage';
 import { ExplorePage } from './pages/explore/ExplorePage';
+import { GuidePage } from './pages/GuidePage';
 import { ActivityPage } from './pages/history/ActivityPage';
 import { HistoryPage } from './pages/history/HistoryPage';
-import { HomePage } from './pages/HomePage';
+import { HomePage } from './pages/home/HomePage';
 import { ImagePage } from './pages/image/ImagePage';
 import { LoginPage } from './pages/LoginPage';
 import { NamespacePage } from './pages/namespaces/NamespacePage';
@@ -23,7 +24,7 @@ import { OverviewPage } from './pages/vulnerabilities/OverviewPage';
 import { clusterOnly } from './settings';
 
 /** Returns whether a page is shown to a visitor whom the registry does not admit. */
-export const isOpenToAll = (path: string) => clusterOnly || path === '/login' || path === '/about';
+export const isOpenToAll = (path: string) => clusterOnly || path === '/login' || `${path}/`.startsWith('/about/');
 
 const referenceIn = (text: string) => parseReference(text) ?? parseZotReference(text);
 
@@ -72,6 +73,7 @@ export function Routes({ path }: { path: string }) {
       <Route path={paths.trustedKeys} component={TrustPage} />
       <Route path="/admin/*?">{(rest) => <AdminPage section={rest['*'] ?? ''} />}</Route>
       <Route path="/cluster/*?">{(rest) => <ClusterPage section={rest['*'] ?? ''} />}</Route>
+      <Route path="/about/guides/:name">{({ name }) => <GuidePage name={name} />}</Route>
       <Route path="/about/*?" component={AboutPage} />
       <Route>
         <NotFoundPage />

@@ -49,9 +49,9 @@ test('stars and bookmarks appear on the start page', async ({ page }) => {
   await button(page, 'Bookmark').click();
   await expect(button(page, 'Bookmark')).toHaveAttribute('aria-pressed', 'true');
   await link(page, 'Hansa').click();
-  for (const name of ['Starred', 'Bookmarks']) {
-    await expect(page.getByRole('region', { name }).getByRole('listitem')).toHaveText([/platform\/gateway/]);
-  }
+  await expect(page.getByRole('region', { name: 'Favourites' }).getByRole('listitem')).toHaveText([
+    /platform\/gateway/,
+  ]);
 });
 
 test('tags are deleted only after a confirmation, and only those that are shown', async ({ page }) => {
@@ -59,9 +59,9 @@ test('tags are deleted only after a confirmation, and only those that are shown'
   const confirm = page.getByRole('dialog').getByRole('button', { name: 'Delete' });
   await startSession(page, 'alice');
   await page.goto('image/test/scratch');
-  await page.getByLabel('Select all tags on this page').check();
+  await page.getByLabel('Select all images on this page').check();
   await page.getByLabel('Filter tags').fill('old');
-  await expect(page.getByText('2 selected')).toBeVisible();
+  await expect(page.getByText('1 image with 2 tags selected')).toBeVisible();
   await button(page, 'Delete').click();
   await expect(button(page, 'Cancel')).toBeFocused();
   await expectAccessible(page);
@@ -86,7 +86,7 @@ test('cancelling a deletion spares the remaining tags', async ({ page }) => {
   await page.route('**/v2/test/many/manifests/*', (route) => answered.then(() => route.fulfill({ status: 202 })));
   await startSession(page, 'alice');
   await page.goto('image/test/many?q=build-2');
-  await page.getByLabel('Select all tags on this page').check();
+  await page.getByLabel('Select all images on this page').check();
   await button(page, 'Delete').click();
   await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
   await button(page, 'Cancel').click();

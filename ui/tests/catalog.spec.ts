@@ -36,16 +36,16 @@ test('filters narrow the results and are part of the link', async ({ page, baseU
   await expect(results(page)).toHaveText(['shop/orders:2.3.0', 'shop/orders:2.3.1']);
 });
 
-test('tags are paged, sorted and filtered, and a reader cannot delete them', async ({ page }) => {
+test('tags are sorted and filtered, and a reader cannot delete them', async ({ page }) => {
   const tags = page.locator('tbody th a');
-  await page.goto('image/test/many?sort=name');
-  await expect(tags).toHaveCount(25);
-  await link(page, 'Next').click();
-  await expect(tags).toHaveText(['build-25', 'build-26', 'build-27', 'build-28', 'build-29']);
+  await page.goto('image/shop/orders?sort=name');
+  await expect(tags).toHaveText(['2.3.0', '2.3.1', '2.4.0', 'latest', '2.4.1']);
+  await page.goto('image/test/many');
   await page.getByLabel('Filter tags').fill('-17');
   await expect(tags).toHaveText(['build-17']);
+  await expect(page.getByText('also has 29 other tags')).toBeVisible();
   await page.getByLabel('Select build-17').check();
-  await expect(page.getByText('1 selected')).toBeVisible();
+  await expect(page.getByText('1 image with 1 tag selected')).toBeVisible();
   await expect(button(page, 'Delete')).toHaveCount(0);
 });
 

@@ -85,7 +85,7 @@ export async function inspect(page: Page, name: string) {
   if (!process.env.HANSA_SCREENSHOTS) return;
   const desktop = page.viewportSize()!;
   for (const [colorScheme, width] of [
-    ['light', 360],
+    ['light', 390],
     ['dark', desktop.width],
     ['light', desktop.width],
   ] as const) {

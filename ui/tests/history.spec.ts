@@ -69,5 +69,5 @@ test('tags are restored one by one and to a point in time, and an image is purge
   await expect(dialog(page).getByRole('status')).toHaveText('1 not restored; 1 deleted; 1 restored');
   await button(page, 'Close').click();
   await link(page, 'Tags').click();
-  await expect(page.getByRole('heading', { name: '2 tags' })).toBeVisible();
+  await expect(page.getByRole('heading', { name: '2 images with 2 tags' })).toBeVisible();
 });

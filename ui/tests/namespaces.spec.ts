@@ -58,7 +58,7 @@ test('a namespace over existing repositories needs a confirmation', async ({ pag
   await submit(page, 'Create the namespace');
   await expect(main(page)).toContainText(/[1-9][\d.]* KiB of 10.0 KiB/);
 
-  await button(page, 'Describe shop/orders').click();
+  await button(page, 'Edit description of shop/orders').click();
   await field(page, 'Description').fill('Takes and tracks the orders');
   await submit(page, 'Save');
   await expect(main(page)).toContainText('Takes and tracks');

@@ -1,6 +1,12 @@
 // A pull rule refuses prod/app:single and prod/app:multi, because they are unsigned.
 import { expect, expectAccessible, link, test } from './fixtures';
 
+test('a repository whose images are all refused offers no command', async ({ page }) => {
+  await page.goto('image/prod/app');
+  await expect(page.locator('.pull-command')).toHaveText('A pull rule blocks the images that were pushed last.');
+  await expect(page.locator('.badge', { hasText: 'blocked' })).toHaveCount(2);
+});
+
 for (const tag of ['single', 'multi']) {
   test(`the page of the refused image "${tag}" gives the reason and still describes it`, async ({ page }) => {
     await page.goto(`image/prod/app:${tag}`);

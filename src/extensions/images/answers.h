@@ -95,11 +95,15 @@ struct DescribedTag {
   std::string name = {};
   std::string digest = {};
   bool immutable = false;
+  std::string blocked = {};
+  bool unchecked = false;
 };
 void for_fields(Is<DescribedTag> auto& self, auto field) {
   field("name", self.name);
   field("digest", self.digest);
   field("immutable", self.immutable);
+  field.sparse("blocked", self.blocked);
+  field.sparse("unchecked", self.unchecked);
 }
 
 // Operations: describeTags.

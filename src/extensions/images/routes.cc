@@ -1,8 +1,10 @@
 #include "extensions/images/routes.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
+#include "base/io/wait.h"
 #include "base/natural_order.h"
 #include "base/oci/short_digest.h"
 #include "base/strings.h"
@@ -138,8 +140,8 @@ api::JsonAnswer post_push_order(Ports ports, api::AdminCall& call) {
   co_return json_of(answer);
 }
 
-Result<Json> describe_tags(const Ports& ports, catalog::Snapshot& view, const oci::RepositoryName& name,
-                           std::vector<oci::Tag> tags) {
+Result<answers::DescribedTags> describe_tags(const Ports& ports, catalog::Snapshot& view,
+                                             const oci::RepositoryName& name, std::vector<oci::Tag> tags) {
   answers::DescribedTags answer{.truncated = tags.size() > max_described_tags};
   std::ranges::sort(tags, {}, [](const oci::Tag& tag) { return std::pair(natural_key(tag.text()), tag); });
   tags.resize(std::min(tags.size(), max_described_tags));
@@ -151,28 +153,52 @@ Result<Json> describe_tags(const Ports& ports, catalog::Snapshot& view, const oc
                            .digest = current->manifest.digest.text(),
                            .immutable = is_immutable && is_immutable(name, tag, current->manifest.digest)});
   }
-  return json_of(answer);
+  return answer;
+}
+
+// Clears `unchecked` of each tag for which the pull rules reach a verdict.
+io::Task<Result<void>> check_pulls(policy::PullPolicy& pulls, registry::ManifestRead read,
+                                   std::vector<answers::DescribedTag>& tags) {
+  std::map<std::string, Result<std::string>> verdicts;
+  for (answers::DescribedTag& tag : tags) {
+    if (!verdicts.contains(tag.digest)) {
+      HANSA_CO_TRY(read.digest, oci::Digest::parse(tag.digest));
+      Result<std::string> verdict = co_await pulls.preview(read);
+      if (!verdict && verdict.error().code == ErrorCode::cancelled) co_return std::move(verdict).error();
+      verdicts.emplace(tag.digest, std::move(verdict));
+    }
+    const Result<std::string>& verdict = verdicts.at(tag.digest);
+    tag.unchecked = !verdict;
+    tag.blocked = verdict.value_or("");
+  }
+  co_return {};
 }
 
 api::JsonAnswer get_tags(Ports ports, api::AdminCall& call) {
   const auto name = call.query.required<oci::RepositoryName>("repository");
   const auto digest = call.query.optional<oci::Digest>("digest");
   const std::string names = call.query.optional<std::string>("names").value_or("");
+  const bool checks_pulls = call.query.flag("checkPulls");
   HANSA_CO_RETURN_IF_ERROR(call.finish());
   HANSA_CO_RETURN_IF_ERROR(registry::require(call.access, auth::Action::read, name));
-  co_return co_await ports.catalog.read(
-      catalog::Freshness::current, io::Pool::query, [&](catalog::Snapshot& view) -> Result<Json> {
-        std::vector<oci::Tag> tags;
-        if (digest) {
-          HANSA_TRY(tags, view.tags_of(name, *digest, max_described_tags + 1));
-          return describe_tags(ports, view, name, std::move(tags));
-        }
-        for (const std::string_view text : strings::split(names, ',')) {
-          if (auto tag = oci::Tag::parse(text); tag && tags.size() <= max_described_tags)
-            tags.push_back(*std::move(tag));
-        }
-        return describe_tags(ports, view, name, std::move(tags));
-      });
+  const auto describe = [&](catalog::Snapshot& view) -> Result<answers::DescribedTags> {
+    std::vector<oci::Tag> tags;
+    if (digest) {
+      HANSA_TRY(tags, view.tags_of(name, *digest, max_described_tags + 1));
+      return describe_tags(ports, view, name, std::move(tags));
+    }
+    for (const std::string_view text : strings::split(names, ',')) {
+      if (auto tag = oci::Tag::parse(text); tag && tags.size() <= max_described_tags) tags.push_back(*std::move(tag));
+    }
+    return describe_tags(ports, view, name, std::move(tags));
+  };
+  HANSA_CO_TRY(auto answer, co_await ports.catalog.read(catalog::Freshness::current, io::Pool::query, describe));
+  if (!checks_pulls || !ports.pulls.applies_to(name)) co_return json_of(answer);
+  for (answers::DescribedTag& tag : answer.tags) tag.unchecked = true;
+  const registry::ManifestRead read{.who = call.access, .repository = name, .digest = {}};
+  const auto checked = co_await io::with_deadline(max_pull_check_time, check_pulls(ports.pulls, read, answer.tags));
+  if (!checked && checked.error().code != ErrorCode::timeout) co_return checked.error();
+  co_return json_of(answer);
 }
 
 using ImageHandler = api::JsonAnswer (*)(Ports, api::AdminCall&);

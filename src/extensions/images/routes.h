@@ -5,6 +5,7 @@
 
 #include "extensions/history/owners.h"
 #include "extensions/images/agent.h"
+#include "extensions/policy/pull_policy.h"
 #include "host/api/route.h"
 #include "registry/maintenance/options.h"
 
@@ -16,6 +17,7 @@ inline constexpr const char* push_order_path = "/v2/_hansa/push-order";
 inline constexpr const char* tags_path = "/v2/_hansa/tags";
 
 inline constexpr std::size_t max_described_tags = 100;
+inline constexpr io::Duration max_pull_check_time = std::chrono::seconds(5);  // For all tags of a request.
 
 // All of it must outlive the routes.
 struct Ports {
@@ -23,6 +25,7 @@ struct Ports {
   const registry::Hooks& hooks;
   const history::Service* history;  // May be null.
   const maintenance::Options& maintenance;
+  policy::PullPolicy& pulls;
 };
 std::vector<api::Route> routes(Ports ports);
 

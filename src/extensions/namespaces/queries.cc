@@ -32,11 +32,17 @@ answers::NamespaceSummary summary_answer(const Namespace& record, Role role) {
   return shown;
 }
 
-// Returns the principal of the user or robot in the parameter `member`, or nullopt without that parameter.
+// Returns the principal of the user or robot in the parameter `member`, that of the caller with `own`, or else nullopt.
 io::Task<Result<std::optional<auth::Identity>>> wanted_member(const Request& request) {
   const std::string field = "member";
   const std::string source_field = "source";
   const std::string name = request.query.word("member", max_member_name_bytes);
+  if (request.query.flag("own")) {
+    if (!name.empty()) co_return field_error(ErrorCode::invalid, "own", "cannot be combined with member");
+    if (!request.caller.may_change())
+      co_return field_error(ErrorCode::denied, "own", "needs a user's login or an API key without scopes");
+    co_return request.ports.configured()->principal_of(request.caller.admission().login);
+  }
   if (name.empty()) co_return std::nullopt;
   const std::string source = request.query.word("source");
   const std::string_view home = auth::namespace_of_robot(name);

@@ -225,7 +225,7 @@ io::Task<Outcome> Judgement::require_signature(const Pulled& pulled) {
   std::vector<oci::Digest> candidates{pulled.digest};
   Outcome outcome = co_await find_signature(pulled, candidates);
   registry::SignatureSource* const source = evidence_.hooks.signature_source();
-  if (!outcome || !*outcome || source == nullptr) co_return outcome;
+  if (!outcome || !*outcome || source == nullptr || purpose_ == Purpose::preview) co_return outcome;
   std::string trouble;
   for (std::size_t i = 0; i < std::min(candidates.size(), max_fetched_candidates) && trouble.empty(); ++i) {
     const auto fetched = co_await source->fetch_signatures({read_.who, read_.repository, candidates[i]});
@@ -369,7 +369,7 @@ io::Task<Result<Judgement::Platforms>> Judgement::limit_platforms(const Pulled& 
 // Without the wait, the first pull of every new image would fail.
 io::Task<Result<scan::Status>> Judgement::await_scan(const oci::Digest& digest) {
   const VulnerabilityLimit& limit = rule_.vulnerabilities;
-  const bool may_wait = !rule_.audit && !limit.allow_unscanned;
+  const bool may_wait = purpose_ == Purpose::pull && !rule_.audit && !limit.allow_unscanned;
   std::optional<io::Semaphore::Permit> permit;
   while (true) {
     HANSA_CO_TRY(const auto status, evidence_.catalog.read(scan::read_status, read_.repository, digest));

@@ -44,8 +44,10 @@ struct Evidence {
 
 class Judgement {
  public:
-  Judgement(const Evidence& evidence, const Rule& rule, const registry::ManifestRead& read)
-      : evidence_(evidence), rule_(rule), read_(read), began_(evidence.catalog.boot_time()) {}
+  // A preview uses the facts that the registry has now. It waits for no scan and asks no upstream.
+  enum class Purpose : std::uint8_t { pull, preview };
+  Judgement(const Evidence& evidence, const Rule& rule, const registry::ManifestRead& read, Purpose purpose)
+      : evidence_(evidence), rule_(rule), read_(read), purpose_(purpose), began_(evidence.catalog.boot_time()) {}
 
   io::Task<Outcome> decide();
 
@@ -68,6 +70,7 @@ class Judgement {
   const Evidence& evidence_;
   const Rule& rule_;
   const registry::ManifestRead& read_;
+  const Purpose purpose_;
   const io::BootTime began_;
   std::size_t judged_children_ = 0;
 };

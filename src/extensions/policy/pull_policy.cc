@@ -59,7 +59,7 @@ io::Task<Result<void>> PullPolicy::check(registry::ManifestRead read) {
   for (const std::size_t position : rules) {
     const Rule& rule = approval.settings.rule(position);
     HANSA_CO_TRY(const bool read_back, is_read_back(rule, read));
-    Judgement judgement(evidence_, rule, read);
+    Judgement judgement(evidence_, rule, read, Judgement::Purpose::pull);
     Outcome outcome = std::nullopt;
     if (!read_back) outcome = co_await judgement.decide();
     if (!outcome && !rule.audit) co_return std::move(outcome).error();
@@ -68,6 +68,19 @@ io::Task<Result<void>> PullPolicy::check(registry::ManifestRead read) {
   }
   if (holds_for_all) approvals_.put(std::move(key), std::make_shared<const Approval>(std::move(approval)), 1);
   co_return {};
+}
+
+io::Task<Result<std::string>> PullPolicy::preview(registry::ManifestRead read) {
+  HANSA_CO_TRY(const RepositorySettings settings, deps_.settings.for_pull(read.repository));
+  for (const std::size_t position : rules_for(settings, read)) {
+    const Rule& rule = settings.rule(position);
+    HANSA_CO_TRY(const bool read_back, is_read_back(rule, read));
+    if (rule.audit || read_back) continue;
+    Judgement judgement(evidence_, rule, read, Judgement::Purpose::preview);
+    HANSA_CO_TRY(auto objection, co_await judgement.decide());
+    if (objection) co_return std::move(objection->reason);
+  }
+  co_return std::string();
 }
 
 io::Task<Result<void>> PullPolicy::check_blob(registry::ManifestRead read, std::uint64_t size) {

@@ -56,8 +56,8 @@ auto members(Is<TagEntry> auto& v) {
                   v.danger, v.kind, v.is_signed);
 }
 auto members(Is<RepositoryEntry> auto& v) {
-  return std::tie(v.truncated, v.tags, v.manifests, v.platforms, v.updated, v.tagged, v.pulled, v.size, v.downloads,
-                  v.newest, v.vendors, v.sums.attachments, v.sums.truncated_images, v.sums.upper_size,
+  return std::tie(v.truncated, v.tags, v.images, v.manifests, v.platforms, v.updated, v.tagged, v.pulled, v.size,
+                  v.downloads, v.newest, v.vendors, v.sums.attachments, v.sums.truncated_images, v.sums.upper_size,
                   v.sums.lower_size);
 }
 

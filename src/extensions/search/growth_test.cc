@@ -70,6 +70,9 @@ class RandomChanges : public ::testing::Test, public SearchFixture {
     for (const auto& [manifest_digest, count] : pulls) downloads += count;
     const Repository summary = repository("app");
     EXPECT_EQ(summary.tags, all.items.size());
+    const auto grouped = ask(&Session::tagged_images, TaggedImageQuery{.repository = "app"}).value().page;
+    EXPECT_EQ(grouped.total, pulls.size());
+    EXPECT_EQ(grouped.items.size(), pulls.size());
     EXPECT_EQ(summary.platforms, platforms);
     EXPECT_EQ(summary.downloads, downloads);
     const auto expect_order = [&](Sort sort, auto figure) {

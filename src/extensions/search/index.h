@@ -20,7 +20,7 @@
 namespace hansa::search {
 
 // Raise this when the tables, the encoding or the rules for a Content change. A file of another format is rebuilt.
-inline constexpr std::int64_t index_format = 1;
+inline constexpr std::int64_t index_format = 2;
 
 // IndexFile is the open SQLite file of the search index, with its writer and its readers.
 //

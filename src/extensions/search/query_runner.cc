@@ -151,6 +151,22 @@ Result<Page<Image>> QueryRunner::images(const ImageQuery& query) {
   return read_images(query, &manifests);
 }
 
+Result<TaggedImages> QueryRunner::tagged_images(const TaggedImageQuery& query) {
+  HANSA_RETURN_IF_ERROR(check_texts({query.tag_contains}));
+  HANSA_RETURN_IF_ERROR(check_sort(query.page.sort));
+  HANSA_TRY(const RepositoryEntry* entry, find_readable(query.repository));
+  HANSA_TRY(const FirstTags first, select_first_tags(*entry, summary_, budget_, query));
+  TaggedImages found{.page = {.items = {}, .total = first.matches.images}, .tag_count = first.matches.tags};
+  for (const TagId& id : first.tags) {
+    TaggedImage& one = found.page.items.emplace_back();
+    HANSA_TRY(const TagEntry tag, summary_.tag(id));
+    HANSA_TRY(one.image, ImageReader(connection_, *entry, query.detail, budget_).image(tag));
+    HANSA_RETURN_IF_ERROR(add_scans(one.image, query.detail));
+    HANSA_RETURN_IF_ERROR(summary_.read_tags(id.manifest, query.tag_contains, one));
+  }
+  return found;
+}
+
 Result<Totals> QueryRunner::totals() {
   ReadSet read_set = readable();
   note_truncated_entries(read_set);

@@ -44,6 +44,7 @@ class QueryRunner {
 
   Result<Page<Repository>> repositories(const RepositoryQuery& query);
   Result<Page<Image>> images(const ImageQuery& query);
+  Result<TaggedImages> tagged_images(const TaggedImageQuery& query);
   Result<Totals> totals();
   Result<Repository> repository(const std::string& name, const Detail& detail);
   Result<Image> image(const std::string& repository, const std::string& reference, const Detail& detail);

@@ -178,7 +178,10 @@ Result<void> RepositoryWriter::count_shown_tag(const TagRow& tag, const Manifest
     HANSA_RETURN_IF_ERROR(sql_.run("DELETE FROM image WHERE repository=?1 AND name=?2", entry_.name, tag.name));
   HANSA_TRY(const auto other, sql_.number("SELECT max(number) FROM image WHERE manifest=?1", root.id));
   if (sign > 0) HANSA_RETURN_IF_ERROR(insert_image(tag, tree, other.value_or(0) + 1));
-  if (!other) HANSA_RETURN_IF_ERROR(count_tree(tree, sign));
+  if (!other) {
+    add_signed(entry_.images, sign);
+    HANSA_RETURN_IF_ERROR(count_tree(tree, sign));
+  }
   return count_traits(tag.name, tree, sign);
 }
 

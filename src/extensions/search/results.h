@@ -200,6 +200,19 @@ struct Page {
   std::uint64_t total = 0;  // Matches on all pages.
 };
 
+// A manifest with those of its tags that match a query.
+struct TaggedImage {
+  Image image;                    // With the first of these tags in the order of the query.
+  std::vector<std::string> tags;  // At most max_listed_tags: `latest`, and then the shortest.
+  std::uint64_t tag_count = 0;
+  std::uint64_t other_tag_count = 0;  // Of its tags that do not match.
+};
+
+struct TaggedImages {
+  Page<TaggedImage> page;
+  std::uint64_t tag_count = 0;  // The matching tags on all pages.
+};
+
 struct AffectedImages {
   Page<Image> page;
   // Tags that are not listed but might be, because a platform lacks the result of a scan, and images without a tag that

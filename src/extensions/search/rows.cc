@@ -35,8 +35,7 @@ CREATE TABLE manifest(id INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, stamp IN
 CREATE INDEX manifest_subject ON manifest(subject, created, key, signs) WHERE subject IS NOT NULL;
 CREATE INDEX manifest_chain ON manifest(chain, fingerprint) WHERE chain IS NOT NULL;
 CREATE INDEX manifest_retry ON manifest(retry_due) WHERE retry_due IS NOT NULL;
-CREATE TABLE document(id INTEGER PRIMARY KEY, is_index INTEGER NOT NULL, digests TEXT NOT NULL, summary BLOB NOT NULL,
-  extras BLOB NOT NULL);
+CREATE TABLE document(id INTEGER PRIMARY KEY, digests TEXT NOT NULL, summary BLOB NOT NULL, extras BLOB NOT NULL);
 CREATE TABLE fingerprint(value INTEGER NOT NULL, manifest INTEGER NOT NULL, PRIMARY KEY(value, manifest)) WITHOUT ROWID;
 )sql";
 
@@ -230,9 +229,9 @@ Result<void> RowReader::find_by_digest(std::string_view text, const Found& found
   constexpr std::size_t fingerprint_digits = 2 * sizeof(Fingerprint);
   const std::size_t digits = leading_digits(text);
   const bool indexed = digits >= min_indexed_digits;
-  HANSA_TRY(auto read, connection_.prepare(indexed ? "SELECT d.id, d.is_index, d.digests FROM fingerprint f CROSS JOIN "
+  HANSA_TRY(auto read, connection_.prepare(indexed ? "SELECT d.id, d.digests FROM fingerprint f CROSS JOIN "
                                                      "document d ON d.id=f.manifest WHERE f.value BETWEEN ?1 AND ?2"
-                                                   : "SELECT id, is_index, digests FROM document"));
+                                                   : "SELECT id, digests FROM document"));
   if (indexed) {
     const Fingerprint first = fingerprint_of(text);
     const Fingerprint open_bits = digits < fingerprint_digits ? ~Fingerprint{0} >> (4 * digits) : 0;
@@ -240,9 +239,7 @@ Result<void> RowReader::find_by_digest(std::string_view text, const Found& found
   }
   const bool spans_digests = text.contains(' ');
   return for_each_row(read, [&](const Statement& row) {
-    const std::string_view digests = row.column_text(2);
-    const bool matches = row.column_int(1) != 0 ? digests == text : !spans_digests && digests.contains(text);
-    return found(matches ? row.column_int(0) : 0);
+    return found(!spans_digests && row.column_text(1).contains(text) ? row.column_int(0) : 0);
   });
 }
 
@@ -320,9 +317,9 @@ Result<ManifestId> RowWriter::insert_manifest(std::string_view repository, std::
   for (const Layer& layer : content.summary.layers) digests.append(" ").append(layer.digest);
   const std::string summary = encode(content.summary);
   const std::string extras = encode(content.extras);
-  HANSA_TRY(auto document, connection_.prepare("INSERT INTO document VALUES(?1, ?2, ?3, ?4, ?5)"));
-  document.bind(1, id).bind(2, std::int64_t{outline.is_index}).bind(3, digests);
-  HANSA_RETURN_IF_ERROR(document.bind(4, as_bytes(summary)).bind(5, as_bytes(extras)).run());
+  HANSA_TRY(auto document, connection_.prepare("INSERT INTO document VALUES(?1, ?2, ?3, ?4)"));
+  document.bind(1, id).bind(2, digests);
+  HANSA_RETURN_IF_ERROR(document.bind(3, as_bytes(summary)).bind(4, as_bytes(extras)).run());
   HANSA_RETURN_IF_ERROR(write_fingerprints("INSERT OR IGNORE INTO fingerprint VALUES(?1, ?2)", id, digest, outline));
   return id;
 }

@@ -112,8 +112,7 @@ class RowReader {
   // These pass the manifests of all repositories that match to `found`, and stop at its first error. They also call it
   // with 0 for a row that does not match, so that it can end a long search.
   using Found = std::function<Result<void>(ManifestId)>;
-  // Finds the indexes with the digest `text`, and the image manifests for which it is part of their own digest or of
-  // the digest of a blob.
+  // Finds the manifests for which `text` is part of their own digest or of the digest of a blob.
   Result<void> find_by_digest(std::string_view text, const Found& found);
   // Find the other manifests whose layers start with those of `image`, and those with whose layers `image` starts.
   Result<void> find_derived(const ManifestRow& image, const Found& found);

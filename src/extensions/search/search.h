@@ -33,6 +33,7 @@ namespace hansa::search {
 inline constexpr std::size_t max_text_bytes = 256;    // Of a search text and of each value of a filter.
 inline constexpr std::size_t max_filter_values = 64;  // In each list of a filter.
 inline constexpr std::size_t max_page_items = 10'000;
+inline constexpr std::size_t max_listed_tags = 8;                           // Of one TaggedImage.
 inline constexpr std::size_t max_merged_report_bytes = 64UL * 1024 * 1024;  // Of all platforms of an index, as stored.
 inline constexpr std::size_t max_result_bytes = 32UL * 1024 * 1024;         // Of the results of one session, in memory.
 
@@ -85,7 +86,7 @@ struct Detail {
 };
 
 struct RepositoryQuery {
-  std::string text = {};  // In lower case. Ranked against names by zot's rules. Empty matches every repository.
+  std::string text = {};  // In lower case. See rank_of(). Empty matches every repository.
   Filter filter = {};
   PageRequest page = {};
   Detail detail = {};
@@ -96,9 +97,17 @@ struct ImageQuery {
   std::string repository = {};    // An exact name. Empty means all repositories. An unknown one has no images.
   std::string tag_prefix = {};    // Case matters.
   std::string tag_contains = {};  // Case is ignored.
-  // The digest of the tag's manifest, or a part of the digest of an image manifest, its configuration or a layer.
+  // A part of the digest of the tag's manifest, or of an image manifest below it, its configuration or a layer.
   std::optional<std::string> digest = std::nullopt;
   Filter filter = {};
+  PageRequest page = {};
+  Detail detail = {};
+};
+
+// The manifests of one repository that have a matching tag. Each has the place of the first such tag in the order.
+struct TaggedImageQuery {
+  std::string repository = {};
+  std::string tag_contains = {};  // Case is ignored.
   PageRequest page = {};
   Detail detail = {};
 };
@@ -159,6 +168,7 @@ class Session {
   virtual io::Task<Result<Repository>> repository(std::string name, Detail detail) = 0;
   // `reference` is a tag or a digest. A digest may name any manifest, also a signature.
   virtual io::Task<Result<Image>> image(std::string repository, std::string reference, Detail detail) = 0;
+  virtual io::Task<Result<TaggedImages>> tagged_images(TaggedImageQuery query) = 0;
   virtual io::Task<Result<Page<Image>>> related(RelatedQuery query) = 0;
   // Lists the referrers of `digest` in the order of their pushes. The list is empty if the repository is unknown.
   virtual io::Task<Result<std::vector<Referrer>>> referrers(std::string repository, std::string digest) = 0;

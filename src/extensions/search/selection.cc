@@ -6,8 +6,10 @@
 #include <cstdint>
 #include <cstring>
 #include <limits>
+#include <ranges>
 #include <set>
 #include <span>
+#include <unordered_set>
 #include <utility>
 
 #include "extensions/search/image_tree.h"
@@ -231,9 +233,9 @@ SkippedChunks chunks_beyond_page(ChunkRange chunks, const ReadSet& readable, con
   return skipped;
 }
 
-// Every name that rank_of() accepts contains the last segment of the text.
+// Every name that rank_of() accepts contains the last segment of the text's last word.
 SkippedChunks chunks_without_text(ChunkRange chunks, std::string_view text, const std::vector<std::string>& described) {
-  const std::string_view part = last_segment(text);
+  const std::string_view part = last_segment(text.substr(text.rfind(' ') + 1));
   SkippedChunks skipped;
   for (const auto& chunk : chunks) {
     const std::string& names = chunk->summary().names;
@@ -261,6 +263,11 @@ std::optional<int> weighted_position(std::string_view part, std::string_view tex
   return position == std::string_view::npos ? std::nullopt : std::optional(static_cast<int>(position + 1) * weight);
 }
 
+bool contains_all_words(std::string_view name, std::string_view text) {
+  return std::ranges::all_of(std::views::split(text, ' '),
+                             [name](const auto& word) { return name.contains(std::string_view(word)); });
+}
+
 }  // namespace
 
 bool contains_ignoring_case(std::string_view text, std::string_view part) {
@@ -273,6 +280,8 @@ std::optional<int> rank_of(std::string_view text, std::string_view name) {
   constexpr int elsewhere = 100;
   if (text.empty()) return in_last_segment;
   if (text == name) return 0;
+  if (text.contains(' '))
+    return contains_all_words(name, text) ? std::optional(static_cast<int>(name.size())) : std::nullopt;
   const std::string_view last = last_segment(text);
   const std::string_view leading = text.substr(0, text.size() - last.size());
   if (name.starts_with(leading)) {
@@ -374,6 +383,29 @@ Result<Page<Match>> select_images(const Table& table, SummaryRows& rows, ReadSet
   HANSA_RETURN_IF_ERROR(readable.finish());  // Keeps the answers of the policy for the next try after a timeout.
   if (!visited) return visited.error();
   return std::move(page).finish(readable);
+}
+
+Result<FirstTags> select_first_tags(const RepositoryEntry& repository, SummaryRows& rows, Budget& budget,
+                                    const TaggedImageQuery& query) {
+  const PageRequest& page = query.page;
+  if (page.sort == Sort::stars)
+    return make_error(ErrorCode::invalid, Subject::request, "images cannot be sorted by stars");
+  FirstTags first{.tags = {}, .matches = {.tags = repository.tags, .images = repository.images}};
+  if (!query.tag_contains.empty()) {
+    HANSA_TRY(first.matches, rows.count_images(repository.name, query.tag_contains));
+  }
+  if (page.offset >= first.matches.images || page.limit == 0U) return first;
+  const auto count =
+      std::min<std::size_t>(first.matches.images - page.offset, page.limit.value_or(first.matches.images));
+  HANSA_RETURN_IF_ERROR(check_page_size(count));
+  std::unordered_set<ManifestId> seen;
+  const auto add = [&](TagId tag) -> Result<bool> {
+    HANSA_RETURN_IF_ERROR(budget.spend());
+    if (seen.insert(tag.manifest).second && seen.size() > page.offset) first.tags.push_back(tag);
+    return first.tags.size() < count;
+  };
+  HANSA_RETURN_IF_ERROR(rows.visit_sorted_tags(repository.name, page.sort, query.tag_contains, add));
+  return first;
 }
 
 Result<Totals> count_totals(const Table& table, ReadSet& readable) {

@@ -19,7 +19,8 @@
 namespace hansa::search {
 
 inline constexpr std::size_t max_listed_platforms = 256;  // In Totals. Pushes can invent any number of platforms.
-// Returns zot's rank of a repository's name for a search text, or nullopt if it does not match. Lower is better.
+// Returns zot's rank of a repository's name for a search text, or nullopt if it does not match. Lower is better. A text
+// of several words matches the names that contain all of them, the shortest first.
 std::optional<int> rank_of(std::string_view text, std::string_view name);
 
 inline constexpr int rank_of_description = 100'000;         // After every match of a name.
@@ -70,6 +71,13 @@ Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, c
 // Also fails like `rows` and `budget`.
 Result<Page<Match>> select_images(const Table& table, SummaryRows& rows, ReadSet& readable, Budget& budget,
                                   const ImageQuery& query, const ManifestSet* manifests);
+struct FirstTags {
+  std::vector<TagId> tags;  // For each manifest of the page, its first matching tag.
+  TagCounts matches;        // On all pages.
+};
+// The caller has checked the permission. Also fails like `rows` and `budget`.
+Result<FirstTags> select_first_tags(const RepositoryEntry& repository, SummaryRows& rows, Budget& budget,
+                                    const TaggedImageQuery& query);
 Result<Totals> count_totals(const Table& table, ReadSet& readable);
 
 }  // namespace hansa::search

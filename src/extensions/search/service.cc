@@ -116,6 +116,9 @@ class IndexSession final : public Session {
   io::Task<Result<Page<Image>>> images(ImageQuery query) override {
     return run(&QueryRunner::images, std::move(query));
   }
+  io::Task<Result<TaggedImages>> tagged_images(TaggedImageQuery query) override {
+    return run(&QueryRunner::tagged_images, std::move(query));
+  }
   io::Task<Result<Totals>> totals() override { return run(&QueryRunner::totals); }
   io::Task<Result<Repository>> repository(std::string name, Detail detail) override {
     return run(&QueryRunner::repository, std::move(name), detail);

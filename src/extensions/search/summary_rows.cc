@@ -157,6 +157,49 @@ Result<std::vector<TagId>> SummaryRows::sorted_tags(std::string_view repository,
   return ids;
 }
 
+Result<TagCounts> SummaryRows::count_images(std::string_view repository, std::string_view part) {
+  TagCounts counts;
+  const auto read = [&counts](const Sql::Row& row) -> Result<void> {
+    counts = {static_cast<std::uint64_t>(row.column_int(0)), static_cast<std::uint64_t>(row.column_int(1))};
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(sql_.each(
+      "SELECT count(*), count(DISTINCT manifest) FROM image WHERE repository=?1 AND name LIKE '%'||?2||'%' ESCAPE '!'",
+      read, repository, like_literal(part)));
+  return counts;
+}
+
+Result<void> SummaryRows::visit_sorted_tags(std::string_view repository, Sort sort, std::string_view part,
+                                            const std::function<Result<bool>(TagId)>& visit) {
+  const std::string literal = like_literal(part);
+  HANSA_TRY(auto read, sql_.connection().prepare("SELECT manifest, number FROM image WHERE repository=?1 AND name LIKE "
+                                                 "'%'||?2||'%' ESCAPE '!' ORDER BY " +
+                                                 order_clause(sort)));
+  read.bind(1, repository).bind(2, literal);
+  while (true) {
+    HANSA_TRY(const bool found, read.step());
+    if (!found) return {};
+    HANSA_TRY(const bool more, visit({read.column_int(0), read.column_int(1)}));
+    if (!more) return {};
+  }
+}
+
+Result<void> SummaryRows::read_tags(ManifestId manifest, std::string_view part, TaggedImage& image) {
+  const std::string literal = like_literal(part);
+  const auto count = [&image](const Sql::Row& row) -> Result<void> {
+    image.tag_count = static_cast<std::uint64_t>(row.column_int(1));
+    image.other_tag_count = static_cast<std::uint64_t>(row.column_int(0)) - image.tag_count;
+    return {};
+  };
+  HANSA_RETURN_IF_ERROR(
+      sql_.each("SELECT count(*), sum(name LIKE '%'||?2||'%' ESCAPE '!') FROM image WHERE manifest=?1", count, manifest,
+                literal));
+  HANSA_TRY(image.tags, sql_.texts("SELECT name FROM image WHERE manifest=?1 AND name LIKE '%'||?2||'%' ESCAPE '!' "
+                                   "ORDER BY name<>'latest', length(name), name LIMIT ?3",
+                                   manifest, literal, max_listed_tags));
+  return {};
+}
+
 Result<bool> SummaryRows::is_rare(std::string_view part, std::uint64_t limit) {
   if (part.size() < min_indexed_part) return false;
   HANSA_TRY(const auto beyond, sql_.number("SELECT rowid FROM tag_gram WHERE tag_gram MATCH ?1 LIMIT 1 OFFSET ?2",

@@ -38,6 +38,11 @@ struct ManifestState {
   std::uint64_t uses = 0;  // How often it is a leaf of a tagged manifest, which may be itself.
 };
 
+struct TagCounts {
+  std::uint64_t tags = 0;
+  std::uint64_t images = 0;  // The manifests that have these tags.
+};
+
 class SummaryRows {
  public:
   explicit SummaryRows(meta::sqlite::Connection& connection) : sql_(connection) {}
@@ -56,6 +61,12 @@ class SummaryRows {
   // Stops after `offset + limit` matches. REQUIRES: `sort` is not Sort::stars.
   Result<std::vector<TagId>> sorted_tags(std::string_view repository, Sort sort, std::size_t offset, std::size_t limit,
                                          std::string_view part = {});
+  // The next three concern the same tags.
+  Result<TagCounts> count_images(std::string_view repository, std::string_view part);
+  // Visits them in the order `sort` while `visit` returns true. REQUIRES: `sort` is not Sort::stars.
+  Result<void> visit_sorted_tags(std::string_view repository, Sort sort, std::string_view part,
+                                 const std::function<Result<bool>(TagId)>& visit);
+  Result<void> read_tags(ManifestId manifest, std::string_view part, TaggedImage& image);  // Sets all but `image`.
   // Returns true if an index shows that at most `limit` tags of all repositories contain `part`.
   Result<bool> is_rare(std::string_view part, std::uint64_t limit);
   // Visits tags in the order of their repositories and names.

@@ -82,9 +82,10 @@ class TagCache;
 
 struct RepositoryEntry {
   std::string name;
-  std::uint32_t id = 0;    // A small number that is never used for another name in this process.
-  bool truncated = false;  // A limit has cut the leaves, the platforms or the vendors.
-  std::uint64_t tags = 0;  // Those that are not hidden.
+  std::uint32_t id = 0;      // A small number that is never used for another name in this process.
+  bool truncated = false;    // A limit has cut the leaves, the platforms or the vendors.
+  std::uint64_t tags = 0;    // Those that are not hidden.
+  std::uint64_t images = 0;  // The manifests that have such a tag.
   std::uint64_t manifests = 0;
   std::vector<PlatformEntry> platforms;
   Instant updated = unknown_time;

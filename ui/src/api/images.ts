@@ -49,12 +49,7 @@ export async function deleteImages(
 }
 
 /** Returns the tags of one image, or those of the comma-separated `names` that exist, in natural order. */
-export const fetchTagMarks = (filter: { repository: string; digest?: string; names?: string }, signal: AbortSignal) =>
-  requestJson<Answer<'describeTags'>>(withQuery('/v2/_hansa/tags', filter), { signal });
-
-/** Returns those of `names` that a rule keeps from being moved or deleted. */
-export async function fetchImmutable(repository: string, names: string[], signal: AbortSignal) {
-  if (names.length === 0) return [];
-  const { tags } = await fetchTagMarks({ repository, names: names.join(',') }, signal);
-  return tags.filter(({ immutable }) => immutable).map(({ name }) => name);
-}
+export const fetchTagMarks = (
+  filter: { repository: string; digest?: string; names?: string; checkPulls?: string },
+  signal: AbortSignal,
+) => requestJson<Answer<'describeTags'>>(withQuery('/v2/_hansa/tags', filter), { signal });

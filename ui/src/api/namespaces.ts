@@ -48,7 +48,7 @@ const previewTimeoutMs = 300_000;
 export const namespaceOf = (repository: string) => repository.split('/')[0]!;
 
 export const fetchNamespaces = (
-  filter: { prefix?: string; names?: string; member?: string; last?: string; n?: number },
+  filter: { prefix?: string; names?: string; member?: string; own?: string; last?: string; n?: number },
   signal: AbortSignal,
 ) => requestJson<NamespaceListing>(withQuery(namespacesPath, filter), { signal });
 

@@ -4335,6 +4335,8 @@ export interface operations {
                 digest?: string;
                 /** @description Separated by commas. Ignored with `digest`. */
                 names?: string;
+                /** @description Asks the pull rules about each tag. That counts as no pull and waits for no scan. */
+                checkPulls?: boolean;
             };
             header?: never;
             path?: never;
@@ -4353,6 +4355,10 @@ export interface operations {
                             name: string;
                             digest: string;
                             immutable: boolean;
+                            /** @description With `checkPulls`. Why a pull rule would refuse the caller's pull now. */
+                            blocked?: string;
+                            /** @description With `checkPulls`. Present if the rules reached no verdict within 5 seconds. */
+                            unchecked?: boolean;
                         }[];
                         truncated: boolean;
                     };
@@ -4573,6 +4579,8 @@ export interface operations {
                 member?: string;
                 /** @description The source of that user. */
                 source?: string;
+                /** @description Like `member`, for the caller. It omits those that an administrator sees without being a member. */
+                own?: boolean;
                 /** @description The start of the names. */
                 prefix?: string;
                 /** @description Only these names, separated by commas, in at most 6,500 bytes. */

@@ -253,6 +253,19 @@ export async function fetchNamespaceFigures(names: string[], signal: AbortSignal
   );
 }
 
+/** Returns the most recently updated repositories of at most `maxFigures` namespaces. */
+export async function fetchRecentIn(names: string[], limit: number, signal: AbortSignal) {
+  const fields = names.map(
+    (name, i) => `n${i}: GlobalSearch(query: "", filter: { Namespace: ${JSON.stringify(name)} },
+      requestedPage: { limit: ${limit}, sortBy: UPDATE_TIME }) { Repos { ${repositoryFields} } }`,
+  );
+  const found = await fieldsOf<{ Repos: RepositorySummary[] }>(`{ ${fields.join(' ')} }`, {}, signal);
+  return Object.values(found)
+    .flatMap(({ Repos }) => Repos.filter(({ TagCount }) => TagCount > 0))
+    .sort((a, b) => Date.parse(b.LastUpdated ?? '') - Date.parse(a.LastUpdated ?? ''))
+    .slice(0, limit);
+}
+
 export const fetchTags = (repository: string, text: string, page: PageRequest, signal: AbortSignal) =>
   graphql<Paginated<ImageSummary>>(
     `query ($repository: String!, $text: String, $page: PageInput) {

@@ -5,7 +5,8 @@ import { changedQuery, updateQuery, useLocation } from '../lib/router';
 import { Icon } from './Icon';
 
 const maxPageNumber = 1_000_000;
-const pageSizes = [25, 50, 100];
+export const defaultPageSize = 25;
+const pageSizes = [defaultPageSize, 50, 100];
 /** The links to this many pages before and after the current one are shown. */
 const nearbyPages = 2;
 
@@ -27,7 +28,7 @@ export function usePaging(limit: number, parameter = 'page'): Paging {
 /** Like usePaging(), with the page size in the query parameter "size". */
 export function useResizablePaging(): Paging {
   const wanted = Number(useLocation().query.get('size'));
-  return { ...usePaging(pageSizes.includes(wanted) ? wanted : pageSizes[0]!), sizes: pageSizes };
+  return { ...usePaging(pageSizes.includes(wanted) ? wanted : defaultPageSize), sizes: pageSizes };
 }
 
 /** Returns the first page, the last one and those near `current`. Null stands for several omitted pages. */

@@ -10,6 +10,7 @@ export const paths = {
   activity: (values: QueryValues = {}) => withQuery('/activity', values),
   vulnerability: (id: string) => `/explore/cve/${encodeURIComponent(id)}`,
   compare: (repository: string, from?: string, to?: string) => withQuery(`/compare/${repository}`, { from, to }),
+  guide: (name = 'use-the-web-ui') => `/about/guides/${name}`,
   login: (next: string) => withQuery('/login', { next: next === '/' ? '' : next }),
   namespace: (name: string, section = '') => `/namespaces/${name}${section && `/${section}`}`,
   namespaces: '/namespaces',

@@ -8,9 +8,11 @@ import { useTitle } from '../lib/hooks';
 
 const searches = new Map([
   ['api', 'Repositories whose name contains “api”'],
+  ['team api', 'Repositories whose name contains both words'],
   ['team/api:1.', 'Tags of team/api that start with “1.”'],
   [':rc', 'Tags of all repositories that contain “rc”'],
   ['sha256:3f1a', 'Tags whose manifest, configuration or a layer has this digest'],
+  ['81946312b6a9', 'The same for seven or more digits, unless a repository matches'],
   ['CVE-2024-3094', 'Tags that have this vulnerability'],
 ]);
 const keys = new Map([

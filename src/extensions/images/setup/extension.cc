@@ -19,7 +19,7 @@ class ImagesExtension final : public Extension {
     const node::Components& parts = host_.node.components();
     parts.hooks.add(deleted_children_);
     const images::Ports ports{host_.node.catalog(), parts.hooks, host_.services.get<history::Service*>(),
-                              parts.maintenance};
+                              parts.maintenance, *host_.services.get<policy::PullPolicy*>()};
     std::ranges::move(images::routes(ports), std::back_inserter(endpoints.routes));
     inner_status_ = std::exchange(endpoints.status, [this] { return cluster_status(); });
     return {};

@@ -41,7 +41,7 @@ class PolicyExtension final : public Extension {
 
   policy::CurrentSettings& settings_;
   node::Node& node_;
-  const TypeMap& services_;
+  TypeMap& services_;
   bool scans_ = false;
   bool has_write_hooks_ = false;
   policy::Lint lint_;
@@ -66,6 +66,7 @@ Result<void> PolicyExtension::start(const config::Config& config, Endpoints& end
                                                   .hooks = node_.components().hooks,
                                                   .log = node_.components().ports.log,
                                                   .verifier = services_.get<trust::Verifier*>()});
+  services_.set<policy::PullPolicy*>(&*pulls_);
   add_metrics(endpoints.metrics);
   add_needed_hooks();
   return {};

@@ -150,6 +150,19 @@ Result<GlobalQuery> global_query(const graphql::Field& field) {
   return GlobalQuery(std::move(images));
 }
 
+std::optional<hansa::search::ImageQuery> as_digest_query(const hansa::search::RepositoryQuery& query) {
+  constexpr std::size_t min_digits = 7;  // Fewer match some digest of a large registry by chance.
+  constexpr std::size_t max_digits = 64;
+  const std::string& text = query.text;
+  const Filter& filter = query.filter;
+  const bool is_hex = text.find_first_not_of("0123456789abcdef") == std::string::npos;
+  const bool needs_repositories = query.page.sort == Sort::stars || !filter.name_space.empty() ||
+                                  filter.starred.has_value() || filter.bookmarked.has_value();
+  if (!is_hex || text.size() < min_digits || text.size() > max_digits || needs_repositories) return std::nullopt;
+  return hansa::search::ImageQuery{
+      .digest = "sha256:" + text, .filter = filter, .page = query.page, .detail = query.detail};
+}
+
 Result<hansa::search::RelatedQuery> related_query(const graphql::Field& field, hansa::search::Relation relation) {
   HANSA_TRY(ImageName name, parse_image_name(field.arguments["image"].text));
   HANSA_TRY(const PageRequest page, page_of(field, Sort::updated, "images"));

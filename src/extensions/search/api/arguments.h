@@ -2,6 +2,7 @@
 // All functions are pure. They fail with ErrorCode::invalid.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -22,6 +23,8 @@ Result<hansa::search::ImageQuery> image_query(const graphql::Field& field, hansa
 // Reads the arguments of GlobalSearch. The form of the text decides what is searched.
 using GlobalQuery = std::variant<hansa::search::RepositoryQuery, hansa::search::ImageQuery>;
 Result<GlobalQuery> global_query(const graphql::Field& field);
+// Returns the search for images that `query` may also mean, if its text looks like a digest without "sha256:".
+std::optional<hansa::search::ImageQuery> as_digest_query(const hansa::search::RepositoryQuery& query);
 
 // Reads the arguments of BaseImageList or DerivedImageList.
 Result<hansa::search::RelatedQuery> related_query(const graphql::Field& field, hansa::search::Relation relation);

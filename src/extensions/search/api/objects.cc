@@ -179,6 +179,24 @@ Output image_output(const results::Image& image, const auth::Access& caller) {
   });
 }
 
+Output tagged_images_output(const results::TaggedImages& found, const auth::Access& caller) {
+  const auto item_output = [&caller](const results::TaggedImage& tagged) {
+    return object([&tagged, &caller](std::string_view field) -> Output {
+      if (field == "Image") return image_output(tagged.image, caller);
+      if (field == "Tags") return list(tagged.tags, [](const std::string& tag) { return Output(tag); });
+      if (field == "TagCount") return tagged.tag_count;
+      if (field == "OtherTagCount") return tagged.other_tag_count;
+      return unresolved(field);
+    });
+  };
+  return object([&found, item_output](std::string_view field) -> Output {
+    if (field == "Page") return page_info_output(found.page.total, found.page.items.size());
+    if (field == "TagCount") return found.tag_count;
+    if (field == "Results") return list(found.page.items, item_output);
+    return unresolved(field);
+  });
+}
+
 Output referrer_output(const results::Referrer& referrer) {
   return object([&](std::string_view field) -> Output {
     if (field == "MediaType") return referrer.media_type;

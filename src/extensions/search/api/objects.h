@@ -16,6 +16,7 @@ graphql::Output repository_output(const hansa::search::Repository& repository, c
 graphql::Output image_output(const hansa::search::Image& image, const auth::Access& caller);
 graphql::Output referrer_output(const hansa::search::Referrer& referrer);
 graphql::Output catalog_output(const hansa::search::Totals& totals, const hansa::search::Status& status);
+graphql::Output tagged_images_output(const hansa::search::TaggedImages& found, const auth::Access& caller);
 graphql::Output page_info_output(std::uint64_t total, std::size_t count);
 
 }  // namespace hansa::api::search

@@ -100,6 +100,7 @@ io::Task<Result<Output>> Queries::resolve(const Field& field) {
   if (name == "Repository") co_return co_await repository(field);
   if (name == "ExpandedRepoInfo") co_return co_await expanded_repository(field);
   if (name == "Image") co_return co_await image(field);
+  if (name == "TaggedImages") co_return co_await list_tagged_images(field);
   if (name == "Referrers") co_return co_await referrers(field);
   if (name == "BaseImageList" || name == "DerivedImageList") co_return co_await list_related(field);
   if (name == "ImageList" || name == "ImageListForDigest" || name == "Tags") co_return co_await list_images(field);
@@ -129,8 +130,20 @@ Queries::Answer Queries::list_images(const Field& field) {
   query.repository = field.arguments["repo"].text;
   query.tag_contains = field.arguments["query"].text;
   if (const graphql::Value* digest = field.arguments.find("id")) query.digest = digest->text;
+  if (const std::string& digest = field.arguments["digest"].text; !digest.empty()) query.digest = digest;
   HANSA_CO_TRY(auto page, co_await session_->images(std::move(query)));
   co_return page_output(keep(std::move(page)), caller_);
+}
+
+Queries::Answer Queries::list_tagged_images(const Field& field) {
+  HANSA_CO_TRY(const auto images, image_query(field, Sort::updated));
+  hansa::search::TaggedImageQuery query{.repository = field.arguments["repo"].text,
+                                        .tag_contains = field.arguments["query"].text,
+                                        .page = images.page,
+                                        .detail = images.detail};
+  auto found = co_await session_->tagged_images(std::move(query));
+  if (!found && !is_missing_or_hidden(found.error())) co_return std::move(found).error();
+  co_return tagged_images_output(keep(std::move(found).value_or(hansa::search::TaggedImages{})), caller_);
 }
 
 Queries::Answer Queries::list_related(const Field& field) {
@@ -163,7 +176,12 @@ Queries::Answer Queries::global_search(const Field& field) {
     HANSA_CO_TRY(auto page, co_await session_->images(std::move(*images)));
     co_return page_output(keep(std::move(page)), caller_, "Images");
   }
-  HANSA_CO_TRY(auto page, co_await session_->repositories(std::get<hansa::search::RepositoryQuery>(std::move(query))));
+  const auto& repositories = std::get<hansa::search::RepositoryQuery>(query);
+  HANSA_CO_TRY(auto page, co_await session_->repositories(repositories));
+  if (auto by_digest = as_digest_query(repositories); by_digest && page.total == 0) {
+    HANSA_CO_TRY(auto images, co_await session_->images(*std::move(by_digest)));
+    if (images.total > 0) co_return page_output(keep(std::move(images)), caller_, "Images");
+  }
   co_return page_output(keep(std::move(page)), caller_, "Repos");
 }
 

@@ -40,6 +40,7 @@ class Queries {
 
   Answer list_repositories(const graphql::Field& field);
   Answer list_images(const graphql::Field& field);
+  Answer list_tagged_images(const graphql::Field& field);
   Answer list_related(const graphql::Field& field);
   Answer list_affected(const graphql::Field& field);
   Answer vulnerabilities(const graphql::Field& field);

@@ -29,6 +29,8 @@ class SignatureVerdicts {
   // These note the signed images in a result, which must exist until fill() or clear().
   void collect(hansa::search::Image& image);
   void collect(hansa::search::Repository& repository);
+  void collect(hansa::search::TaggedImage& tagged) { collect(tagged.image); }
+  void collect(hansa::search::TaggedImages& found) { collect(found.page); }
   template <class Item>
   void collect(hansa::search::Page<Item>& page) {
     for (Item& item : page.items) collect(item);

@@ -1,6 +1,7 @@
 """Tests zot's extension endpoints on one node: the GraphQL API, mgmt, userprefs and discovery."""
 
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -37,6 +38,8 @@ def every_query(server, repository, image, digest, user=None):
             f'ImageList(repo: ""){images}',
             f'ImageList(repo: "{repository}"){images}',
             f'Tags(repo: "{repository}"){images}',
+            f'Tags(repo: "{repository}", digest: "{digest}"){images}',
+            f'TaggedImages(repo: "{repository}"){fields["TaggedImagesResult"]}',
             f'ImageListForDigest(id: "{digest}"){images}',
             f'Image(image: "{image}"){fields["ImageSummary"]}',
             f'Image(image: "{repository}@{digest}"){fields["ImageSummary"]}',
@@ -50,7 +53,7 @@ def every_query(server, repository, image, digest, user=None):
             f'StarredRepos{repositories}',
             f'BookmarkedRepos{repositories}',
             f'RepoListWithNewestImage(requestedPage: {{limit: 2, offset: 1}}){repositories}',
-            *(f'GlobalSearch(query: "{text}"){found}' for text in ('', repository, image, ':v', digest)),
+            *(f'GlobalSearch(query: "{text}"){found}' for text in ('', repository, image, ':v', digest, digest[7:19])),
         ]
     ]
 
@@ -93,6 +96,39 @@ class Queries(unittest.TestCase):
             {query[1:].replace(' ', '(').split('(')[0] for query in queries},
             {field['name'] for field in served if 'CVE' not in field['name']},
         )
+
+    def test_short_digests_are_found_with_and_without_their_algorithm(self):
+        for name in ('base/alpine:3.20', 'base/alpine:3.19'):  # An index and an image.
+            digest = self.pushed[name]['digest']
+            for text in (digest[:19], digest[7:19], digest[7:14].upper(), digest[7:]):
+                self.assertEqual(self.images(f'GlobalSearch(query: "{text}")', 'Images'), [name], text)
+            self.assertEqual(self.images(f'GlobalSearch(query: "{digest[7:13]}")', 'Images'), [])
+        self.assertEqual(self.repositories('query: "0123456789ab"'), [])
+
+    def test_several_words_find_the_names_that_contain_all_of_them(self):
+        for text in ('team app', 'app  TEAM', 'eam/ pp'):
+            self.assertEqual(self.repositories(f'query: "{text}"'), ['team/app'], text)
+        self.assertEqual(self.repositories('query: "team alpine"'), [])
+
+    def test_tagged_images_are_the_tags_grouped_by_their_digests(self):
+        for repository in search_catalog.REPOSITORIES:
+            for order, text in itertools.product(('PUSH_TIME', 'NATURAL_DSC', 'SIZE'), ('', 'T')):
+                arguments = f'repo: "{repository}", query: "{text}", requestedPage: {{sortBy: {order}'
+                groups = {}
+                for tag in self.data(f'Tags({arguments}}}) {{Results {{Tag Digest}}}}')['Results']:
+                    groups.setdefault(tag['Digest'], set()).add(tag['Tag'])
+                for offset in range(len(groups) + 1):
+                    found = self.data(
+                        f'TaggedImages({arguments}, offset: {offset}, limit: 2}}) '
+                        '{Page {TotalCount} TagCount Results {Tags Image {Digest}}}'
+                    )
+                    self.assertEqual(
+                        [(one['Image']['Digest'], set(one['Tags'])) for one in found['Results']],
+                        list(groups.items())[offset : offset + 2],
+                    )
+                    self.assertEqual(
+                        (found['Page']['TotalCount'], found['TagCount']), (len(groups), sum(map(len, groups.values())))
+                    )
 
     def test_image_has_the_values_of_its_manifest_and_configuration(self):
         image = self.data(f'Image(image: "team/app:v2"){search_catalog.all_fields(self.server)["ImageSummary"]}')

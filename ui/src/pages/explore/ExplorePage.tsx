@@ -75,7 +75,10 @@ export function ExplorePage() {
       </div>
       <IndexNotice catalog={catalog.data} />
       <div class="with-filters">
-        <Filters platforms={catalog.data?.Platforms ?? []} findsImages={findsImages} />
+        <Filters
+          platforms={catalog.data?.Platforms ?? []}
+          findsImages={findsImages || Boolean(results.data?.images.length)}
+        />
         <div class="card" aria-busy={results.loading}>
           <div class="toolbar">
             <FilterField label="Search" placeholder="name, name:tag, :tag or sha256:…" />

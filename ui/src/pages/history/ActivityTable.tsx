@@ -3,8 +3,10 @@ import { Link } from 'wouter-preact';
 import type { ActivityEntry, TagChange } from '../../api/history';
 import { Table, Time } from '../../components/display';
 import { EmptyState } from '../../components/states';
+import { WithCode } from '../../components/WithCode';
 import { shortDigest } from '../../lib/format';
 import { paths } from '../../lib/paths';
+import { changeText, objectText } from '../../model/activity';
 
 const maxShownTags = 5;
 
@@ -30,6 +32,27 @@ function Author({ entry: { user, method, credential } }: { entry: ActivityEntry 
 const DigestOrNone = ({ digest }: { digest: string | null }) =>
   digest ? <code title={digest}>{shortDigest(digest)}</code> : <span class="quiet">none</span>;
 
+function Detail({ entry }: { entry: ActivityEntry }) {
+  const { lines, before } = changeText(entry);
+  const paragraphs = (texts: string[]) =>
+    texts.map((text, i) => (
+      <p key={i}>
+        <WithCode text={text} />
+      </p>
+    ));
+  return (
+    <>
+      {paragraphs(lines)}
+      {before && (
+        <details class="quiet">
+          <summary>Before</summary>
+          {paragraphs(before)}
+        </details>
+      )}
+    </>
+  );
+}
+
 function Subject({ entry, change, withScope }: { entry: ActivityEntry; change?: TagChange; withScope: boolean }) {
   if (!change) {
     return (
@@ -37,7 +60,7 @@ function Subject({ entry, change, withScope }: { entry: ActivityEntry; change?: 
         {entry.action === 'purge' && entry.object.includes(':') ? (
           <DigestOrNone digest={entry.object} />
         ) : (
-          entry.object || entry.scope
+          objectText(entry) || entry.scope
         )}
         {withScope && entry.object && entry.scope && <span class="detail">{entry.scope}</span>}
       </>
@@ -71,7 +94,7 @@ export function ActivityTable({ entries, withScope, actions }: ActivityTableProp
     (entry.changes.length > 0 ? entry.changes : [undefined]).map((change, i) => ({ entry, change, i })),
   );
   return (
-    <Table label="Table of changes">
+    <Table label="Table of changes" id="changes">
       <thead>
         <tr>
           <th scope="col">What</th>
@@ -85,19 +108,21 @@ export function ActivityTable({ entries, withScope, actions }: ActivityTableProp
       <tbody>
         {rows.map(({ entry, change, i }) => (
           <tr key={`${entry.id}/${i}`}>
-            <th scope="row" class="free-text">
+            <th scope="row">
               <Subject entry={entry} change={change} withScope={withScope} />
             </th>
-            <td>{entry.action.replaceAll('_', ' ')}</td>
+            <td class="action">{entry.action.replaceAll('_', ' ')}</td>
             {change ? (
-              <td>
+              <td class="what-changed">
                 <DigestOrNone digest={change.from} /> → <DigestOrNone digest={change.to} />{' '}
                 {change.kept && <span class="badge good">old image kept</span>}
               </td>
             ) : (
-              <td class="free-text">{entry.detail}</td>
+              <td class="what-changed">
+                <Detail entry={entry} />
+              </td>
             )}
-            <td>
+            <td class="author">
               <Author entry={entry} />
             </td>
             <td class="quiet">

@@ -2,16 +2,15 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { fetchActivity, type ActivityEntry, type RepositoryHistory, type TagChange } from '../../api/history';
-import { RepositoryName } from '../../components/display';
 import { Icon } from '../../components/Icon';
-import { Async } from '../../components/states';
+import { Async, Loading } from '../../components/states';
 import { daysText, shortDigest } from '../../lib/format';
 import { useTitle } from '../../lib/hooks';
 import { useQuery } from '../../lib/query';
 import { useLocation } from '../../lib/router';
+import { RepositoryHead, useRepository } from '../repository/RepositoryHead';
 import { ActivityLog } from './ActivityLog';
 import { PurgeDialog } from './PurgeDialog';
-import { RepositoryTabs } from './RepositoryTabs';
 import { ImageRestoreDialog, PointInTimeDialog } from './RestoreDialog';
 import { UntaggedList } from './UntaggedList';
 
@@ -79,6 +78,7 @@ function HistoryView({ repository, rights, untagged }: ViewProps) {
   );
   return (
     <>
+      <p class="quiet">{keptText(rights)}</p>
       {untagged ? (
         <UntaggedList
           repository={repository}
@@ -98,18 +98,12 @@ export function HistoryPage({ repository }: { repository: string }) {
     ['history', repository],
     async (signal) => (await fetchActivity({ repository, n: '1' }, signal)).repository!,
   );
+  const summary = useRepository(repository);
   useTitle(`History of ${repository}`);
+  if (summary.loading) return <Loading />;
   return (
     <>
-      <div class="page-head">
-        <div>
-          <h1>
-            <RepositoryName name={repository} />
-          </h1>
-          {rights.data && <p class="subtitle">{keptText(rights.data)}</p>}
-        </div>
-      </div>
-      <RepositoryTabs name={repository} current={untagged ? 'untagged' : 'history'} />
+      <RepositoryHead name={repository} repository={summary.data} current={untagged ? 'untagged' : 'history'} />
       <Async query={rights}>
         {(found) => <HistoryView repository={repository} rights={found} untagged={untagged} />}
       </Async>

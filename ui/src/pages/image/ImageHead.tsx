@@ -32,7 +32,7 @@ function Actions({
   const onDeleted = () => navigate(paths.repository(repository), { replace: true });
   const remove = () =>
     tag
-      ? open(DeleteTagsDialog, { repository, tags: [tag], onDeleted })
+      ? open(DeleteTagsDialog, { repository, selection: { names: [tag] }, onDeleted })
       : open(DeletionDialog, { scope: { repository, digest }, onDeleted });
   return (
     <>

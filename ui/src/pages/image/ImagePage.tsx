@@ -34,7 +34,9 @@ function ImageView({ reference, target }: { reference: Reference; target: Target
     <>
       <ImageHead reference={reference} target={target} kind={kind} />
       {refusal && <Notice tone="warn">{sentence(refusal)}</Notice>}
-      <PullCommand content={content} reference={reference} digest={target.manifest.digest} />
+      {!target.manifest.refusal && (
+        <PullCommand content={content} reference={reference} digest={target.manifest.digest} />
+      )}
       <PlatformPicker target={target} current={child} />
       <Async query={variant}>
         {(loaded) => {

@@ -107,7 +107,7 @@ export function PolicyDialog({ namespace, index, onClose }: NamespaceDialogProps
       ))}
       <p class="detail">
         {rules.length > 0
-          ? 'A tag belongs to the first rule whose kinds and regular expressions match it. If there is none, it is removed, unless no rule is for its kind. It is kept if any number or time (30d, 12h) of that rule keeps it, or if the rule has none.'
+          ? 'The first rule that matches a tag decides. It keeps the tag if any of its numbers or times (30d, 12h) does, and a rule without them keeps all its tags. Tags that match no rule are removed. Kinds of artifacts that no rule covers keep all their tags.'
           : 'Without a rule, all tags are kept.'}
       </p>
       <div class="actions spread">

@@ -40,7 +40,7 @@ function DescribeDialog({ repository, onClose }: { repository: DescribedReposito
     return `Saved the description of ${repository.name}.`;
   }
   return (
-    <FormDialog title={`Describe ${repository.name}`} verb="Save" action={action} onClose={onClose}>
+    <FormDialog title={`Description of ${repository.name}`} verb="Save" action={action} onClose={onClose}>
       <Field
         name="description"
         label="Description"
@@ -88,7 +88,7 @@ function RepositoryTable({ repositories, namespace }: SectionProps & { repositor
         </td>
         {mayDescribe && (
           <td class="control">
-            <RowButton verb="Describe" object={Name} onClick={() => describe(Name)} />
+            <RowButton verb="Edit description" object={`of ${Name}`} onClick={() => describe(Name)} />
           </td>
         )}
       </tr>

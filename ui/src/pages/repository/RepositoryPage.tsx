@@ -1,26 +1,20 @@
 import { useState } from 'preact/hooks';
 import { Link, Redirect } from 'wouter-preact';
-import { fetchDescription, fetchNamespace, namespaceOf, type Namespace } from '../../api/namespaces';
-import { fetchRepository, fetchTags, type ImageSummary, type Repository } from '../../api/search';
-import { CacheBadge } from '../../components/CacheBadge';
+import type { Namespace } from '../../api/namespaces';
+import type { Repository } from '../../api/search';
 import { DeletionDialog } from '../../components/DeletionDialog';
-import { Card, Fact, KindEmblem, Platforms, RepositoryName, Time } from '../../components/display';
+import { Card, Fact, Platforms, Time } from '../../components/display';
 import { Markdown } from '../../components/Markdown';
-import { PullCommand } from '../../components/PullCommand';
 import { Async } from '../../components/states';
 import { TextOrLink } from '../../components/TextOrLink';
-import { VisibilityBadge } from '../../components/VisibilityBadge';
-import { numberText, partsOfDescription, sizeText } from '../../lib/format';
+import { numberText, sizeText } from '../../lib/format';
 import { useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
-import { useQuery } from '../../lib/query';
 import { navigate } from '../../lib/router';
-import { hasLogins, useViewer } from '../../lib/viewer';
 import { platformNames } from '../../model/manifest';
 import { parseZotReference } from '../../model/reference';
-import { RepositoryTabs } from '../history/RepositoryTabs';
 import { NotFoundPage } from '../NotFoundPage';
-import { Marks } from './Marks';
+import { RepositoryHead, useOwnership, useRepository } from './RepositoryHead';
 import { TagList } from './TagList';
 
 const maxPlatforms = 12;
@@ -36,8 +30,11 @@ function About({ repository, namespace }: { repository: Repository; namespace?: 
     Authors: newest?.Authors,
   };
   return (
-    <Card title="About">
-      <dl class="facts card-body">
+    <Card
+      title="About"
+      aside={repository.Permissions.Delete && <DeleteButton repository={repository.Name} namespace={namespace} />}
+    >
+      <dl class="facts repository-facts card-body">
         {namespace && (
           <Fact name="Namespace">
             <Link to={paths.namespace(namespace.name)}>{namespace.name}</Link>
@@ -90,52 +87,19 @@ function DeleteButton({ repository, namespace }: { repository: string; namespace
   );
 }
 
-function RepositoryView({ repository, lastPushed }: { repository: Repository; lastPushed?: ImageSummary }) {
-  const newest = repository.NewestImage;
-  const viewer = useViewer();
-  // The request fails for a repository outside the namespaces, and the page is complete without it.
-  const described = useQuery(['description', repository.Name], async (signal) =>
-    hasLogins(viewer) ? fetchDescription(repository.Name, signal) : null,
-  ).data;
-  const namespace =
-    useQuery(['namespace of', described?.name], async (signal) =>
-      described ? fetchNamespace(namespaceOf(described.name), signal) : null,
-    ).data ?? undefined;
-  const { summary, markdown } = partsOfDescription(described?.description);
-  const description = summary || newest?.Description;
+function RepositoryView({ repository }: { repository: Repository }) {
+  const { namespace, markdown } = useOwnership(repository.Name);
   useTitle(repository.Name);
   return (
     <>
-      <div class="page-head">
-        <KindEmblem kind={newest?.Kind} />
-        <div>
-          <h1>
-            <RepositoryName name={repository.Name} />
-          </h1>
-          {description && <p class="subtitle">{description}</p>}
-        </div>
-        <CacheBadge upstream={repository.CacheOf} />
-        {namespace && <VisibilityBadge visibility={namespace.visibility} />}
-        <Marks repository={repository} />
-      </div>
-      {lastPushed && (
-        <PullCommand content={lastPushed} reference={{ repository: repository.Name, tag: lastPushed.Tag }} />
+      <RepositoryHead name={repository.Name} repository={repository} current="tags" />
+      <TagList repository={repository.Name} mayDelete={repository.Permissions.Delete} />
+      <About repository={repository} namespace={namespace} />
+      {markdown && (
+        <Card title="Description">
+          <Markdown text={markdown} />
+        </Card>
       )}
-      <RepositoryTabs name={repository.Name} current="tags" />
-      <div class="with-sidebar narrow">
-        <div class="stack">
-          <TagList repository={repository.Name} mayDelete={repository.Permissions.Delete} />
-          {markdown && (
-            <Card title="Description">
-              <Markdown text={markdown} />
-            </Card>
-          )}
-        </div>
-        <div class="stack">
-          <About repository={repository} namespace={namespace} />
-          {repository.Permissions.Delete && <DeleteButton repository={repository.Name} namespace={namespace} />}
-        </div>
-      </div>
     </>
   );
 }
@@ -146,15 +110,9 @@ function Missing({ name }: { name: string }) {
 }
 
 export function RepositoryPage({ name }: { name: string }) {
-  // The "newest" image of a repository is the one built last, which says nothing about reproducible builds.
-  const query = useQuery(['repository', name], (signal) =>
-    Promise.all([fetchRepository(name, signal), fetchTags(name, '', { limit: 1, sortBy: 'PUSH_TIME' }, signal)]),
-  );
   return (
-    <Async query={query}>
-      {([repository, tags]) =>
-        repository ? <RepositoryView repository={repository} lastPushed={tags.items[0]} /> : <Missing name={name} />
-      }
+    <Async query={useRepository(name)}>
+      {(repository) => (repository ? <RepositoryView repository={repository} /> : <Missing name={name} />)}
     </Async>
   );
 }
