@@ -22,7 +22,10 @@ IMAGE = (
     f'RepoName Tag Digest Kind ArtifactType Size DownloadCount TaggedTimestamp TaggedBy {STATE} '
     'LastPullTimestamp Manifests {Digest Size Platform {Os Arch}}'
 )
-FIGURES = 'Name Description Size UntaggedSize TagCount DownloadCount LastPushTimestamp LastPullTimestamp'
+FIGURES = (
+    'Name Description Size UntaggedSize TagCount DownloadCount LastPushTimestamp LastPullTimestamp '
+    f'NewestImage {{Tag Kind ArtifactType Description {STATE}}}'
+)
 TAGGED_IMAGES = (hansa_testing.ROOT / 'ui/src/api/taggedImages.graphql').read_text()
 TOTALS = 'Catalog {RepoCount TagCount Size Platforms {Os Arch} IndexState}'
 

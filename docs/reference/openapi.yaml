@@ -2337,30 +2337,62 @@ paths:
     get:
       operationId: vulnerabilityOverview
       tags: [content]
-      summary: The vulnerabilities of all images that the caller may read. It needs extensions.search.cve.
+      summary: The vulnerable images that the caller may read, by namespace or repository. It needs extensions.search.cve.
+      parameters:
+        - {name: namespace, in: query, description: The first component of the repository's name., schema: {type: string}}
+        - {name: repository, in: query, description: An exact name., schema: {type: string}}
+        - {name: text, in: query, description: A part of the repository's name., schema: {type: string}}
+        - {name: severity, in: query, description: The image has a finding of at least this severity., schema: {type: string, enum: [CRITICAL, HIGH, MEDIUM, LOW, UNKNOWN]}}
+        - {name: id, in: query, description: The image has this vulnerability., schema: {type: string}}
+        - {name: by, in: query, description: What a row is. The default is the level below the one that the filter names., schema: {type: string, enum: [namespace, repository, image]}}
+        - {name: offset, in: query, description: The number of rows to skip., schema: {type: integer, minimum: 0, maximum: 4294967295}}
+        - {name: n, in: query, description: 'The most rows. The default is 50, and more than 1,000 count as 1,000.', schema: {type: integer, minimum: 1}}
       responses:
         '200':
-          description: The number of images by their worst severity, and the worst images.
+          description: The totals, and one page of the affected and unchecked images or of their groups, the worst first.
           content:
             application/json:
               schema:
                 type: object
-                required: [totals, images, truncated]
+                required: [totals, namespaces, repositories, affected, unchecked, by, rows, groups, images, truncated, indexBehind]
                 properties:
                   totals: {$ref: '#/components/schemas/SeverityTotals'}
-                  truncated: {type: boolean}
-                  images:
-                    type: array
-                    items:
-                      type: object
-                      required: [repository, digest, tags, counts, fixable, warning]
-                      properties:
-                        repository: {type: string}
-                        digest: {type: string}
-                        tags: {type: array, items: {type: string}}
-                        counts: {$ref: '#/components/schemas/SeverityCounts'}
-                        fixable: {type: integer}
-                        warning: {type: string}
+                  namespaces: {type: integer, description: Those with an affected image.}
+                  repositories: {type: integer, description: Those with an affected image.}
+                  affected: {type: integer, description: The images with the findings that the filter asks for.}
+                  unchecked: {type: integer, description: The other images that may have them but lack a full scan.}
+                  by: {type: string, enum: [namespace, repository, image]}
+                  rows: {type: integer, description: On all pages.}
+                  groups: {type: array, items: {$ref: '#/components/schemas/VulnerableGroup'}}
+                  images: {type: array, items: {$ref: '#/components/schemas/VulnerableImage'}}
+                  truncated: {type: boolean, description: More rows follow this page.}
+                  indexBehind: {type: boolean, description: 'The search index of the node is behind, so images may be missing.'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v2/_hansa/vulnerabilities/export:
+    get:
+      operationId: exportVulnerabilities
+      tags: [content]
+      summary: All affected and unchecked images that the caller may read. It needs extensions.search.cve.
+      parameters:
+        - {name: namespace, in: query, description: The first component of the repository's name., schema: {type: string}}
+        - {name: repository, in: query, description: An exact name., schema: {type: string}}
+        - {name: text, in: query, description: A part of the repository's name., schema: {type: string}}
+        - {name: severity, in: query, description: The image has a finding of at least this severity., schema: {type: string, enum: [CRITICAL, HIGH, MEDIUM, LOW, UNKNOWN]}}
+        - {name: id, in: query, description: The image has this vulnerability., schema: {type: string}}
+        - {name: last, in: query, description: The value of `next` on the previous page., schema: {type: string}}
+        - {name: n, in: query, description: 'The most images. The default is 1,000, and more count as 1,000.', schema: {type: integer, minimum: 1}}
+      responses:
+        '200':
+          description: One page, in the order of repositories and digests. While the search index is behind, the status is 503.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [images]
+                properties:
+                  images: {type: array, items: {$ref: '#/components/schemas/VulnerableImage'}}
+                  next: {type: string, description: Absent on the last page.}
         default: {$ref: '#/components/responses/Error'}
 
   /v2/_hansa/me:
@@ -3262,6 +3294,33 @@ components:
         MEDIUM: {type: integer}
         LOW: {type: integer}
         UNKNOWN: {type: integer}
+    VulnerableGroup:
+      type: object
+      description: A namespace or a repository.
+      required: [name, totals, repositories, affected, unchecked]
+      properties:
+        name: {type: string}
+        totals: {$ref: '#/components/schemas/SeverityTotals'}
+        repositories: {type: integer, description: Those with an affected image.}
+        affected: {type: integer}
+        unchecked: {type: integer}
+    VulnerableImage:
+      type: object
+      description: An image manifest in one repository.
+      required: [repository, digest, platform, tags, tagCount, pushedAt, pulledAt, affected, counts, fixable, warning]
+      properties:
+        repository: {type: string}
+        digest: {type: string}
+        platform: {type: string}
+        tags: {type: array, items: {type: string}, description: 'The newest 5, or 10,000 in an export, with those of its indexes.'}
+        tagCount: {type: integer}
+        pushedAt: {type: string, format: date-time, nullable: true}
+        pulledAt: {type: string, format: date-time, nullable: true}
+        affected: {type: boolean, description: If it is false then the image is unchecked.}
+        counts: {$ref: '#/components/schemas/SeverityCounts'}
+        fixable: {type: integer, description: The findings that have a fix.}
+        warning: {type: string, description: Why the findings may be incomplete.}
+        vulnerabilities: {type: array, items: {type: string}, description: 'Only in an export. The identifiers that the filter asks for, the most severe first.'}
     SeverityTotals:
       type: object
       description: Images by their worst severity.

@@ -32,6 +32,7 @@ ROWS = [
         Row('GET', path, LOGGED_IN)
         for path in ('/v2/', '/v2/_catalog', '/v2/_oci/ext/discover', H + '/vulnerabilities')
     ),
+    Row('GET', H + '/vulnerabilities/export', LOGGED_IN),
     Row('GET', '/v2/{name}/tags/list', READERS),
     Row('GET', '/v2/{name}/referrers/{digest}', READERS),
     Row('GET HEAD', '/v2/{name}/manifests/{reference}', READERS),

@@ -117,10 +117,10 @@ test('an owner finds and describes a repository, and sees what is private and im
   await logIn(page, 'ann', password, '/namespaces/shop');
   await expect(page.getByRole('region', { name: 'Storage' })).toContainText('MiB of 1.0 GiB');
   await expect(row(page, 'shop/web').getByRole('cell')).toContainText(['3', 'MiB']);
-  await button(page, 'Edit description of shop/web').click();
+  await page.getByRole('button', { name: 'description of shop/web' }).click();
   await field(page, 'Description').fill('The pages\n\n# Releases\nDeploy **only** `prod`.<script>alert(1)</script>');
   await submit(page, 'Save');
-  await expect(page.getByRole('rowheader')).toHaveText('shop/web The pages');
+  await expect(page.getByRole('rowheader')).toContainText('shop/web The pagesEdit description');
   await inspect(page, 'demo-namespace');
   await page.getByLabel('Filter repositories').fill('x');
   await expect(page.getByText('No repository matches')).toBeVisible();

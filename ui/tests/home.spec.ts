@@ -70,7 +70,7 @@ test('the search finds a digest as the list shows it, and a name by its words', 
 
 test('the forms of a namespace say what they do', async ({ page }) => {
   await logIn(page, 'ann', 'ann-secret', '/namespaces/payments');
-  await expect(button(page, 'Edit description of payments/api')).toHaveText('Edit description');
+  await expect(button(page, 'Add description of payments/api')).toHaveText('Add description');
   await inspect(page, 'namespace');
   await tab(page, 'Retention').click();
   await page.getByRole('button', { name: /^Edit/ }).click();

@@ -58,7 +58,7 @@ test('a namespace over existing repositories needs a confirmation', async ({ pag
   await submit(page, 'Create the namespace');
   await expect(main(page)).toContainText(/[1-9][\d.]* KiB of 10.0 KiB/);
 
-  await button(page, 'Edit description of shop/orders').click();
+  await button(page, 'Add description of shop/orders').click();
   await field(page, 'Description').fill('Takes and tracks the orders');
   await submit(page, 'Save');
   await expect(main(page)).toContainText('Takes and tracks');
@@ -231,7 +231,7 @@ test("a rule does not overwrite another person's, and loses the options of a che
 
 test('each caller sees only what it may do', async ({ page }) => {
   await logIn(page, 'ann', 'ann-secret', '/namespaces/shop');
-  await expect(tabs(page)).toHaveText(['Overview', 'Members', 'Retention', 'Rules', 'Activity']);
+  await expect(tabs(page)).toHaveText(['Overview', 'Vulnerabilities', 'Members', 'Retention', 'Rules', 'Activity']);
   for (const name of ['Members', 'Retention', 'Rules', 'Activity', 'Overview']) {
     await tab(page, name).click();
     await expect(main(page).locator('li, tbody tr').first()).toBeVisible();

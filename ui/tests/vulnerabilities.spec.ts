@@ -74,6 +74,8 @@ test('the overview counts all images and lists the worst first', async ({ page }
     'Not judged1',
     'None found2',
   ]);
+  await expect(page.getByRole('rowheader').getByRole('link')).toHaveText(['team', 'odd']);
+  await page.getByLabel('Group').selectOption('By image');
   await expect(page.locator('.row').last()).toContainText('odd/broken');
   await inspect(page, 'vulnerabilities');
   await page.locator('.row a').first().click();
@@ -91,12 +93,13 @@ test('an identifier in the search field leads to the affected images and platfor
   await page.getByRole('combobox').fill('cve-2030-0003');
   await page.getByRole('combobox').press('Enter');
   await expect(heading(page)).toHaveText('CVE-2030-0003');
-  await expect(page.locator('.row-title')).toHaveText(['team/multi:v1', 'team/app:v1']);
   await expect(page.getByRole('main')).toContainText('The description of CVE-2030-0003.');
-  await expect(page.getByRole('main')).toContainText('1 other image may have this vulnerability too');
+  await expect(page.getByRole('main')).toContainText('1 unchecked image may be affected too');
+  await link(page, 'team').click();
+  await link(page, 'team/multi').click();
+  await expect(page.locator('.row')).toHaveText([/^team\/multi@.*v1.*linux\/arm64/]);
   await inspect(page, 'affected-images');
-  await link(page, 'team/multi:v1').click();
-  await expect(page.locator('.platform-picker [aria-current=true]')).toContainText('linux/arm64');
+  await page.locator('.row-title a').click();
   await expect(listedIds(page)).toHaveText(ids(3));
 });
 

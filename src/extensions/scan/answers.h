@@ -134,33 +134,4 @@ void for_fields(Is<ScanResult> auto& self, auto field) {
   field("findings", self.findings);
 }
 
-struct VulnerableImage {
-  std::string repository = {};
-  std::string digest = {};
-  std::vector<std::string> tags = {};
-  std::map<std::string, std::uint64_t> counts = {};  // By to_string(Severity).
-  std::uint64_t fixable = 0;
-  std::string warning = {};
-};
-void for_fields(Is<VulnerableImage> auto& self, auto field) {
-  field("repository", self.repository);
-  field("digest", self.digest);
-  field("tags", self.tags);
-  field("counts", self.counts);
-  field("fixable", self.fixable);
-  field("warning", self.warning);
-}
-
-// Operations: vulnerabilityOverview.
-struct VulnerabilityOverview {
-  std::map<std::string, std::uint64_t> totals = {};  // Images by their worst severity, or "clean" or "unjudged".
-  std::vector<VulnerableImage> images = {};
-  bool truncated = false;
-};
-void for_fields(Is<VulnerabilityOverview> auto& self, auto field) {
-  field("totals", self.totals);
-  field("images", self.images);
-  field("truncated", self.truncated);
-}
-
 }  // namespace hansa::answers

@@ -50,9 +50,11 @@ class QueryRunner {
   Result<Image> image(const std::string& repository, const std::string& reference, const Detail& detail);
   Result<Page<Image>> related(const RelatedQuery& query);
   Result<std::vector<Referrer>> referrers(const std::string& repository, const std::string& digest);
-  // These two require that scanning is on. The first returns what Session::vulnerabilities() must read.
+  // These require that scanning is on. The first returns what Session::vulnerabilities() must read.
   Result<std::vector<scan::Content>> reports(const ManifestName& name);
   Result<AffectedImages> affected(const AffectedQuery& query);
+  Result<Overview> overview(const OverviewQuery& query);
+  Result<ExportPage> export_page(const ExportQuery& query);
 
  private:
   ReadSet readable() { return {caller_.access, read_sets_, budget_}; }
@@ -65,6 +67,8 @@ class QueryRunner {
   RowReader::Found collect_into(ManifestSet& manifests);
   Result<void> check_sort(Sort sort) const;
   Result<void> add_scans(Image& image, const Detail& detail);
+  // Returns the readable repositories that `filter` selects, in the order of their names.
+  Result<std::vector<const RepositoryEntry*>> repositories_for(const FindingFilter& filter);
 
   const Table& table_;
   meta::sqlite::Connection& connection_;

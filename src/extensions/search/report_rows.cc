@@ -1,6 +1,7 @@
 #include "extensions/search/report_rows.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <numeric>
 #include <string>
@@ -169,6 +170,36 @@ Result<std::optional<scan::Counts>> ReportRows::count_union(const std::vector<sc
     if (is_last) ++counts.all[all[i] % scan::severity_count];
   }
   return std::optional(counts);
+}
+
+Result<ReportRows::Ids> ReportRows::ids_of(Fingerprint report, scan::Severity least, IdCache& cache) {
+  Sql sql(connection_);
+  HANSA_TRY(const auto stored, sql.texts("SELECT findings FROM report WHERE fingerprint=?1 AND due IS NULL", report));
+  if (stored.empty()) return Ids();
+  FindingItems items;
+  HANSA_RETURN_IF_ERROR(decode_items(as_bytes(stored.front()), items));
+  std::array<std::vector<std::string_view>, scan::severity_count> by_severity;
+  for (const std::uint64_t item : items) {
+    if (item % scan::severity_count < std::to_underlying(least)) continue;
+    const auto [id, is_new] = cache.try_emplace(item / scan::severity_count);
+    if (is_new) {
+      HANSA_TRY(auto found, sql.texts("SELECT id FROM vulnerability WHERE number=?1", id->first));
+      if (found.empty()) return missing_row();
+      id->second = std::move(found.front());
+    }
+    by_severity[item % scan::severity_count].push_back(id->second);
+  }
+  std::vector<std::string> ids;
+  for (auto group = by_severity.rbegin(); group != by_severity.rend(); ++group) {
+    std::ranges::sort(*group);
+    ids.insert(ids.end(), group->begin(), group->end());
+  }
+  return Ids(std::move(ids));
+}
+
+Result<ReportRows::Ids> ReportRows::spelling_of(std::string_view id) {
+  HANSA_TRY(auto found, Sql(connection_).texts("SELECT id FROM vulnerability WHERE id=?1", id));
+  return Ids(std::move(found));
 }
 
 Result<std::optional<std::uint64_t>> ReportRows::find_number(std::string_view id) {

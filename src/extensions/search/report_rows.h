@@ -9,7 +9,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <unordered_map>
 #include <unordered_set>
 #include <vector>
 
@@ -51,6 +53,14 @@ class ReportRows {
   Result<ReportMatches> find(std::string_view id, Budget& budget);
   // Counts the distinct vulnerabilities of several reports. Returns nullopt if one of them is unread.
   Result<std::optional<scan::Counts>> count_union(const std::vector<scan::Content>& reports);
+
+  using Ids = std::optional<std::vector<std::string>>;
+  using IdCache = std::unordered_map<std::uint64_t, std::string>;  // It is valid within one transaction.
+  // Lists the vulnerabilities of a report that have at least the severity `least`, the most severe first and then by
+  // name. Returns nullopt if the report is unread.
+  Result<Ids> ids_of(Fingerprint report, scan::Severity least, IdCache& cache);
+  // Returns `id` as the reports spell it, or nothing if none has listed it.
+  Result<Ids> spelling_of(std::string_view id);
 
  private:
   Result<std::optional<std::uint64_t>> find_number(std::string_view id);

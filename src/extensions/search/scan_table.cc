@@ -10,16 +10,23 @@ namespace hansa::search {
 namespace {
 
 constexpr std::int64_t danger_without_result = 1;
+constexpr std::uint32_t danger_radix = 4096;  // Five digits and the final factor fit into 63 bits.
 
 }  // namespace
 
 std::int64_t danger_of(const scan::Counts& counts) {
-  constexpr std::uint32_t radix = 4096;  // Five digits and the final factor fit into 63 bits.
   std::int64_t danger = 0;
   for (std::size_t severity = scan::severity_count; severity-- > 0;) {
-    danger = danger * radix + std::min(counts.all[severity], radix - 1);
+    danger = danger * danger_radix + std::min(counts.all[severity], danger_radix - 1);
   }
   return danger * (danger_without_result + 1);
+}
+
+std::optional<scan::Severity> worst_severity_of(std::int64_t danger) {
+  if (danger <= danger_without_result) return std::nullopt;
+  std::uint8_t severity = 0;
+  for (danger /= danger_without_result + 1; danger >= danger_radix; danger /= danger_radix) ++severity;
+  return static_cast<scan::Severity>(severity);
 }
 
 ScanEntry unscanned(const Outline& outline) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "catalog/query/snapshot.h"
 #include "extensions/search/report_rows.h"
@@ -14,6 +15,8 @@ inline constexpr std::int64_t danger_of_artifact = -1;  // Below that of every i
 // Returns a number that is higher for more critical vulnerabilities, then for more high ones, and so on. An image
 // without a result ranks below every image with a vulnerability, but above those without any.
 std::int64_t danger_of(const scan::Counts& counts);
+// Returns the highest severity of the counts behind `danger`, or nullopt if they have no vulnerability.
+std::optional<scan::Severity> worst_severity_of(std::int64_t danger);
 
 // Returns the entry of a manifest that has no result.
 ScanEntry unscanned(const Outline& outline);

@@ -25,6 +25,7 @@
 #include "base/io/semaphore.h"
 #include "base/io/task.h"
 #include "base/result.h"
+#include "extensions/search/findings.h"
 #include "extensions/search/results.h"
 #include "registry/auth/access.h"
 
@@ -173,9 +174,11 @@ class Session {
   // Lists the referrers of `digest` in the order of their pushes. The list is empty if the repository is unknown.
   virtual io::Task<Result<std::vector<Referrer>>> referrers(std::string repository, std::string digest) = 0;
 
-  // These two require Search::has_scans(). The first fails with ErrorCode::unavailable unless its images are scanned.
+  // These require Search::has_scans(). The first fails with ErrorCode::unavailable unless its images are scanned.
   virtual io::Task<Result<Findings>> vulnerabilities(FindingQuery query) = 0;
   virtual io::Task<Result<AffectedImages>> affected(AffectedQuery query) = 0;
+  virtual io::Task<Result<Overview>> overview(OverviewQuery query) = 0;
+  virtual io::Task<Result<ExportPage>> export_page(ExportQuery query) = 0;
 };
 
 class Search {

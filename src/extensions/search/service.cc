@@ -135,6 +135,12 @@ class IndexSession final : public Session {
   io::Task<Result<AffectedImages>> affected(AffectedQuery query) override {
     return run(&QueryRunner::affected, std::move(query));
   }
+  io::Task<Result<Overview>> overview(OverviewQuery query) override {
+    return run(&QueryRunner::overview, std::move(query));
+  }
+  io::Task<Result<ExportPage>> export_page(ExportQuery query) override {
+    return run(&QueryRunner::export_page, std::move(query));
+  }
 
   io::Task<Result<Findings>> vulnerabilities(FindingQuery query) override {
     HANSA_CO_RETURN_IF_ERROR(check_texts({query.text, query.excluded}));

@@ -254,6 +254,21 @@ Result<void> SummaryRows::for_each_state(std::string_view repository, const Visi
   return sql_.each("SELECT * FROM state WHERE repository=?1", read, repository);
 }
 
+Result<void> SummaryRows::for_each_state_by_digest(std::string_view repository, std::string_view after,
+                                                   const VisitState& visit, const std::function<bool()>& is_done) {
+  const std::string first = manifest_key(repository, after);
+  const std::string end = manifest_key(repository, "~");
+  HANSA_TRY(auto read, sql_.connection().prepare("SELECT s.* FROM manifest m CROSS JOIN state s ON s.repository=?1 AND "
+                                                 "s.id=m.id WHERE m.key>?2 AND m.key<?3 ORDER BY m.key"));
+  read.bind(1, repository).bind(2, first).bind(3, end);
+  while (!is_done || !is_done()) {
+    HANSA_TRY(const bool found, read.step());
+    if (!found) break;
+    HANSA_RETURN_IF_ERROR(visit(repository, state_row(read)));
+  }
+  return {};
+}
+
 Result<void> SummaryRows::for_each_exposed_state(const std::vector<Fingerprint>& reports, const VisitState& visit) {
   const auto read = [&visit](const Sql::Row& row) { return visit(row.column_text(0), state_row(row)); };
   for (const Fingerprint report : reports) {

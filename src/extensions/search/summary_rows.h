@@ -77,6 +77,9 @@ class SummaryRows {
   // Visits the manifests of one repository, or of all in the order of their names if `repository` is empty.
   using VisitState = std::function<Result<void>(std::string_view repository, const ManifestState&)>;
   Result<void> for_each_state(std::string_view repository, const VisitState& visit);
+  // Visits the manifests of one repository whose digests follow `after`, in that order, until `is_done` returns true.
+  Result<void> for_each_state_by_digest(std::string_view repository, std::string_view after, const VisitState& visit,
+                                        const std::function<bool()>& is_done = nullptr);
   // Visits, in any order, the images of all repositories whose scan is missing or incomplete, and the manifests that
   // have one of `reports`. It visits none of them twice.
   Result<void> for_each_exposed_state(const std::vector<Fingerprint>& reports, const VisitState& visit);

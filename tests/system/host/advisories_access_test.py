@@ -105,6 +105,7 @@ FEATURE_ROUTES = [
     ('GET', '/v2/_hansa/gc', 'metrics'),
     ('GET', '/v2/{name}/_hansa/scan/{reference}', 'its own'),
     ('GET', '/v2/_hansa/vulnerabilities', 'its own'),
+    ('GET', '/v2/_hansa/vulnerabilities/export', 'its own'),
 ]
 RIGHTS = {
     'guest': [],

@@ -1614,8 +1614,25 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The vulnerabilities of all images that the caller may read. It needs extensions.search.cve. */
+        /** The vulnerable images that the caller may read, by namespace or repository. It needs extensions.search.cve. */
         get: operations["vulnerabilityOverview"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/vulnerabilities/export": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** All affected and unchecked images that the caller may read. It needs extensions.search.cve. */
+        get: operations["exportVulnerabilities"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2477,6 +2494,37 @@ export interface components {
             MEDIUM: number;
             LOW: number;
             UNKNOWN: number;
+        };
+        /** @description A namespace or a repository. */
+        VulnerableGroup: {
+            name: string;
+            totals: components["schemas"]["SeverityTotals"];
+            /** @description Those with an affected image. */
+            repositories: number;
+            affected: number;
+            unchecked: number;
+        };
+        /** @description An image manifest in one repository. */
+        VulnerableImage: {
+            repository: string;
+            digest: string;
+            platform: string;
+            /** @description The newest 5, or 10,000 in an export, with those of its indexes. */
+            tags: string[];
+            tagCount: number;
+            /** Format: date-time */
+            pushedAt: string | null;
+            /** Format: date-time */
+            pulledAt: string | null;
+            /** @description If it is false then the image is unchecked. */
+            affected: boolean;
+            counts: components["schemas"]["SeverityCounts"];
+            /** @description The findings that have a fix. */
+            fixable: number;
+            /** @description Why the findings may be incomplete. */
+            warning: string;
+            /** @description Only in an export. The identifiers that the filter asks for, the most severe first. */
+            vulnerabilities?: string[];
         };
         /** @description Images by their worst severity. */
         SeverityTotals: {
@@ -6219,14 +6267,31 @@ export interface operations {
     };
     vulnerabilityOverview: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description The first component of the repository's name. */
+                namespace?: string;
+                /** @description An exact name. */
+                repository?: string;
+                /** @description A part of the repository's name. */
+                text?: string;
+                /** @description The image has a finding of at least this severity. */
+                severity?: "CRITICAL" | "HIGH" | "MEDIUM" | "LOW" | "UNKNOWN";
+                /** @description The image has this vulnerability. */
+                id?: string;
+                /** @description What a row is. The default is the level below the one that the filter names. */
+                by?: "namespace" | "repository" | "image";
+                /** @description The number of rows to skip. */
+                offset?: number;
+                /** @description The most rows. The default is 50, and more than 1,000 count as 1,000. */
+                n?: number;
+            };
             header?: never;
             path?: never;
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description The number of images by their worst severity, and the worst images. */
+            /** @description The totals, and one page of the affected and unchecked images or of their groups, the worst first. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6234,15 +6299,64 @@ export interface operations {
                 content: {
                     "application/json": {
                         totals: components["schemas"]["SeverityTotals"];
+                        /** @description Those with an affected image. */
+                        namespaces: number;
+                        /** @description Those with an affected image. */
+                        repositories: number;
+                        /** @description The images with the findings that the filter asks for. */
+                        affected: number;
+                        /** @description The other images that may have them but lack a full scan. */
+                        unchecked: number;
+                        /** @enum {string} */
+                        by: "namespace" | "repository" | "image";
+                        /** @description On all pages. */
+                        rows: number;
+                        groups: components["schemas"]["VulnerableGroup"][];
+                        images: components["schemas"]["VulnerableImage"][];
+                        /** @description More rows follow this page. */
                         truncated: boolean;
-                        images: {
-                            repository: string;
-                            digest: string;
-                            tags: string[];
-                            counts: components["schemas"]["SeverityCounts"];
-                            fixable: number;
-                            warning: string;
-                        }[];
+                        /** @description The search index of the node is behind, so images may be missing. */
+                        indexBehind: boolean;
+                    };
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    exportVulnerabilities: {
+        parameters: {
+            query?: {
+                /** @description The first component of the repository's name. */
+                namespace?: string;
+                /** @description An exact name. */
+                repository?: string;
+                /** @description A part of the repository's name. */
+                text?: string;
+                /** @description The image has a finding of at least this severity. */
+                severity?: "CRITICAL" | "HIGH" | "MEDIUM" | "LOW" | "UNKNOWN";
+                /** @description The image has this vulnerability. */
+                id?: string;
+                /** @description The value of `next` on the previous page. */
+                last?: string;
+                /** @description The most images. The default is 1,000, and more count as 1,000. */
+                n?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description One page, in the order of repositories and digests. While the search index is behind, the status is 503. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        images: components["schemas"]["VulnerableImage"][];
+                        /** @description Absent on the last page. */
+                        next?: string;
                     };
                 };
             };

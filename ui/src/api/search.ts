@@ -213,15 +213,15 @@ export const fetchPermissions = (name: string, signal: AbortSignal) =>
 
 export interface RepositoryFigures extends Pick<
   RepositorySummary,
-  'Name' | 'CacheOf' | 'Description' | 'Size' | 'TagCount' | 'DownloadCount'
+  'Name' | 'CacheOf' | 'Description' | 'Size' | 'TagCount' | 'DownloadCount' | 'NewestImage'
 > {
   UntaggedSize: string;
   LastPushTimestamp: string | null;
   LastPullTimestamp: string | null;
 }
 
-const figureFields =
-  'Name CacheOf Description Size UntaggedSize TagCount DownloadCount LastPushTimestamp LastPullTimestamp';
+const figureFields = `Name CacheOf Description Size UntaggedSize TagCount DownloadCount LastPushTimestamp
+  LastPullTimestamp NewestImage { Tag Kind ArtifactType Description ${signatureFields} Vulnerabilities { ${scanFields} } }`;
 
 /** Lists the repositories of a namespace that match `text`, also those with only untagged images. */
 export const searchNamespace = (namespace: string, text: string, page: PageRequest, signal: AbortSignal) =>

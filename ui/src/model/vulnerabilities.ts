@@ -88,12 +88,15 @@ function csvField(text: string): string {
   return `"${inert.replaceAll('"', '""')}"`;
 }
 
+/** Starts with a byte order mark, without which Excel does not read the file as UTF-8. */
+export const csvText = (rows: string[][]) =>
+  `\ufeff${rows.map((row) => `${row.map(csvField).join(',')}\r\n`).join('')}`;
+
 /** Returns a table with one row for each package of each vulnerability. */
 export function toCsv(vulnerabilities: Vulnerability[]): string {
   const head = ['Vulnerability', 'Severity', 'Package', 'Installed version', 'Fixed version', 'Path', 'Title', 'URL'];
   const rows = vulnerabilities.flatMap(({ id, severity, title, reference, packages }) =>
     packages.map((one) => [id, severity, one.name, one.installedVersion, one.fixedVersion, one.path, title, reference]),
   );
-  // Without the byte order mark, Excel does not read the file as UTF-8.
-  return `\ufeff${[head, ...rows].map((row) => `${row.map(csvField).join(',')}\r\n`).join('')}`;
+  return csvText([head, ...rows]);
 }

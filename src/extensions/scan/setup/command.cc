@@ -13,6 +13,7 @@ constexpr const char* scan_help =
     R"(In a cluster, any node acts for all nodes. See docs/how-to/scan-for-vulnerabilities.md.
 
 Examples:
+  hansa scan findings
   hansa scan status
   hansa scan retry)";
 
@@ -47,7 +48,8 @@ Result<void> request_scan_work(const char* path, const std::string& effect, Call
 }  // namespace
 
 void add_scan_command(Commands& commands) {
-  Command& command = commands.add(Topic::images, "scan", "Show or repeat vulnerability scans").details(scan_help);
+  Command& command =
+      commands.add(Topic::images, "scan", "List vulnerable images, and show or repeat scans").details(scan_help);
   command.verb("status", "Show the databases, the number of images in each state, and up to 100 failures")
       .anywhere(
           [](Call& call) { return call.show<answers::ScanStatus>({.path = api::scans_path}, print_scan_status); });

@@ -12,10 +12,8 @@
 
 #include "base/io/asio/posix_process.h"
 #include "base/io/problems.h"
-#include "base/resource_budget.h"
 #include "extensions/events/recorder.h"
 #include "extensions/scan/management.h"
-#include "extensions/scan/overview.h"
 #include "extensions/scan/ports.h"
 #include "extensions/scan/result_sweeper.h"
 #include "extensions/scan/scanner.h"
@@ -35,8 +33,6 @@
 
 namespace hansa::server {
 namespace {
-
-constexpr std::size_t max_overviews = 8;  // That are computed at a time.
 
 struct ScanParts {
   ScanParts(Host& server, events::Recorder& events, scan::Settings scan_settings)
@@ -58,7 +54,6 @@ struct ScanParts {
   scan::Statistics statistics;
   const scan::Ports ports;
   scan::ReportReader reports{ports.plane};
-  ResourceBudget overviews{"overviews of vulnerabilities at a time", max_overviews, PerClientQuota(max_overviews / 4)};
   scan::ResultSweeper sweeper{ports};
   scan::Gateway gateway{ports.plane, ports.random};
   // The next four are empty on a node without trivy.
@@ -83,7 +78,6 @@ class ScanExtension final : public Extension {
   api::JsonAnswer get_status(api::AdminCall& call);
   api::JsonAnswer request_work(std::string_view key, api::AdminCall& call);
   io::Task<Result<http::Response>> get_result(api::Call& call);
-  io::Task<Result<http::Response>> get_overview(api::Call& call);
 
   Host& host_;
 
@@ -202,9 +196,6 @@ Result<void> ScanExtension::start(const config::Config& config, Endpoints& endpo
   endpoints.routes.push_back(api::response_route(
       {.pattern = "/v2/{name}/_hansa/scan/{reference}", .need = api::Need::read, .modes = catalog::modes::serving},
       std::bind_front(&ScanExtension::get_result, this)));
-  endpoints.routes.push_back(api::response_route(
-      {.pattern = "/v2/_hansa/vulnerabilities", .need = api::Need::identity, .modes = catalog::modes::serving},
-      std::bind_front(&ScanExtension::get_overview, this)));
   database_watch_.emplace(host_.log, problems::named("scan_database_not_updated"),
                           [this] { return scan_database_problem(host_.node.catalog()); });
   // In a cluster, other nodes may do the scans. The alert HansaScannerMissing covers a cluster without trivy.
@@ -276,16 +267,6 @@ io::Task<Result<http::Response>> ScanExtension::get_result(api::Call& call) {
   HANSA_CO_TRY(auto reference, oci::parse_reference(call.parameter));
   HANSA_CO_TRY(std::string body,
                co_await scan::describe_image(parts_->ports, parts_->reports, call.repository, std::move(reference)));
-  co_return api::json_response(std::move(body));
-}
-
-io::Task<Result<http::Response>> ScanExtension::get_overview(api::Call& call) {
-  const auth::Access& who = call.access;
-  if (!who.may_list_catalog()) co_return make_error(ErrorCode::denied, "this credential may not list the repositories");
-  HANSA_CO_TRY(const auto slot,
-               parts_->overviews.reserve(1, 0, registry::quota_key(who.identity().user, call.credentials.client)));
-  const scan::MayRead may_read = [&who](const oci::RepositoryName& name) { return who.may(auth::Action::read, name); };
-  HANSA_CO_TRY(std::string body, co_await scan::describe_registry(parts_->ports, may_read));
   co_return api::json_response(std::move(body));
 }
 

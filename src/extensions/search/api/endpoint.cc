@@ -106,6 +106,18 @@ io::Task<Result<Endpoint::Turn>> Endpoint::take_turn(const Call& call) {
   co_return Turn{std::move(place), std::move(shared)};
 }
 
+io::Task<Result<http::Response>> Endpoint::respond(const Call& call, std::function<std::string()> write) {
+  std::string json;
+  std::function<void()> work = [&] { json = write(); };
+  HANSA_CO_RETURN_IF_ERROR(co_await search_.compute(std::move(work)));
+  auto memory =
+      std::make_unique<BodyMemory::Reservation>(responses_, http::client_network(call.request.connection.client));
+  HANSA_CO_RETURN_IF_ERROR(memory->grow_to(json.size()));
+  http::Response response = graphql_response(200, {});
+  response.body = counted_text(std::move(memory), std::move(json));
+  co_return response;
+}
+
 io::Task<Result<http::Response>> Endpoint::handle(Call& call) {
   BodyMemory::Reservation memory(requests_, http::client_network(call.request.connection.client));
   const Result<graphql::Request> request = co_await read_request(call.request, memory);

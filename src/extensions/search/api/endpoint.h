@@ -8,7 +8,9 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "base/io/semaphore.h"
@@ -34,12 +36,16 @@ class Endpoint {
   Endpoint(hansa::search::Search& search, trust::Verifier* verifier);  // `verifier` may be null.
   io::Task<Result<http::Response>> handle(Call& call);
 
- private:
+  // Other routes that query the index use these two, so that the same limits apply to them.
   struct Turn {
     io::PerClientSemaphore::Permit place;
     io::Semaphore::Permit shared;
   };
   io::Task<Result<Turn>> take_turn(const Call& call);
+  // Responds with the JSON that `write` returns on a thread of the queries. REQUIRES: the request has a turn.
+  io::Task<Result<http::Response>> respond(const Call& call, std::function<std::string()> write);
+
+ private:
   io::Task<Result<http::Response>> execute(Call& call, const graphql::Request& request,
                                            const std::vector<graphql::Field>& fields);
 

@@ -1,6 +1,7 @@
 #include "extensions/search/api/routes.h"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string_view>
@@ -8,6 +9,7 @@
 
 #include "base/json.h"
 #include "extensions/search/api/endpoint.h"
+#include "extensions/search/api/finding_routes.h"
 #include "extensions/search/graphql/limits.h"
 #include "host/api/body.h"
 
@@ -130,6 +132,7 @@ std::vector<Route> routes(Ports ports) {
                  .handler = [info = ports.server_info](Call& call) {
                    return send_json(mgmt_json(info(), call.credentials.external_url));
                  }});
+  if (ports.search->has_scans()) std::ranges::move(finding_routes(*ports.search, endpoint), std::back_inserter(all));
   if (ports.preferences == nullptr) return all;
   all.push_back({.method = put,
                  .pattern = std::string(userprefs_path),

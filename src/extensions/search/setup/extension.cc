@@ -11,6 +11,7 @@
 #include "extensions/search/api/routes.h"
 #include "extensions/search/node_part.h"
 #include "extensions/search/service.h"
+#include "extensions/search/setup/commands.h"
 #include "extensions/search/setup/config.h"
 #include "extensions/trust/api/routes.h"
 #include "extensions/trust/verifier.h"
@@ -121,6 +122,7 @@ Result<void> configure_search_node(const config::Config& config, const SystemPor
 
 extern const ExtensionType search_extension{.feature = &config::search_feature,
                                             .configure_node = configure_search_node,
-                                            .make = make_extension<SearchExtension>};
+                                            .make = make_extension<SearchExtension>,
+                                            .add_commands = cli::add_findings_command};
 
 }  // namespace hansa::server

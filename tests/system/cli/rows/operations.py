@@ -61,6 +61,7 @@ ROWS = [
     Row('trust add --cosign {directory}/cosign.pub --name release', shows='until extensions.trust.cosign is true'),
     Row('trust list', shows='release'),
     Row('trust remove --id {id}', before=new_trusted_key, shows='removed:'),
+    Row('scan findings --severity high', shows='affected images: 0'),
     Row('scan status', shows='no trivy'),
     Row('scan retry', shows='will be repeated'),
     Row('scan update', shows='will be checked'),

@@ -390,7 +390,7 @@ class Vulnerabilities(Case):
         hansa_testing.wait_for(
             lambda: trust_testing.query(self.registry, query)['UncheckedCount'] == 1, 60, 'the count'
         )
-        overview = json.loads(self.registry.request('GET', '/v2/_hansa/vulnerabilities').body)
+        overview = json.loads(self.registry.request('GET', '/v2/_hansa/vulnerabilities?by=image').body)
         self.assertEqual([(image['digest'], image['tags']) for image in overview['images']], [(digest, [])])
         self.assertEqual(overview['totals']['CRITICAL'], 1)
 

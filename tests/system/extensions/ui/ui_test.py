@@ -13,6 +13,7 @@ import recorded_pushes
 import scan_testing
 import search_catalog
 import signers
+import team_findings
 import tokens
 import trust_testing
 import ui_catalog
@@ -175,6 +176,13 @@ class OtherDeployments(hansa_testing.TestCase):
         server = self.server(config=with_ui(scan_testing.config()))
         vulnerability_catalog.push(server)
         run_playwright('vulnerabilities', f'http://127.0.0.1:{server.port}/')
+
+    def test_findings_are_grouped_filtered_and_exported_by_team(self):
+        registry = self.enterContext(team_findings.registry(self.directory, {'ui': {'enable': True}}))
+        export = self.directory / 'export.csv'
+        command = ('scan', 'findings', '--export', 'csv', registry.server.config_file)
+        export.write_text(hansa_testing.run(hansa_testing.BINARY, *command).stdout)
+        run_playwright('findings', registry.url + '/', HANSA_EXPORT=str(export))
 
     def test_a_platform_shows_the_attestation_of_its_own_build(self):
         server = self.server(config=with_ui({}))

@@ -10,6 +10,7 @@ import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { NamespaceActivity } from '../history/ActivityLog';
 import { NotFoundPage } from '../NotFoundPage';
+import { FindingList } from '../vulnerabilities/FindingList';
 import { DeletedNamespace } from './DeletedNamespace';
 import { Members } from './Members';
 import { Overview } from './Overview';
@@ -35,10 +36,18 @@ const Activity = ({ namespace }: SectionProps) => (
   <NamespaceActivity namespace={namespace.name} mayRestore={namespace.may.push} />
 );
 
+const Vulnerabilities = ({ namespace: { name } }: SectionProps) => (
+  <>
+    <p class="quiet">The images of this namespace by their worst finding. Each platform counts as one.</p>
+    <FindingList key={name} scope={{ namespace: name }} />
+  </>
+);
+
 const undone = 'undoes the changes that you make here';
 
 const sections: Section[] = [
   { path: '', label: 'Overview', View: Overview, isShown: () => true },
+  { path: 'vulnerabilities', label: 'Vulnerabilities', View: Vulnerabilities, isShown: toMembers },
   { path: 'members', label: 'Members', View: Members, isShown: toMembers, whenApplied: undone },
   {
     path: 'robots',

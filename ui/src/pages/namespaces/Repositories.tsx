@@ -13,6 +13,8 @@ import { Field, FormDialog, textIn } from '../../components/Form';
 import { Pulls } from '../../components/lists';
 import { CursorPagination, FilterField, SortSelect } from '../../components/navigation';
 import { Pagination, usePaging } from '../../components/Pagination';
+import { ScanBadges, showsScan } from '../../components/Severity';
+import { SignatureBadge } from '../../components/SignatureBadge';
 import { Async, EmptyState, Notice } from '../../components/states';
 import { toast } from '../../components/Toasts';
 import { counted, numberText, partsOfDescription, sentence, sizeText } from '../../lib/format';
@@ -20,7 +22,7 @@ import { useDebounced } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { chosen, useLocation } from '../../lib/router';
-import { RowButton, type SectionProps } from './parts';
+import type { SectionProps } from './parts';
 
 const pageSize = 25;
 
@@ -52,8 +54,27 @@ function DescribeDialog({ repository, onClose }: { repository: DescribedReposito
   );
 }
 
+type Newest = RepositoryFigures['NewestImage'] | undefined;
+
+const newestOf = (repository: Row): Newest => ('Size' in repository ? repository.NewestImage : undefined);
+
+function NewestScan({ repository, image }: { repository: string; image: Newest }) {
+  if (!image || !showsScan(image)) return <span class="quiet">–</span>;
+  return (
+    <Link to={paths.image({ repository, tag: image.Tag }, { tab: 'vulnerabilities' })}>
+      <ScanBadges scan={image.Vulnerabilities} limit={1} />
+    </Link>
+  );
+}
+
+function NewestSignature({ image }: { image: Newest }) {
+  if (image?.SignatureInfo?.length) return <SignatureBadge signatures={image.SignatureInfo} />;
+  return <span class="quiet">{image ? 'none' : '–'}</span>;
+}
+
 function RepositoryTable({ repositories, namespace }: SectionProps & { repositories: Row[] }) {
   const mayDescribe = namespace.may.describe;
+  const withScans = repositories.map(newestOf).some((image) => image && showsScan(image));
   const [dialog, open] = useDialog();
   // The search does not have the version of a description, which protects it from a concurrent change.
   const describe = (name: string) =>
@@ -64,6 +85,8 @@ function RepositoryTable({ repositories, namespace }: SectionProps & { repositor
   function row(repository: Row) {
     const { Name, Description } = repository;
     const figures = 'Size' in repository ? repository : undefined;
+    const newest = newestOf(repository);
+    const verb = Description ? 'Edit description' : 'Add description';
     return (
       <tr key={Name}>
         <th scope="row">
@@ -72,7 +95,29 @@ function RepositoryTable({ repositories, namespace }: SectionProps & { repositor
           </Link>{' '}
           <CacheBadge upstream={figures?.CacheOf} />
           <span class="detail">{partsOfDescription(Description).summary}</span>
+          {mayDescribe && (
+            <button
+              type="button"
+              class="text-button detail"
+              aria-label={`${verb} of ${Name}`}
+              onClick={() => describe(Name)}
+            >
+              {verb}
+            </button>
+          )}
+          <div class="narrow-only newest-state">
+            {newest && showsScan(newest) && <NewestScan repository={Name} image={newest} />}
+            <SignatureBadge signatures={newest?.SignatureInfo ?? null} />
+          </div>
         </th>
+        {withScans && (
+          <td class="wide-only newest-scan">
+            <NewestScan repository={Name} image={newest} />
+          </td>
+        )}
+        <td class="wide-only">
+          <NewestSignature image={newest} />
+        </td>
         <td class="number wide-only">{figures ? numberText(figures.TagCount) : '–'}</td>
         <td class="number">
           {figures ? sizeText(figures.Size) : '–'}
@@ -86,11 +131,6 @@ function RepositoryTable({ repositories, namespace }: SectionProps & { repositor
         <td class="number quiet wide-only">
           <Time time={figures?.LastPushTimestamp} />
         </td>
-        {mayDescribe && (
-          <td class="control">
-            <RowButton verb="Edit description" object={`of ${Name}`} onClick={() => describe(Name)} />
-          </td>
-        )}
       </tr>
     );
   }
@@ -100,6 +140,14 @@ function RepositoryTable({ repositories, namespace }: SectionProps & { repositor
         <thead>
           <tr>
             <th scope="col">Repository</th>
+            {withScans && (
+              <th scope="col" class="wide-only">
+                Vulnerabilities
+              </th>
+            )}
+            <th scope="col" class="wide-only">
+              Signature
+            </th>
             <th scope="col" class="number wide-only">
               Tags
             </th>
@@ -112,11 +160,15 @@ function RepositoryTable({ repositories, namespace }: SectionProps & { repositor
             <th scope="col" class="number wide-only">
               Pushed
             </th>
-            {mayDescribe && <td />}
           </tr>
         </thead>
         <tbody>{repositories.map(row)}</tbody>
       </Table>
+      {repositories.some(newestOf) && (
+        <p class="card-note">
+          {withScans ? 'Vulnerabilities and signatures' : 'Signatures'} are those of the newest image.
+        </p>
+      )}
       {dialog}
     </>
   );
