@@ -445,8 +445,8 @@ void add_cluster_commands(Commands& commands) {
       .standalone(check_update);
   cluster
       .verb("recover", "Continue from this voter after the etcd quorum is permanently lost",
-            {flag("--discard-newer", "Accept the loss of what only other voters had"),
-             text_option("--credentials", "CHOICE", "What becomes of users, roles, robots and keys")
+            {flag("--discard-newer", "Accept the loss of changes that only other voters had"),
+             text_option("--credentials", "CHOICE", "Keep or suspend users, roles, robots and keys")
                  .choices({"keep", "suspend"})})
       .details(recover_help)
       .local(offline, run_recover);

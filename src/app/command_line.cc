@@ -181,7 +181,8 @@ void add_all_commands(Commands& commands) {
   commands
       .add(Topic::server, "serve", "Run the registry",
            {argument("CONFIG", "Configuration file in zot's format, JSON or YAML").optional(),
-            text_option("--join", "URL", "Join URL of a cluster, if this machine is no member yet, or of a cache node")
+            text_option("--join", "URL",
+                        "Join URL of a cluster, if this machine is not yet a member, or of a cache node")
                 .may_be_empty()
                 .from_environment("HANSA_JOIN")})
       .details(serve_help)

@@ -72,7 +72,7 @@ Examples:
 
 inline constexpr const char* read_only_help =
     R"(Once `on` has returned, no member accepts a push or a delete, and no background job removes a hosted image.
-Pulls, logins, caches, revocations and backups go on. The switch survives restarts. It is not part of a backup,
+Pulls, logins, caches, revocations and backups continue. The switch survives restarts. It is not part of a backup,
 and a standby does not copy it. See docs/how-to/make-a-registry-read-only.md.
 
 Examples:
@@ -122,7 +122,7 @@ inline constexpr const char* status_help =
 down (pushes fail). The exit code is 0, 3 or 4 accordingly, and 1 if no server is running.
 
 The first table lists the members. STORES BLOBS shows whether a member is assigned replicas
-of blobs, and MISSING BLOBS shows what it still has to fetch. The second table lists the members
+of blobs, and MISSING BLOBS shows the number that it must still fetch. The second table lists the members
 that run etcd. Each problem is printed as a line that starts with "degraded:".
 For nodes on a bucket, the stores, the cache and the commit log follow the members instead.
 
@@ -202,7 +202,7 @@ Example:
 inline constexpr const char* recover_help =
     R"(Creates a new cluster from this machine's etcd data and its view. Use it only if the voters cannot form a
 quorum again. Stop the server first, then follow the printed instructions. Without --discard-newer, the
-command only says how far this machine's data reaches.
+command only prints the position of this machine's data.
 
 Example:
   hansa cluster recover --discard-newer --credentials suspend config.json)";

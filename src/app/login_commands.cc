@@ -179,7 +179,7 @@ void add_login_commands(Commands& commands) {
   registries.verb("list", "List the registries to which you have logged in", {json}).standalone(list_registries);
   registries.verb("use", "Make one of them the default", {json})
       .exactly_one_of({argument("HOST", "The registry, as in the list").optional(),
-                       flag("--none", "Let commands use the default data directory of this machine")})
+                       flag("--none", "Use the default data directory of this machine instead")})
       .standalone(use_registry);
 }
 

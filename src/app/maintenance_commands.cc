@@ -122,7 +122,7 @@ void add_read_only_command(Commands& commands) {
   Command& command = commands.add(Topic::backup, "read-only", "Stop pushes and deletes for a move or for maintenance");
   command.details(read_only_help);
   command.verb("on", "Refuse all changes of hosted images")
-      .with({text_option("--reason", "TEXT", "What clients are told").required().field("reason")})
+      .with({text_option("--reason", "TEXT", "The message for clients").required().field("reason")})
       .anywhere([](Call& call) {
         return call.show<answers::ReadOnlySwitch>(
             {.method = "PUT", .path = admin::read_only_path, .body = call.fields()}, print_read_only);
@@ -140,8 +140,7 @@ void add_read_only_command(Commands& commands) {
 void add_maintenance_commands(Commands& commands) {
   commands
       .add(Topic::images, "gc", "Run garbage collection and retention now",
-           {flag("--dry-run", "List what would be removed, or removed again after --undo, and change nothing")
-                .field("dryRun"),
+           {flag("--dry-run", "Only list the content that would be removed, also again after --undo").field("dryRun"),
             flag("--undo", "Restore recently removed manifests and tags that are still recoverable"),
             text_option("--repository", "NAME", "Limit --undo to this repository").needs("--undo").field("repository")})
       .details(gc_help)

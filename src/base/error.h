@@ -20,7 +20,7 @@ namespace hansa {
 
 enum class ErrorCode : std::uint8_t {
   invalid,            // The input breaks a rule. A retry with the same input fails again.
-  not_found,          // The object does not exist according to the metadata. A missing file is no proof.
+  not_found,          // The object does not exist according to the metadata. A missing file is not proof.
   exists,             // The object already exists.
   wrong_state,        // The object's state forbids the change, as for the last administrator. A retry does not help.
   conflict,           // The operation lost a race. It may succeed if it is planned again.

@@ -71,7 +71,7 @@ void visit_fields(Struct& value, Visit visit) {
 template <class T>
 Json json_of(const T& value);
 
-// This and FieldReading are no lambdas, so that all structs share one instantiation for each type of member.
+// This and FieldReading are not lambdas, so that all structs share one instantiation for each type of member.
 struct FieldWriting {
   Json& object;
 

@@ -57,7 +57,7 @@ class Advice:
         self.text, self.config = text, config
 
     def says(self, pattern):
-        """Returns the match of a step that is no command, such as deleting images or changing a key."""
+        """Returns the match of a step that is not a command, such as deleting images or changing a key."""
         found = re.search(pattern, self.text)
         assert found, f'the message does not say "{pattern}": {self.text}'
         return found

@@ -11,7 +11,7 @@ test('an administrator sees the lag and the problems, and decides them', async (
   await startSession(page, 'alice');
   await page.goto('cluster');
   await link(page, 'Push mirrors').click();
-  await expect(page.getByText('The target is away')).toBeVisible();
+  await expect(page.getByText('The target is unreachable')).toBeVisible();
   await expect(page.getByText('5 of 9')).toBeVisible();
   await expectAccessible(page);
   await expectToFitPhone(page);

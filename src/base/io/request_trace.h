@@ -60,7 +60,7 @@ class RequestTrace {
  public:
   // Why a login has failed. The client gets a uniform message instead.
   struct RefusedLogin {
-    std::string user;  // Empty unless the name is known to be no secret.
+    std::string user;  // Empty unless the name is known not to be a secret.
     std::string reason;
   };
 

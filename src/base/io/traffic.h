@@ -46,7 +46,7 @@ struct Backlog {
   std::uint64_t held_by_pacing = 0;   // Responses that wait because of http.limits.bandwidth.
   bool short_of_cpu = false;  // An event loop gets less CPU time than its connections need. Only reports use it.
 
-  // Returns true if the node has more to send than its link carries. A full link is no fault of the node.
+  // Returns true if the node has more to send than its link carries. A full link is not a fault of the node.
   bool is_link_full() const { return held_by_pacing > 0 || held_by_network >= min_responses_on_full_link; }
 
   bool operator==(const Backlog&) const = default;

@@ -1,7 +1,7 @@
 // The list of all background jobs, including those of the extensions. ARCHITECTURE.md says what each one does.
 //
 // A *job* is periodic work that changes or removes something. The protocols that keep a node a member and its view
-// current are no jobs: heartbeats, leases, watches, and the supervision of etcd. They must work in every mode, and
+// current are not jobs: heartbeats, leases, watches, and the supervision of etcd. They must work in every mode, and
 // without the metadata store.
 #pragma once
 

@@ -75,7 +75,7 @@ Error no_manifest(const oci::RepositoryName& name, const oci::Digest& digest) {
                     "manifest " + digest.text() + " is not in repository " + name.text());
 }
 
-// Resets the age of the manifest, which is no new push for retention.
+// Resets the age of the manifest, which  is not a new push for retention.
 Result<Plan> plan_rewrite_manifest(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
                                    Stored<ManifestRecord> manifest) {
   Draft draft(planning.operation);
@@ -167,7 +167,7 @@ Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName
 Result<Plan> plan_renew_manifest(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(auto manifest, planning.view.manifest_record(name, digest));
   if (!manifest) return no_manifest(name, digest);
-  // A parent or subject without a tag is no protection, because the manifest is collected together with it.
+  // A parent or subject without a tag does not protect it, because the manifest is collected together with it.
   HANSA_TRY(const bool kept, Reachability(planning.view).tag_keeps_manifest(name, digest));
   if (kept) return Plan{};
   // Use the record's mod, not the time at which it became unreferenced. Views can disagree about that time, and garbage
@@ -355,7 +355,7 @@ Result<void> check_kept_media_type(const Planning& planning, const ManifestPut& 
                   put.digest.text(), deleted->record.manifest.media_type));
 }
 
-// A restore is no new push for retention, which would otherwise prefer the restored images to the newest ones.
+// A restore  is not a new push for retention, which would otherwise prefer the restored images to the newest ones.
 Result<void> keep_former_push(Snapshot& view, const ManifestPut& put, ManifestRecord& record) {
   HANSA_TRY(const PushOrder order, former_order(view, put.repository, put.digest));
   set_push_order(record, order);

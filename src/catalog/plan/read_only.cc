@@ -17,7 +17,7 @@ bool is_image_key(std::string_view key) {
   return (parts.kind == KeyKind::tag || parts.kind == KeyKind::manifest) && !is_internal(parts.repository);
 }
 
-// A plan without a cause may rewrite a record, as a pull does to reset its age. A blob alone is no image yet.
+// Read-only mode allows blob links, and updates of existing records such as the time of the last pull.
 Result<bool> changes_hosted_images(Snapshot& view, const Plan& plan) {
   if (plan.only_caches) return false;
   if (!plan.purges.empty() || std::ranges::any_of(plan.commit->deletes, is_image_key)) return true;

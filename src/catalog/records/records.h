@@ -147,7 +147,7 @@ struct ManifestRecord : RecordBase {
   std::string pushed_by;
   Revision pushed_mod = 0;  // If the record was rewritten without a push, the revision of the last push; otherwise 0.
   std::string upstream;     // The name of the upstream from which it was mirrored. Empty once a client has pushed it.
-  // The credential that first put the digest into the repository, and when. Empty if that was no authenticated client.
+  // The credential that first put the digest into the repository, and when. Empty without an authenticated client.
   std::string first_credential;
   std::int64_t first_pushed_ms = 0;
   // The first push. Both are empty until a later one replaces `pushed_ms` and `pushed_by`.

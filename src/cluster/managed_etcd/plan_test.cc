@@ -406,7 +406,7 @@ TEST(VoterPlan, NodeThatShouldVoteWaitsUntilItDoes) {
   cluster.voters[2].learner = cluster.voters[2].responding = false;
   EXPECT_NE(duty_of(cluster, "c").error, "");
   cluster.voters[1].responding = false;
-  EXPECT_EQ(duty_of(cluster, "c").error, "") << "the lack of a quorum is no fault of one node";
+  EXPECT_EQ(duty_of(cluster, "c").error, "") << "the lack of a quorum is not a fault of one node";
 }
 
 TEST(VoterPlan, TwoNodesStayAtTwoVotersAndAreReportedDegraded) {

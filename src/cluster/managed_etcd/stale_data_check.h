@@ -57,7 +57,7 @@ enum class DataVerdict : std::uint8_t {
   in_use,    // Another process holds this node's liveness lease.
 };
 
-// Compares the local identity with one voter's records. A lagging voter that shows an earlier start is no evidence of
+// Compares the local identity with one voter's records. A lagging voter that shows an earlier start is not evidence of
 // stale data.
 Result<DataVerdict> classify_data(const LocalIdentity& own, const NodeRecords& seen);
 

@@ -15,7 +15,7 @@ bool is_word_character(char c) {
   return std::isalnum(static_cast<unsigned char>(c)) != 0;
 }
 
-// The first number of an IPv4 address is no label.
+// The first number of an IPv4 address is not a label.
 bool is_first_label(std::string_view label, std::string_view host) {
   const bool is_ip_address = host.starts_with('[') || host.find_first_not_of("0123456789.") == std::string_view::npos;
   return !label.empty() && !is_ip_address && host.substr(0, host.find('.')) == label;

@@ -28,7 +28,7 @@ Result<std::optional<std::uint64_t>> pending_replicas(catalog::Snapshot& view) {
   return configured;
 }
 
-// The first members of a new cluster are configured before the others exist, so too few members are no error here.
+// The first members of a new cluster are configured before the others exist, so too few members are not an error here.
 Result<catalog::Plan> plan_configured_replicas(const catalog::Planning& planning) {
   HANSA_TRY(const auto pending, pending_replicas(planning.view));
   if (!pending) return catalog::Plan{};

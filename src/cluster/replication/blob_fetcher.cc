@@ -98,7 +98,7 @@ class BlobFetcher::PeerOrigin final : public blob::BlobOrigin {
   int busy_rounds_ = 0;              // Such rounds in a row.
   std::string failures_;             // The errors of the peers in this round.
   std::uint64_t previous_size_ = 0;  // The bytes received before this round.
-  bool needs_priority_ = false;      // RepairBody has ended the transfer, which is no fault of the peer.
+  bool needs_priority_ = false;      // RepairBody has ended the transfer, which is not a fault of the peer.
 };
 
 // Ends a transfer that was requested as a repair once a client waits for it, because pacing gives repairs only a

@@ -13,7 +13,7 @@ namespace hansa::cluster {
 // The values of the setting cluster.route, which determines the member that sends a blob to a client.
 enum class Route : std::uint8_t {
   automatic,     // Like redirect for a client that has addressed this member directly, and like proxy for all others.
-  behind_proxy,  // The same as proxy. It is no value of the setting; see effective_route().
+  behind_proxy,  // The same as proxy. It is not a value of the setting; see effective_route().
   redirect,      // The client is redirected to the best member for the blob.
   proxy,         // The member that received the request serves it, and fetches the blob if necessary.
   local,         // The same as proxy.

@@ -227,7 +227,7 @@ void add_stalled_repairs(const StatusInput& input, std::vector<std::string>& out
   }
 }
 
-// Returns true if `leaver` votes in a managed etcd, and the voters among `others` are no majority.
+// Returns true if `leaver` votes in a managed etcd, and the voters among `others` are not a majority.
 bool is_needed_for_majority(const StatusInput& input, const MemberFigures& leaver, const Serving& others) {
   if (!input.voters.members) return false;
   std::set<std::string> voters;

@@ -49,7 +49,7 @@ class Destination {
   explicit Destination(Storage& storage) : storage_(storage) {}
   Storage& storage() const { return storage_; }
 
-  // Checks the format. Fails with ErrorCode::not_found if the storage is no destination of backups.
+  // Checks the format. Fails with ErrorCode::not_found if the storage is not a destination of backups.
   io::Task<Result<void>> open();
   // Like open(), but makes an empty storage a destination. Fails with ErrorCode::denied if anyone can read it.
   io::Task<Result<void>> open_for_writing();

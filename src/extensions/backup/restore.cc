@@ -145,7 +145,7 @@ class RecordRestorer {
     co_return co_await commit(put_batch, Then::go_on);
   }
 
-  // The other members join later, so too few members are no error.
+  // The other members join later, so too few members are not an error.
   io::Task<Result<void>> set_replicas(std::uint64_t replicas) {
     catalog::Planner plan = [replicas](const catalog::Planning& planning) {
       return catalog::plan_set_replicas(planning, replicas, catalog::TooFewMembers::accept);

@@ -26,7 +26,7 @@ class Source {
   // Returns the encoded entries of one revision, which includes every commit that was acknowledged before the call,
   // unless the source was made to read a member's view as it is.
   // Contents come first, and the records are in key order. While the stream exists, garbage collection is asked to keep
-  // the data of all blobs. That is no guarantee: the request can expire.
+  // the data of all blobs. That is not a guarantee: the request can expire.
   virtual io::Task<Result<Stream>> open_snapshot() = 0;
   // Here and in the stream, ErrorCode::disconnected means that the source is gone. Other errors concern only the blob.
   virtual io::Task<Result<Stream>> open_blob(BlobEntry blob) = 0;

@@ -164,7 +164,7 @@ class Copy {
     co_return {};
   }
 
-  // Keeps the signatures and referrers that the target has under the same tag. A bill of materials is no such list.
+  // Keeps the signatures and referrers that the target has under the same tag. A bill of materials is not such a list.
   io::Task<Result<void>> merge(Part& part) {
     HANSA_CO_TRY(const Part own, co_await pull_part(agent_, target_, *part.replaces));
     if (own.manifest->kind != part.manifest->kind || part.tag->text().ends_with(".sbom"))

@@ -85,7 +85,7 @@ io::Task<Result<answers::PushOrder>> review_guessed_order(catalog::Catalog& cata
   if (confirmed_code.empty()) co_return preview;
   if (confirmed_code != preview.code) {
     co_return make_error(ErrorCode::wrong_state, Subject::request,
-                         "the code is not that of the current preview, so nothing was confirmed; see `hansa "
+                         "the preview has changed, so nothing was confirmed; get a new code from `hansa "
                          "repositories order " +
                              name.text() + "`");
   }

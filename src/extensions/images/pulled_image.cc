@@ -148,7 +148,7 @@ class ImagePull {
   std::map<oci::Digest, Part> pulled_;
   std::map<oci::Digest, std::vector<oci::Tag>> tags_;  // The attachment tags, by the manifest that they point to.
   std::set<oci::Digest> listed_;                       // The children of the image's own indexes.
-  std::set<std::string> other_builds_;                 // The digests of the attestations that are no part of the image.
+  std::set<std::string> other_builds_;  // The digests of the attestations that are not part of the image.
   std::size_t bytes_ = 0;
   PulledImage image_;
 };

@@ -160,7 +160,7 @@ class DeletionStep {
   Error pushed_meanwhile() const {
     return make_error(ErrorCode::wrong_state, Subject::repository,
                       "a client has pushed to " + at_.repository.text() +
-                          " since the deletion began; stop its pushes, and delete again to remove what remains");
+                          " since the deletion began; stop its pushes, and delete again to remove the rest");
   }
 
   // A manifest loses its tags one by one if it has more than one delete may remove or the history can record.
@@ -270,7 +270,7 @@ class DeletionStep {
       if (at_.pass >= blob_pass) return pushed_meanwhile();
       if (++at_.pass < blob_pass) return {};
       return make_error(ErrorCode::wrong_state, Subject::repository,
-                        at_.repository.text() + " has deeply nested indexes; delete again to remove what remains");
+                        at_.repository.text() + " has deeply nested indexes; delete again to remove the rest");
     }
     at_.pass = std::max(at_.pass + 1, blob_pass);
     if (at_.pass <= tombstone_pass) return {};

@@ -75,7 +75,7 @@ class Caller {
   // Returns true for a user's login or a key without scopes. A key with scopes may not change namespaces, because it
   // could create a robot or a member with the rights that its scopes withhold.
   bool may_change() const { return admission_.privileges.account; }
-  // An administrator is an owner of every name, also of one that is no namespace.
+  // An administrator is an owner of every name, also of one that is not a namespace.
   auth::Role role_in(std::string_view name) const {
     return is_admin() ? auth::Role::owner : admission_.access.policy()->role_in(admission_.access.identity(), name);
   }

@@ -71,7 +71,7 @@ Result<void> edit_settings(const Edit& edit, const Editor& editor, Outcome& out)
   const auto keep_ms = edit.keep_content_for.transform([](io::Duration time) { return io::milliseconds_in(time); });
   set("history.keepContentFor", record.keep_content_ms, keep_ms,
       [](std::int64_t ms) { return config::format_duration(std::chrono::milliseconds(ms)); });
-  // The name of a file is no difference from that file, which may have been renamed or piped.
+  // The name of a file is not a difference from that file, which may have been renamed or piped.
   if (edit.is_applied) record.managed_by = edit.managed_by.value_or(record.managed_by);
   set("managedBy", record.managed_by, edit.managed_by, [](const std::string& text) { return format_json(text); });
   set("quota", record.quota, edit.quota, shown);

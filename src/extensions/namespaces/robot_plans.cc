@@ -71,7 +71,7 @@ bool was_replaced(const RobotRecord& robot, const std::string& hash) {
   return std::ranges::count(robot.replaced, hash.substr(0, replaced_hash_digits)) > 0;
 }
 
-// Makes the current secret an old one. A file's keepOldFor is no decision to resume a secret that is suspended.
+// Makes the current secret an old one. A file's keepOldFor is not a decision to resume a secret that is suspended.
 Result<void> retire_secret(const RobotEdit& edit, std::int64_t now_ms, RobotRecord& robot) {
   const bool ends_now = robot.suspended && edit.kind == RobotEdit::Kind::declare;
   auto kept = secrets_kept_by_rotation(robot, ends_now ? io::Duration::zero() : edit.keep_old_for, now_ms);

@@ -35,7 +35,7 @@ Result<void> check_response_issuer(const Grant& grant, const std::string& issuer
 Result<void> check_recipient(const jose::Claims& claims, const std::string& nonce, const std::string& client_id) {
   const Json all = parse_json(claims.json);
   if (json_text(all, "nonce") != nonce) {
-    return make_error(ErrorCode::unauthenticated, "the nonce of the ID token is not that of this login");
+    return make_error(ErrorCode::unauthenticated, "the nonce of the ID token does not match this login");
   }
   if ((all.contains("azp") || claims.audiences.size() > 1) && json_text(all, "azp") != client_id) {
     return make_error(ErrorCode::unauthenticated, "the authorized party of the ID token is not this client");
@@ -177,8 +177,9 @@ class OidcProvider final : public Provider {
     HANSA_CO_TRY(Profile profile, read_profile(claims.json, userinfo.body, settings().mapping));
     profile.subject = subject_of(settings().issuer, profile.subject);
     if (profile.groups.empty() && omits_groups(claims, settings().mapping.groups)) {
-      log_.warn("the provider omitted a user's groups, so the user lacks their rights; let it send fewer groups",
-                {{"user", user_of(profile, settings().mapping).value_or(User{}).name}});
+      log_.warn(
+          "the provider omitted a user's groups, so the user lacks their rights; configure it to send fewer groups",
+          {{"user", user_of(profile, settings().mapping).value_or(User{}).name}});
     }
     profile.refresh = tokens.refresh;
     co_return profile;

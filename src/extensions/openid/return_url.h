@@ -1,4 +1,4 @@
-// Decides where a browser may be sent after a login, so that the registry is no open redirector.
+// Decides where a browser may be sent after a login, so that the registry is not an open redirector.
 #pragma once
 
 #include <cstddef>

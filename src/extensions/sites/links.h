@@ -94,7 +94,7 @@ class Links {
   explicit Links(const Ports& ports) : ports_(ports) {}
 
   Result<std::vector<Link>> all();
-  Result<Link> to(const std::string& site);  // Fails with ErrorCode::wrong_state if that is no other paired site.
+  Result<Link> to(const std::string& site);  // Fails with ErrorCode::wrong_state if that is not another paired site.
   // Returns the name of the site that has this credential, or empty text.
   std::string sender_of(std::string_view authorization);
   // Returns the entry of Group::removed that had this credential.

@@ -34,7 +34,7 @@ class SearchCursor {
  public:
   struct Place {
     bool at_end = false;
-    std::optional<Attachment> attachment = std::nullopt;  // Unset for a referrer that is no signature.
+    std::optional<Attachment> attachment = std::nullopt;  // Unset for a referrer that is not a signature.
   };
   // Returns the next slice to examine. That is the same until advance() is called, unless it is deleted.
   Result<Place> peek(catalog::Snapshot& view, const oci::RepositoryName& repository, const oci::Digest& subject);

@@ -45,13 +45,13 @@ io::Task<auth::Verdict> LocalLogin::verify(const auth::UserPassword& sent) {
   const bool correct = user != nullptr && co_await matches_password(hash, sent.password) && !ended_by_file;
   if (!correct || user->disabled) co_await pad_refusal(hash);
   if (user == nullptr && !shared_.of_file && file_.password_fingerprint(sent.user)) {
-    co_return auth::unauthenticated_error("the password is not that of the htpasswd file");
+    co_return auth::unauthenticated_error("the password does not match the htpasswd file");
   }
   if (user == nullptr || (!correct && shared_.of_local_users)) co_return std::nullopt;
   const auto refusal = [&](const char* reason) {
     return auth::refusal_of_user(auth::unauthenticated_error(reason), sent.user);
   };
-  if (!correct) co_return refusal("the password is not that of the local user");
+  if (!correct) co_return refusal("the password of the local user is wrong");
   if (user->disabled && user->suspended) {
     co_return refusal("a restore has suspended the local user; see hansa suspended list");
   }

@@ -45,7 +45,7 @@ Result<catalog::Plan> plan_update(const catalog::Planning& planning, const Edit&
 Result<catalog::Plan> plan_delete(const catalog::Planning& planning, const Edit& edit, const api::UserSources& sources,
                                   User& result);
 
-// Creates several users, who must be no administrators and must differ in accounts::keys::totals().
+// Creates several users, who must not be administrators and must differ in accounts::keys::totals().
 Result<catalog::Plan> plan_import(const catalog::Planning& planning, std::span<const Edit> edits,
                                   const api::UserSources& sources);
 

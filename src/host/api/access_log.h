@@ -20,7 +20,7 @@ inline constexpr std::size_t max_logged_error = 1024;
 
 // The status of a request that was cancelled because its client had left. The number is nginx's convention.
 inline constexpr int status_client_left = 499;
-// Returns the status to log and count. A failure after a cancellation is no fault of the server.
+// Returns the status to log and count. A failure after a cancellation is not a fault of the server.
 inline int final_status(int status, bool cancelled) {
   return cancelled && status >= 500 ? status_client_left : status;
 }

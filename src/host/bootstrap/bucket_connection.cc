@@ -242,7 +242,7 @@ io::Task<Result<void>> BucketConnection::connect_or_resume(Purpose purpose) {
   auto connected = co_await connect(purpose);
   if (connected || connected.error().code != ErrorCode::unavailable) contact_.reset();
   if (!contact_) co_return connected;
-  ports_.log.warn("starting from the local view and cache, because the storage provider is away",
+  ports_.log.warn("starting from the local view and cache, because the storage provider is unreachable",
                   {{"error", connected.error().message}});
   descriptor_ = {.cluster = contact_->cluster, .metadata = metadata_location(config_)};
   found_cluster_ = false;

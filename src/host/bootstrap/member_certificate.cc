@@ -157,7 +157,8 @@ io::Task<std::string> MemberCertificate::explain_clock() {
   if (peer == clocks.end()) co_return std::string();
   const auto days = std::chrono::round<std::chrono::days>(std::chrono::abs(*peer->ahead)).count();
   co_return fmt::format(
-      "This machine's clock is {} {} the clock of {}, so the cluster's certificates may appear invalid. Set the wrong "
+      "This machine's clock is {} {} the clock of {}, so the cluster's certificates may appear invalid. Correct the "
+      "wrong "
       "clock, for example with NTP; this member then continues by itself",
       format_count(static_cast<std::uint64_t>(days), "day", "days"),
       *peer->ahead > io::Duration() ? "behind" : "ahead of", peer->name);

@@ -134,7 +134,7 @@ Error snapshot_needs_consent(const managed_etcd::BackupInfo& snapshot,
                     text +
                         ".\nIf the etcd data of a voter has survived, `hansa cluster recover` on that machine loses "
                         "less, and so does `hansa restore` of a newer backup.\n" +
-                        advice_if_paired(view) + "To go on, add --discard-newer. " + credentials_question);
+                        advice_if_paired(view) + "To continue, add --discard-newer. " + credentials_question);
 }
 
 // Says how far the member's data reaches. `contact` is the last revision that it has recorded outside its view, or 0.
@@ -192,7 +192,7 @@ Error recovery_needs_consent(const std::string& survivor) {
           "surviving voter, and choose the one with the highest term, and among those the highest entry. If the "
           "current disks of a majority have survived, that voter has every acknowledged change. If not, run it on the "
           "other "
-          "members too, whose views may be newer.\nTo go on, add --discard-newer. {}",
+          "members too, whose views may be newer.\nTo continue, add --discard-newer. {}",
           survivor, credentials_question));
 }
 

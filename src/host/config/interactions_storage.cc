@@ -84,7 +84,7 @@ void warn_about_routes_of_policies(const ValidFile& file, const SubPath& path, c
   for (std::size_t i = 0; i < outer.size(); ++i) {
     for (const oci::Glob& pattern : outer[i].repositories) {
       if (!may_match_below(pattern, first)) continue;
-      // A pattern for all repositories is no mistake if the sub-path has a retention section of its own.
+      // A pattern for all repositories is not a mistake if the sub-path has a retention section of its own.
       if (written.find("retention") != nullptr && may_match_below(pattern, unlikely_name)) continue;
       file.in.warn(policy_key(file.given.object("storage"), i) + ".repositories",
                    "\"" + pattern.text() + "\" has no effect below " + path.route + ", because " + written.path() +

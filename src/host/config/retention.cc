@@ -74,7 +74,7 @@ void read_retention_policy(const Keys& in, maintenance::RetentionPolicy& out) {
 
 maintenance::Retention read_retention_rules(const Keys& in) {
   maintenance::Retention out;
-  in.bind(out.dry_run, "dryRun", "false", "Only report what the policies would remove");
+  in.bind(out.dry_run, "dryRun", "false", "Only report the tags that the policies would remove");
   const Keys policies = in.list("policies", "Retention policies by repository");
   limit_entries(policies, max_policies);
   for (const Keys& entry : policies.entries()) read_retention_policy(entry, out.policies.emplace_back());

@@ -58,7 +58,7 @@ Result<void> write_like_an_upload(io::Disk& disk, const std::string& root, const
 }
 
 // The compares contradict each other, so the store must agree on the commit but changes nothing. A store that refuses
-// only pushes passes, because that is no fault of this node and must not turn clients away from it.
+// only pushes passes, because that is not a fault of this node and must not turn clients away from it.
 io::Task<Result<void>> commit_nothing(meta::ReplicatedStore* store, io::Random* random) {
   const std::string key(meta::head_key);
   meta::Commit commit{.operation = random->hex(probe_operation_bytes),

@@ -28,7 +28,7 @@ class Reserve {
   Reserve(io::Disk& disk, std::string directory, std::uint64_t bytes)
       : disk_(disk), directory_(std::move(directory)), bytes_(bytes) {}
 
-  // Creates or completes the reserve if plenty of space is free. A lack of space is no error.
+  // Creates or completes the reserve if plenty of space is free. A lack of space is not an error.
   Result<void> keep();
   // Completes an existing reserve with whatever is free.
   void refill();

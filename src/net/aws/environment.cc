@@ -100,7 +100,7 @@ Result<void> read_profiles(const cloud::DriverPorts& ports, ProfileFile file, En
   if (text) {
     environment.parse(*text, file);
   } else if (text.error().code != ErrorCode::not_found && !named.empty()) {
-    // An unreadable default location is no error, because a service often inherits the HOME of another user.
+    // An unreadable default location is not an error, because a service often inherits the HOME of another user.
     return make_error(ErrorCode::invalid, "failed to read " + variable + ": " + text.error().message);
   }
   return {};

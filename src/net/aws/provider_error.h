@@ -10,7 +10,7 @@ namespace hansa::aws {
 
 struct ProviderError {
   int status = 0;
-  std::string code = {};  // Such as "NoSuchKey". Empty if the body is no error document, as after HEAD.
+  std::string code = {};  // Such as "NoSuchKey". Empty if the body is not an error document, as after HEAD.
   std::string message = {};
   std::string region = {};  // The region to which S3 says that the request belongs, if it says so.
   std::string request_id = {};

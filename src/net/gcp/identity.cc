@@ -130,7 +130,7 @@ std::optional<KeyFile> find_key_file(const cloud::DriverPorts& ports, const Conf
   }
   std::string directory = ports.environment("CLOUDSDK_CONFIG");
   if (directory.empty()) directory = ports.environment("HOME") + "/.config/gcloud";
-  // A service often cannot enter its home directory, which is no reason to skip the metadata server.
+  // A service often cannot enter its home directory, which is not a reason to skip the metadata server.
   const std::string path = directory + "/application_default_credentials.json";
   return ports.disk.info(path) ? std::optional(KeyFile{path, path}) : std::nullopt;
 }

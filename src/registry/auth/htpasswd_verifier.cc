@@ -53,7 +53,7 @@ io::Task<Verdict> HtpasswdVerifier::verify(const UserPassword& sent) {
   auto hash = [this, &sent, salt] { return file_.verify(sent.user, sent.password, salt); };
   if (!co_await io::blocking(io::Pool::auth, std::move(hash))) {
     if (shares_names_ || !entries_.contains(sent.user)) co_return std::nullopt;
-    co_return unauthenticated_error("the password is not that of the htpasswd file");
+    co_return unauthenticated_error("the password does not match the htpasswd file");
   }
   co_return Login{.identity = {.user = sent.user, .groups = {}, .method = Method::htpasswd},
                   .password_fingerprint = entries_.at(sent.user).fingerprint};

@@ -101,7 +101,7 @@ class NamespacePolicy final : public AccessPolicy {
     }
     if (is_configured(repository)) return configured_->explain(caller, action, repository);
     if (rules == nullptr && allows(caller, action, repository)) return configured_->explain({}, action, repository);
-    if (rules == nullptr) return {Rule::none, "outside namespaces, this caller may only read what is public"};
+    if (rules == nullptr) return {Rule::none, "outside namespaces, this caller may only read public repositories"};
     if (caller_.administrator) return {Rule::administrator, "administrators are owners of every namespace"};
     const Role role = rules->role_of(caller_.principal);
     if (role != Role::none) {

@@ -81,7 +81,7 @@ void Checker::note_mirror_request(SiteId from, const Request& request) {
   if (sites_.is_primary(from)) may_mirror_until_[from] = sites_.world.now() + time_to_stop_mirror;
   if (request.method == "GET" || request.method == "HEAD" || sites_.world.now() < may_mirror_until_[from]) return;
   forbidden_mirror_request_ =
-      fmt::format("{} is no primary, but sent {} {}", name_of(from), request.method, request.target);
+      fmt::format("{} is not a primary, but sent {} {}", name_of(from), request.method, request.target);
 }
 
 void Checker::check_mirror() {

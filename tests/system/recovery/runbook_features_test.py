@@ -87,7 +87,7 @@ class Extensions(cluster_testing.SharedCluster):
             target.stop(signal.SIGKILL)
         self.crash_and_start(config)
         with self.alerts.resolved('HansaPushMirrorBehind'):
-            self.await_output('hansa push-mirrors status', 'the target is away')
+            self.await_output('hansa push-mirrors status', 'the target is unreachable')
             target.start()
         self.assertEqual(push_mirror_testing.settle(self.node.config), {})
         for tag, image in self.ledger.tags.items():

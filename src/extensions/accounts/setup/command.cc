@@ -121,10 +121,10 @@ void add_auth_command(Commands& commands) {
                        text_option("--key", "ID", "This API key, and the keys that were created with it").field("id"),
                        text_option("--user", "NAME", "All sessions, tokens and API keys of this user").field("user")})
       .anywhere(revoke_credentials);
-  command.verb("release", "Revoke all of a user's credentials, and let another person or source take the name")
+  command.verb("release", "Revoke a user's credentials, and free the name for another person or source")
       .with({text_option("--user", "NAME", "The name").field("user").required()})
       .anywhere(release_name);
-  command.verb("allow-anonymous", "Let members without http.auth serve in a cluster that has had logins")
+  command.verb("allow-anonymous", "Allow members without http.auth in a cluster that has had logins")
       .local("it opens the registry to clients without a login", allow_anonymous);
   command.verb("routes", "List the server's routes and the permission that each needs").anywhere(list_routes);
   command.verb("signing-keys", "List the keys that sign tokens").anywhere(std::bind_front(request_signing_keys, "GET"));

@@ -2,7 +2,7 @@
 // zot's root directory.
 //
 // Every blob is verified and appears whole or not at all, and index.json is written last. A later export to the same
-// directory therefore copies only what is missing. Repositories share their blobs through hard links where possible.
+// directory therefore copies only the missing files. Repositories share their blobs through hard links where possible.
 #pragma once
 
 #include <cstddef>

@@ -11,7 +11,7 @@ namespace hansa::cli {
 class CredentialsChoice {
  public:
   static Option option() {
-    return text_option("--credentials", "CHOICE", "What becomes of users, roles, robots and keys")
+    return text_option("--credentials", "CHOICE", "Keep or suspend users, roles, robots and keys")
         .choices({"keep", "suspend"});
   }
   explicit CredentialsChoice(const Call& call) : word_(call.text("--credentials")) {}

@@ -14,7 +14,7 @@ namespace {
 
 constexpr const char* export_help =
     R"(The result is a root directory for zot, with one OCI layout per repository. The server may be running.
-Running the command again copies only what is missing. See docs/how-to/export-images.md.
+Running the command again copies only the missing files. See docs/how-to/export-images.md.
 
 Examples:
   hansa export /mnt/export config.json

@@ -170,7 +170,7 @@ void add_metadata_command(Commands& commands) {
   Command& command = commands.add(Topic::backup, "metadata", "Show, save or restore metadata without the blobs");
   command.details(metadata_help);
   const Options consent = {CredentialsChoice::option(),
-                           flag("--discard-newer", "Go on even if acknowledged changes would be lost")};
+                           flag("--discard-newer", "Continue even if acknowledged changes would be lost")};
   command.verb("show", "Print a record of a running node as JSON")
       .with({argument("KEY", "Key of the record, such as tag/team/app:v1").field("key")})
       .local("records contain the secrets of the registry", print_stored_record);

@@ -53,7 +53,7 @@ Result<void> list_suspended(Call& call) {
 
 Result<void> resume_suspended(Call& call) {
   HANSA_TRY(const Json grants, resume_grants(call, call.fields(), "nothing that is suspended"));
-  print_grants(call, grants, "resumed; `hansa suspended list` shows what remains");
+  print_grants(call, grants, "resumed; `hansa suspended list` shows the rest");
   return {};
 }
 
@@ -79,12 +79,12 @@ void add_suspended_command(Commands& commands) {
   command.details(suspended_help);
   const std::vector<std::string> kinds(backup::grant_kinds.begin(), backup::grant_kinds.end());
   Options selection = {text_option("--kind", "KIND", "Only this kind").choices(kinds).field("kind"),
-                       text_option("--id", "ID", "Only what has this id in the list").field("id"),
-                       text_option("--user", "NAME", "Only what belongs to this user").field("user"),
-                       text_option("--namespace", "NAME", "Only what belongs to this namespace").field("namespace")};
-  command.verb("list", "List what is suspended", selection).anywhere(list_suspended);
+                       text_option("--id", "ID", "Only the entry with this id").field("id"),
+                       text_option("--user", "NAME", "Only the entries of this user").field("user"),
+                       text_option("--namespace", "NAME", "Only the entries of this namespace").field("namespace")};
+  command.verb("list", "List the suspended access", selection).anywhere(list_suspended);
   selection.push_back(flag("--all", "Everything"));
-  command.verb("resume", "Make it valid again")
+  command.verb("resume", "Make suspended access valid again")
       .at_least_one_of(selection)
       .local(why_resuming_is_local, resume_suspended);
 

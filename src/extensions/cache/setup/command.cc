@@ -145,7 +145,7 @@ void add_cache_command(Commands& commands) {
              text_option("--url", "URL", "Where the site reaches the registry (default: http.externalUrl, or members)")
                  .field("urls")
                  .repeated(),
-             flag("--trust-clients", "Let the nodes vouch for clients' certificates and addresses").field("trusted")})
+             flag("--trust-clients", "Trust the nodes to report clients' certificates and addresses").field("trusted")})
       .local("the join URL is a secret", create_cache_join_url);
   command.verb("list", "List the credentials").anywhere(list_cache_credentials);
   command.verb("revoke", "Revoke a credential")

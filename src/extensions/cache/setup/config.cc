@@ -77,7 +77,7 @@ CacheNode read_cache_node(const Keys& in, bool tls) {
 
 void read_cache_feature(const Keys& file, Config& config) {
   std::string role;
-  file.bind(role, "role", "store", "What this node is: store (it holds the registry) or cache (a cache node)")
+  file.bind(role, "role", "store", "The role of this node: store (it holds the registry) or cache (a cache node)")
       .error_if(role != "store" && role != "cache", "must be store or cache, not \"" + role + "\"");
   config.cache_node = role == "cache";
   if (config.cache_node) refuse_store_keys(file);

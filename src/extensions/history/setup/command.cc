@@ -160,7 +160,7 @@ void print_remaining_copies(const answers::Purge& answer) {
   for (const std::string& digest : answer.blobs) {
     print_line("blob " + digest + " can be pulled until it is collected; to stop that now, delete the blob");
   }
-  print_line("Garbage collection removes what nothing else needs. The content may still be in:");
+  print_line("Garbage collection removes the unused content. The content may still be in:");
   for (const answers::RemainingImage& image : answer.images) {
     std::string state;
     for (const oci::Tag& tag : image.tags) strings::append_item(state, ", ", "tag " + tag.text());
@@ -230,7 +230,7 @@ Result<void> run_history_purge(Call& call) {
   });
   const bool is_pullable = std::ranges::any_of(answer.images, &answers::RemainingImage::pullable);
   if (purged || is_unknown || is_refused_from_upstreams || (answer.sent_to_targets && !is_pullable)) return {};
-  std::string advice = "`hansa space` shows what takes the space";
+  std::string advice = "`hansa space` shows how the space is used";
   if (body.contains("digest")) {
     advice = "if the image still has a tag, delete it and purge again";
   } else if (!call.has("--namespace")) {
@@ -244,9 +244,9 @@ Result<void> run_history_purge(Call& call) {
 }  // namespace
 
 void add_history_command(Commands& commands) {
-  Command& command = commands.add(Topic::images, "history", "Show who changed what, and restore or purge images");
+  Command& command = commands.add(Topic::images, "history", "Show the history of changes, and restore or purge images");
   command.details(history_help);
-  const Option limit = number_option("--limit", "The most to list (default: 100)").range(1).field("n");
+  const Option limit = number_option("--limit", "The maximum number of entries (default: 100)").range(1).field("n");
   const Option dry_run = flag("--dry-run", "Change nothing").field("dryRun");
   command.verb("log", "List the activity log, the newest entries first")
       .with({text_option("--repository", "NAME", "Only the entries of this repository").field("repository"),
@@ -267,16 +267,16 @@ void add_history_command(Commands& commands) {
                                  printer_of<answers::UntaggedPage>(print_untagged));
       });
   command.verb("restore", "Restore a tag or an image, or all tags as they were at a time")
-      .with(
-          {argument("NAME", "REPOSITORY[:TAG][@DIGEST], or a namespace"),
-           past_time_option("--to", "The time to go back to").field("to"),
-           flag("--namespace", "Include all repositories below NAME"),
-           flag("--remove-newer", "Delete the tags and attachments that did not exist then").field("removeNewer"),
-           flag("--allow-incomplete", "Also if the history is not complete from that time on").field("allowIncomplete"),
-           dry_run})
+      .with({argument("NAME", "REPOSITORY[:TAG][@DIGEST], or a namespace"),
+             past_time_option("--to", "The time to go back to").field("to"),
+             flag("--namespace", "Include all repositories below NAME"),
+             flag("--remove-newer", "Delete the tags and attachments that did not exist then").field("removeNewer"),
+             flag("--allow-incomplete", "Continue even if the history since that time is incomplete")
+                 .field("allowIncomplete"),
+             dry_run})
       .details(history_restore_help)
       .anywhere(run_history_restore);
-  command.verb("purge", "Stop keeping an image, or all images with a layer")
+  command.verb("purge", "Remove an image, or all images with a layer, from the history")
       .with({argument("NAME", "REPOSITORY[@DIGEST], or a namespace"),
              flag("--namespace", "Everything that the history of the namespace NAME keeps"),
              flag("--all", "Everything that the history of the repository NAME keeps").field("all"), dry_run})

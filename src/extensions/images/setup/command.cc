@@ -212,7 +212,7 @@ void add_order_verb(Command& repositories) {
 void extend_namespaces_delete(Commands& commands) {
   Command& verb = *std::ranges::find(commands.find("namespaces").verbs, "delete", &Command::name);
   verb.with({flag("--with-repositories", "Delete its repositories first; without --confirm, only show them"),
-             flag("--confirm", "Carry out --with-repositories")});
+             flag("--confirm", "Confirm --with-repositories")});
   verb.handler = std::bind_front(delete_with_repositories, verb.handler);
 }
 
@@ -221,8 +221,8 @@ void extend_namespaces_delete(Commands& commands) {
 void add_images_commands(Commands& commands) {
   extend_namespaces_delete(commands);
   const Option image = argument("IMAGE", "REPOSITORY:TAG or REPOSITORY@DIGEST");
-  const Option confirm = flag("--confirm", "Delete; without it, only show what would be deleted");
-  const Options copying = {flag("--replace", "Also if the tag points to another image").field("replace"),
+  const Option confirm = flag("--confirm", "Delete; without it, only show a preview");
+  const Options copying = {flag("--replace", "Move the tag if it points to another image").field("replace"),
                            flag("--dry-run", "Change nothing").field("dryRun")};
   Command& command = commands.add(Topic::images, "images", "Tag, promote and delete images").details(images_help);
   command.verb("tag", "Add a tag to an image", {image, argument("TAG", "The new tag").field("tag")})
@@ -230,7 +230,7 @@ void add_images_commands(Commands& commands) {
       .anywhere(std::bind_front(copy_named_image, false));
   command.verb("promote", "Copy an image with its platforms and attachments to another repository")
       .with({image, argument("TARGET", "REPOSITORY, or REPOSITORY:TAG for another tag")})
-      .with({flag("--skip-refused", "Leave out the attachments that a rule refuses").field("skipRefused")})
+      .with({flag("--skip-refused", "Omit the attachments that a rule refuses").field("skipRefused")})
       .with(copying)
       .anywhere(std::bind_front(copy_named_image, true));
   command.verb("delete", "Delete an image with its tags, platforms and attachments", {image, confirm})

@@ -221,7 +221,7 @@ io::Task<Result<void>> report_images_beside_storage(SourceTree& source, ImportRe
   HANSA_CO_TRY(Survey survey, co_await survey_source(source, options, report));
   survey.registries.erase("");
   for (const std::string& directory : survey.directories)
-    report.problems.push_back(source.location(directory) + ": not a part of docker-registry; import it by itself");
+    report.problems.push_back(source.location(directory) + ": not a part of docker-registry; import it separately");
   report_other_directories(source, survey, report);
   co_await report_other_files(source, std::move(survey.files), report);
   co_return {};

@@ -32,7 +32,7 @@ struct ImportOptions {
   std::string source;         // Absolute path, or "-" for standard input.
   std::string name = {};      // See Naming. It concerns the only layout, or else the one at `source` itself.
   bool keep_host = false;     // See Naming.
-  bool may_be_empty = false;  // A source without a layout is no error.
+  bool may_be_empty = false;  // A source without a layout is not an error.
   // Replace tags that point to another image. Otherwise they are kept and reported as problems.
   bool overwrite = false;
   bool in_place =

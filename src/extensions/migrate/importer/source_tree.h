@@ -35,7 +35,7 @@ class SourceTree {
   virtual io::Task<Result<SourceFile>> open(std::string path) = 0;
   // Also returns true for a path that cannot be examined, so that the attempt to read it reports the reason.
   io::Task<bool> has(std::string path);
-  // Returns the path for a hard link, or an empty string if the tree is no directory.
+  // Returns the path for a hard link, or an empty string if the tree is not a directory.
   virtual std::string file_on_disk(const std::string& /*path*/) const { return {}; }
 };
 

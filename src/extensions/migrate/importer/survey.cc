@@ -28,7 +28,7 @@ void report_unreadable(const fs::path& directory, const std::error_code& error, 
   ++report.transient_problems;
 }
 
-// Returns true for a directory blobs/<algorithm> that is no part of the name of a nested repository. The one at the top
+// Returns true for a directory blobs/<algorithm> that is not in the name of a nested repository. The one at the top
 // of a data directory has subdirectories, but only blobs in them.
 bool has_only_blobs(const fs::path& source, const fs::path& directory) {
   const fs::path parent = directory.parent_path();
@@ -195,12 +195,12 @@ void report_other_directories(const SourceTree& tree, const Survey& survey, Impo
     const auto directory = export_around(file, survey);
     if (!directory || survey.directories.contains(*directory)) continue;
     reasons[*directory] = survey.files.contains(*directory + "manifest.json")
-                              ? "an export inside the storage of a registry; import this directory by itself"
+                              ? "an export inside the storage of a registry; import this directory separately"
                               : "has parts of images, but lacks oci-layout, index.json or manifest.json; copy or "
                                 "export it again";
   }
   for (const std::string& directory : survey.registries)
-    reasons[directory] = "the storage of docker-registry; import it by itself, as an unpacked directory";
+    reasons[directory] = "the storage of docker-registry; import it separately, as an unpacked directory";
   for (const auto& [directory, reason] : reasons) report.problems.push_back(tree.location(directory) + ": " + reason);
 }
 
@@ -216,7 +216,7 @@ io::Task<void> report_other_files(SourceTree& tree, std::set<std::string> files,
     const bool is_archive = co_await io::blocking(io::Pool::disk, [&] { return looks_like_archive(path, *file); });
     if (is_archive)
       report.problems.push_back(tree.location(name) +
-                                ": an archive inside the source; if it has images, import it by itself");
+                                ": an archive inside the source; if it has images, import it separately");
   }
 }
 

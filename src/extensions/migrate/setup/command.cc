@@ -38,20 +38,20 @@ namespace hansa::cli {
 namespace {
 
 constexpr const char* import_help =
-    R"(SOURCE may be what ctr images export, docker save, podman save, skopeo or hansa export has written,
+    R"(SOURCE may be the output of ctr images export, docker save, podman save, skopeo or hansa export,
 also compressed with gzip or zstd. Each image gets its own name without the host. The command
-names whatever it leaves out, and then exits with 1. See docs/how-to/deliver-images-across-an-air-gap.md.
+lists anything that it skips, and then exits with 1. See docs/how-to/deliver-images-across-an-air-gap.md.
 
 A running registry receives the images as pushes. If the server of CONFIG is stopped, the command
 writes its storage directly, and hard-links the blobs of a directory.
 
 SOURCE may also be the storage of a stopped zot or docker-registry, which is not changed. With only
-the configuration file, the command adopts what zot has changed in the bucket since the first start.
+the configuration file, the command adopts zot's changes in the bucket since the first start.
 See docs/how-to/migrate-from-zot.md and docs/how-to/migrate-from-docker-registry.md.
 
 SOURCE may also be https://HOST[/PREFIX], a running registry, which is read with the login of docker
-or podman. PREFIX selects repositories, and stays a part of their names. A second run transfers what
-has changed. The command exits with 1 unless every tag of the source has the same digest here in the
+or podman. PREFIX selects repositories, and stays a part of their names. A second run transfers only
+the changes. The command exits with 1 unless every tag of the source has the same digest here in the
 end. See docs/how-to/migrate-from-another-registry.md.
 
 Examples:
@@ -395,7 +395,8 @@ void add_import_command(Commands& commands) {
              flag("--collect-untagged", "Leave the untagged images of the old registry to garbage collection"),
              flag("--trust-tags", "The storage is that of a plain docker-registry, which has no tags in a database"),
              flag("--users", "Also import API keys, stars and bookmarks from zot's meta.db"),
-             flag("--remove-originals", "Delete what only zot needs; the only argument is the configuration file")
+             flag("--remove-originals",
+                  "Delete the files that only zot needs; the only argument is the configuration file")
                  .excludes("CONFIG")
                  .excludes("--registry")})
       .with(registry_import_options())

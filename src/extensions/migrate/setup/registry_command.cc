@@ -186,15 +186,15 @@ bool names_running_registry(const Call& call) {
 
 Options registry_import_options() {
   return {
-      flag("--dry-run", "With a URL: only count what would be transferred"),
+      flag("--dry-run", "With a URL: only count the images and bytes to transfer"),
       text_option("--names", "FILE", "With a URL: import these lines of NAME or NAME@DIGEST instead of the catalog"),
-      text_option("--exclude", "PATTERN", "With a URL: leave out these repositories, such as 'hub/**'").repeated(),
+      text_option("--exclude", "PATTERN", "With a URL: skip these repositories, such as 'hub/**'").repeated(),
       flag("--accept-wider-access", "With a URL: import private images although all users could pull them here"),
       file_option("--source-ca-file", "With a URL: the certificate authority of the source"),
       text_option("--allow-host", "HOST:PORT", "With a URL: a private server to which the source may refer").repeated(),
       number_option("--jobs", "With a URL: the number of concurrent transfers, by default 64")
           .range(1, importer::max_import_jobs),
-      number_option("--rate", "With a URL: the most requests per second to the source").range(1)};
+      number_option("--rate", "With a URL: the maximum requests per second to the source").range(1)};
 }
 
 // Main path: an import from a running registry.

@@ -63,7 +63,7 @@ io::Task<Result<registry::NameList>> Lists::tags(auth::Access who, Route route, 
   std::shared_ptr<Listing> remote = listings_.find(route.key());
   if (!remote || page.after.empty() || context_.ports.clock.monotonic() - remote->used_at.load() > paging_interval) {
     auto fetch = calls_.run(route.group(), "tags " + route.key(), [this, route] { return fetch_tags(route); });
-    // The local tags are no substitute for a first list, because clients would take them for all tags.
+    // The local tags are not a substitute for a first list, because clients would take them for all tags.
     const auto fetched = co_await (remote ? io::with_deadline(max_tags_wait, std::move(fetch)) : std::move(fetch));
     remote = listings_.find(route.key());
     if (!fetched && ((!local && !remote) || fetched.error().code == ErrorCode::cancelled)) co_return fetched.error();

@@ -22,7 +22,7 @@ constexpr io::Duration plain_sync_progress_interval = std::chrono::seconds(10); 
 
 constexpr const char* sync_run_help =
     R"(The command prints a line for each tag that was copied, was skipped or failed. After a failure it exits with 1.
-Ctrl-C cancels the run, and what has arrived stays. See docs/how-to/mirror-other-registries.md.
+Ctrl-C cancels the run, and keeps the copied images. See docs/how-to/mirror-other-registries.md.
 
 Examples:
   hansa sync run                       Sync all upstreams that have pollInterval and content
@@ -30,13 +30,13 @@ Examples:
   hansa sync run library/alpine:3.20   Copy one image by its local name, also into a pull-through cache)";
 
 constexpr const char* set_kind_help =
-    R"(A hosted repository takes pushes and is never evicted. A cache takes only what pulls fetch from an upstream.
-The first image of a free name decides its kind. Without --confirm, the command only says what may be lost.
+    R"(A hosted repository accepts pushes and is never evicted. A cache only stores images pulled from an upstream.
+The first image of a free name decides its kind. Without --confirm, the command only lists the possible losses.
 It exits with 1 if a repository was refused. See docs/how-to/mirror-other-registries.md.
 
 Examples:
   hansa sync set-kind team/app hosted --drop   Discard a cache, and use its name for your own images
-  hansa sync set-kind 'old/**' hosted          Keep what these caches hold
+  hansa sync set-kind 'old/**' hosted          Keep the images of these caches
   hansa sync set-kind 'hub/**' free --drop     Remove these caches; this also works at a standby)";
 
 constexpr const char* resolve_help =
@@ -170,13 +170,13 @@ Result<void> serve_as_mirror(ServePlan& plan) {
 }  // namespace
 
 void add_sync_command(Commands& commands) {
-  Command& command = commands.add(Topic::replication, "sync", "Show or run the copying from upstream registries");
+  Command& command = commands.add(Topic::replication, "sync", "Show or run the sync from upstream registries");
   command.verb("status", "Show the last round and the size of each upstream").anywhere(show_sync_status);
   command.verb("run", "Sync now, and wait for the end")
       .with({argument("TARGET", "Upstream, REPOSITORY or REPOSITORY:TAG").optional().field("target")})
       .details(sync_run_help)
       .anywhere(run_sync);
-  command.verb("explain", "Say whether a name is hosted or a cache, and which upstreams are asked")
+  command.verb("explain", "Show whether a name is hosted or a cache, and which upstreams are asked")
       .with({argument("REPOSITORY", "Any repository name, which need not exist").field("repository")})
       .anywhere(explain_kind);
   command.verb("caches", "List the repositories that are caches").anywhere(show_caches);
@@ -184,10 +184,10 @@ void add_sync_command(Commands& commands) {
       .with({argument("PATTERN", "A repository, or a pattern such as 'hub/**'").field("pattern"),
              argument("KIND", "hosted, cache or free").field("kind"),
              flag("--drop", "Discard the content of the caches").field("drop"),
-             flag("--confirm", "Make the change, instead of saying what may be lost").field("confirm")})
+             flag("--confirm", "Make the change, instead of listing the possible losses").field("confirm")})
       .details(set_kind_help)
       .anywhere(set_kind);
-  command.verb("resolve", "Let stale tags follow an upstream again, or keep them as they are")
+  command.verb("resolve", "Resume updates of stale tags, or keep them unchanged")
       .with({argument("PATTERN", "REPOSITORY or REPOSITORY:TAG, which may both be patterns").field("pattern"),
              argument("CHOICE", "upstream or keep").field("choice"),
              flag("--confirm", "Make the change, instead of listing the tags").field("confirm")})

@@ -260,7 +260,7 @@ Result<void> export_namespaces(Call& call) {
 }
 
 void add_apply_command(Commands& commands) {
-  commands.add(Topic::access, "apply", "Make namespaces equal to YAML or JSON files")
+  commands.add(Topic::access, "apply", "Create or update namespaces from YAML or JSON files")
       .details(apply_help)
       .with({text_option("-f,--file", "PATH", "A file, a directory, or - for standard input").required().repeated(),
              flag("--dry-run", "Only show the difference, and exit with 3 if there is one").field("dryRun"),

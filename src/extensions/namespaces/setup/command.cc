@@ -191,10 +191,10 @@ Result<void> run_can_i(Call& call) {
 
 void add_namespace_verbs(Command& command, const Option& name) {
   const Options settings = {
-      flag("--public", "Let everyone pull, also without a login"),
-      flag("--private", "Let only members pull").excludes("--public"),
-      flag("--internal", "Let every user and robot pull after a login").excludes("--public").excludes("--private"),
-      text_option("--description", "TEXT", "What the namespace is for").may_be_empty().field("description"),
+      flag("--public", "Allow everyone to pull, even without a login"),
+      flag("--private", "Allow only members to pull").excludes("--public"),
+      flag("--internal", "Allow all users and robots to pull after a login").excludes("--public").excludes("--private"),
+      text_option("--description", "TEXT", "The purpose of the namespace").may_be_empty().field("description"),
       duration_option("--keep-content-for", "How long replaced images can be restored"),
       size_option("--quota", "The limit of all its repositories, such as 100GiB, or none")
           .or_word("none")
@@ -223,7 +223,7 @@ void add_namespace_verbs(Command& command, const Option& name) {
   command.verb("delete", "Delete a namespace, which stays restorable for the minimum time of the history")
       .with({name, flag("--purge", "Remove it at once, with its robots and its history").field("purge")})
       .anywhere(delete_namespace);
-  command.verb("restore", "Bring back a deleted namespace with its members, robots and history", {name})
+  command.verb("restore", "Restore a deleted namespace with its members, robots and history", {name})
       .anywhere([](Call& call) {
         return change_namespace(call, namespace_request(call, "PATCH", {{"deleted", false}}), "restored");
       });
@@ -253,7 +253,7 @@ void add_namespace_member_verbs(Command& command, const Option& name) {
       name,
       text_option("--source", "SOURCE", "local, htpasswd, ldap, openid:PROVIDER, certificate, workload or file")
           .field("source"),
-      flag("--confirm", "Also if no owner remains").field("confirm")};
+      flag("--confirm", "Continue even if no owner remains").field("confirm")};
   command.verb("members", "List the members", {name}).anywhere([](Call& call) {
     return call.show<answers::Namespace>(namespace_request(call, "GET"), print_namespace_members);
   });

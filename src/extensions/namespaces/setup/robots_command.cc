@@ -125,13 +125,13 @@ void add_robots_command(Commands& commands) {
   const Option robot = argument("ROBOT", "NAMESPACE/NAME");
   const Option role = text_option("--role", "ROLE", "reader, writer or maintainer").field("role");
   const Option purpose =
-      text_option("--description", "TEXT", "What the robot is for").may_be_empty().field("description");
+      text_option("--description", "TEXT", "The purpose of the robot").may_be_empty().field("description");
   const Option expiry =
       future_time_option("--expires", "Such as 90d, 2030-01-31 or never").or_word("never").field("expiresAt");
   const Option scope = text_option("--scope", "SCOPE", "Limit it to repository:PATTERN:ACTIONS, as for an API key")
                            .repeated()
                            .field("scopes");
-  const Option no_scopes = flag("--no-scopes", "Let it use its role in all repositories").excludes("--scope");
+  const Option no_scopes = flag("--no-scopes", "Apply its role to all repositories").excludes("--scope");
   const Option keep_old =
       duration_option("--keep-old", "How long the old secret stays valid, such as 7d; default: it ends now")
           .field("keepOldFor");
@@ -149,9 +149,9 @@ void add_robots_command(Commands& commands) {
         return change_robot(call, "PATCH", body, "updated");
       });
   command.verb("rotate", "Replace the secret, and print the new one", {robot, keep_old, expiry}).anywhere(rotate_robot);
-  command.verb("revoke-old", "Refuse the secrets that a rotation has kept, and their tokens", {robot})
+  command.verb("revoke-old", "Revoke the old secrets of a rotation, and their tokens", {robot})
       .anywhere(revoke_old_secret);
-  command.verb("disable", "Refuse the robot's secret and tokens", {robot}).anywhere([](Call& call) {
+  command.verb("disable", "Disable the robot's secret and tokens", {robot}).anywhere([](Call& call) {
     return change_robot(call, "PATCH", {{"disabled", true}}, "disabled");
   });
   command.verb("enable", "Accept the secret and tokens of a disabled robot again", {robot}).anywhere([](Call& call) {

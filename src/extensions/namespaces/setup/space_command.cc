@@ -203,12 +203,12 @@ void print_space(const answers::Space& space, SpaceAdvice advice) {
 void add_space_command(Commands& commands) {
   commands.status_printers.push_back(print_space_in_status);
   const Option name = text_option("--namespace", "NAME", "Only the repositories below this name");
-  Command& command = commands.add(Topic::images, "space", "Show what takes space, and what frees it", {name});
+  Command& command = commands.add(Topic::images, "space", "Show how space is used, and how to free it", {name});
   command.details(space_help).anywhere(show_space);
   command.verb("prune", "Delete untagged images or unused blobs now", {name})
-      .exactly_one_of({flag("--untagged", "The images to which no tag leads"),
+      .exactly_one_of({flag("--untagged", "The images that no tag references"),
                        flag("--blobs", "The blobs without a manifest; a push in progress must then be repeated")})
-      .with({flag("--force", "Also the images that may be in use by digest, or that retention may keep").field("force"),
+      .with({flag("--force", "Include images that may be in use by digest, or that retention may keep").field("force"),
              flag("--dry-run", "Change nothing").field("dryRun")})
       .anywhere([](Call& call) { return with_namespace_hint(call, PruneRun(call).run()); });
 }

@@ -110,7 +110,7 @@ Answer get_space(const Request& request) {
   };
   HANSA_CO_TRY(answers::SpaceOverview answer,
                co_await request.ports.catalog.read(catalog::Freshness::local, io::Pool::query, std::move(read)));
-  // An administrator may also ask for a prefix that is no namespace. If it stores nothing, it is probably misspelt.
+  // An administrator may also ask for a prefix that is not a namespace. If it stores nothing, it is probably misspelt.
   if (current && !name.empty() && answer.total == 0) {
     const auto known = co_await request.ports.directory.current(std::nullopt);
     if (known && (!known->table || known->table->find(name) == nullptr)) {

@@ -101,7 +101,7 @@ void read_pull_options(const Keys& in, policy::Rule& out) {
   in.bind(out.read_back, "readBack", "10m",
           "How long the credential that first pushed a manifest may read it; 0s turns that off")
       .error_if(out.read_back > policy::max_read_back, "must be at most " + format_duration(policy::max_read_back));
-  in.bind(out.audit, "audit", "false", "Only log and count what the rule would refuse")
+  in.bind(out.audit, "audit", "false", "Only log and count the pulls that the rule would refuse")
       .error_if(out.audit && !out.immutable_tags.empty(), "concerns only pulls; give immutableTags a rule of its own");
 }
 

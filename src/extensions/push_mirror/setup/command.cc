@@ -89,7 +89,7 @@ void print_push_mirror(const answers::PushMirror& mirror) {
                format_time(io::WallTime{std::chrono::seconds(mirror.checked_at)}));
   }
   if (const std::string& reason = mirror.paused; !reason.empty()) print_line("  paused: " + reason);
-  if (const std::string& error = mirror.error; !error.empty()) print_line("  the target is away: " + error);
+  if (const std::string& error = mirror.error; !error.empty()) print_line("  the target is unreachable: " + error);
   for (const answers::PushMirrorItem& problem : mirror.problems) {
     print_line(fmt::format("  {}: {}: {}", problem.state, problem.image, describe_difference(problem)));
   }
@@ -192,7 +192,7 @@ Result<void> wait_for_arrival(Call& call) {
               arrival ? awaited_mirrors(*arrival, image, call.text("--mirror"), skipped) : arrival.error().message);
     if (arrival && awaited.empty()) {
       call.print(*arrival,
-                 image + (away.empty() ? " has arrived" : " will follow to the targets that are away: " + away));
+                 image + (away.empty() ? " has arrived" : " will follow to the unreachable targets: " + away));
       return {};
     }
     if (clock->monotonic() - began >= timeout) {
@@ -272,14 +272,14 @@ Result<void> reset_push_mirror(Call& call) {
 }  // namespace
 
 void add_push_mirrors_command(Commands& commands) {
-  Command& command = commands.add(Topic::replication, "push-mirrors", "Manage the copying to other registries");
+  Command& command = commands.add(Topic::replication, "push-mirrors", "Manage the replication to other registries");
   command.details(push_mirrors_help);
   const Option rule = argument("MIRROR", "Name of the rule").field("mirror");
   command.verb("status", "Show the lag, the backlog, the conflicts and the errors")
       .with({flag("--watch", "Wait until nothing is pending"),
              text_option("--namespace", "NAME", "Show only this namespace, as its owners may")})
       .details(
-          "The command exits with 1 on a conflict, a failure, a held delete, or a target that is away.\n"
+          "The command exits with 1 on a conflict, a failure, a held delete, or an unreachable target.\n"
           "With --watch, it exits with 1 if something has not arrived, or if there is no rule.")
       .anywhere([](Call& call) { return show_push_mirrors(call, call.has("--watch"), call.text("--namespace")); });
   command.verb("wait", "Wait until an image and its signatures have arrived")
@@ -289,26 +289,26 @@ void add_push_mirrors_command(Commands& commands) {
              duration_option("--timeout", "The longest time to wait (default: 10m)")})
       .details("The command exits with 1 after the timeout, on a conflict, or if no rule selects the image.")
       .anywhere(wait_for_arrival);
-  command.verb("compare", "List what differs between the two sites, and exit with 1 if anything does", {rule})
+  command.verb("compare", "List the differences between the two sites, and exit with 1 if there are any", {rule})
       .anywhere(compare_with_push_mirror);
-  command.verb("check", "Retry what has failed, and repair what the target has lost", {rule})
+  command.verb("check", "Retry failed copies, and restore images that the target has lost", {rule})
       .details("The command then continues like `status --watch`.")
       .anywhere(check_push_mirror);
   const Option keep = text_option("--keep", "SITE", "source overwrites the target; target skips this site's value")
                           .required()
                           .choices({"source", "target"})
                           .field("keep");
-  command.verb("resolve", "Decide a conflict", {rule, keep})
+  command.verb("resolve", "Resolve a conflict", {rule, keep})
       .exactly_one_of({text_option("--image", "IMAGE", "The image, as the status names it").field("image"),
                        flag("--all", "Every conflict of the rule").field("all")})
       .details("--image with --keep target also gives up a copy or a delete that keeps failing.")
       .anywhere(resolve_push_mirror_conflicts);
-  command.verb("confirm-deletes", "Decide about the deletes that were held back", {rule})
-      .with({number_option("--count", "Their number, to carry them out").field("count"),
+  command.verb("confirm-deletes", "Confirm or discard the deletes that were held back", {rule})
+      .with({number_option("--count", "Their number, to confirm them").field("count"),
              flag("--keep-target", "Leave the tags at the target").excludes("--count").field("keepTarget")})
       .anywhere(confirm_push_mirror_deletes);
-  command.verb("reset", "Forget what was replicated, as after the target was rebuilt", {rule})
-      .details("What the target lacks is then copied, and what differs is a conflict.")
+  command.verb("reset", "Discard the state of the replication, for example for a rebuilt target", {rule})
+      .details("Missing images are then copied, and each differing tag is a conflict.")
       .anywhere(reset_push_mirror);
 }
 

@@ -87,7 +87,7 @@ push_mirror::RuleSettings read_push_rule(const Keys& in, const std::string& cred
           "Bandwidth such as 20MiB for the blobs of this rule; 0 means no limit",
           ToBytes{"must be a size like \"20MiB\""});
   in.bind(out.check_interval, "checkInterval", "1h",
-          "Interval of the check that the target still has what was replicated", {.min = std::chrono::seconds(1)});
+          "Interval of the check that the target still has the replicated images", {.min = std::chrono::seconds(1)});
   return out;
 }
 

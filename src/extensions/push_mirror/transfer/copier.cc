@@ -110,7 +110,7 @@ io::Task<Result<void>> Copier::write(Item& item, const ItemValue& at_target, io:
   co_return co_await write_tag(item, manifest, at_target, looked);
 }
 
-// A refusal is no failure, because the target has the value. For example, its tags may be immutable.
+// A refusal is not a failure, because the target has the value. For example, its tags may be immutable.
 io::Task<Result<void>> Copier::repeat_push(const Item& item, io::MonotonicTime looked) {
   HANSA_CO_TRY(const Sender::Manifest manifest, co_await sender_.send_references(item, item.local->digest));
   const auto written = co_await write_tag(item, manifest, item.value(), looked);

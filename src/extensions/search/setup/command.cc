@@ -169,10 +169,10 @@ void add_findings_command(Commands& commands) {
                  .choices({"critical", "high", "medium", "low", "unknown"})
                  .field("severity"),
              text_option("--id", "ID", "Only images with this vulnerability, such as CVE-2024-3094").field("id"),
-             text_option("--by", "ROW", "What each row is; by default, the level below --namespace or --repository")
+             text_option("--by", "ROW", "The grouping; by default, the level below --namespace or --repository")
                  .choices({"namespace", "repository", "image"})
                  .field("by"),
-             number_option("--limit", "The most rows to show (default 50)")
+             number_option("--limit", "The maximum number of rows (default 50)")
                  .range(1, search::max_overview_rows)
                  .field("n"),
              text_option("--export", "FORMAT", "Print all images with their tags and vulnerabilities")

@@ -253,7 +253,7 @@ void add_sites_command(Commands& commands) {
       text_option("--url", "URL", "Where the other sites reach this one, also after a fail-over").field("url");
   const Option authority = text_option("--ca", "FILE", "The authority of this site's certificate, unless it is public");
   const Option settings =
-      flag(different_settings_flag, "Go on although the sites differ in who may read or what is kept")
+      flag(different_settings_flag, "Continue although the sites' settings for access or retention differ")
           .field("allowDifferentSettings");
   command.verb("invite", "Print the invitation with which another site becomes a standby of this one")
       .with({argument("SITE", "Name of the other site").field("site"),
@@ -262,12 +262,11 @@ void add_sites_command(Commands& commands) {
           "Only the first invitation needs --name and --url. Invite an emptied or restored site again by its name.")
       .local(reason, invite_a_site);
   command.verb("join", "Make this site a standby")
-      .with(
-          {argument("INVITATION", "What `hansa sites invite` has printed, or - for standard input").field("invitation"),
-           Option(url).required(), authority,
-           flag("--replace", "Join although this site has content, and fence it until `hansa sites rejoin`")
-               .field("replace"),
-           settings})
+      .with({argument("INVITATION", "The output of `hansa sites invite`, or - for standard input").field("invitation"),
+             Option(url).required(), authority,
+             flag("--replace", "Join although this site has content, and fence it until `hansa sites rejoin`")
+                 .field("replace"),
+             settings})
       .local(reason, join_the_sites);
   command.verb("status", "Show the role, the age of the copy and the problems, and exit with 1 if there is one")
       .anywhere(show_sites_status);
@@ -277,18 +276,18 @@ void add_sites_command(Commands& commands) {
       .with({duration_option("--timeout", "The longest time to wait (default: 10m)")})
       .anywhere(wait_for_sites);
   command.verb("promote", "Make this site the primary")
-      .with(
-          {flag("--force", "Do not wait for the primary, and go on without its last pushes and revocations"), settings})
+      .with({flag("--force", "Do not wait for the primary, and accept the loss of its last pushes and revocations"),
+             settings})
       .details(
           "Without --force, no change is lost. At the primary, the command cancels an interrupted switch,\n"
           "and lets push mirrors send although no standby has answered since the start.\n"
           "--force works only on a node, because a site that is cut off may still admit a revoked administrator.")
       .anywhere(promote_the_site);
-  command.verb("rejoin", "Save what a fenced site never sent, and make the site a standby")
+  command.verb("rejoin", "Save the unsent changes of a fenced site, and make it a standby")
       .with({argument("DIRECTORY", "New or empty directory for the images and the list of changes"),
-             flag("--allow-missing", "Give up the unsent images whose data this site has lost"), settings})
+             flag("--allow-missing", "Discard the unsent images whose data this site has lost"), settings})
       .local("it exports images, and then replaces all that the site has", with_report(rejoin_the_sites));
-  command.verb("allow-caches", "Let on-demand rules without a destination create caches again after a forced promotion")
+  command.verb("allow-caches", "Allow on-demand rules without a destination to create caches after a forced promotion")
       .details(
           "First import the lost primary's images, or create its namespaces again. Otherwise an upstream\n"
           "may serve a stranger's image under a name that only the lost primary had.")

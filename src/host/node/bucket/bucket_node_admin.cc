@@ -56,7 +56,8 @@ void BucketNode::describe_metadata(cluster::StatusInput& input) const {
   input.metadata_writable = health.reachable && !health.out_of_space;
   if (!health.reachable) {
     const std::string store = log_store_ != nullptr ? "the commit log at " + ports_.commit_log->location() : "etcd";
-    input.also_degraded.push_back("this node cannot use " + store + ", so pushes fail; cached pulls go on");
+    input.also_degraded.push_back("this node cannot use " + store +
+                                  ", so pushes fail; cached blobs can still be pulled");
   }
   if (!health.alarm.empty()) {
     input.also_degraded.push_back("the metadata store has an active alarm: " + health.alarm +

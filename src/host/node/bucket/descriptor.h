@@ -45,7 +45,7 @@ std::string cluster_prefix(std::string_view cluster);
 // Checks that the credentials can write, read and delete content, and begin and abort multipart uploads.
 io::Task<Result<void>> check_access(object_store::ObjectStore& store, io::Random& random);
 
-// Writes, reads and deletes one small object, as the periodic health check of `node`. A failed delete is no error,
+// Writes, reads and deletes one small object, as the periodic health check of `node`. A failed delete is not an error,
 // because pushes and pulls do not need one.
 io::Task<Result<void>> probe_access(object_store::ObjectStore& store, std::string node);
 

@@ -10,7 +10,7 @@ constexpr io::RetryPolicy upload_pauses{.first_delay = std::chrono::milliseconds
 
 }  // namespace
 
-// Broken connections and timeouts are no throttling. They are worth the wait only if much is at stake.
+// Broken connections and timeouts are not signs of throttling. They are worth the wait only if much is at stake.
 template <class T>
 io::Task<Result<T>> RetryingStore::persist(Stake stake, std::function<io::Task<Result<T>>()> attempt) {
   io::MonotonicTime first_failure;

@@ -24,7 +24,7 @@ class RequestIds {
  public:
   // Without `random`, every process generates the same sequence.
   explicit RequestIds(io::Random* random);
-  // Returns the received ID, or else one that this object has not generated before. An ID is no secret.
+  // Returns the received ID, or else one that this object has not generated before. An ID is not a secret.
   std::string id_for(const Headers& headers);
 
  private:

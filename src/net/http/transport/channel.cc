@@ -90,7 +90,7 @@ io::Task<Result<void>> Channel::await_space(Step step, std::string_view what) {
   flow.socket_is_full();
   for (; step.would_block(); step = stream.flush()) {
     const Wake wake = co_await wait(step, loop.idle_timer.deadline(limits().transfer_timeout));
-    // A full link can lose the same packet for minutes, which is no fault of the reader.
+    // A full link can lose the same packet for minutes, which is not a fault of the reader.
     const bool is_lost = wake == Wake::timeout && inspect_send_queue(stream.socket().descriptor()).held_by_network;
     lossy_timeouts_ = is_lost ? lossy_timeouts_ + 1 : 0;
     if (wake == Wake::ready || (is_lost && lossy_timeouts_ < max_lossy_timeouts)) continue;

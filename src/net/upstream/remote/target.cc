@@ -124,7 +124,8 @@ io::Task<Result<void>> TargetRegistry::edit_referrers_tag(const oci::RepositoryN
   if (!present && present.error().code != ErrorCode::not_found) co_return present.error();
   if (present && (present->digest == subject || present->media_type != oci::media_type::image_index)) {
     if (manifest == nullptr) co_return {};
-    co_return make_error(ErrorCode::invalid, "the target's tag " + tag.text() + " is no index of referrers; delete it");
+    co_return make_error(ErrorCode::invalid,
+                         "the target's tag " + tag.text() + " is not an index of referrers; delete it");
   }
   HANSA_CO_TRY(auto body, edit_referrers(present ? present->body : "", referrer, manifest));
   if (!body) co_return {};

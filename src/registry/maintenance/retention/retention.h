@@ -104,7 +104,7 @@ struct Retention {
   const RetentionPolicy* policy_of(const oci::RepositoryName& name) const;  // Returns null if no policy applies.
 };
 
-// For this long after a repository is created, a lack of pulls is no reason to remove anything. Rarely used content may
+// For this long after a repository is created, a lack of pulls does not cause any removal. Rarely used content may
 // not have been pulled yet, and a migration from another registry brings no pull counts. A new build
 // likewise has this long to get its pulls.
 inline constexpr io::Duration pull_history_warmup = std::chrono::hours(30 * 24);

@@ -25,7 +25,7 @@ class BlobChecker {
   // Returns how many items list() has skipped so far because it could not read them.
   virtual std::uint64_t unlisted() const = 0;
   // Hashes the blob. On a mismatch, takes it out of service and fails with ErrorCode::corrupt. Fails with ErrorCode::io
-  // if only this blob is unreadable. An absent blob is no error.
+  // if only this blob is unreadable. An absent blob is not an error.
   virtual io::Task<Result<void>> check(oci::Digest digest) = 0;
   // Returns the digests whose bytes are absent or out of service.
   virtual io::Task<Result<std::vector<oci::Digest>>> absent(std::vector<oci::Digest> digests) = 0;

@@ -2,7 +2,7 @@
 //
 // Errors name the setting to check and quote the provider.
 // - precondition: ConditionalCheckFailedException.
-// - not_found: ResourceNotFoundException, which means that the table is missing. A missing item is no error.
+// - not_found: ResourceNotFoundException, which means that the table is missing. A missing item is not an error.
 // - exists: ResourceInUseException.
 // - unauthenticated, denied, invalid, unavailable, timeout, disconnected: as for ObjectStore.
 //

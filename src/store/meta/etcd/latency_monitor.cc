@@ -213,7 +213,7 @@ int LatencyMonitor::pause_factor() const {
 void LatencyMonitor::lose_quorum() {
   has_quorum_ = false;
   publish();
-  if (writes_ != nullptr) writes_->cancel();  // The length of an outage is no latency.
+  if (writes_ != nullptr) writes_->cancel();  // The length of an outage does not count as latency.
 }
 
 void LatencyMonitor::publish() {

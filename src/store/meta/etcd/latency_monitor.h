@@ -46,7 +46,7 @@ class LatencyMonitor {
   void note_call(io::MonotonicTime began);
   // Returns true while etcd has a quorum and the first measurement is running, for at most max_wait_for_latency.
   bool is_undecided() const { return has_quorum_ && ports_.clock.monotonic() < undecided_until_.load(); }
-  // Returns true if etcd has a quorum and is or may be slow, so that a late call is no sign of an outage.
+  // Returns true if etcd has a quorum and is or may be slow, so that a late call is not a sign of an outage.
   bool explains_delays() const { return is_undecided() || ports_.endpoints.is_slow(); }
   // Returns sustained_latency() of the measurements. The deadlines follow the highest one instead.
   io::Duration sustained() const { return sustained_; }

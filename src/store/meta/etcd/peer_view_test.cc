@@ -117,7 +117,7 @@ TEST_F(PeerViewTest, InvalidCopyIsIgnored) {
   fall_behind();
   const auto nonsense = [this]() -> Result<std::string> {
     HANSA_TRY(const auto file, disk_.open(copied, io::OpenMode::create));
-    HANSA_RETURN_IF_ERROR(file->write(0, as_bytes(std::string_view("this is no database, whatever its name says"))));
+    HANSA_RETURN_IF_ERROR(file->write(0, as_bytes(std::string_view("this is not a database, whatever its name says"))));
     return std::string(copied);
   };
   mine_ = open("/mine/view.db", giving(nonsense));

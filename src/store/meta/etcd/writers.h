@@ -28,7 +28,7 @@ Result<Writers> read_writers(Snapshot& view);
 io::Task<Result<Writers>> read_writers(Channel& channel, std::string prefix, Revision revision, io::Duration deadline);
 
 // Returns true if `later` lacks a commit that `earlier` shows, and therefore does not continue the same history. A
-// missing record is no evidence if surplus_writers() may have chosen it.
+// missing record is not evidence if surplus_writers() may have chosen it.
 bool lacks_commits(const Writers& later, const Writers& earlier);
 // Returns the oldest records beyond max_writers, as many as one commit may delete.
 Writers surplus_writers(const Writers& writers);

@@ -160,7 +160,7 @@ TEST_P(MetaContract, CommitsOverALimitAreRefusedAndChangeNothing) {
   bad["long key"] = puts({{std::string(max_key_bytes + 1, 'k'), "1"}});
   bad["bytes"] = puts({{"a", std::string(max_commit_bytes, 'x')}});
   bad["no operation"] = {.operation = "", .compares = {}, .puts = {{"a", "1"}}, .deletes = {}};
-  bad["operation that is no plain text"] = {.operation = "a\"b", .compares = {}, .puts = {{"a", "1"}}, .deletes = {}};
+  bad["operation that is not plain text"] = {.operation = "a\"b", .compares = {}, .puts = {{"a", "1"}}, .deletes = {}};
   for (std::size_t i = 0; i < max_compares + 1; ++i) bad["compares"].compares.push_back({"c" + std::to_string(i)});
   bad["compares"].operation = "op";
   for (std::size_t i = 0; i < max_writes; ++i) bad["writes"].deletes.push_back("d" + std::to_string(i));

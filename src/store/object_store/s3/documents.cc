@@ -18,9 +18,9 @@ Error malformed(const std::string& what) {
 
 Result<pugi::xml_node> load_root(pugi::xml_document& document, std::string_view xml, const char* name) {
   auto parsed = cloud::parse_xml(xml);
-  if (!parsed) return malformed(std::string("it is no ") + name + ": " + parsed.error().message);
+  if (!parsed) return malformed(std::string("it is not a valid ") + name + ": " + parsed.error().message);
   document = *std::move(parsed);
-  if (!document.child(name)) return malformed(std::string("it is no ") + name);
+  if (!document.child(name)) return malformed(std::string("the root element is not ") + name);
   return document.child(name);
 }
 

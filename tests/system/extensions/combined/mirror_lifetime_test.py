@@ -108,7 +108,7 @@ class Sync(Case):
         self.assertEqual(self.tags(), {'own', '1.10.0', '1.11.0'})
         with self.outage():
             hansa_testing.run(hansa_testing.BINARY, 'sync', 'run', self.mirror.config_file, check=False)
-        self.assertEqual(self.tags(), {'own', '1.10.0', '1.11.0'}, 'an outage is no deletion')
+        self.assertEqual(self.tags(), {'own', '1.10.0', '1.11.0'}, 'an outage is not a deletion')
         self.assertEqual(self.upstream.request('DELETE', '/v2/app/manifests/1.11.0').status, 202)
         self.run_round()
         self.assertEqual(self.tags(), {'own', '1.9.0', '1.10.0'})
@@ -130,7 +130,7 @@ class Sync(Case):
             store_proxy.only(lambda request: '/referrers/' in request.path, mirror_testing.respond(403))
         ):
             self.run_round()
-        self.assertEqual([self.status(tag) for tag in images], [200, 200], 'a denial is no deletion')
+        self.assertEqual([self.status(tag) for tag in images], [200, 200], 'a denial is not a deletion')
         for image in images.values():
             key.run('clean', '--force', '--allow-http-registry', image)
         self.run_round()

@@ -51,7 +51,8 @@ class TargetRules(hansa_testing.TestCase):
         west.stop()
         east.push('3', 'pay/app')
         self.assertIn(
-            'that are away: west', push_mirror_testing.command(east.config_file, 'wait', 'pay/app:3', '--unless-away')
+            'unreachable targets: west',
+            push_mirror_testing.command(east.config_file, 'wait', 'pay/app:3', '--unless-away'),
         )
 
     def test_resolve_fails_at_an_immutable_tag_and_both_ways_out_work(self):

@@ -66,7 +66,7 @@ function Downloads({ member: { downloads } }: { member: Member }) {
         <div title="Since the member started, including clients that left">{counted(cut, 'download')} cut so far</div>
       )}
       {full && (
-        <span class="badge" title="The member has more to send than its link carries. This is no fault.">
+        <span class="badge" title="The member has more to send than its link carries. This is not a fault.">
           link full
         </span>
       )}

@@ -107,7 +107,7 @@ function MirrorCard({ mirror, ask }: { mirror: PushMirror; ask: Ask }) {
           </Fact>
         </dl>
         {mirror.paused && <Notice tone="warn">Paused: {mirror.paused}</Notice>}
-        {mirror.error && <Notice tone="bad">The target is away: {mirror.error}</Notice>}
+        {mirror.error && <Notice tone="bad">The target is unreachable: {mirror.error}</Notice>}
         {!mirror.node && <Notice tone="warn">No node works on this rule at the moment.</Notice>}
         {heldDeletes > 0 && <HeldDeletes mirror={mirror} ask={ask} />}
         <ErrorNotice error={check.error} />

@@ -21,7 +21,7 @@ export function ReadOnlySwitch() {
     <>
       <SectionHead
         title="Read-only"
-        subtitle="Stops pushes, deletes and retention on all members. Pulls, logins, caches, revocations and backups go on."
+        subtitle="Stops pushes, deletes and retention on all members. Pulls, logins, caches, revocations and backups continue."
       />
       <Async query={query}>
         {({ readOnly, reason }) => (

@@ -61,7 +61,7 @@ function RobotFields({ namespace, robot }: SectionProps & { robot?: Robot }) {
         <textarea {...verbatim} rows={2} placeholder="All repositories" defaultValue={robot?.scopes?.join('\n')} />
       </Field>
       <Field name="description" label="Description">
-        <input autocomplete="off" placeholder="What the robot is for" defaultValue={robot?.description} />
+        <input autocomplete="off" placeholder="The purpose of the robot" defaultValue={robot?.description} />
       </Field>
       <ExpiryField robot={robot} />
     </>

@@ -39,7 +39,7 @@ function SettingsDialog({ namespace, onClose }: NamespaceDialogProps) {
 
 function DeleteNamespaceDialog({ namespace, onClose }: NamespaceDialogProps) {
   async function onDeleted() {
-    // Its images are gone by now, so a change of its settings meanwhile is no reason to stop.
+    // Its images are gone by now, so a change of its settings meanwhile is not a reason to stop.
     await deleteNamespace(await fetchNamespace(namespace.name));
     navigate(paths.namespaces);
   }
