@@ -72,14 +72,15 @@ bool may_redirect_to(std::string_view url, ClientTraits client) {
 
 std::vector<std::string> balancing_limits(Route route, std::span<const std::string> urls, bool has_indirect_clients) {
   if (urls.size() < 2) return {};
-  const std::string remedy = "; if these clients can reach every cluster.node.url, set cluster.route to redirect";
-  if (route == Route::behind_proxy)
-    return {"off for all clients of this member: http.externalUrl names a proxy" + remedy};
-  if (!ever_redirects(route)) return {"off for all clients of this member: its cluster.route is not redirect or auto"};
+  const std::string hint = "; for redirects, set cluster.route to redirect if the clients reach every cluster.node.url";
+  if (route == Route::behind_proxy) return {"by the proxy that http.externalUrl names" + hint};
+  if (!ever_redirects(route)) return {"by the clients or their load balancer, as cluster.route specifies"};
   std::string local;
   std::string private_only;
   std::string plain;
+  bool has_tls = false;
   for (const std::string& url : urls) {
+    has_tls = has_tls || url.starts_with("https:");
     if (!may_redirect_to(url, {.secure = false, .follows_private = true})) {
       strings::append_item(local, ", ", url);
       continue;
@@ -89,18 +90,18 @@ std::vector<std::string> balancing_limits(Route route, std::span<const std::stri
     if (!may_redirect_to(url, {.secure = true, .follows_private = true})) strings::append_item(plain, ", ", url);
   }
   std::vector<std::string> out;
-  if (has_indirect_clients) {
-    out.push_back("off for clients that reach this member through a proxy or under another name" + remedy);
-  }
+  if (has_indirect_clients) out.push_back("by their proxy or DNS, for clients that use another host name" + hint);
   if (!local.empty()) {
-    out.push_back("off for all clients towards " + local +
-                  ": the address is loopback or link-local; use a host name in cluster.node.url");
+    out.push_back("by the clients; for redirects to " + local + ", use a host name in cluster.node.url");
   }
   if (!private_only.empty()) {
-    out.push_back("off for crane, other go-containerregistry tools and unknown clients towards " + private_only +
-                  ": they may refuse a private IP address; use a host name in cluster.node.url");
+    out.push_back("by redirects; to also redirect crane, other go-containerregistry tools and unknown clients to " +
+                  private_only + ", use a host name in cluster.node.url");
   }
-  if (!plain.empty()) out.push_back("off for clients that use TLS towards " + plain + ": the URL is plain HTTP");
+  // Without TLS on any member, no direct client uses it.
+  if (has_tls && !plain.empty()) {
+    out.push_back("by redirects; to also redirect clients that use TLS to " + plain + ", enable TLS there");
+  }
   return out;
 }
 

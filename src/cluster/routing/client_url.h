@@ -43,7 +43,8 @@ struct ClientTraits {
 // on this machine to a loopback, link-local or unspecified IP address.
 bool may_redirect_to(std::string_view url, ClientTraits client);
 
-// Returns one sentence for each group of clients that is not redirected to some of the members with these URLs.
+// Returns one line for each group of clients that is not redirected to some of the members with these URLs. It says how
+// their load is spread instead, and how to get redirects. None of these conditions is a fault.
 // For `has_indirect_clients`, see RedirectSelector::has_served_indirect_client().
 std::vector<std::string> balancing_limits(Route route, std::span<const std::string> urls,
                                           bool has_indirect_clients = false);

@@ -56,9 +56,14 @@ TEST(ClientUrl, BalancingLimitsNameTheClientsAndUrls) {
   const std::vector<std::string> mixed = {"http://127.0.0.1", "https://10.0.0.1", "http://r3.example"};
   const auto limits = balancing_limits(Route::redirect, mixed);
   ASSERT_EQ(limits.size(), 3U);
-  EXPECT_TRUE(limits[0].contains("all clients towards http://127.0.0.1:"));
-  EXPECT_TRUE(limits[1].contains("unknown clients towards https://10.0.0.1:"));
-  EXPECT_TRUE(limits[2].contains("TLS towards http://r3.example:"));
+  EXPECT_TRUE(limits[0].contains("redirects to http://127.0.0.1,"));
+  EXPECT_TRUE(limits[1].contains("unknown clients to https://10.0.0.1,"));
+  EXPECT_TRUE(limits[2].contains("TLS to http://r3.example,"));
+}
+
+TEST(ClientUrl, AClusterWithoutTlsHasNoLimitForClientsWithTls) {
+  const std::vector<std::string> plain = {"http://r1.example", "http://r2.example"};
+  EXPECT_TRUE(balancing_limits(Route::automatic, plain).empty());
 }
 
 TEST(JudgeProbe, OnlyTheMemberItselfCounts) {

@@ -180,4 +180,4 @@ class PrivateAddresses(cluster_testing.TestCase):
             hansa_testing.wait_for(lambda pull=pull: redirects_during(pull) > 0, 30, f'{name} is redirected')
         self.assertEqual(redirects_during(lambda: clients.pull('crane', image)), 0)
         text = cluster.hansa('cluster', 'status', entry.config, check=False).stdout
-        self.assertRegex(text, f'balancing: off for crane.*{second.url}.*use a host name')
+        self.assertRegex(text, f'balancing: by redirects.* crane.*{second.url}.*use a host name')
