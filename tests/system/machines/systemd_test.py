@@ -171,6 +171,8 @@ class Systemd(hansa_testing.TestCase):
         first, status = nodes[0], status.partition('#')[0]
         first.wait(f'{status} --json | grep node3')
         first.wait(status)
+        first.shell(f'! {status} | grep balancing')
+        first.shell(f'{CURL} http://node2.example:5000/ | grep -i "<html"; {CURL} http://node2.example:5000/metrics')
         first.shell(f'{push("http://node2.example:5000")}; {pull("http://node3.example:5000")}')
         first.shell('pkill -x etcd')
         first.wait('grep hansa.service /proc/$(pgrep -x etcd)/cgroup')
