@@ -173,7 +173,7 @@ def instructions(demo, release, password):
     pull = f'skopeo copy -q --src-tls-verify=false docker://{first.name}/library/hansa:{release.version}'
     return f"""The web UI is at {first.url}. The users admin, ann and bob have the password {password}.
 
-1. Kill a node during a pull, and watch it come back at {first.url}/cluster:
+1. Log in as admin, and open {first.url}/cluster. Kill a node during a pull, and watch it come back:
    {pull} dir:{demo.directory}/pulled & ./dev cluster kill {last.number} --dir {demo.directory}; wait $!
    ./dev cluster start {last.number} --dir {demo.directory}
 
