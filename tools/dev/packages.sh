@@ -59,7 +59,7 @@ need() {
   for package in "$@"; do is_installed "$package" || missing+=("$package"); done
   [ ${#missing[@]} -eq 0 ] && return 0
   command -v apt-get >/dev/null \
-    || die "$purpose needs packages of Debian or Ubuntu; on other systems, use the Containerfile (see CONTRIBUTING.md)"
+    || die "$purpose needs packages of Debian or Ubuntu; on other systems, run tools/in-container instead of ./dev"
   if [ "$(id -u)" -ne 0 ]; then
     command -v sudo >/dev/null || die "$purpose needs these packages, and there is no sudo to install them: ${missing[*]}"
     root=(sudo)

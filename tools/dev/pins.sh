@@ -3,6 +3,7 @@
 # tests/tools/*/package-lock.json, and those of schemathesis in tests/tools/schemathesis/requirements.txt.
 
 GO_MINIMUM=1.26
+GO_PACKAGE='go-nocgo=1.26.3'  # From conda-forge, for the Containerfile.
 GO_CLIENTS=(
   github.com/google/go-containerregistry/cmd/crane@v0.22.1
   oras.land/oras/cmd/oras@v1.3.6
