@@ -6,8 +6,8 @@
     config=provider.config(url)):
         Visitor().log_in(url, 'alice')
 
-The provider runs on 127.0.0.1, so a registry on localhost is another site for a browser. Its login page has the field
-input[name=login] and the buttons #sign-in and #cancel. Its logout page has button[name=logout].
+By default the provider runs on 127.0.0.1, so a registry on localhost is another site for a browser. Its login page has
+the field input[name=login] and the buttons #sign-in and #cancel. Its logout page has button[name=logout].
 """
 
 import http.client
@@ -43,15 +43,16 @@ class Provider:
     `people` maps each login name to its claims. tests/tools/openid-provider/provider.mjs lists the clients.
     """
 
-    def __init__(self, directory, registries, people=PEOPLE):
+    def __init__(self, directory, registries, people=PEOPLE, host='127.0.0.1'):
         if not shutil.which('node') or not (PACKAGES / 'node_modules/oidc-provider').is_dir():
             hansa_testing.missing_tool('oidc-provider is not installed; ./dev test installs it')
         self.directory = pathlib.Path(directory)
         self.directory.mkdir(parents=True, exist_ok=True)
         self.port, self.process = hansa_testing.free_port(), None
-        self.issuer = f'http://127.0.0.1:{self.port}'
+        self.issuer = f'http://{host}:{self.port}'
         self.client_key = hansa_testing.run('openssl', 'genrsa', '2048').stdout
         self.options = {
+            'host': host,
             'port': self.port,
             'registries': registries,
             'people': people,
@@ -121,11 +122,14 @@ class Visitor:
         """Returns the cookies for the host of `url` as {name: Morsel}."""
         return self.jars.setdefault(urllib.parse.urlsplit(url).hostname, {})
 
+    def connect(self, host):
+        return http.client.HTTPConnection(host, timeout=60)
+
     def request(self, method, url, body=None, headers=None):
         """Returns the response, which has .status, .headers, .body and the absolute .location or None."""
         parts, jar = urllib.parse.urlsplit(url), self.cookies(url)
         sent = '; '.join(f'{name}={c.coded_value}' for name, c in jar.items() if parts.path.startswith(c['path']))
-        connection = http.client.HTTPConnection(parts.netloc, timeout=60)
+        connection = self.connect(parts.netloc)
         try:
             connection.request(
                 method,

@@ -26,20 +26,6 @@ STALL_SECONDS = kubernetes_cluster.DNS_CACHE_SECONDS + 20
 BAD_VALUE = {'config': {'storage': {'gcDelay': '1day'}}}
 
 
-@pytest.fixture(scope='module')
-def cluster(tmp_path_factory):
-    if reason := kubernetes_cluster.unsupported_reason():
-        hansa_testing.missing_tool(reason)
-    if directory := os.environ.get('HANSA_KUBERNETES'):
-        with (running := kubernetes_cluster.Cluster(directory)).network():
-            yield running
-        return
-    before = kubernetes_cluster.host_state()
-    with kubernetes_cluster.Cluster(tmp_path_factory.mktemp('kubernetes')).running() as running, running.network():
-        yield running
-    assert kubernetes_cluster.host_state() == before
-
-
 @pytest.fixture
 def new_release(cluster):
     tag = cluster.load_image()

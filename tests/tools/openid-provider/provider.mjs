@@ -1,5 +1,5 @@
 // Runs oidc-provider with a login page that accepts any password. tests/lib/openid_provider.py starts it, and passes
-// the directory of the installed packages and a JSON object with `port`, `registries` and `people`.
+// the directory of the installed packages and a JSON object with `host`, `port`, `registries` and `people`.
 import crypto from 'node:crypto';
 import { createRequire } from 'node:module';
 import { text } from 'node:stream/consumers';
@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 
 const installed = createRequire(`${process.argv[2]}/`).resolve('oidc-provider');
 const { default: Provider } = await import(pathToFileURL(installed));
-const { port, registries, people, clientKey, secret } = JSON.parse(process.argv[3]);
+const { host, port, registries, people, clientKey, secret } = JSON.parse(process.argv[3]);
 
 const newKey = () => crypto.generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey;
 const signingKey = newKey();
@@ -24,7 +24,7 @@ const client = (id, more) => ({
 });
 const clientKeys = { keys: [{ ...crypto.createPublicKey(clientKey).export({ format: 'jwk' }), kid: 'client-key' }] };
 
-const provider = new Provider(`http://127.0.0.1:${port}`, {
+const provider = new Provider(`http://${host}:${port}`, {
   // The id of a client is the key of the provider in the registry's configuration.
   clients: [
     ...['oidc', 'google', 'gitlab'].map((id) => client(id, { client_secret: secret })),
@@ -102,4 +102,4 @@ provider.use(async (context, next) => {
   context.body.id_token = `${signed}.${forged.header?.alg === 'none' ? '' : signature.toString('base64url')}`;
 });
 
-provider.listen(port, '127.0.0.1');
+provider.listen(port, host);
