@@ -174,6 +174,7 @@ install_test_tools() {
   conda_program actionlint actionlint "$ACTIONLINT_PACKAGE"
   install_seaweedfs
   install_npm_packages graphql-js "the reference implementation of GraphQL"
+  install_docs_tools
   if go_is_new_enough; then
     clients
   elif [ "${CI:-}" = true ]; then
@@ -269,4 +270,17 @@ install_schemathesis() {
   else
     say "pip could not install schemathesis: its test will be skipped and counted"
   fi
+}
+
+# Installs the generator of the documentation site, and the script that draws its diagrams.
+install_docs_tools() {
+  local directory=$CLIENTS/zensical requirements=tests/tools/docs/requirements.txt
+  install_npm_packages docs Mermaid
+  [ -d "$CLIENTS/docs" ] || die "the documentation site needs Mermaid"
+  if cmp -s $requirements "$directory.version" && [ -d "$directory" ]; then return; fi
+  need "the documentation site" python3 python3-venv
+  say "installing Zensical"
+  /usr/bin/python3 -m venv --clear "$directory" && "$directory/bin/pip" install --quiet -r $requirements \
+    || die "pip could not install Zensical"
+  cp $requirements "$directory.version"
 }

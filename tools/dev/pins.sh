@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The versions of all test tools that do not come from the distribution. Those of npm packages are in the files
-# tests/tools/*/package-lock.json, and those of schemathesis in tests/tools/schemathesis/requirements.txt.
+# tests/tools/*/package-lock.json, and those of schemathesis and Zensical in tests/tools/*/requirements.txt.
 
 GO_MINIMUM=1.26
 GO_PACKAGE='go-nocgo=1.26.3'  # From conda-forge, for the Containerfile.
