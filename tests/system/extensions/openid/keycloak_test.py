@@ -28,19 +28,13 @@ class WithKeycloak(hansa_testing.TestCase):
 
     def registry(self, **changes):
         guide = (hansa_testing.ROOT / 'docs/how-to/log-in-with-openid.md').read_text()
-        http = json.loads(re.search(r'```json\n(.*?)```', guide, re.DOTALL)[1])['http']
+        http, permissions = (json.loads(block)['http'] for block in re.findall(r'```json\n(.*?)```', guide, re.DOTALL))
+        hansa_testing.merge(http, permissions)
         credentials = self.directory / 'oidc.json'
         credentials.write_text(json.dumps({'clientid': 'hansa', 'clientsecret': keycloak.SECRET}))
         del http['auth']['openid']['providers']['github']
         provider = {'issuer': self.keycloak.issuer, 'credentialsFile': str(credentials)} | changes
-        hansa_testing.merge(
-            http,
-            {
-                'externalUrl': self.url,
-                'auth': {'openid': {'providers': {'oidc': provider}}},
-                'accessControl': {'adminPolicy': {'groups': ['admins'], 'actions': hansa_testing.ALL_ACTIONS}},
-            },
-        )
+        hansa_testing.merge(http, {'externalUrl': self.url, 'auth': {'openid': {'providers': {'oidc': provider}}}})
         return self.server(port=self.port, config={'http': http})
 
     def statuses(self, credentials, path=TAGS):
