@@ -73,7 +73,8 @@ std::string remedy_for(const SpaceAccount& account, SpacePart part) {
       return "copies that were fetched on demand go by themselves when a disk is short; to keep fewer, an "
              "administrator sets maxSize or syncs less in extensions.sync.registries, and garbage collection then "
              "frees their space";
-    case SpacePart::unattached: return "delete them with `hansa space prune --blobs" + where + "`";
+    case SpacePart::unattached:
+      return "if no push is running, delete them with `hansa space prune --blobs" + where + "`";
     case SpacePart::uploads: return "try again when they have ended or have been idle for a minute";
     case SpacePart::waiting: return "`hansa gc` or the periodic collection removes them after storage.gcDelay";
   }

@@ -102,8 +102,9 @@ std::string explain_missing_quorum(const std::vector<SurveyedVoter>& voters) {
     return text + "No voter that answers has usable data; see docs/how-to/undo-a-loss.md";
   }
   return text + fmt::format(
-                    "{}, and run `hansa cluster recover CONFIG` on {}, which has the newest data{}; see "
-                    "\"All machines were restored\" in docs/how-to/recover-a-cluster.md",
+                    "{} and their etcd servers, and run `hansa cluster recover CONFIG` on {}, which has the newest "
+                    "data{}. The command explains the options that it needs; see \"All machines were restored\" in "
+                    "docs/how-to/recover-a-cluster.md",
                     silent.empty() ? "Stop all members" : "Otherwise stop all members", newest.name,
                     silent.empty() ? "" : " of those that answer");
 }
@@ -175,7 +176,7 @@ io::Task<Result<void>> VoterSurvey::retire_if_outdated(KnownMember witness, Seen
   // raises the alarm "rewound".
   if (co_await ports_.has_leader()) co_return {};
   ports_.log.warn("this data directory is an old copy, so its etcd does not vote; keeping the data",
-                  {{"peer", witness.name}});
+                  {{"member_with_newer_data", witness.name}});
   auto retire = [this] { return EtcdProcess(ports_.disk, ports_.clock, settings_).retire(); };
   co_return co_await io::blocking(io::Pool::programs, std::move(retire));
 }

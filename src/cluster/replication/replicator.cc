@@ -100,7 +100,7 @@ void Replicator::update_progress() {
   progress_.full = too_large_ && missing_.contains(*too_large_);
   progress_.backfilled_blobs = backfilled_blobs_;
   progress_.backfilled_bytes = backfilled_bytes_;
-  progress_.time_left = scanned_ ? throughput_.time_for(missing_.bytes()) : std::nullopt;
+  progress_.time_left = scanned_ && !progress_.full ? throughput_.time_for(missing_.bytes()) : std::nullopt;
 }
 
 void Replicator::run(io::TaskScope& scope) {

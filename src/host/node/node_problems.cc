@@ -31,8 +31,10 @@ std::string slow_commit_problem(const meta::StoreHealth& health, const io::Traff
 }
 
 std::string full_disk_problem(io::DiskSpace space, std::uint64_t reserved) {
-  return fmt::format("has a full disk: only {} of {} remain for blobs; enlarge the disk or delete images",
-                     size_text(space.available - std::min(space.available, reserved)), size_text(space.total));
+  return fmt::format(
+      "has a full disk: only {} of {} remain for blobs, beside {} reserved for metadata; enlarge the disk or delete "
+      "images",
+      size_text(space.available - std::min(space.available, reserved)), size_text(space.total), size_text(reserved));
 }
 
 std::string damaged_objects_problem(std::uint64_t count) {
