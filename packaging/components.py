@@ -89,6 +89,8 @@ class Libraries:
     def of(cls, *programs):
         loader, files = None, set()
         for program in programs:
+            if 'INTERP' not in run('readelf', '--program-headers', program):
+                continue  # It is linked statically, as Go does without a C compiler, and ldd would fail.
             for line in run('ldd', program, env={'LD_LIBRARY_PATH': '', 'LD_PRELOAD': ''}).splitlines():
                 if 'not found' in line:
                     raise PackagingError(f'{program} needs {line.split()[0]}, which is not installed')
