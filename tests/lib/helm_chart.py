@@ -14,12 +14,12 @@ KUBERNETES_VERSION = '1.34.3'
 JOBS_GUIDE = 'manage-teams-and-backups-on-kubernetes.md'
 
 
-def guide_values(mode):
-    """Returns the values of the guide for the mode 'disk', 'bucket' or 'cache'."""
-    common, bucket, cache = map(yaml.safe_load, containers.code_blocks('run-on-kubernetes.md', 'yaml'))
-    if mode == 'cache':
+def guide_values(variant):
+    """Returns the values of the guide for the mode 'disk', 'bucket' or 'cache', or with an 'ingress' or 'files'."""
+    common, ingress, files, bucket, cache = map(yaml.safe_load, containers.code_blocks('run-on-kubernetes.md', 'yaml'))
+    if variant == 'cache':
         return cache
-    hansa_testing.merge(common, bucket if mode == 'bucket' else {})
+    hansa_testing.merge(common, {'disk': {}, 'ingress': ingress, 'files': files, 'bucket': bucket}[variant])
     return common
 
 

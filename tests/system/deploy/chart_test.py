@@ -55,7 +55,7 @@ EXTRAS = {
 
 class Templates(hansa_testing.TestCase):
     def test_lint_passes_in_all_modes(self):
-        for values in ({}, *map(helm_chart.guide_values, ('disk', 'bucket', 'cache'))):
+        for values in ({}, *map(helm_chart.guide_values, ('disk', 'ingress', 'files', 'bucket', 'cache'))):
             helm_chart.helm(
                 'lint', '--strict', f'--kube-version={helm_chart.KUBERNETES_VERSION}', helm_chart.CHART, values=values
             )
