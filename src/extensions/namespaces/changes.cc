@@ -148,6 +148,7 @@ struct Preview {
   Outcome outcome;
   std::string covers = {};
   std::vector<std::string> warnings = {};
+  std::vector<std::string> stale_members = {};  // Like Outcome::kept.
 };
 
 Result<Preview> preview_in_view(catalog::Snapshot& view, const Request& request, const Edit& edit) {
@@ -164,7 +165,8 @@ Result<Preview> preview_in_view(catalog::Snapshot& view, const Request& request,
     if (member.is_group || (!member.former && std::ranges::any_of(edit.members, is_added))) continue;
     HANSA_TRY(const bool stale, configured->people.is_stale(view, member));
     if (stale)
-      preview.warnings.push_back(member.name + " is a stale member and grants nothing; remove it, and add it again");
+      preview.stale_members.push_back(member.name +
+                                      " is a stale member and grants nothing; remove it, and add it again");
   }
   if (!preview.outcome.created) return preview;
   if (!configured->logins.has_methods()) {
@@ -263,6 +265,7 @@ Answer apply_namespaces(const Request& request) {
     }
     answer.namespaces.push_back(applied_answer(request, *outcome, previews[i].covers, !all.dry_run));
     answer.namespaces.back().warnings = previews[i].warnings;
+    std::ranges::copy(previews[i].stale_members, std::back_inserter(answer.namespaces.back().kept));
   }
   co_return json_of(answer);
 }

@@ -264,15 +264,17 @@ Result<catalog::Plan> plan_edit(const catalog::Planning& planning, const Edit& e
   HANSA_RETURN_IF_ERROR(check_shorter_history(planning.view, edit, former_keep_ms, outcome));
   HANSA_RETURN_IF_ERROR(exempt_stored_bytes(planning.view, outcome.record, former_quota, commit));
   HANSA_RETURN_IF_ERROR(edit_members_keeping_an_owner(planning.view, edit, editor, outcome));
-  if (!outcome.changes.empty() || outcome.record.managed_by != former_manager) {
+  const bool changes_settings = !outcome.changes.empty() || outcome.record.managed_by != former_manager;
+  const std::vector<std::string> former_deleted_secrets = outcome.record.deleted_secrets;
+  HANSA_RETURN_IF_ERROR(edit_robots(planning, edit, commit, outcome));
+  if (changes_settings || outcome.record.deleted_secrets != former_deleted_secrets) {
     outcome.record.operation = planning.operation;
     catalog::put_record(commit, keys::name_space(edit.name), outcome.record);
-    if (commit.puts.back().value.size() > max_record_bytes) {
+    if (changes_settings && commit.puts.back().value.size() > max_record_bytes) {
       return field_error(ErrorCode::invalid, "members",
                          fmt::format("with the other settings they exceed {} bytes", max_record_bytes));
     }
   }
-  HANSA_RETURN_IF_ERROR(edit_robots(planning, edit, commit, outcome));
   if (editor.latest_expiry_ms)
     HANSA_RETURN_IF_ERROR(check_lifetimes(planning.view, edit, *editor.latest_expiry_ms, outcome));
   // Every edit writes a missing open marker, so that it also reopens a namespace whose removal was interrupted.

@@ -144,6 +144,19 @@ TEST(FormerMembers, OnlyTheOldestIsForgottenBeyondTheLimit) {
   EXPECT_TRUE(was_member(record, user(1)));
 }
 
+TEST_F(NamespacePlans, OnlyTheLastSecretsOfDeletedRobotsAreRemembered) {
+  const auto declare = [&](std::size_t secret) {
+    change_ci({.kind = RobotEdit::Kind::remove});
+    change_ci({.kind = RobotEdit::Kind::declare,
+               .role = "reader",
+               .secret_hash = hash_of_robot_secret(std::to_string(secret))});
+    return outcome.kept.empty();
+  };
+  for (std::size_t i = 0; i <= max_deleted_secrets; ++i) ASSERT_TRUE(declare(i));
+  EXPECT_FALSE(declare(1));
+  EXPECT_TRUE(declare(0));
+}
+
 TEST_F(NamespacePlans, ARobotBeyondTheLimitIsRefused) {
   for (std::size_t i = 1; i <= max_robots; ++i) {
     const RobotEdit robot{.kind = RobotEdit::Kind::create, .name = std::to_string(i), .role = "reader"};

@@ -103,6 +103,7 @@ void for_fields(Is<Namespace> auto& record, auto field) {
   field("description", record.description);
   field("members", record.members);
   field.sparse("formerMembers", record.former_members);
+  field.sparse("deletedSecrets", record.deleted_secrets);
   field.sparse("managedBy", record.managed_by);
   field("keepContent", record.keep_content_ms);
   field.sparse("quota", record.quota, Json());

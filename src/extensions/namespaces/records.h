@@ -58,8 +58,9 @@ struct Namespace : catalog::RecordBase {
   auth::Visibility suspended_visibility = auth::Visibility::members;
   std::string description;
   std::vector<Member> members;
-  std::vector<std::string> former_members;  // See remember_former_member().
-  std::string managed_by;                   // The file that `hansa apply` has last applied to it, or empty.
+  std::vector<std::string> former_members;   // See remember_former_member().
+  std::vector<std::string> deleted_secrets;  // As RobotRecord::replaced, for the robots that have been deleted.
+  std::string managed_by;                    // The file that `hansa apply` has last applied to it, or empty.
   std::int64_t keep_content_ms = io::milliseconds_in(default_keep_content_for);
   // As in the API, or null. Other extensions enforce them.
   Json quota;

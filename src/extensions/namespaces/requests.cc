@@ -38,7 +38,9 @@ std::optional<Json> read_restriction(RequestFields& fields, const char* name, Js
   const Json& value = fields.value(name);
   if (!fields.has(name)) return std::nullopt;
   if (!value.is_null() && value.type() != type) {
-    fields.refuse(name, type == Json::value_t::array ? "must be a list or null" : "must be an object or null");
+    fields.refuse(name, type == Json::value_t::array
+                            ? "must be a list or null"
+                            : "must be {maxBytes: SIZE} or null; in a file, a size such as 100GiB also works");
   }
   return std::optional<Json>(std::in_place, value.empty() ? Json() : value);
 }
@@ -108,6 +110,9 @@ void read_declared_secret(RequestFields& fields, RobotEdit& edit) {
   read_keep_old_for(fields, edit);
   if (text.starts_with(secret_hash_prefix) && oci::Digest::parse(text)) {
     edit.secret_hash = text.substr(secret_hash_prefix.size());
+    if (edit.secret_hash == hash_of_robot_secret("") ||
+        edit.secret_hash == hash_of_robot_secret(auth::robot_secret_prefix))
+      fields.refuse("secretHash", "is the hash of an empty secret; check that the variable with the secret was set");
   } else if (fields.has("secretHash")) {
     fields.refuse("secretHash", "must be sha256: and the 64 lower-case hexadecimal digits of the secret's hash");
   } else if (fields.has("keepOldFor")) {
@@ -133,6 +138,9 @@ Result<RobotEdit> read_whole_robot(RequestFields& fields, RobotEdit::Kind kind, 
   read_robot_values(fields, edit);
   edit.description = edit.description.value_or("");
   if (kind == RobotEdit::Kind::declare) read_declared_secret(fields, edit);
+  // Removing the last scope from a file looks like a restriction, but would lift all of them.
+  if (kind == RobotEdit::Kind::declare && edit.scopes && edit.scopes->empty())
+    fields.refuse("scopes", "is empty; remove the field to allow all repositories, or set disabled to allow none");
   if (!edit.scopes) edit.scopes.emplace();
   edit.expires_ms = edit.expires_ms.value_or(0);
   HANSA_RETURN_IF_ERROR(fields.finish());

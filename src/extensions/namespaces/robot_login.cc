@@ -35,8 +35,10 @@ io::Task<auth::Verdict> RobotLogin::authenticate(const auth::Credentials& creden
     co_return std::nullopt;
   }
   const std::string hash = hash_of_robot_secret(sent->password);
-  SecretMatcher matches = [&hash](const auto&, const auto& stored) {
-    return crypto::equal_in_constant_time(stored, hash);
+  // A file may give only the hash, which does not show how long the secret is.
+  const bool is_long = sent->password.size() >= auth::robot_secret_prefix.size() + min_given_secret_bytes;
+  SecretMatcher matches = [&hash, is_long](const auto&, const auto& stored) {
+    return is_long && crypto::equal_in_constant_time(stored, hash);
   };
   auth::Verdict verdict = co_await log_in(sent->user, credentials.client, std::move(matches));
   if (verdict) usage_.note(**verdict);

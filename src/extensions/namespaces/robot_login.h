@@ -16,6 +16,10 @@
 
 namespace hansa::namespaces {
 
+// The random part of a secret that a file gives, after auth::robot_secret_prefix. A shorter one never logs in.
+inline constexpr std::size_t min_given_secret_bytes = 32;
+inline constexpr std::size_t max_given_secret_bytes = 128;
+
 struct RobotSecret {
   std::string id;
   std::string password;

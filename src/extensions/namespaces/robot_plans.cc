@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <utility>
 
 #include "base/strings.h"
@@ -32,7 +33,7 @@ std::string set_robot_values(const RobotEdit& edit, RobotRecord& robot) {
   set(robot.role, edit.role, edit.role.value_or(""));
   set(robot.description, edit.description, "description " + format_json(edit.description.value_or("")));
   const std::string scopes = strings::join(edit.scopes.value_or(std::vector<std::string>()), " ");
-  set(robot.scopes, edit.scopes, scopes.empty() ? "no scopes" : "scopes " + scopes);
+  set(robot.scopes, edit.scopes, scopes.empty() ? "all repositories of its roles" : "scopes " + scopes);
   set(robot.expires_ms, is_same_expiry(robot.expires_ms, expires_ms) ? std::nullopt : edit.expires_ms,
       "expires " + (expires_ms == 0 ? "never" : accounts::format_time(expires_ms)));
   set(robot.disabled, edit.disabled, edit.disabled == true ? "disabled" : "enabled");
@@ -67,8 +68,17 @@ Result<void> check_scopes(const RobotEdit& edit, const std::string& name_space) 
       fmt::format("none is in this namespace; use full names, as in repository:{}/app:pull,push", name_space));
 }
 
-bool was_replaced(const RobotRecord& robot, const std::string& hash) {
-  return std::ranges::count(robot.replaced, hash.substr(0, replaced_hash_digits)) > 0;
+// Returns the starts of the hashes that no file may give to a robot of the namespace.
+std::set<std::string> revoked_secrets(const Namespace& record, const std::vector<RobotRecord>& robots) {
+  std::set<std::string> revoked(record.deleted_secrets.begin(), record.deleted_secrets.end());
+  for (const RobotRecord& robot : robots) revoked.insert(robot.replaced.begin(), robot.replaced.end());
+  return revoked;
+}
+
+void remember_deleted_secrets(const RobotRecord& robot, std::vector<std::string>& deleted) {
+  deleted.insert(deleted.end(), robot.replaced.begin(), robot.replaced.end());
+  deleted.push_back(robot.hash.substr(0, replaced_hash_digits));
+  if (deleted.size() > max_deleted_secrets) deleted.erase(deleted.begin(), deleted.end() - max_deleted_secrets);
 }
 
 // Makes the current secret an old one. A file's keepOldFor is not a decision to resume a secret that is suspended.
@@ -94,7 +104,8 @@ std::string rotation_text(const RobotRecord& rotated, const std::string& changed
   return changed.empty() ? text : text + ", " + changed;
 }
 
-Result<void> edit_robot(const catalog::Planning& planning, const RobotEdit& edit, meta::Commit& commit, Outcome& out) {
+Result<void> edit_robot(const catalog::Planning& planning, const RobotEdit& edit, const std::set<std::string>& revoked,
+                        meta::Commit& commit, Outcome& out) {
   const std::string key = keys::robot(out.record.name, edit.name);
   const std::int64_t now_ms = io::unix_ms(planning.wall);
   HANSA_TRY(const auto stored, catalog::find_for_update<RobotRecord>(planning.view, key, commit));
@@ -104,22 +115,24 @@ Result<void> edit_robot(const catalog::Planning& planning, const RobotEdit& edit
   const std::string label = "robot " + edit.name;
   if (edit.kind == RobotEdit::Kind::remove) {
     commit.deletes.push_back(key);
+    remember_deleted_secrets(robot, out.record.deleted_secrets);
     out.changes.push_back({'-', "robot_deleted", label, robot.role});
     return {};
   }
   HANSA_RETURN_IF_ERROR(check_scopes(edit, out.record.name));
-  const bool is_declared = stored && !edit.secret_hash.empty() && edit.secret_hash != robot.hash;
-  const bool is_outdated = is_declared && was_replaced(robot, edit.secret_hash);
-  if (is_outdated)
-    out.kept.push_back(label + ": the given secret has been replaced, and stays invalid; give a new one");
-  const bool rotates = edit.kind == RobotEdit::Kind::rotate || (is_declared && !is_outdated);
+  const bool is_given = !edit.secret_hash.empty() && edit.secret_hash != robot.hash;
+  const bool takes_given = is_given && !revoked.contains(edit.secret_hash.substr(0, replaced_hash_digits));
+  if (is_given && !takes_given)
+    out.kept.push_back(label + ": the given secret has been replaced or deleted, and stays invalid; give a new one");
+  const bool rotates = edit.kind == RobotEdit::Kind::rotate || (stored && takes_given);
   if (rotates) HANSA_RETURN_IF_ERROR(retire_secret(edit, now_ms, robot));
   const std::string changed = set_robot_values(edit, robot);
   if (!stored || rotates) {
     robot.id = out.record.name + "/" + edit.name;
     robot.secret_id = edit.secret.id;
     if (edit.secret_hash.empty()) result.password = edit.secret.password;
-    robot.hash = edit.secret_hash.empty() ? hash_of_robot_secret(result.password) : edit.secret_hash;
+    // A new robot whose given secret is revoked gets a random one, which is never shown.
+    robot.hash = takes_given ? edit.secret_hash : hash_of_robot_secret(edit.secret.password);
     robot.secret_set_ms = now_ms;
     robot.suspended = false;  // A new secret ends a suspension, which only guards the restored secret.
     if (!stored) robot.created_ms = now_ms;
@@ -144,7 +157,8 @@ Result<void> edit_robots(const catalog::Planning& planning, const Edit& edit, me
   const bool is_whole_list = edit.other_robots != Edit::OtherRobots::ignore;
   if (edit.robots.empty() && !is_whole_list) return {};
   HANSA_TRY(const auto before, robots_in(planning.view, edit.name));
-  for (const RobotEdit& robot : edit.robots) HANSA_RETURN_IF_ERROR(edit_robot(planning, robot, commit, out));
+  const std::set<std::string> revoked = revoked_secrets(out.record, before);
+  for (const RobotEdit& robot : edit.robots) HANSA_RETURN_IF_ERROR(edit_robot(planning, robot, revoked, commit, out));
   if (!is_whole_list) {
     if (before.size() < max_robots || edit.robots[0].kind != RobotEdit::Kind::create) return {};
     return field_error(ErrorCode::invalid, "name", fmt::format("a namespace may have at most {} robots", max_robots));
@@ -158,7 +172,7 @@ Result<void> edit_robots(const catalog::Planning& planning, const Edit& edit, me
       ++count;
       continue;
     }
-    HANSA_RETURN_IF_ERROR(edit_robot(planning, {.kind = RobotEdit::Kind::remove, .name = name}, commit, out));
+    HANSA_RETURN_IF_ERROR(edit_robot(planning, {.kind = RobotEdit::Kind::remove, .name = name}, revoked, commit, out));
     out.robots.pop_back();
   }
   if (count <= max_robots) return {};

@@ -68,8 +68,8 @@ Result<void> revoke_credentials(Call& call) {
     if (keys > 0) print_line("revoked " + format_count(keys, "API key", "API keys"));
     if (sessions + keys > 0) return;
     if (!call.has("--user")) return print_line("nothing was revoked");
-    print_line("\"" + call.text("--user") +
-               "\" has no sessions or API keys, so only tokens were revoked, if any; check the spelling and case of "
+    print_line("revoked any tokens of \"" + call.text("--user") +
+               "\", who has no sessions or API keys; if you expected some, check the spelling and case of "
                "the name with hansa auth keys and hansa auth sessions");
   });
   return {};

@@ -125,7 +125,9 @@ Result<std::string> reason_to_keep(Call& call, const answers::Namespace& omitted
     if (read_answer<answers::DescribedRepository>(repository).manifests.value_or(0) > 0)
       return "it has images; `hansa namespaces delete " + name + " --with-repositories` deletes them too";
   }
-  return "";
+  const bool has_history = omitted.history && parse_duration(omitted.history->keep_content_for) != io::Duration::zero();
+  return has_history || call.has("--confirm") ? ""
+                                              : "it has no history and could not be restored; --confirm deletes it";
 }
 
 Result<answers::AppliedNamespace> prune_namespace(Call& call, const std::string& name) {
@@ -264,7 +266,8 @@ void add_apply_command(Commands& commands) {
       .details(apply_help)
       .with({text_option("-f,--file", "PATH", "A file, a directory, or - for standard input").required().repeated(),
              flag("--dry-run", "Only show the difference, and exit with 3 if there is one").field("dryRun"),
-             flag("--confirm", "Remove a last owner, shorten a history, or take over existing names").field("confirm"),
+             flag("--confirm", "Remove a last owner, shorten a history, prune for good, or take over names")
+                 .field("confirm"),
              flag("--delete-robots", "Delete the robots that a namespace's list omits").field("deleteRobots"),
              flag("--prune", "List the namespaces that the files omit, and delete the empty ones that a file managed"),
              flag("--show-secrets", "Print the secrets that the registry makes for new robots")})

@@ -11,6 +11,7 @@
 #include "base/oci/digest.h"
 #include "base/strings.h"
 #include "extensions/namespaces/requests.h"
+#include "extensions/namespaces/robot_login.h"
 #include "host/cli/command_parts.h"
 #include "host/config/yaml_stream.h"
 
@@ -73,7 +74,7 @@ Result<void> add_files_below(const std::filesystem::path& directory, std::size_t
           fmt::format("{}: the directories have more than {} entries; name one with only the teams' files",
                       directory.string(), max_team_directory_entries));
     }
-    const std::string name = one->path().filename().string();
+    const std::string name = strings::lower(one->path().filename().string());
     if (name.starts_with('.')) continue;
     if (std::error_code ignored; one->is_directory(ignored)) {
       HANSA_RETURN_IF_ERROR(add_files_below(one->path(), depth + 1, visited, files));
@@ -156,7 +157,11 @@ Result<std::string> read_given_secret(const Json& reference) {
     return make_error(ErrorCode::invalid,
                       "must be {file: PATH} or {env: VARIABLE}; do not write the secret itself here");
   }
-  if (!file.empty()) return read_bounded_file(file, 1 * KiB);
+  if (!file.empty()) {
+    // No error quotes the path, which may be a secret that is in the wrong field.
+    if (auto content = read_bounded_file(file, 1 * KiB)) return content;
+    return make_error(ErrorCode::io, "the file that it names is unreadable, or larger than 1 KiB");
+  }
   std::string value = environment_value(variable.c_str());
   if (value.empty()) return make_error(ErrorCode::invalid, "the environment variable that it names is not set");
   return value;
@@ -169,7 +174,7 @@ Result<std::string> hash_of_given_secret(const Json& reference) {
   if (text.starts_with(namespaces::secret_hash_prefix) && oci::Digest::parse(text)) return std::string(text);
   const std::size_t bytes =
       text.starts_with(auth::robot_secret_prefix) ? text.size() - auth::robot_secret_prefix.size() : 0;
-  if (bytes >= min_given_secret_bytes && bytes <= max_given_secret_bytes &&
+  if (bytes >= namespaces::min_given_secret_bytes && bytes <= namespaces::max_given_secret_bytes &&
       std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; })) {
     return std::string(namespaces::secret_hash_prefix) + namespaces::hash_of_robot_secret(text);
   }
@@ -177,7 +182,7 @@ Result<std::string> hash_of_given_secret(const Json& reference) {
       ErrorCode::invalid,
       fmt::format("the value must be {0} and {1} to {2} random characters, as from `echo {0}$(openssl rand "
                   "-hex 32)`, or sha256: and the hash of such a secret",
-                  auth::robot_secret_prefix, min_given_secret_bytes, max_given_secret_bytes));
+                  auth::robot_secret_prefix, namespaces::min_given_secret_bytes, namespaces::max_given_secret_bytes));
 }
 
 }  // namespace

@@ -14,8 +14,6 @@ namespace hansa::cli {
 
 inline constexpr std::size_t max_team_directory_depth = 8;         // It also ends a cycle of symbolic links.
 inline constexpr std::size_t max_team_directory_entries = 10'000;  // Of all directories together.
-inline constexpr std::size_t min_given_secret_bytes = 32;          // After the prefix, like the next.
-inline constexpr std::size_t max_given_secret_bytes = 128;
 
 // One namespace of a file.
 struct TeamEntry {

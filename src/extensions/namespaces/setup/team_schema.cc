@@ -70,11 +70,13 @@ Json robot_schema() {
   secret["oneOf"] = either_field("file", "env");
   const Json scope = pattern_schema(R"(^repository:.+:(pull|push|delete|\*)(,(pull|push|delete|\*))*$)",
                                     "Such as repository:team/app:pull,push");
+  Json scopes = list_schema(scope, accounts::max_scopes);
+  scopes.update({{"type", "array"}, {"minItems", 1}});
   return object_schema(
       {{"name", name_schema()},
        {"role", {{"enum", {"reader", "writer", "maintainer"}}}},
        {"description", text_schema("The purpose of the robot", namespaces::max_description_bytes)},
-       {"scopes", list_schema(scope, accounts::max_scopes)},
+       {"scopes", std::move(scopes)},
        {"disabled", typed_schema("boolean", "If it is omitted, the robot keeps its state.")},
        {"expiresAt", typed_schema(Json::array({"string", "null"}), "A date or an RFC 3339 time")},
        {"secret", std::move(secret)},

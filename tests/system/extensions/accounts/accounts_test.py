@@ -289,7 +289,10 @@ class Administration(AccountsCase):
         [session] = json.loads(self.hansa('sessions', '--user', 'bob', '--json').stdout)['sessions']
         self.assertEqual(self.hansa('revoke', check=False).returncode, 2)
         self.assertIn('no API key', self.hansa('revoke', '--key', 'unknown', check=False).stderr)
-        self.assertRegex(self.hansa('revoke', '--user', 'Ann').stdout, '^"Ann" has no sessions or API keys.* spelling')
+        self.assertRegex(
+            self.hansa('revoke', '--user', 'Ann').stdout,
+            '^revoked any tokens of "Ann", who has no sessions or API keys.* spelling',
+        )
         self.assertEqual(self.hansa('revoke', '--user', 'ann').stdout, 'revoked 1 session\nrevoked 1 API key\n')
         self.assertEqual([self.status('GET', '/v2/', headers=each) for each in (browser, bob)], [401, 200])
         self.assertEqual(self.status('GET', '/v2/', user=key['login']), 401)

@@ -22,6 +22,7 @@ from namespace_testing import NAMESPACES, ROOT, call, ok, password_of, refusal, 
 GUIDE = 'manage-teams-from-git.md'
 USERS = '/v2/_hansa/admin/users'
 DRIFT = 3
+WITH_HASH = 'name: bad\nrobots: [{name: ci, role: reader, secretHash: "%s"}]'
 
 
 @pytest.fixture(scope='module')
@@ -122,6 +123,12 @@ def test_directories_streams_and_a_mounted_config_map_are_applied_and_drift_has_
         ('z.yaml', 'name: bad\nrobots:\n  - {name: ci, role: reader, secret: {env: UNSET}}', 'z.yaml:3: .*is not set'),
         ('z.yaml', 'name: bad\nrobots: [{name: ci, role: reader, secret: hrs_literal}]', 'z.yaml:2: .*do not write'),
         ('z.yaml', 'name: bad\nrobots: [{name: ci, role: reader, secretHash: hrs_literal}]', 'z.yaml:2: .*sha256:'),
+        ('z.yaml', 'name: bad\nrobots: [{name: ci, role: reader, secret: {file: hrs_literal}}]', ':2: .*unreadable'),
+        ('z.yaml', WITH_HASH % hash_of(''), 'empty secret'),
+        ('z.yaml', WITH_HASH % hash_of('hrs_'), 'empty secret'),
+        ('z.yaml', 'name: bad\nrobots:\n  - {name: ci, role: reader, scopes: []}', 'z.yaml:3: .*scopes: is empty'),
+        ('z.yaml', 'name: bad\nrobots:\n  - name: ci\n    role: reader\n    scopes:', 'z.yaml:5: .*scopes: is empty'),
+        ('z.YAML', 'name: bad\nquota: 100Gi', 'z.YAML:2: .*such as 100GiB'),
         ('z.yaml', ''.join(f'---\nname: n{number}\n' for number in range(1000)), 'more than 1000 namespaces'),
         ('d/' * 9 + 'z.yaml', 'name: deep', 'more than 8 directories deep'),
     ],
@@ -182,6 +189,12 @@ def test_prune_lists_the_omitted_namespaces_and_deletes_the_empty_ones_of_a_file
     assert [exists(site, f'p-{name}') for name in ('empty', 'full', 'hand', 'listed')] == [False, True, True, True]
     site.hansa('namespaces', 'restore', 'p-empty')
 
+    site.apply({'name': 'p-final', 'history': {'keepContentFor': '0s'}})
+    assert 'could not be restored' in site.apply(listed, '--prune')
+    assert exists(site, 'p-final')
+    site.apply(listed, '--prune', '--confirm')
+    assert not exists(site, 'p-final')
+
 
 def test_secrets_come_from_a_vault_and_are_printed_only_on_request(site, tmp_path):
     given = {name: new_secret() for name in ('env', 'file', 'hash', 'hashfile')}
@@ -226,6 +239,27 @@ def test_secrets_come_from_a_vault_and_are_printed_only_on_request(site, tmp_pat
     assert 'hrs_' not in (site.directory / 'audit.log').read_text() + site.node.complete_log()
 
 
+def test_no_file_brings_back_the_secret_of_a_deleted_or_renamed_robot(site):
+    def apply(name, secret, *words, **options):
+        robot = {'name': name, 'role': 'reader', 'secretHash': hash_of(secret)}
+        output = site.apply({'name': 'leak', 'robots': [robot]}, *words, **options)
+        return output, rights(site.url, 'leak/app', login_testing.basic(f'robot/leak/{name}', secret)) == 'r'
+
+    first, second, third = new_secret(), new_secret(), new_secret()
+    assert apply('ci', first)[1]
+    assert apply('ci', second)[1]
+    assert not apply('renamed', first)[1]
+    site.hansa('robots', 'delete', 'leak/ci')
+    for leaked in (first, second):
+        output, works = apply('ci', leaked, '--show-secrets')
+        assert ('stays invalid' in output, 'hrs_' in output, works) == (True, False, False)
+    apply('ci', second, '--dry-run', '--delete-robots', code=DRIFT)
+    assert apply('ci', third)[1]
+    assert apply('moved', third, '--delete-robots')[1]
+    assert apply('moved', third, '--dry-run') == ('leak: unchanged\n', True)
+    assert not apply('moved', 'hrs_' + 'x' * 31)[1]
+
+
 def test_a_pending_member_binds_once_and_only_to_its_source(site):
     name = 'nina@example.org'
     member = {'user': name, 'source': 'openid:oidc', 'role': 'writer'}
@@ -249,6 +283,7 @@ def test_a_pending_member_binds_once_and_only_to_its_source(site):
     site.hansa('auth', 'release', '--user', name)
     site.hansa('namespaces', 'remove-member', 'hire2', '--user', name)
     assert site.apply(teams).count(f'{name} is a stale member') == 2
+    site.apply(teams, '--dry-run', code=DRIFT)
     site.provider.change(first=None, second=openid_provider.person('nina'))
     successor = site.log_in('second')
     site.apply(teams)
