@@ -126,6 +126,9 @@ class Templates(hansa_testing.TestCase):
             ({'disk': {'jobPod': 3}}, 'names no pod'),
             ({'backup': {'enabled': True}}, 'have no destination'),
             ({'backup': {'enabled': True, 'destination': '/mnt'}}, 'has no volume for it'),
+            ({'backup': {'enabled': True, 'destination': '/mnt', 'existingClaim': 'a'}}, 'has no volume for it'),
+            ({'teams': {'file': 'teams.yaml'}}, 'use --set-file'),
+            ({'networkPolicy': {'from': [{'podSelector': {}}]}}, 'restricts nothing'),
             ({'backup': {'existingClaim': 'a', 'restore': {'enabled': True}}}, 'disk.maintenance=true'),
             ({'monitoring': monitor, 'tls': {'existingSecret': 'a'}}, 'tlsConfig is missing'),
         ]:

@@ -75,6 +75,9 @@
     {{- fail (printf "the label app.kubernetes.io/%s is set by the chart; remove it from commonLabels" .) -}}
   {{- end -}}
 {{- end -}}
+{{- if and .Values.networkPolicy.from (not .Values.networkPolicy.enabled) -}}
+  {{- fail "networkPolicy.from restricts nothing unless networkPolicy.enabled is set" -}}
+{{- end -}}
 {{- if and .Values.networkPolicy.enabled .Values.cache.daemonSet.enabled -}}
   {{- fail "a NetworkPolicy does not apply to the DaemonSet, which is in the network of the workers; use their firewall" -}}
 {{- end -}}
@@ -99,12 +102,16 @@
 {{- if and $cache (or .Values.teams.file .Values.backup.enabled .Values.backup.restore.enabled) -}}
   {{- fail "teams and backup do not apply to cache nodes; set them in the release of the registry" -}}
 {{- end -}}
+{{- if and .Values.teams.file (not (contains ":" .Values.teams.file)) -}}
+  {{- fail "teams.file must be the text of the file, not its name; use --set-file instead of --set" -}}
+{{- end -}}
 {{- with .Values.backup }}{{ if or .enabled .restore.enabled -}}
   {{- if not (or .destination .existingClaim) -}}
     {{- fail "the backups have no destination; set backup.destination to the URL of a bucket, or backup.existingClaim" -}}
   {{- end -}}
-  {{- if not (or .existingClaim (contains "://" .destination) .extraVolumeMounts (and (not $disk) $.Values.extraVolumeMounts)) -}}
-    {{- fail "backup.destination is a path, but the Job has no volume for it; set backup.existingClaim or backup.extraVolumeMounts" -}}
+  {{- $isOnClaim := and .existingClaim (regexMatch "^(/backup(/.*)?)?$" .destination) -}}
+  {{- if not (or $isOnClaim (contains "://" .destination) .extraVolumeMounts (and (not $disk) $.Values.extraVolumeMounts)) -}}
+    {{- fail "backup.destination is a path, but the Job has no volume for it; set backup.existingClaim and a path under /backup, or backup.extraVolumeMounts" -}}
   {{- end -}}
   {{- if and .restore.enabled (not (include "hansa.isStopped" $)) -}}
     {{- fail (printf "backup.restore needs a new registry that has never started; install it with %s" (ternary "disk.maintenance=true" "replicaCount=0" $disk)) -}}
