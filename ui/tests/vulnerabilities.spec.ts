@@ -71,7 +71,7 @@ test('the overview counts all images and lists the worst first', async ({ page }
     'Medium0',
     'Low0',
     'Unknown0',
-    'Not judged1',
+    'No full scan1',
     'None found2',
   ]);
   await expect(page.getByRole('rowheader').getByRole('link')).toHaveText(['team', 'odd']);

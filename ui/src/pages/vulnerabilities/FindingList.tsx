@@ -44,13 +44,13 @@ function Totals({ found, scope }: { found: Findings; scope: Scope }) {
     ? { Namespaces: namespaces, Repositories: repositories, 'Affected images': affected, Unchecked: unchecked }
     : {
         ...Object.fromEntries(severities.map((severity) => [severityNames[severity], totals[severity]])),
-        'Not judged': totals.unjudged,
+        'No full scan': totals.unjudged,
         'None found': totals.clean,
       };
   return (
     <dl class="tiles finding-totals">
       {Object.entries(figures).map(([name, count]) => (
-        <Tile key={name} name={name} tone={count > 0 && ['Not judged', 'Unchecked'].includes(name) ? 'warn' : ''}>
+        <Tile key={name} name={name} tone={count > 0 && ['No full scan', 'Unchecked'].includes(name) ? 'warn' : ''}>
           {numberText(count)}
         </Tile>
       ))}
