@@ -1,8 +1,11 @@
-# Runs `hansa apply` with the given arguments through an admin socket, as soon as its server answers.
+# Runs `hansa apply` through an admin socket, as soon as its server answers. The first argument is the chart's mode, and
+# the others are for the command.
+mode=$1
+shift
 root=--root=/var/lib/hansa/data
 
 # No pod on a bucket has a volume to share, so the Job runs a node of its own. No Service selects it.
-if [ -f /etc/hansa/config.json ]; then
+if [ "$mode" = bucket ]; then
   hansa serve /etc/hansa/config.json &
   server=$!
 fi

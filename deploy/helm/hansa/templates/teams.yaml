@@ -3,7 +3,7 @@
 {{- $suffix := printf "-teams-%s" (sha256sum .Values.teams.file | trunc 10) -}}
 {{- $map := dict "name" (print (include "hansa.name" .) $suffix) -}}
 {{- $volumes := list (dict "name" "teams" "mountPath" "/run/hansa/teams" "readOnly" true "configMap" $map) -}}
-{{- $command := list "sh" "-c" (.Files.Get "files/apply-teams.sh") "apply-teams" "-f" "/run/hansa/teams/teams.yaml" -}}
+{{- $command := list "sh" "-c" (.Files.Get "files/apply-teams.sh") "apply-teams" .Values.mode "-f" "/run/hansa/teams/teams.yaml" -}}
 {{- $command = concat $command (.Values.teams.args | default list) -}}
 {{- $pod := include "hansa.commandPod" (dict "root" . "name" "teams" "settings" .Values.teams "command" $command "volumes" $volumes) -}}
 apiVersion: v1
