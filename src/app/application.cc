@@ -168,6 +168,7 @@ bootstrap::ClusterEnvironment Application::cluster_environment() {
   const auto on_waits = [this](const io::RequestTrace& trace) { metrics_->requests().waited(trace); };
   return {.disk = *disk_,
           .clock = clock_,
+          .system_time = [this] { return clock_.system_time(); },
           .random = *random_,
           .loops = *loops_,
           .log = log_,

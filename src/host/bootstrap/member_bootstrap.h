@@ -27,7 +27,8 @@ namespace hansa::bootstrap {
 
 struct ClusterEnvironment {
   io::Disk& disk;
-  io::Clock& clock;
+  io::Clock& clock;                           // It adopts the time of the majority.
+  std::function<io::WallTime()> system_time;  // The time by which TLS checks certificates.
   io::Random& random;
   io::asio::EventLoops& loops;
   Logger& log;

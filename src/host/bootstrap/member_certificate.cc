@@ -145,7 +145,7 @@ io::Task<Result<std::string>> MemberCertificate::wrong_clock() {
 io::Task<bool> MemberCertificate::is_contradicted(pki::CertificateInfo info) {
   const auto clocks = co_await read_clocks();
   const auto is_not_due = [&](const PeerClock& peer) {
-    return !pki::renewal_due(info, env_.clock.wall() + *peer.ahead);
+    return !pki::renewal_due(info, env_.system_time() + *peer.ahead);
   };
   co_return 2 * std::ranges::count_if(clocks, is_not_due) > std::ssize(clocks);
 }
@@ -158,8 +158,7 @@ io::Task<std::string> MemberCertificate::explain_clock() {
   const auto days = std::chrono::round<std::chrono::days>(std::chrono::abs(*peer->ahead)).count();
   co_return fmt::format(
       "This machine's clock is {} {} the clock of {}, so the cluster's certificates may appear invalid. Correct the "
-      "wrong "
-      "clock, for example with NTP; this member then continues by itself",
+      "wrong clock, for example with NTP; this member then continues by itself",
       format_count(static_cast<std::uint64_t>(days), "day", "days"),
       *peer->ahead > io::Duration() ? "behind" : "ahead of", peer->name);
 }
@@ -182,7 +181,7 @@ io::Task<void> MemberCertificate::read_clock(managed_etcd::KnownMember member, P
   const auto answer = co_await io::with_deadline(clock_read_deadline, std::move(call));
   if (!answer) co_return;
   const std::chrono::milliseconds time(json_number(parse_json(answer->result), "ms"));
-  *result = {.name = std::move(member.name), .ahead = io::WallTime(time) - env_.clock.wall()};
+  *result = {.name = std::move(member.name), .ahead = io::WallTime(time) - env_.system_time()};
 }
 
 meta::etcd::ChannelFactory renewing_channels(meta::etcd::ChannelFactory channels,
