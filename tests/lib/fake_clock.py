@@ -5,9 +5,19 @@ under libfaketime.
 """
 
 import pathlib
+import shutil
+import subprocess
 
 LIBRARY = next(iter(sorted(pathlib.Path('/usr/lib').glob('*/faketime/libfaketimeMT.so.1'))), None)
 SECONDS = 1  # time until a process sees a new offset
+# libfaketime 0.9.10 can stop the timers of Boost.Asio for good. They are monotonic, so they go directly to the kernel.
+REAL_TIMERS = """
+#include <sys/syscall.h>
+#include <unistd.h>
+int timerfd_settime(int fd, int flags, const void* value, void* old) {
+  return syscall(SYS_timerfd_settime, fd, flags, value, old);
+}
+"""
 
 
 class FakeClock:
@@ -25,8 +35,12 @@ class FakeClock:
         """Returns the environment variables that make a process use this clock, or {} if libfaketime is missing."""
         if not LIBRARY:
             return {}
+        timers = self.file.with_suffix('.so')
+        if not timers.exists():
+            command = [shutil.which('clang-19') or 'cc', '-shared', '-fPIC', '-x', 'c', '-', '-o', timers]
+            subprocess.run(command, input=REAL_TIMERS, text=True, check=True)
         return {
-            'LD_PRELOAD': str(LIBRARY),
+            'LD_PRELOAD': f'{timers}:{LIBRARY}',
             'FAKETIME_TIMESTAMP_FILE': str(self.file),
             'FAKETIME_DONT_FAKE_MONOTONIC': '1',
             'FAKETIME_CACHE_DURATION': str(SECONDS),
