@@ -19,7 +19,6 @@ import upstreams
 EVERYONE = {'anonymousPolicy': hansa_testing.ALL_ACTIONS}
 OPEN = {'http': {'accessControl': {'repositories': {'**': EVERYONE}, 'metrics': {'anonymousPolicy': ['read']}}}}
 LAYER_SIZE = 900_000  # Spans several chunks, and is below the size from which a cluster redirects.
-SUSPENSION = 5  # chain::failed_tracker_suspension. It begins with the last failed call, which may be during the start.
 
 
 def try_to_get(url, path):
@@ -569,9 +568,11 @@ class Cluster:
         self.mirror.rewrite(mirror_testing.sync_config(self.entry(reqPerSec=100)), only=[0])
         self.mirror.wait(lambda: drift() == [], 'a rate limit may differ')
 
+
+class KilledNode:
+    """Needs its own cluster. The others avoid a failed tracker for up to 30 s, and may then each download a blob."""
+
     def restart_later(self, node):
-        # The others would download a blob themselves while they avoid the node, and later tests count downloads.
-        self.addCleanup(time.sleep, SUSPENSION)
         self.addCleanup(self.mirror.cluster.tool.wait_ready)
         self.addCleanup(self.mirror.cluster.start, node.number)
 
@@ -602,7 +603,7 @@ class Cluster:
                 return mirror_testing.pull(survivors[number % 2], self.repository, 'v1')
 
             self.assertEqual(mirror_testing.together(finish, range(3)), [digest] * 3)
-        self.assertEqual(self.downloads(layer), 2)
+        self.assertIn(self.downloads(layer), (2, 3))
 
     def test_periodic_sync_survives_the_loss_of_the_copying_node(self):
         digest, (_, layer) = self.origin.push_image(self.repository, 'v1', layers=1, layer_size=LAYER_SIZE)
@@ -626,7 +627,7 @@ class Cluster:
                 lambda: mirror_testing.get(survivor.url, self.manifest_path('v1')).status == 200, 'another node copies'
             )
         self.assertEqual(mirror_testing.pull(survivor.url, self.repository, 'v1'), digest)
-        self.assertEqual(self.downloads(layer), 1)
+        self.assertIn(self.downloads(layer), (1, 2))
 
 
 class OneNode(OnDemand, BadInput, Background, Reload, mirror_testing.SharedMirror):
@@ -645,4 +646,14 @@ class ClusterWithShares(OnDemand, Background, mirror_testing.SharedMirror):
 
 @pytest.mark.slow
 class Bucket(OnDemand, BadInput, Background, Reload, Cluster, mirror_testing.SharedMirror):
+    kind, config = 'bucket', OPEN
+
+
+@pytest.mark.slow
+class KilledOnDisks(KilledNode, mirror_testing.SharedMirror):
+    kind, config = 'disks', OPEN
+
+
+@pytest.mark.slow
+class KilledOnBucket(KilledNode, mirror_testing.SharedMirror):
     kind, config = 'bucket', OPEN
