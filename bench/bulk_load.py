@@ -104,13 +104,14 @@ class Backup:
         return f'{self.directory}/{backup_testing.file_of(digest)}'
 
     def take_records(self):
-        """Yields the keys and values of the original generation, and deletes its segments."""
+        """Yields the keys and the values (dicts or text) of the original generation, and deletes its segments."""
         for digest in self.generation['segments']:
             with open(self.path(digest), 'rb') as file:
                 while line := file.readline():
                     if line.startswith(b'r '):
                         key_size, value_size = map(int, line.split()[2:])
-                        yield file.read(key_size).decode(), json.loads(file.read(value_size + 1))
+                        key, value = file.read(key_size).decode(), file.read(value_size + 1).decode()[:-1]
+                        yield key, json.loads(value) if value.startswith('{') else value
             os.unlink(self.path(digest))
 
     def store(self, blob):
@@ -125,7 +126,7 @@ class Backup:
     def add_record(self, key, value, revision=1):
         if len(self.segment) >= SEGMENT_BYTES:
             self.end_segment()
-        text = compact(value)
+        text = value if isinstance(value, str) else compact(value)
         self.totals['records'] += 1
         self.segment += f'r {revision} {len(key)} {len(text)}\n{key}{text}\n'.encode()
 

@@ -166,7 +166,7 @@ def start_hansa(directory, name='hansa', tls=None, user=None, **options):
     if user:
         policies = [{'users': [user], 'actions': hansa_testing.ALL_ACTIONS}]
         config['http']['accessControl'] = {'repositories': {'**': {'policies': policies}}}
-    root, program = options.pop('root', None), options.pop('program', None)
+    root, program = options.pop('root', None), options.pop('program', hansa_testing.BINARY)
     hansa_testing.merge(config, options)
     server = hansa_testing.Server(
         directory / name, tls=tls, users={user: PASSWORD} if user else None, config=config, root=root, program=program
