@@ -64,6 +64,17 @@ class ReplicaCluster(cluster_testing.DisposableCluster):
             f'healthy with {replicas} replicas',
         )
 
+    def wait_backfilled(self):
+        """Waits until each member has its replicas of all earlier pushes. A healthy status does not imply this,
+        because the member that took an upload counts as a copy until the assigned members have theirs."""
+        revision = max(self.status(node)['revision'] for node in self.nodes)
+        self.wait_status(
+            lambda status: all(
+                (member['watermark'] or {}).get('revision', 0) >= revision for member in status['members']
+            ),
+            f'each member has its blobs up to revision {revision}',
+        )
+
     def wait_replicas(self, digests, count, nodes=None):
         """Waits until exactly `count` of the nodes have a file for each digest, and returns {node: its digests}."""
         found = {}

@@ -149,7 +149,7 @@ class TwoReplicas(cluster_testing.TestCase):
         cluster.wait_healthy(2)
         clients = cluster.clients(60.0)
         images = [clients[0].push_image('app', f'v{n}', seed=n, layer_size=1_100_000)[1] for n in range(3)]
-        cluster.wait_healthy(2)
+        cluster.wait_backfilled()
         for number, client in enumerate(clients):
             for digest, damage in zip(images[number][-2:], DAMAGES.values()):
                 files = [node.data / backup_testing.file_of(digest) for node in cluster.nodes]
