@@ -168,6 +168,7 @@ def on_demand(url):
 
 
 def cold_rows(directory, kind):
+    print(f'cold pulls: {DEPLOYMENTS.get(kind, kind)}', file=sys.stderr)
     with contextlib.ExitStack() as stack:
         stack.callback(shutil.rmtree, directory)
         upstream = stack.enter_context(hansa_testing.Server(directory / 'upstream'))
@@ -256,6 +257,7 @@ def push_large_image(upstream, repository, mebibytes):
 
 def peak_mebibytes(directory, kind, mebibytes):
     """Returns the highest peak memory of a new node, after a client of each node has pulled a layer at full speed."""
+    print(f'memory with a layer of {mebibytes} MiB: {DEPLOYMENTS[kind]}', file=sys.stderr)
     with contextlib.ExitStack() as stack:
         stack.callback(shutil.rmtree, directory)
         upstream = stack.enter_context(hansa_testing.Server(directory / 'upstream'))
