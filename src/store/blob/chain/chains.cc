@@ -35,13 +35,16 @@ io::Task<Result<Reply>> Chains::answer(blob::FetchKey key, std::string self, std
     co_return make_error(ErrorCode::invalid, Subject::request, "the request of the other node is malformed");
   }
   // 1. Find what this node has: a running transfer or a copy. A transfer ends only after it has stored its copy.
+  //    A transfer that waits for another owner does not count, because that node may be waiting for this one (T9).
   std::shared_ptr<Receiver> running = find_receiver(key);
+  const bool awaits_owner = running && running->awaits_owner();
+  if (awaits_owner) running = nullptr;
   std::shared_ptr<blob::BlobReader> copy;
   if (!running && request.offset) copy = (co_await supplier.open()).value_or(nullptr);
 
   // 2. As the owner, become the head of a new chain. Other nodes join only when the origin has answered, so that they
   //    do not all repeat a request that it refuses.
-  const bool needs_head = running ? !running->has_bytes() : !copy && !is_tracking(key);
+  const bool needs_head = running ? !running->has_bytes() : !awaits_owner && !copy && !is_tracking(key);
   if (request.start && request.offset && needs_head && supplier.fetch) {
     const auto started = co_await io::with_deadline(max_answer_wait, supplier.fetch());
     if (!started && started.error().code == ErrorCode::cancelled) co_return started.error();

@@ -109,6 +109,23 @@ TEST_F(Rollout, ReplacingAHealthyHeadCostsLittle) {
   EXPECT_LT(blob->origin_copies(), 1.03);
 }
 
+class DisputedOwner : public Rollout, public ::testing::WithParamInterface<std::tuple<std::size_t, std::size_t>> {};
+INSTANTIATE_TEST_SUITE_P(Each, DisputedOwner,
+                         ::testing::Combine(::testing::Values(min_tracked_size - 1, layer_size),
+                                            ::testing::Values(2, 3)));
+
+// The best nodes know that they have left the list, so each takes the next for the owner. The others ask the first.
+TEST_P(DisputedOwner, DoesNotMakeNodesWaitForEachOther) {
+  const auto [size, nodes_in_cycle] = GetParam();
+  start(size);
+  const std::vector<Node*> order = group.ranked(0);
+  for (std::size_t node = 0; node + 1 < nodes_in_cycle; ++node) {
+    for (std::size_t gone = 0; gone <= node; ++gone) std::erase(order[node]->known, order[gone]->name);
+  }
+  EXPECT_LT(finish(), 1.5);
+  if (size >= min_tracked_size) EXPECT_LE(blob->origin_copies(), nodes_in_cycle);
+}
+
 TEST_F(Rollout, NodesWithoutSpaceForwardFromTheirWindows) {
   for (Node& node : group.nodes) node.is_full = true;
   start(2 * download_window_size);

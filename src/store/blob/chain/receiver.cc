@@ -61,8 +61,9 @@ io::Task<Result<std::optional<blob::Transfer>>> Receiver::open(std::uint64_t off
       reply = co_await join(offset);
       if (!reply) co_return std::move(reply).error();
       if (reply->origin_error) co_return *std::move(reply->origin_error);
-      if (!reply->source) continue;
       const MutexLock guard(mutex_);
+      told_to_wait_ = !reply->source;
+      if (told_to_wait_) continue;
       source = opened_ = report_.source = reply->source;
       report_.urgent = report_.urgent || reply->urgent;
       if (!reply->size) reply = Reply{.wait = true};
@@ -243,6 +244,11 @@ void Receiver::offer(std::uint64_t size, Offer offer) {
 bool Receiver::has_bytes() const {
   const MutexLock guard(mutex_);
   return offer_.has_value();
+}
+
+bool Receiver::awaits_owner() const {
+  const MutexLock guard(mutex_);
+  return told_to_wait_ && !report_.source;
 }
 
 io::Task<bool> Receiver::await_bytes(io::Duration limit) {

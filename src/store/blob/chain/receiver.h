@@ -83,6 +83,8 @@ class Receiver : public std::enable_shared_from_this<Receiver> {
 
   Report report() const;
   bool has_bytes() const;
+  // Returns true if this receiver has no source, because the node that it takes for the owner has told it to wait.
+  bool awaits_owner() const;
   // Returns false if there is neither an offer nor an end after `limit`.
   io::Task<bool> await_bytes(io::Duration limit);
   io::Task<Result<blob::Transfer>> forward(std::uint64_t offset);
@@ -117,6 +119,7 @@ class Receiver : public std::enable_shared_from_this<Receiver> {
   std::size_t fruitless_ HANSA_GUARDED_BY(mutex_) = 0;      // Failed sources since the last byte.
   std::optional<io::MonotonicTime> progressed_at_ HANSA_GUARDED_BY(mutex_);
   std::optional<io::MonotonicTime> waiting_since_ HANSA_GUARDED_BY(mutex_);
+  bool told_to_wait_ HANSA_GUARDED_BY(mutex_) = false;  // By the latest reply to join().
   bool stays_at_origin_ HANSA_GUARDED_BY(mutex_) = false;
   bool reports_ HANSA_GUARDED_BY(mutex_) = false;  // keep_reporting() has been started.
   std::optional<Offer> offer_ HANSA_GUARDED_BY(mutex_);
