@@ -93,7 +93,7 @@ Result<OwnerRequest> decode_owner_request(std::string_view arguments, const Cont
   const auto upstreams = context.upstreams();
   const auto known =
       std::ranges::find_if(*upstreams, [&](const auto& one) { return one->client->identity() == identity; });
-  if (known == upstreams->end()) return make_error(ErrorCode::unsupported, "this member has no such upstream");
+  if (known == upstreams->end()) return make_error(ErrorCode::precondition, "this member has no such upstream");
   target = context.make_target(*known, target.local, target.source);
   return request;
 }

@@ -52,7 +52,8 @@ struct OwnerRequest {
   BlobRequest blob;
   chain::Request chain = {};
 };
-// Fails with ErrorCode::unsupported if this node has no such upstream, for example during a reload.
+// Fails with ErrorCode::precondition if this node has no such upstream, for example during a reload. The caller then
+// keeps this node as the tracker of other blobs (chain::Group::call()).
 Result<OwnerRequest> decode_owner_request(std::string_view arguments, const Context& context);
 std::string encode_owner_wait();
 std::string encode_owner_error(const Error& error);

@@ -568,6 +568,17 @@ class Cluster:
         self.mirror.rewrite(mirror_testing.sync_config(self.entry(reqPerSec=100)), only=[0])
         self.mirror.wait(lambda: drift() == [], 'a rate limit may differ')
 
+    def test_an_owner_that_lacks_one_upstream_remains_the_owner_of_other_blobs(self):
+        """Members have different upstreams during a reload."""
+        self.origin.push_image(self.repository, 'v1', layers=12)
+        _, blobs = self.origin.push_image(self.repository, 'v2', layers=12)
+        self.mirror.configure(self.entry())
+        self.mirror.rewrite(mirror_testing.sync_config(self.entry(urls=[self.new_proxy().url])), only=[0])
+        mirror_testing.pull(self.one.url, self.repository, 'v1')
+        self.mirror.configure(self.entry())
+        mirror_testing.together(lambda node: mirror_testing.pull(node.url, self.repository, 'v2'), self.nodes)
+        self.assertEqual([self.downloads(blob) for blob in blobs], [1] * len(blobs))
+
 
 class KilledNode:
     """Needs its own cluster. The others avoid a failed tracker for up to 30 s, and may then each download a blob."""
