@@ -101,12 +101,13 @@ class TwoOfFour(cluster_testing.SharedCluster):
         client = cluster_testing.Node(entry.url, 60.0)
 
         def all_serve():
-            response = client.expect((200, 307), 'GET', blob_path('layers', layer))
-            location = response.headers.get('Location', '')
-            servers.add(location.split('/v2/')[0])
-            if location:
-                response = mirror_testing.get(location.split('/v2/')[0], location[location.index('/v2/') :])
-            self.assertTrue(response.body == layer)
+            """The load spreads only among requests that arrive between two heartbeats, so they come in a burst."""
+            for response in [client.expect((200, 307), 'GET', blob_path('layers', layer)) for _ in range(30)]:
+                server, prefix, path = response.headers.get('Location', '').partition('/v2/')
+                if server not in servers:
+                    body = mirror_testing.get(server, prefix + path).body if server else response.body
+                    self.assertTrue(body == layer)
+                    servers.add(server)
             return len(servers) == len(self.cluster.nodes)
 
         self.cluster.wait(all_serve, replica_testing.SECONDS, 'every member has served the blob', pause=0.01)
