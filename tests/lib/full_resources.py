@@ -128,6 +128,17 @@ class Row:
         )
         assert reached, f'the health is none of {wanted}: {self.cluster_status(index)}'
 
+    def wait_status_text(self, health):
+        """Returns a status with this health. Members report late, so one may still show a discarded upload."""
+        command, texts = (hansa_testing.BINARY, 'cluster', 'status', self.members[0].config), []
+
+        def has_health():
+            texts.append(hansa_testing.run(*command, check=False).stdout)
+            return texts[-1].startswith(health)
+
+        assert cluster_testing.tool.wait_until(has_health, HEALTH_SECONDS, RETRY_PAUSE), texts[-1]
+        return texts[-1]
+
     def delete(self, digests):
         with self.client() as client:
             for digest in digests:
@@ -202,11 +213,7 @@ class Row:
             with self.assertRaises(Refused) as refusal:
                 self.fill()
             self.assertEqual(refusal.exception.status, self.status, refusal.exception.message)
-            status = self.cluster_status()
-            self.assertEqual(status['health'], self.health_when_full, status)
-            text = hansa_testing.run(
-                hansa_testing.BINARY, 'cluster', 'status', self.members[0].config, check=False
-            ).stdout
+            text = self.wait_status_text(self.health_when_full)
             self.assertEqual('to free the space' in text, not text.startswith('healthy'), text)
             self.while_full()
             for index in everyone:
