@@ -60,8 +60,11 @@ io::Task<Result<Reply>> Chains::answer(blob::FetchKey key, std::string self, std
   if (request.report) {
     std::optional<Report> own;
     if (running) own = running->report();
-    if (copy) own = Report{.size = copy->size(), .received = copy->size(), .complete = true};
+    const std::uint64_t restarts = mismatches(key).count;
+    if (copy) own = Report{.size = copy->size(), .received = copy->size(), .complete = true, .restarts = restarts};
+    const bool is_suspect = request.report->suspect == self;
     HANSA_CO_TRY(reply, track(key, from, *std::move(request.report), self, std::move(own)));
+    if (is_suspect) reply.suspect_is_culprit = restarts == 0;  // The list may have begun after its own mismatch.
     if (!request.offset || reply.source != self) co_return reply;
   }
 

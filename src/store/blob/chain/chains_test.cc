@@ -155,6 +155,42 @@ TEST_F(Rollout, TheVictimsOfWrongBytesStartAgainAsOneChain) {
   EXPECT_EQ(blob->origin_copies(), 2);
 }
 
+// The parameters are the size of the blob, and whether the reader has no space for it.
+class WrongBytes : public Rollout, public ::testing::WithParamInterface<std::tuple<std::size_t, bool>> {
+ protected:
+  void SetUp() override {
+    blob = &group.add_blob(std::get<0>(GetParam()));
+    reader().is_full = std::get<1>(GetParam());
+    reader().known = {owner().name, reader().name};
+  }
+  Node& reader() { return *group.ranked(0)[1]; }
+  void pull(std::size_t number) {
+    group.pull(std::stoul(reader().name.substr(1)), number, 10s);
+    finish();
+  }
+  bool reads_the_next_blob_from_the_owner() {
+    while (group.blobs.size() == 1 || group.ranked(group.blobs.size() - 1).front() != &owner()) group.add_blob(1000);
+    const std::uint64_t before = owner().sent;
+    pull(group.blobs.size() - 1);
+    return owner().sent > before;
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Each, WrongBytes,
+                         ::testing::Combine(::testing::Values(min_tracked_size - 1, layer_size), ::testing::Bool()));
+
+TEST_P(WrongBytes, OfTheOriginDoNotCountAgainstTheOwner) {
+  blob->wrong_copies = 1;
+  pull(0);
+  EXPECT_TRUE(reads_the_next_blob_from_the_owner());
+}
+
+TEST_P(WrongBytes, OfTheOwnerItselfMakeTheReaderAvoidIt) {
+  owner().lie = Lie::flips_bytes;
+  pull(0);
+  owner().lie = Lie::none;
+  EXPECT_FALSE(reads_the_next_blob_from_the_owner());
+}
+
 TEST_F(Rollout, WindowsAndListsBeyondTheLimitsAreRefused) {
   Node& node = group.nodes[0];
   std::vector<std::shared_ptr<DownloadWindow>> windows;

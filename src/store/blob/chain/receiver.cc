@@ -18,6 +18,11 @@ bool is_refusal(const Error& error) {
          error.code == ErrorCode::too_many;
 }
 
+// By the end of the second transfer, a suspect that was itself a victim has long noticed its own mismatch.
+bool can_judge_suspect(const Report& report) {
+  return !report.suspect.empty() && report.suspect != origin && report.received == report.size;
+}
+
 // Runs `step`, and fails with ErrorCode::timeout as soon as `is_obsolete` returns true.
 template <class T>
 io::Task<Result<T>> unless(std::function<bool()> is_obsolete, io::Task<Result<T>> step) {
@@ -210,10 +215,9 @@ void Receiver::restart() {
   const bool used_peers = senders.size() > senders.count(std::string(origin));
   Mismatches all = chains_.add_mismatch(options_.key, senders.size() == 1 ? *senders.begin() : std::string());
   if (used_peers) {
-    chains_.log_.error("a peer sent blob data that does not match the digest",
-                       {{"peer", all.suspect}, {"digest", options_.key.digest.text()}});
+    chains_.log_.warn("received blob data that does not match the digest; the peer or its own source is the cause",
+                      {{"peer", all.suspect}, {"digest", options_.key.digest.text()}});
   }
-  if (!is_listed_ && used_peers && !all.suspect.empty()) chains_.suspend(all.suspect, wrong_bytes_memory);
   const MutexLock guard(mutex_);
   report_ = {.size = options_.size.value_or(0),
              .urgent = report_.urgent,
@@ -282,6 +286,9 @@ void Receiver::finish(bool complete) {
     offered_.notify();
   }
   if (forwards_) chains_.remove_receiver(options_.key);
+  if (const Report last = report(); !is_listed_ && can_judge_suspect(last)) {
+    chains_.spawn(ask_suspect(shared_from_this(), last.suspect));
+  }
   finished_signal_.notify();
 }
 
@@ -319,6 +326,21 @@ void Receiver::suspend_after(const std::string& tracker, const Error& error) {
   chains_.suspend(tracker, error.code == ErrorCode::timeout ? silent_tracker_suspension : failed_tracker_suspension);
 }
 
+void Receiver::suspend_culprit(const std::string& node) {
+  if (!chains_.is_suspended(node)) {
+    chains_.log_.error("a peer sent blob data that does not match the digest",
+                       {{"peer", node}, {"digest", options_.key.digest.text()}});
+  }
+  chains_.suspend(node, wrong_bytes_memory);
+}
+
+// A receiver that is not listed reads only from trackers, so its suspect is one.
+io::Task<void> Receiver::ask_suspect(std::shared_ptr<Receiver> self, std::string suspect) {
+  Request request{.report = Report{.gone = true, .suspect = suspect}};
+  const auto reply = co_await io::with_deadline(report_timeout, self->group().call(suspect, std::move(request)));
+  if (reply && reply->suspect_is_culprit) self->suspend_culprit(suspect);
+}
+
 io::Task<void> Receiver::keep_reporting(std::shared_ptr<Receiver> self) {
   int timeouts = 0;
   for (bool is_last = false; !is_last && co_await self->finished_signal_.wait(report_interval);) {
@@ -348,8 +370,7 @@ io::Task<void> Receiver::report_once(int& timeouts) {
     co_return;
   }
   timeouts = 0;
-  // By the end of the second transfer, a suspect that was itself a victim has long reported its restart.
-  if (sent.complete && reply->suspect_is_culprit) chains_.suspend(sent.suspect, wrong_bytes_memory);
+  if (can_judge_suspect(sent) && reply->suspect_is_culprit) suspend_culprit(sent.suspect);
   const MutexLock guard(mutex_);
   report_.urgent = report_.urgent || reply->urgent;
   const bool is_current = report_.source == sent.source && report_.restarts == sent.restarts;

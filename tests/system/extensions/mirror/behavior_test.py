@@ -3,7 +3,6 @@
 import contextlib
 import hashlib
 import http.client
-import itertools
 import json
 import os
 import threading
@@ -32,30 +31,16 @@ def try_to_get(url, path):
 
 
 class OnDemand:
-    def check_single_downloads(self, pull):
-        """Checks that the blobs which `pull(repository)` returns were downloaded once. Members may each download a
-        blob while they avoid its owner, which happens on a busy machine, so it tries further repositories."""
-        numbers = itertools.count()
-
-        def is_downloaded_once():
-            return {self.downloads(blob) for blob in pull(f'{self.repository}/{next(numbers)}')} == {1}
-
-        self.assertTrue(cluster_testing.tool.wait_until(is_downloaded_once, mirror_testing.SECONDS, 10))
-
     def test_only_the_requested_platform_is_fetched_and_only_once(self):
+        digest, images = mirror_testing.push_index(self.origin, self.repository, 'v1', layer_size=LAYER_SIZE)
         self.mirror.configure(self.entry())
-
-        def pull(repository):
-            digest, images = mirror_testing.push_index(self.origin, repository, 'v1', layer_size=LAYER_SIZE)
-            pulled = mirror_testing.together(
-                lambda n: mirror_testing.pull(self.nodes[n % 3].url, repository, 'v1'), range(8)
-            )
-            self.assertEqual(pulled, [digest] * 8)
-            self.assertEqual([self.downloads(blob) for blob in images['arm64'][1]], [0, 0, 0])
-            mirror_testing.pull(self.two.url, repository, images['arm64'][0])
-            return images['amd64'][1]
-
-        self.check_single_downloads(pull)
+        pulled = mirror_testing.together(
+            lambda n: mirror_testing.pull(self.nodes[n % 3].url, self.repository, 'v1'), range(8)
+        )
+        self.assertEqual(pulled, [digest] * 8)
+        self.assertEqual([self.downloads(blob) for blob in images['amd64'][1]], [1, 1, 1])
+        self.assertEqual([self.downloads(blob) for blob in images['arm64'][1]], [0, 0, 0])
+        mirror_testing.pull(self.two.url, self.repository, images['arm64'][0])
 
     def test_tags_come_from_the_last_list_while_the_next_is_fetched(self):
         for tag in 'v1', 'v2':
@@ -226,7 +211,7 @@ class OnDemand:
         mirror_testing.pull(self.three.url, self.repository, 'v1')
 
     def test_metrics_count_hits_misses_and_saved_bytes(self):
-        _, blobs = self.origin.push_image(self.repository, 'v1', layers=1, layer_size=LAYER_SIZE)
+        self.origin.push_image(self.repository, 'v1', layers=1, layer_size=LAYER_SIZE)
         self.mirror.configure(self.entry())
         mirror_testing.pull(self.one.url, self.repository, 'v1')
         # Until the blob is stored, the first client of each node counts as a cause of the download.
@@ -236,8 +221,7 @@ class OnDemand:
         self.assertGreaterEqual(self.metric('hansa_mirror_misses_total', kind='manifest'), 1)
         self.assertGreaterEqual(self.metric('hansa_mirror_hits_total', kind='manifest'), 2)
         self.assertGreaterEqual(self.metric('hansa_mirror_hits_total', kind='blob'), 1)
-        downloaded = self.downloads(blobs[-1]) * LAYER_SIZE
-        self.assertAlmostEqual(self.metric('hansa_mirror_upstream_bytes_total'), downloaded, delta=2000)
+        self.assertAlmostEqual(self.metric('hansa_mirror_upstream_bytes_total'), LAYER_SIZE, delta=2000)
         self.assertGreaterEqual(self.metric('hansa_mirror_saved_bytes_total'), 2 * LAYER_SIZE)
         self.mirror.wait(
             lambda: self.metric('hansa_mirror_upstream_requests_total') == len(self.proxy.requests),
@@ -586,18 +570,30 @@ class Cluster:
 
     def test_an_owner_that_lacks_one_upstream_remains_the_owner_of_other_blobs(self):
         """Members have different upstreams during a reload."""
+        self.origin.push_image(self.repository, 'v1', layers=12)
+        _, blobs = self.origin.push_image(self.repository, 'v2', layers=12)
         self.mirror.configure(self.entry())
+        self.mirror.rewrite(mirror_testing.sync_config(self.entry(urls=[self.new_proxy().url])), only=[0])
+        mirror_testing.pull(self.one.url, self.repository, 'v1')
+        self.mirror.configure(self.entry())
+        mirror_testing.together(lambda node: mirror_testing.pull(node.url, self.repository, 'v2'), self.nodes)
+        self.assertEqual([self.downloads(blob) for blob in blobs], [1] * len(blobs))
 
-        def pull(repository):
-            self.origin.push_image(repository, 'v1', layers=12)
-            _, blobs = self.origin.push_image(repository, 'v2', layers=8)
-            self.mirror.rewrite(mirror_testing.sync_config(self.entry(urls=[self.new_proxy().url])), only=[0])
-            mirror_testing.pull(self.one.url, repository, 'v1')
-            self.mirror.rewrite(mirror_testing.sync_config(self.entry()), only=[0])
-            mirror_testing.together(lambda node: mirror_testing.pull(node.url, repository, 'v2'), self.nodes)
-            return blobs
-
-        self.check_single_downloads(pull)
+    def test_wrong_bytes_of_an_upstream_do_not_make_members_avoid_each_other(self):
+        _, (_, *damaged) = self.origin.push_image(self.repository, 'v1', layers=12, layer_size=1000)
+        _, blobs = self.origin.push_image(self.repository, 'v2', layers=12)
+        self.mirror.configure(self.entry())
+        flip = mirror_testing.change_body(lambda body: bytes([body[0] ^ 1]) + body[1:])
+        with self.proxy.failing(store_proxy.only(lambda request: '/blobs/' in request.path, flip)):
+            self.one.tag(self.repository, 'v1')
+            for layer in damaged:
+                answers = mirror_testing.together(
+                    lambda node, one=layer: try_to_get(node.url, self.blob_path(one)), self.nodes
+                )
+                self.assertEqual(answers, [None] * 3)
+        mirror_testing.together(lambda node: mirror_testing.pull(node.url, self.repository, 'v1'), self.nodes)
+        mirror_testing.together(lambda node: mirror_testing.pull(node.url, self.repository, 'v2'), self.nodes)
+        self.assertEqual([self.downloads(blob) for blob in blobs[1:]], [1] * 12)
 
 
 class KilledNode:

@@ -89,6 +89,7 @@ struct TestBlob {
   oci::Digest digest = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(content));
   io::Duration link_time = 10s;  // That a healthy link needs for it.
   std::uint64_t from_origin = 0;
+  int wrong_copies = 0;  // The origin damages this many of its next transfers.
 
   double origin_copies() const { return static_cast<double>(from_origin) / static_cast<double>(content.size()); }
 };
@@ -223,6 +224,7 @@ class SimulatedGroup {
     Link(SimulatedGroup& group, std::size_t blob, Node* from, Node& to, std::shared_ptr<io::ByteSource> body)
         : group_(group), index_(blob), from_(from), to_(to), body_(std::move(body)) {
       to_.sources[index_] = from_;
+      is_damaged_ = from_ == nullptr && group_.blobs[index_].wrong_copies-- > 0;
     }
     ~Link() override { to_.sources.erase(index_); }
 
@@ -238,7 +240,7 @@ class SimulatedGroup {
       const auto piece = static_cast<std::size_t>(1 + size / (blob.link_time * slower / piece_time));
       HANSA_CO_TRY(const std::size_t count, co_await body_->read(out.first(std::min(out.size(), piece))));
       (from_ != nullptr ? from_->sent : blob.from_origin) += count;
-      if (count > 0 && from_ != nullptr && from_->lie == Lie::flips_bytes) out[0] ^= std::byte{1};
+      if (count > 0 && (from_ != nullptr ? from_->lie == Lie::flips_bytes : is_damaged_)) out[0] ^= std::byte{1};
       HANSA_CO_RETURN_IF_ERROR(
           co_await io::sleep_for(blob.link_time / size * static_cast<std::int64_t>(count) * slower));
       co_return count;
@@ -250,6 +252,7 @@ class SimulatedGroup {
     Node* const from_;  // Null for the origin.
     Node& to_;
     const std::shared_ptr<io::ByteSource> body_;
+    bool is_damaged_ = false;
   };
 
   struct Origin final : blob::BlobOrigin {
