@@ -3041,6 +3041,10 @@ components:
               unstored_size:
                 type: integer
                 description: The size of the latest blob within an hour for which the cache was too small, or 0.
+              problems:
+                type: object
+                description: The text of each problem of the node, by the problem's name. `degraded` summarizes them.
+                additionalProperties: {type: string}
         history: {$ref: '#/components/schemas/RecentTraffic'}
     MetadataStatus:
       type: object

@@ -48,6 +48,9 @@ struct Type {
 
 inline constexpr auto all_types = std::to_array<Type>({
     {"audit_log_unwritable"},
+    {"cache_disk_failing"},
+    {"cache_peer_unreachable"},
+    {"cache_url_shared"},
     {"configuration_not_applied"},
     {"credentials_not_renewed"},
     {"disk_full"},

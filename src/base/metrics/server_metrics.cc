@@ -2,6 +2,16 @@
 
 namespace hansa::metrics {
 
+void export_certificate_expiries(Registry& registry, const std::map<std::string, std::int64_t>& expiries) {
+  for (const auto& [use, expiry] : expiries) {
+    registry
+        .gauge("hansa_certificate_expiry_timestamp_seconds",
+               "Unix time at which a loaded certificate, or the first of a chain or bundle, expires, by use",
+               {{"certificate", use}})
+        .set(static_cast<double>(expiry));
+  }
+}
+
 ServerMetrics::ServerMetrics(const BuildInfo& build)
     : sent_(registry_.counter("hansa_blob_sent_bytes_total", "Blob bytes sent to clients")),
       received_(registry_.counter("hansa_body_received_bytes_total", "Request body bytes received from clients")),
@@ -51,13 +61,7 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
                {{"resource", resource}})
         .set(slow ? 1 : 0);
   }
-  for (const auto& [use, expiry] : now.certificate_expiries) {
-    registry_
-        .gauge("hansa_certificate_expiry_timestamp_seconds",
-               "Unix time at which a loaded certificate, or the first of a chain or bundle, expires, by use",
-               {{"certificate", use}})
-        .set(static_cast<double>(expiry));
-  }
+  export_certificate_expiries(registry_, now.certificate_expiries);
   set_gauge("hansa_uploads", now.uploads, "Open upload sessions");
   set_counter("hansa_uploads_refused_total", now.uploads_refused, "Uploads refused because a limit was reached");
   set_counter("hansa_uploads_refused_per_client_total", now.uploads_refused_clients,

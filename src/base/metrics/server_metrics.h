@@ -154,6 +154,9 @@ struct NodeNumbers {
   std::uint64_t clock_error = 0;       // Seconds from the system clock to those of the peers, if they disagree.
 };
 
+// Sets hansa_certificate_expiry_timestamp_seconds. See NodeNumbers::certificate_expiries.
+void export_certificate_expiries(Registry& registry, const std::map<std::string, std::int64_t>& expiries);
+
 class ServerMetrics {
  public:
   explicit ServerMetrics(const BuildInfo& build);

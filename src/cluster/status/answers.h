@@ -298,6 +298,7 @@ struct CacheNode {
   std::uint64_t store_bytes = 0;
   std::uint64_t peer_bytes = 0;
   std::uint64_t unstored_size = 0;
+  std::map<std::string, std::string> problems = {};
 };
 void for_fields(Is<CacheNode> auto& self, auto field) {
   field("site", self.site);
@@ -311,6 +312,7 @@ void for_fields(Is<CacheNode> auto& self, auto field) {
   field("store_bytes", self.store_bytes);
   field("peer_bytes", self.peer_bytes);
   field("unstored_size", self.unstored_size);
+  field.sparse("problems", self.problems);
 }
 
 struct LastBackup {

@@ -7,6 +7,7 @@
 #include "base/crypto/base64.h"
 #include "base/crypto/digest.h"
 #include "base/crypto/mac.h"
+#include "base/io/problems.h"
 #include "base/json_fields.h"
 #include "extensions/cache/join_url.h"
 #include "net/http/protocol/text.h"
@@ -36,7 +37,7 @@ void for_fields(Is<ChainCall> auto& call, auto field) {
   field.required("request", call.request);
 }
 
-// Lists of reports omit the fields "leaving" and "known_nodes".
+// Lists of reports omit the fields "process", "leaving" and "known_nodes".
 void for_fields(Is<Report> auto& report, auto field) {
   field("site", report.site);
   field("url", report.url);
@@ -49,6 +50,7 @@ void for_fields(Is<Report> auto& report, auto field) {
   field("store_bytes", report.store_bytes);
   field("peer_bytes", report.peer_bytes);
   field("unstored_size", report.unstored_size);
+  field.sparse("problems", report.problems);
 }
 
 void for_fields(Is<SiteView> auto& view, auto field) {
@@ -57,6 +59,7 @@ void for_fields(Is<SiteView> auto& view, auto field) {
   field("complete", view.complete);
   field("stores", view.stores);
   field.sparse("unchanged", view.unchanged);
+  field.sparse("url_taken", view.url_taken);
 }
 
 namespace {
@@ -81,6 +84,18 @@ bool is_plain(std::string_view text) {
     const char lower = http::lower(c);
     return http::is_digit(c) || (lower >= 'a' && lower <= 'z') || std::string_view(".:-_[]%+~").contains(c);
   });
+}
+
+// The status prints these texts, and anyone with the credential of a site can send them.
+std::map<std::string, std::string> showable_problems(const std::map<std::string, std::string>& reported) {
+  std::map<std::string, std::string> shown;
+  for (const auto& [name, text] : reported) {
+    if (shown.size() == max_reported_problems) break;
+    if (std::ranges::count(problems::all_types, name, &problems::Type::name) == 0) continue;
+    std::string& copy = shown[name] = text.substr(0, max_reported_problem_bytes);
+    std::ranges::replace_if(copy, [](char c) { return c < ' ' || c > '~'; }, '?');
+  }
+  return shown;
 }
 
 std::string mac_of_grant(std::string_view payload, std::string_view secret) {
@@ -174,6 +189,7 @@ Result<chain::Reply> decode_chain_reply(std::string_view field) {
 
 std::string encode(const Report& report) {
   Json json = json_of(report);
+  json["process"] = report.process_id;
   json["leaving"] = report.leaving;
   json["known_nodes"] = report.known_nodes;
   return to_field(json);
@@ -183,6 +199,8 @@ Result<Report> decode_report(std::string_view field) {
   const Json json = from_field(field);
   Report report;
   if (!read_fields(json, report, Strictness::lenient)) return malformed("the report of the cache node");
+  report.problems = showable_problems(report.problems);
+  report.process_id = json_text(json, "process").substr(0, max_short_text);
   report.leaving = json_flag(json, "leaving");
   report.known_nodes = json_text(json, "known_nodes").substr(0, max_short_text);
   const auto server = parse_server(report.url);

@@ -8,7 +8,8 @@
 //   HEAD blob_path       Tests the grant, and says in api::distribution::blob_header whether the blob is stored.
 //
 // Cache nodes send each other GET blob_path with grant_header and a ChainCall in chain_header. The response has a
-// chain::Reply in the same field, and the bytes if that has a size.
+// chain::Reply in the same field, and the bytes if that has a size. They test each other with GET peer_probe_path,
+// whose response has the fingerprint() of the answering node's URL in node_header.
 //
 // All functions are pure. Decoders fail with ErrorCode::invalid, and ignore fields that they do not know.
 #pragma once
@@ -17,6 +18,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -38,11 +40,16 @@ inline constexpr std::string_view client_header = "Hansa-Client";
 inline constexpr std::string_view report_header = "Hansa-Report";
 inline constexpr std::string_view grant_header = "Hansa-Grant";
 inline constexpr std::string_view chain_header = "Hansa-Chain";
+inline constexpr std::string_view node_header = "Hansa-Cache-Node";
 inline constexpr std::string_view heartbeat_path = "/v2/_hansa/cache/heartbeat";
 inline constexpr std::string_view blob_path = "/v2/_hansa/cache/blob";
+inline constexpr std::string_view peer_probe_path = "/v2/_hansa/cache/probe";
 
 inline constexpr io::Duration heartbeat_interval = std::chrono::seconds(2);
 inline constexpr std::size_t max_site_nodes = 256;
+// A report has at most this many problems. The decoder drops further ones, and cuts longer texts.
+inline constexpr std::size_t max_reported_problems = 4;
+inline constexpr std::size_t max_reported_problem_bytes = 700;
 
 // Returns how long a grant for a blob of `size` bytes lasts. A download that breaks off resumes with the same grant,
 // so each MiB adds a second.
@@ -107,6 +114,8 @@ struct Report {
   // The size of the latest blob that the node has forwarded without storing it, because its cache is too small. 0 if
   // there was none within an hour.
   std::uint64_t unstored_size = 0;
+  std::map<std::string, std::string> problems = {};  // The text of each problem (base/io/problems.h), by its name.
+  std::string process_id = {};                       // Random. It distinguishes the processes that report one URL.
   bool leaving = false;
   std::string known_nodes = {};  // The fingerprint() of the last list of nodes that it has received.
   std::string site = {};         // The store node sets these two from the credential.
@@ -125,6 +134,7 @@ struct SiteView {
   std::vector<std::string> stores = {};  // The URLs of the live store nodes.
   // `nodes` is omitted, because it matches Report::known_nodes. A large site's lists would fill a thin link.
   bool unchanged = false;
+  bool url_taken = false;  // The previous report with this URL came from another process.
 };
 std::string fingerprint(const std::vector<std::string>& nodes);
 std::string encode(const SiteView& view);  // Returns JSON.

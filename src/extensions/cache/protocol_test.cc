@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/problems.h"
 #include "extensions/cache/join_url.h"
 
 namespace hansa::cache::protocol_test {
@@ -44,6 +45,17 @@ TEST(Grant, HoldsOnlyForItsRegistryItsSiteAndItsLifetime) {
   EXPECT_FALSE(verify_grant(field, "s", "here", at(100)));
   EXPECT_FALSE(verify_grant(field, "s", "there", at(99)));
   EXPECT_FALSE(verify_grant(field, "other", "here", at(99)));
+}
+
+TEST(Report, HasOnlyAFewKnownProblemsWithShortPrintableTexts) {
+  Report report{.url = "http://a:80", .version = "1"};
+  report.problems = {{"a_new_type", "x"}, {"audit_log_unwritable", "line\n\x1b[2J"}};
+  for (const problems::Type& type : problems::all_types) report.problems.emplace(type.name, std::string(2000, 'x'));
+  const auto shown = decode_report(encode(report))->problems;
+  EXPECT_EQ(shown.size(), max_reported_problems);
+  EXPECT_FALSE(shown.contains("a_new_type"));
+  EXPECT_EQ(shown.at("audit_log_unwritable"), "line??[2J");
+  EXPECT_EQ(shown.at("cache_disk_failing").size(), max_reported_problem_bytes);
 }
 
 }  // namespace

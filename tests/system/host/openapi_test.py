@@ -30,6 +30,7 @@ NOT_FOR_CLIENTS = {
     '/v2/_hansa/sites/exchange',
     '/v2/_hansa/sites/blob',
     '/v2/_hansa/cache/heartbeat',
+    '/v2/_hansa/cache/probe',
 }
 METHOD_ORDER = ['post', 'put', 'patch', 'get', 'delete']  # So that the lists have entries.
 

@@ -2243,6 +2243,10 @@ export interface components {
                 peer_bytes: number;
                 /** @description The size of the latest blob within an hour for which the cache was too small, or 0. */
                 unstored_size: number;
+                /** @description The text of each problem of the node, by the problem's name. `degraded` summarizes them. */
+                problems?: {
+                    [key: string]: string;
+                };
             }[];
             history: components["schemas"]["RecentTraffic"];
         };

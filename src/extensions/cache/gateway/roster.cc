@@ -21,12 +21,15 @@ SiteView Roster::record(const Report& report, io::MonotonicTime now) {
   // After a pause, another member has received the reports in between.
   const auto is_recent = [now](const auto& node) { return now - node.second.seen <= roster_settle_time; };
   if (std::ranges::none_of(site.nodes, is_recent)) site.since = now;
+  const auto previous = site.nodes.find(report.url);
+  const bool url_taken = previous != site.nodes.end() && previous->second.report.process_id != report.process_id;
   count_ -= site.nodes.erase(report.url);
   if (!report.leaving && site.nodes.size() < max_site_nodes && count_ < max_cache_nodes) {
     site.nodes.emplace(report.url, Entry{.report = report, .seen = now});
     ++count_;
   }
-  SiteView view{.site = report.site, .nodes = {}, .complete = now - site.since >= roster_settle_time};
+  SiteView view{
+      .site = report.site, .nodes = {}, .complete = now - site.since >= roster_settle_time, .url_taken = url_taken};
   for (const auto& [url, entry] : site.nodes) view.nodes.push_back(url);
   return view;
 }

@@ -17,7 +17,9 @@ namespace {
 
 constexpr std::size_t max_roster_attempts = 2;
 constexpr io::Duration roster_timeout = std::chrono::seconds(1);
-constexpr std::size_t max_roster_bytes = max_cache_nodes * 1024;
+// JSON's escapes can double the text of a problem.
+constexpr std::size_t max_roster_bytes =
+    max_cache_nodes * (1024 + 2 * max_reported_problems * max_reported_problem_bytes);
 
 bool serves_caches(const registry::ClusterDependencies& cluster, const cluster::MemberState& member) {
   const bool avoided = member.id != cluster.members.self() && cluster.members.avoids(member.id);

@@ -2,9 +2,11 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <string_view>
 
 #include "base/io/every.h"
+#include "base/io/problems.h"
 #include "base/io/wait.h"
 #include "base/metrics/download_metrics.h"
 #include "base/version.h"
@@ -35,6 +37,20 @@ http::Response health_response(bool good, const http::Request& request) {
   return plain_response(request.query.get("unready") == "404" ? 404 : 503, type, "not ready\n");
 }
 
+http::Response peer_probe_response(const Server& self) {
+  http::Response response = plain_response(200, "text/plain", "");
+  response.headers.add(std::string(node_header), fingerprint({self.url()}));
+  return response;
+}
+
+std::map<std::string, std::string> problems_to_report(Logger& log) {
+  std::map<std::string, std::string> texts;
+  for (problems::Problem& problem : problems::current(log, problems::Scope::node)) {
+    if (texts.size() < max_reported_problems) texts.emplace(std::move(problem.name), std::move(problem.text));
+  }
+  return texts;
+}
+
 // The client must not take the refusal of this node's credential for that of its own.
 http::Response failure_response(Error error) {
   if (error.code == ErrorCode::unauthenticated) error.code = ErrorCode::unavailable;
@@ -42,7 +58,8 @@ http::Response failure_response(Error error) {
 }
 
 // Every node keeps the blobs that pass through it, but prefers its own, so that the disks of a site add up.
-blob::CacheOptions evicting_others_first(blob::CacheOptions options, const Site& site) {
+blob::CacheOptions site_cache_options(blob::CacheOptions options, const Site& site) {
+  options.reports_problems = true;
   options.is_secondary = [&site](const oci::Digest& digest) { return !site.owners(digest).empty(); };
   return options;
 }
@@ -53,7 +70,7 @@ CacheNode::CacheNode(Ports ports, Options options)
     : ports_(ports),
       options_(std::move(options)),
       site_(options_.self),
-      disk_(ports.system, options_.directory, evicting_others_first(options_.cache, site_)),
+      disk_(ports.system, options_.directory, site_cache_options(options_.cache, site_)),
       stores_(options_.join.servers),
       client_(ports.to_stores, stores_, options_.join.credential),
       cache_({client_, ports.to_peers, options_.peer_name, site_, ports.system.clock, ports.system.log, counters_,
@@ -61,6 +78,7 @@ CacheNode::CacheNode(Ports ports, Options options)
              disk_),
       proxy_(client_, cache_, counters_, ports.system.clock, ports.system.log, options_.self.url()),
       heartbeats_({client_, stores_, site_, ports.system.log, [this] { return report(); }}, options_.learn_stores),
+      peer_probe_({ports.to_peers, options_.peer_name, site_, ports.system.log}),
       scope_(ports.executor) {
   cache_.run(scope_);
   metrics_.before_scrape([this] { refresh_metrics(); });
@@ -72,6 +90,7 @@ io::Task<Result<void>> CacheNode::start() {
   if (!joined && joined.error().code == ErrorCode::unauthenticated) co_return joined;
   scope_.spawn("heartbeats", heartbeats_.keep_beating());
   scope_.spawn("probe the store nodes", heartbeats_.keep_probing());
+  scope_.spawn("probe the next cache node", peer_probe_.keep_probing());
   scope_.spawn("keep the disk free", io::every(free_disk_interval, [this] { return disk_.free_disk(); }));
   co_return {};
 }
@@ -86,6 +105,7 @@ io::Task<http::Response> CacheNode::handle(http::Request& request) {
   const std::string_view path = request.path();
   if (path == "/livez" || path == "/startupz") co_return health_response(true, request);
   if (path == "/readyz") co_return health_response(heartbeats_.ready(), request);
+  if (path.ends_with(peer_probe_path)) co_return peer_probe_response(options_.self);
   if (!options_.metrics_path.empty() && path == options_.metrics_path) {
     co_return plain_response(200, metrics::text_format, metrics_.render());
   }
@@ -124,7 +144,9 @@ Report CacheNode::report() const {
           .misses = counters_.misses,
           .store_bytes = counters_.store_bytes,
           .peer_bytes = counters_.peer_bytes,
-          .unstored_size = cache_.unstored_size()};
+          .unstored_size = cache_.unstored_size(),
+          .problems = problems_to_report(ports_.system.log),
+          .process_id = process_id_};
 }
 
 void CacheNode::refresh_metrics() {

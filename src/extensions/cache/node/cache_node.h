@@ -9,6 +9,7 @@
 #include "base/io/scope.h"
 #include "base/metrics/metrics.h"
 #include "extensions/cache/node/heartbeats.h"
+#include "extensions/cache/node/peer_probe.h"
 #include "extensions/cache/node/proxy.h"
 #include "net/http/protocol/request_id.h"
 #include "store/blob/cache/cache.h"
@@ -63,6 +64,8 @@ class CacheNode {
   SiteCache cache_;
   Proxy proxy_;
   Heartbeats heartbeats_;
+  PeerProbe peer_probe_;
+  const std::string process_id_ = ports_.system.random.hex(8);
   http::RequestIds request_ids_{&ports_.system.random};
   metrics::Registry metrics_;
   io::TaskScope scope_;

@@ -7,6 +7,7 @@
 #include <cstddef>
 
 #include "base/io/byte_source.h"
+#include "base/io/problems.h"
 #include "base/io/scope.h"
 #include "base/io/wait.h"
 
@@ -19,6 +20,18 @@ constexpr io::Duration heartbeat_timeout = std::chrono::seconds(15);
 constexpr io::Duration probe_interval = std::chrono::seconds(1);
 constexpr std::size_t max_running_probes = 256;
 constexpr std::size_t max_view_bytes = (max_site_nodes + max_known_stores) * max_url_bytes;
+// A restarted node replaces the report of its earlier process only once.
+constexpr io::Duration min_shared_url_time = std::chrono::seconds(20);
+constexpr io::Duration shared_url_memory = 5 * heartbeat_interval;
+
+void note_shared_url(Logger& log) {
+  problems::note_failure(log,
+                         {.type = problems::named("cache_url_shared"),
+                          .text = "has the same URL as another cache node, so they cannot share blobs; set cache.url "
+                                  "to an address of its own on each node",
+                          .min_duration = min_shared_url_time,
+                          .lifetime = shared_url_memory});
+}
 
 }  // namespace
 
@@ -52,8 +65,10 @@ io::Task<Result<void>> Heartbeats::beat() {
     if (error.code != ErrorCode::cancelled && state_.exchange(state) != state) {
       ports_.log.error("failed to report to the store nodes", {{"error", error.message}});
     }
+    ports_.site.forget_successor();  // It may leave the site without this node noticing.
     co_return error;
   }
+  if (view->url_taken) note_shared_url(ports_.log);
   const bool unlisted = !leaving_ && std::ranges::count(view->nodes, ports_.site.self().url()) == 0;
   if (!unlisted_.exchange(unlisted) && unlisted) {
     ports_.log.warn("the site or the registry has too many cache nodes; this one serves, but is not listed or shared",

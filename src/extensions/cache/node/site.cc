@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <string>
 
 #include "base/rendezvous.h"
@@ -14,8 +15,11 @@ void Site::update(const SiteView& view) {
     const auto server = parse_server(url);
     if (server && server->tls == self_.tls && *server != self_) listed.push_back(server->url());
   }
+  std::set<std::string> ring(view.nodes.begin(), view.nodes.end());
   const MutexLock guard(mutex_);
-  is_listed_ = std::ranges::count(view.nodes, self_.url()) > 0;
+  is_listed_ = ring.erase(self_.url()) > 0;
+  const auto next = ring.upper_bound(self_.url());
+  successor_ = ring.empty() ? std::nullopt : std::optional(next != ring.end() ? *next : *ring.begin());
   if (view.complete) peers_.clear();
   for (std::string& url : listed) {
     if (peers_.size() < max_site_nodes && std::ranges::count(peers_, url) == 0) peers_.push_back(std::move(url));
@@ -32,6 +36,16 @@ std::vector<std::string> Site::owners(const oci::Digest& digest) const {
   order = rendezvous::ranked(std::move(order), digest.text(), std::identity());
   order.erase(std::ranges::find(order, self_.url()), order.end());
   return order;
+}
+
+std::optional<std::string> Site::successor() const {
+  const MutexLock guard(mutex_);
+  return successor_;
+}
+
+void Site::forget_successor() {
+  const MutexLock guard(mutex_);
+  successor_.reset();
 }
 
 std::size_t Site::size() const {

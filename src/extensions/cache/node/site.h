@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,12 +26,17 @@ class Site {
   // Returns the URLs of the nodes that rank before this one in the rendezvous hashing of `digest`, best first. If there
   // are none, this node owns the blob. A node that the site does not list owns nothing.
   std::vector<std::string> owners(const oci::Digest& digest) const;
+  // Returns the URL that follows this node's own in the latest view, or the first URL if this node has the last one.
+  // Returns nullopt if the view lists no other node, or if forget_successor() was called since.
+  std::optional<std::string> successor() const;
+  void forget_successor();
   std::size_t size() const;  // Includes this node.
 
  private:
   const Server self_;
   mutable Mutex mutex_;
   std::vector<std::string> peers_ HANSA_GUARDED_BY(mutex_);
+  std::optional<std::string> successor_ HANSA_GUARDED_BY(mutex_);
   bool is_listed_ HANSA_GUARDED_BY(mutex_) = true;
 };
 

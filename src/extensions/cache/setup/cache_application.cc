@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/io/asio/posix_disk.h"
+#include "base/metrics/server_metrics.h"
 #include "host/bootstrap/own_address.h"
 #include "host/server/heap_trimmer.h"
 #include "host/server/main_thread.h"
@@ -73,8 +74,11 @@ Result<void> CacheApplication::start() {
       cache::CacheNode::Ports{
           {*disk_, clock_, *random_, log_}, loops_.executor(0), *to_stores_, *to_peers_, log_.batched(), traffic_},
       std::move(options));
-  node_->metrics().before_scrape([this] { log_watch_.export_metrics(node_->metrics()); });
-  HANSA_RETURN_IF_ERROR(read_client_authority());
+  node_->metrics().before_scrape([this] {
+    log_watch_.export_metrics(node_->metrics());
+    metrics::export_certificate_expiries(node_->metrics(), certificates_.all());
+  });
+  HANSA_RETURN_IF_ERROR(adopt_certificates());
   Result<void> started = wait_for_result(loops_.executor(0), node_->start());
   if (started) startup_.finish([this](http::Request& request) { return node_->handle(request); });
   return started;
@@ -142,8 +146,10 @@ Result<cache::CacheNode::Options> CacheApplication::node_options(cache::JoinUrl 
                                    .metrics_path = config_.metrics_path};
 }
 
-Result<void> CacheApplication::read_client_authority() {
+Result<void> CacheApplication::adopt_certificates() {
   if (!config_.http.tls) return {};
+  certificates_.record("http", config_.http.tls->certificate);
+  certificates_.record("http_client_ca", config_.http.tls->client_ca);
   HANSA_TRY(std::string fingerprint, client_authority(*disk_, config_.http.tls->client_ca));
   node_->set_client_authority(std::move(fingerprint));
   return {};
@@ -167,7 +173,7 @@ Result<void> CacheApplication::reload_certificates() {
   if (!config_.http.tls) return {};
   HANSA_RETURN_IF_ERROR(to_peers_->reload_tls());
   HANSA_RETURN_IF_ERROR(server_->reload_tls());
-  return read_client_authority();
+  return adopt_certificates();
 }
 
 void CacheApplication::run() {
@@ -185,6 +191,7 @@ void CacheApplication::run() {
     if (const auto reloaded = reload_certificates(); reloaded) {
       log_.info("reloaded the certificates");
     } else {
+      config_report_.set_reload_failed(true);
       log_.error("failed to reload the certificates", {{"error", reloaded.error().message}});
     }
   }

@@ -20,6 +20,7 @@
 #include "extensions/cache/setup/config.h"
 #include "host/api/startup.h"
 #include "host/config/config.h"
+#include "host/server/certificate_expiries.h"
 #include "host/server/config_report.h"
 #include "host/server/log.h"
 #include "host/server/log_watch.h"
@@ -46,7 +47,7 @@ class CacheApplication {
   Result<void> open_clients();
   Result<void> listen();
   Result<cache::CacheNode::Options> node_options(cache::JoinUrl join) const;
-  Result<void> read_client_authority();
+  Result<void> adopt_certificates();  // Call it after the listener has loaded them.
   void reload_configuration();
   Result<void> reload_certificates();
 
@@ -60,6 +61,7 @@ class CacheApplication {
   const std::unique_ptr<io::Disk> disk_;
   const std::unique_ptr<FileWatch> watch_;
   std::unique_ptr<io::DirectoryLock> lock_;
+  CertificateExpiries certificates_;
   io::Traffic traffic_;
   const std::unique_ptr<http::Pacer> pacer_ = http::make_pacer(config_.http.limits.bandwidth, clock_);
   io::asio::EventLoops loops_;

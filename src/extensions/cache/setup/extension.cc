@@ -1,6 +1,9 @@
 // Connects a store node to its cache nodes: the gateway, `hansa cache`, the status and the metrics.
+#include <fmt/core.h>
+
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -98,6 +101,23 @@ void add_cache_routes(std::vector<api::Route>& routes, const CacheRoutePorts& po
       revoke_cache_credential);
 }
 
+// Returns one sentence for each site and type of problem, because hundreds of nodes may have the same one.
+std::vector<std::string> describe_cache_problems(const std::vector<answers::CacheNode>& nodes) {
+  std::map<std::pair<std::string, std::string>, std::vector<const answers::CacheNode*>> affected;
+  for (const answers::CacheNode& node : nodes) {
+    for (const auto& [name, text] : node.problems) affected[{node.site, name}].push_back(&node);
+  }
+  std::vector<std::string> sentences;
+  for (const auto& [key, group] : affected) {
+    const auto& [site, name] = key;
+    std::string sentence =
+        fmt::format("cache node {} of the site {} {}", group[0]->url, site, group[0]->problems.at(name));
+    if (group.size() > 1) sentence += fmt::format(" ({} nodes of the site have the problem {})", group.size(), name);
+    sentences.push_back(std::move(sentence));
+  }
+  return sentences;
+}
+
 class CacheExtension final : public Extension {
  public:
   explicit CacheExtension(Host& host) : host_(host), roster_(node::part_of<RosterPart>(host.node).roster) {}
@@ -109,7 +129,8 @@ class CacheExtension final : public Extension {
 
  private:
   void add_metrics(metrics::Registry& registry);
-  // Returns Node::cluster_status(), with the field "cache_nodes" if there are credentials for any. Thread-safe.
+  // Returns Node::cluster_status(), with the cache nodes and their problems if there are credentials for any.
+  // Thread-safe.
   io::Task<Result<answers::ClusterStatus>> cluster_status();
   Result<void> read_client_authority();
   std::vector<std::string> default_servers() const;
@@ -171,6 +192,10 @@ io::Task<Result<answers::ClusterStatus>> CacheExtension::cluster_status() {
   if (!accounts::of(host_.node).cache_credentials().any().value_or(false)) co_return shown;
   const std::string nodes = co_await roster_.list_json();
   shown.cache_nodes = read_answer<std::vector<answers::CacheNode>>(parse_json(nodes));
+  for (std::string& sentence : describe_cache_problems(*shown.cache_nodes)) {
+    shown.degraded.push_back(std::move(sentence));
+    if (shown.health == "healthy") shown.health = "degraded";
+  }
   co_return shown;
 }
 

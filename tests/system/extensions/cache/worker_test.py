@@ -8,7 +8,10 @@ import socket
 import time
 import tomllib
 
+import pytest
+
 import cache_testing
+import cluster
 import hansa_testing
 import mirror_testing
 import real_clients
@@ -167,6 +170,86 @@ class Status(Case):
         headers = {'Hansa-Cache': self.credential['join'].split('#')[1], 'Hansa-Report': report}
         self.assertEqual(self.store.request('GET', '/v2/_hansa/cache/heartbeat', headers=headers).status, 200)
         self.assertRegex(self.text(), r'10.0.0.7:5000 is too small.* 30(\.0)? GiB.\nRaise storage.cacheSize')
+
+
+class Problems(Case):
+    def start_in(self, site, name, config=None, **options):
+        credential = cache_testing.create(self.store.config_file, site, '--url', f'http://127.0.0.1:{self.store.port}')
+        return self.enterContext(cache_testing.CacheNode(self.directory / name, credential, config, **options))
+
+    def await_problems(self, expected):
+        """Waits until the sites have exactly these problems, and returns the sentences of the status."""
+        status = {}
+
+        def found():
+            status.update(cache_testing.status(self.store.config_file))
+            return {(node['site'], name) for node in status['cache_nodes'] for name in node.get('problems', ())}
+
+        self.assertTrue(cluster.wait_until(lambda: found() == expected, 2 * SECONDS, 1), status)
+        self.assertEqual(status['health'], 'degraded' if expected else 'healthy')
+        return '\n'.join(status['degraded'])
+
+    def has_metric(self, node, problem):
+        return cache_testing.sample(node.request('GET', '/metrics'), f'hansa_problem{{problem="{problem}"}}') == 1
+
+    @pytest.mark.slow
+    def test_nodes_that_cannot_share_blobs_degrade_the_status_without_any_pull(self):
+        self.start_store()
+        own, foreign = (hansa_testing.Certificates(self.directory / name) for name in ('own', 'foreign'))
+        trust = {'cache': {'peerCacert': str(own.ca), 'peerName': 'localhost'}}
+        sites = {
+            'closed': [{}, {'config': {'cache': {'url': 'http://127.0.0.1:9'}}}],
+            'elsewhere': [{}, {'config': {'cache': {'url': f'http://127.0.0.1:{self.store.port}'}}}],
+            'mixed': [{}, {'config': trust, 'tls': own}],
+            'untrusted': [{'config': trust, 'tls': own}, {'config': trust, 'tls': foreign}],
+            'same': [{'config': {'cache': {'url': 'http://172.17.0.2:5000'}}}] * 2,
+            'crashed': [{}, {}],
+            'working': [{'config': trust, 'tls': own}] * 2,
+        }
+        nodes = {
+            site: [self.start_in(site, f'{site}{number}', **options) for number, options in enumerate(pair)]
+            for site, pair in reversed(sites.items())
+        }
+        cache_testing.await_site(nodes['crashed'])
+        nodes['crashed'][1].process.kill()
+
+        unreachable = {(site, 'cache_peer_unreachable') for site in ('closed', 'elsewhere', 'mixed', 'untrusted')}
+        text = self.await_problems(unreachable | {('same', 'cache_url_shared')})
+        self.assertIn(
+            f'{nodes["closed"][0].url} of the site closed cannot reach the cache node http://127.0.0.1:9 ', text
+        )
+        self.assertRegex(text, r'site elsewhere .*another server has answered')
+        self.assertRegex(text, r'site mixed .*only one of them uses TLS.*\(2 nodes of the site have the problem')
+        self.assertRegex(text, r'site untrusted .*certificate.*, so the site')
+        self.assertRegex(text, r'site same has the same URL as another cache node')
+        self.assertTrue(self.has_metric(nodes['closed'][0], 'cache_peer_unreachable'))
+
+        for site in ('closed', 'elsewhere', 'mixed', 'untrusted', 'same'):
+            nodes[site][1].stop()
+        self.await_problems(set())
+
+    def test_a_failing_disk_is_reported(self):
+        self.start_store()
+        node = self.start_node()
+        self.pull(node, self.push(MIB))
+        shutil.rmtree(node.root / '_cache-node')
+        (node.root / '_cache-node').touch()
+        self.pull(node, self.push(MIB))
+        self.assertIn('cannot write to its cache', self.await_problems({('here', 'cache_disk_failing')}))
+        self.assertTrue(self.has_metric(node, 'cache_disk_failing'))
+
+    def test_a_certificate_shows_its_expiry_and_a_failed_renewal_is_reported(self):
+        self.start_store()
+        tls = hansa_testing.Certificates(self.directory / 'tls')
+        node, good = self.start_node(tls=tls), tls.cert.read_bytes()
+        expiry = 'hansa_certificate_expiry_timestamp_seconds{certificate="http"}'
+        self.assertAlmostEqual(
+            cache_testing.sample(node.request('GET', '/metrics'), expiry), time.time(), delta=3 * 86400
+        )
+        tls.cert.write_text('not a certificate')
+        self.await_problems({('here', 'configuration_not_applied')})
+        tls.cert.write_bytes(good)
+        self.await_problems(set())
 
 
 class ClientConfig(Case):

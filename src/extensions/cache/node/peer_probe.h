@@ -1,0 +1,41 @@
+// PeerProbe tests whether this cache node can reach the next node of its site, and reports the problem
+// `cache_peer_unreachable` (base/io/problems.h) if it cannot.
+//
+// The nodes form a ring in the order of their URLs, so each node makes one request however large the site is. The ring
+// finds every node that cannot call or be called, and every split of the site. It does not find a failure between only
+// two nodes that are not neighbours.
+//
+// Thread safety: run the task on one executor.
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "base/log.h"
+#include "extensions/cache/node/site.h"
+#include "net/http/client/client.h"
+
+namespace hansa::cache {
+
+class PeerProbe {
+ public:
+  // The referenced objects must outlive this one.
+  struct Ports {
+    http::Client& peers;
+    std::string peer_name;  // See SourcePorts.
+    const Site& site;
+    Logger& log;
+  };
+  explicit PeerProbe(Ports ports) : ports_(std::move(ports)) {}
+
+  // Runs until it is cancelled.
+  io::Task<void> keep_probing();
+
+ private:
+  io::Task<void> probe_successor();
+  io::Task<Result<void>> call(std::string url);
+
+  const Ports ports_;
+};
+
+}  // namespace hansa::cache
