@@ -61,11 +61,17 @@ Error not_permitted(const Call& call, Need need) {
     return make_error(ErrorCode::denied, Subject::repository,
                       "the scopes of this robot do not allow this operation; ask an owner of its namespace");
   }
-  return make_error(
-      ErrorCode::denied, Subject::repository,
-      is_outside
-          ? "the scopes of this API key do not allow this operation; use another key"
-          : "\"" + user + "\" does not have permission for this operation; contact the registry's administrator");
+  if (is_outside) {
+    return make_error(ErrorCode::denied, Subject::repository,
+                      "the scopes of this API key do not allow this operation; use another key");
+  }
+  // The response to a push ends with the policy's reason, which has its own advice.
+  const bool has_reason =
+      need == Need::push &&
+      !call.access.policy()->denial_message(call.access.identity(), auth::Action::create, call.repository).empty();
+  return make_error(ErrorCode::denied, Subject::repository,
+                    "\"" + user + "\" does not have permission for this operation" +
+                        (has_reason ? "" : "; contact the registry's administrator"));
 }
 
 }  // namespace

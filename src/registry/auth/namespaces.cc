@@ -63,6 +63,12 @@ class NamespacePolicy final : public AccessPolicy {
   }
   std::string denial_message(const Identity& caller, Action action,
                              const oci::RepositoryName& repository) const override {
+    const NamespaceRules* const rules = find(namespace_of(repository));
+    const Role role = rules != nullptr ? rules->role_of(caller_.principal) : Role::none;
+    if (role != Role::none && !allows(caller, action, repository)) {
+      return fmt::format("your role in the namespace {} is {}; ask one of its owners for a higher role",
+                         namespace_of(repository), to_string(role));
+    }
     // The text is the same for a private namespace and for a free name, so that it does not reveal which one this is.
     if (needs_namespace(action)) {
       return fmt::format(

@@ -187,6 +187,13 @@ class Sharing(hansa_testing.TestCase):
         ok(url, 'DELETE', f'{WEB}?purge=true')
         self.assertEqual(namespace_testing.put_manifest(url, 'web/app', '1', FAY).status, 403)
 
+    def test_a_reader_who_pushes_is_told_about_the_role(self):
+        url = self.start({'http': {'auth': {'pushOnlyToNamespaces': True}}})
+        namespace_testing.create_namespace(url, 'web', {'gus': 'reader'})
+        [error] = json.loads(namespace_testing.put_manifest(url, 'web/app', '1', GUS).body)['errors']
+        self.assertIn('your role in the namespace web is reader; ask one of its owners', error['message'])
+        self.assertNotIn('administrator', error['message'])
+
     def test_charts_do_not_displace_an_image(self):
         url = self.start()
         namespace_testing.create_namespace(url, 'web')
