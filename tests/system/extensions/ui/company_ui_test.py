@@ -87,6 +87,19 @@ def push_others(server):
 
 
 @pytest.mark.release_only
+class EmptyRegistry(hansa_testing.TestCase):
+    def test_the_start_page_suggests_only_a_push_that_would_succeed(self):
+        server = self.server(config=with_ui({'http': {'auth': {'localUsers': True, 'pushOnlyToNamespaces': True}}}))
+        url = f'http://127.0.0.1:{server.port}'
+        namespace_testing.create_root(server.config_file)
+        for name in ('ann', 'sam'):
+            namespace_testing.ok(url, 'POST', '/v2/_hansa/admin/users', {'name': name, 'password': f'{name}-secret'})
+        namespace_testing.create_namespace(url, 'base', {'ann': 'reader'})
+        namespace_testing.create_namespace(url, 'checkout', {'ann': 'writer'})
+        run_playwright('firstPush', url + '/')
+
+
+@pytest.mark.release_only
 class Company(hansa_testing.TestCase):
     @classmethod
     def setUpClass(cls):

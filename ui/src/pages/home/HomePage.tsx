@@ -21,10 +21,31 @@ const shortListCount = 5;
 const fetchMostPulled = async (filter: Filter, signal: AbortSignal) =>
   (await search('', filter, { limit: shortListCount, sortBy: 'DOWNLOADS' }, signal)).repositories;
 
-function FirstPush() {
+function NoPlaceToPush({ mayCreate }: { mayCreate: boolean }) {
+  return (
+    <div class="card">
+      <EmptyState icon="image" title="There is nothing here that you may read">
+        <p>
+          Every image in this registry belongs to the namespace of a team. Ask an owner of your team's namespace for a
+          role
+          {mayCreate && (
+            <>
+              , or <Link to={paths.namespaces}>create a namespace</Link>
+            </>
+          )}
+          .
+        </p>
+      </EmptyState>
+    </div>
+  );
+}
+
+function FirstPush({ own }: { own: ReturnType<typeof useOwnNamespaces>['data'] }) {
   const { caller, server } = useViewer();
   const needsLogin = offersLogin(server.login);
-  const image = `${location.host}/library/alpine:latest`;
+  const team = own?.namespaces.find(({ memberRole }) => memberRole !== 'reader')?.name;
+  if (!team && own?.pushOnlyToNamespaces) return <NoPlaceToPush mayCreate={Boolean(own.mayCreate)} />;
+  const image = `${location.host}/${team ?? 'library'}/alpine:latest`;
   return (
     <div class="card">
       <EmptyState
@@ -40,6 +61,11 @@ function FirstPush() {
           {needsLogin && (
             <li>
               Log in
+              {caller?.privileges.account && server.login.providers.length > 0 && (
+                <>
+                  . If you use single sign-on, the password is an <Link to={paths.apiKeys}>API key</Link>
+                </>
+              )}
               <CopyField text={`docker login ${location.host}`} what="the login command" />
             </li>
           )}
@@ -185,14 +211,12 @@ export function HomePage() {
         {(data) =>
           data.IndexState !== 'ready' ? (
             <IndexNotice catalog={data} />
+          ) : own.loading ? (
+            <Loading />
           ) : data.RepoCount > 0 ? (
-            own.loading ? (
-              <Loading />
-            ) : (
-              <Overview namespaces={own.data?.namespaces.map(({ name }) => name) ?? []} />
-            )
+            <Overview namespaces={own.data?.namespaces.map(({ name }) => name) ?? []} />
           ) : (
-            <FirstPush />
+            <FirstPush own={own.data} />
           )
         }
       </Async>

@@ -14,8 +14,9 @@ import { useViewer } from '../../lib/viewer';
 export function useOwnNamespaces() {
   const hasAccount = useViewer().caller?.privileges.account;
   return useQuery(['own namespaces', hasAccount], async (signal) => {
-    const { namespaces = [], next } = hasAccount ? await fetchNamespaces({ own: 'true', n: maxFigures }, signal) : {};
-    return { namespaces: namespaces.filter(({ deletedAt }) => !deletedAt), hasMore: Boolean(next) };
+    const page = hasAccount ? await fetchNamespaces({ own: 'true', n: maxFigures }, signal) : undefined;
+    const namespaces = page?.namespaces.filter(({ deletedAt }) => !deletedAt) ?? [];
+    return { ...page, namespaces, hasMore: Boolean(page?.next) };
   });
 }
 
