@@ -31,10 +31,9 @@ api::JsonAnswer collect(node::Node& node, api::Progress& progress) {
       fmt::format("retention removed {}; garbage collection removed {}, {}", format_count(tags, "tag", "tags"),
                   format_count(records, "record", "records"),
                   after.bucket ? format_count(blobs, "object", "objects") : format_count(blobs, "file", "files"));
-  if (after.members > 1 && !after.bucket) {
+  if (after.members > 1 && !after.bucket && tags == 0 && records == 0) {
     message +=
-        "; only one member at a time removes tags and records, so if none were removed here, run this on the "
-        "other members";
+        "; only one member at a time removes tags and records, so if you expected some, run this on the other members";
   }
   co_return json_of(answers::CollectionResult{.message = message, .tags = tags, .records = records, .blobs = blobs});
 }

@@ -47,7 +47,10 @@ Result<std::string> read_bounded_file(const std::string& file, std::size_t max_b
   std::ifstream stream(file, std::ios::binary);
   std::string text(max_bytes + 1, '\0');
   stream.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!stream.is_open() || stream.bad()) return make_error(ErrorCode::io, "cannot read " + file);
+  if (!stream.is_open() || stream.bad()) {
+    return make_error(ErrorCode::io,
+                      "cannot read " + file + "; check that the file exists and is readable where this command runs");
+  }
   const auto size = static_cast<std::size_t>(stream.gcount());
   if (size > max_bytes) return make_error(ErrorCode::too_large, file + ": is larger than " + format_size(max_bytes));
   return text.substr(0, size);
