@@ -68,6 +68,7 @@ class Reader:
         assert done.returncode == 0, self.describe()
         for output in blocks(step, 'text'):
             assert output.strip() in done.stdout
+        return done.stdout
 
     def describe(self):
         commands = (
@@ -158,10 +159,10 @@ def test_the_tutorial_leads_from_an_empty_cluster_to_a_pod_that_pulls(cluster, t
             'APP_IMAGE': write_app_image(tmp_path),
         }
         reader = Reader(cluster, tmp_path, variables)
-        reader.follow('Install the chart')
+        assert f'The registry is at {URL}.' in reader.follow('Install the chart')
         with published(cluster, certificate) as address:
             reader.follow("Publish the registry's name")
-            reader.follow('Define a team')
+            assert 'web: created' in reader.follow('Define a team')
             reader.follow('Push from a pipeline')
 
             browsers = {name: Browser(address, certificate) for name in PEOPLE}
