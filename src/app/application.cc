@@ -366,8 +366,7 @@ io::Task<http::Response> Application::handle(http::Request& request) {
 
 void Application::record_certificates() {
   if (!config_.http.tls) return;
-  certificates_.record("http", config_.http.tls->certificate);
-  certificates_.record("http_client_ca", config_.http.tls->client_ca);
+  certificates_.record_listener(config_.http.tls->certificate, config_.http.tls->client_ca);
 }
 
 Result<void> Application::open_admin_socket() {

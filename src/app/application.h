@@ -130,7 +130,7 @@ class Application {
   std::unique_ptr<io::asio::EventLoops> loops_;
   std::string join_;
   api::Startup startup_;
-  CertificateExpiries certificates_;
+  CertificateExpiries certificates_{clock_, log_};
   std::unique_ptr<bootstrap::MemberBootstrap> cluster_;       // Null on a single node with local storage.
   std::atomic<const http::Handler*> peer_handler_ = nullptr;  // For peer requests on the client port.
   std::atomic<bool> failed_ = false;

@@ -144,7 +144,7 @@ class Certificates:
             )  # Python 3.13 requires it of an authority.
         self.issue(directory, name, ca_key)
 
-    def issue(self, directory, name, ca_key):
+    def issue(self, directory, name, ca_key, days=2):
         request, names = directory / f'{name}.csr', directory / f'{name}.ext'
         more = ''.join(f',DNS:{host}' for host in self.hosts)
         names.write_text(f'subjectAltName=DNS:localhost,IP:127.0.0.1{more}\nbasicConstraints=CA:FALSE\n')
@@ -175,7 +175,7 @@ class Certificates:
             '-out',
             self.cert,
             '-days',
-            '2',
+            str(days),
             '-extfile',
             names,
         )

@@ -51,6 +51,7 @@ inline constexpr auto all_types = std::to_array<Type>({
     {"cache_disk_failing"},
     {"cache_peer_unreachable"},
     {"cache_url_shared"},
+    {"certificate_expired"},
     {"configuration_not_applied"},
     {"credentials_not_renewed"},
     {"disk_full"},

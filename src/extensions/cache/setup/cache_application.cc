@@ -148,8 +148,7 @@ Result<cache::CacheNode::Options> CacheApplication::node_options(cache::JoinUrl 
 
 Result<void> CacheApplication::adopt_certificates() {
   if (!config_.http.tls) return {};
-  certificates_.record("http", config_.http.tls->certificate);
-  certificates_.record("http_client_ca", config_.http.tls->client_ca);
+  certificates_.record_listener(config_.http.tls->certificate, config_.http.tls->client_ca);
   HANSA_TRY(std::string fingerprint, client_authority(*disk_, config_.http.tls->client_ca));
   node_->set_client_authority(std::move(fingerprint));
   return {};

@@ -61,7 +61,7 @@ class CacheApplication {
   const std::unique_ptr<io::Disk> disk_;
   const std::unique_ptr<FileWatch> watch_;
   std::unique_ptr<io::DirectoryLock> lock_;
-  CertificateExpiries certificates_;
+  CertificateExpiries certificates_{clock_, log_};
   io::Traffic traffic_;
   const std::unique_ptr<http::Pacer> pacer_ = http::make_pacer(config_.http.limits.bandwidth, clock_);
   io::asio::EventLoops loops_;

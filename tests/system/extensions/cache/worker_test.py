@@ -251,6 +251,27 @@ class Problems(Case):
         tls.cert.write_bytes(good)
         self.await_problems(set())
 
+    def test_an_expired_certificate_is_reported_for_a_cache_node_and_for_a_store_node(self):
+        tls = hansa_testing.Certificates(self.directory / 'tls')
+        self.store = self.server(tls=tls)
+        self.credential = cache_testing.create(self.store.config_file, 'here', '--url', f'https://{self.store.name}')
+        own = hansa_testing.Certificates(self.directory / 'tls', 'cache')
+        self.start_node(config={'cache': {'cacert': str(tls.ca)}}, tls=own)
+
+        def renew(certificates, days):
+            certificates.issue(tls.ca.parent, certificates.cert.stem, tls.ca.with_name('ca.key'), days)
+
+        renew(own, 0)
+        self.assertIn('http.tls.cert', self.await_problems({('here', 'certificate_expired')}))
+        renew(own, 1)
+        self.await_problems(set())
+        renew(tls, 0)
+        hansa_testing.wait_for(
+            lambda: 'has an expired certificate' in str(cache_testing.status(self.store.config_file)['degraded']),
+            SECONDS,
+            'the status names the store node',
+        )
+
 
 class ClientConfig(Case):
     def client_config(self, *words, check=True):
