@@ -9,7 +9,7 @@
 //
 // Cache nodes send each other GET blob_path with grant_header and a ChainCall in chain_header. The response has a
 // chain::Reply in the same field, and the bytes if that has a size. They test each other with GET peer_probe_path,
-// whose response has the fingerprint() of the answering node's URL in node_header.
+// whose response has the fingerprint() of the answering node's site and URL in node_header.
 //
 // All functions are pure. Decoders fail with ErrorCode::invalid, and ignore fields that they do not know.
 #pragma once

@@ -37,9 +37,9 @@ http::Response health_response(bool good, const http::Request& request) {
   return plain_response(request.query.get("unready") == "404" ? 404 : 503, type, "not ready\n");
 }
 
-http::Response peer_probe_response(const Server& self) {
+http::Response peer_probe_response(const Site& site) {
   http::Response response = plain_response(200, "text/plain", "");
-  response.headers.add(std::string(node_header), fingerprint({self.url()}));
+  response.headers.add(std::string(node_header), fingerprint({site.name(), site.self().url()}));
   return response;
 }
 
@@ -105,7 +105,7 @@ io::Task<http::Response> CacheNode::handle(http::Request& request) {
   const std::string_view path = request.path();
   if (path == "/livez" || path == "/startupz") co_return health_response(true, request);
   if (path == "/readyz") co_return health_response(heartbeats_.ready(), request);
-  if (path.ends_with(peer_probe_path)) co_return peer_probe_response(options_.self);
+  if (path.ends_with(peer_probe_path)) co_return peer_probe_response(site_);
   if (!options_.metrics_path.empty() && path == options_.metrics_path) {
     co_return plain_response(200, metrics::text_format, metrics_.render());
   }

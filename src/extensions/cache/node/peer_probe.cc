@@ -15,8 +15,6 @@ constexpr io::Duration peer_probe_interval = std::chrono::seconds(5);
 constexpr io::Duration peer_probe_timeout = std::chrono::seconds(10);
 // A node that has crashed leaves the site well within this time.
 constexpr io::Duration min_unreachable_time = std::chrono::seconds(30);
-// The failures of a node that is no longer the successor are forgotten after this time.
-constexpr io::Duration unreachable_memory = 2 * peer_probe_interval + peer_probe_timeout;
 
 }  // namespace
 
@@ -27,20 +25,18 @@ io::Task<void> PeerProbe::keep_probing() {
 io::Task<void> PeerProbe::probe_successor() {
   constexpr problems::Type type = problems::named("cache_peer_unreachable");
   const auto url = ports_.site.successor();
+  // Each time that a node joins the site, its failures count from zero.
+  if (std::exchange(probed_, url) != url) problems::note_success(ports_.log, type);
   if (!url) co_return;
   const auto reached = co_await io::with_deadline(peer_probe_timeout, call(*url));
   if (reached) {
-    problems::note_success(ports_.log, type, *url);
+    problems::note_success(ports_.log, type);
   } else if (reached.error().code != ErrorCode::cancelled) {
     std::string text = fmt::format(
         "cannot reach the cache node {} ({}), so the site downloads more from the registry; check that node's "
-        "cache.url, the firewall and the certificates",
+        "log and cache.url, the firewall and the certificates",
         *url, reached.error().message);
-    problems::note_failure(ports_.log, {.type = type,
-                                        .instance = *url,
-                                        .text = std::move(text),
-                                        .min_duration = min_unreachable_time,
-                                        .lifetime = unreachable_memory});
+    problems::note_failure(ports_.log, {.type = type, .text = std::move(text), .min_duration = min_unreachable_time});
   }
 }
 
@@ -52,7 +48,7 @@ io::Task<Result<void>> PeerProbe::call(std::string url) {
   request.idempotent = true;
   request.identity = ports_.peer_name;
   HANSA_CO_TRY(const auto response, co_await ports_.peers.send(peer.address, std::move(request)));
-  if (response.headers.get(node_header) == fingerprint({url})) co_return {};
+  if (response.headers.get(node_header) == fingerprint({ports_.site.name(), url})) co_return {};
   co_return make_error(ErrorCode::precondition,
                        fmt::format("another server has answered, with status {}", response.status));
 }

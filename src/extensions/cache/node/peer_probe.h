@@ -8,6 +8,7 @@
 // Thread safety: run the task on one executor.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -36,6 +37,7 @@ class PeerProbe {
   io::Task<Result<void>> call(std::string url);
 
   const Ports ports_;
+  std::optional<std::string> probed_;  // The successor at the previous probe.
 };
 
 }  // namespace hansa::cache

@@ -17,6 +17,7 @@ void Site::update(const SiteView& view) {
   }
   std::set<std::string> ring(view.nodes.begin(), view.nodes.end());
   const MutexLock guard(mutex_);
+  name_ = view.site;
   is_listed_ = ring.erase(self_.url()) > 0;
   const auto next = ring.upper_bound(self_.url());
   successor_ = ring.empty() ? std::nullopt : std::optional(next != ring.end() ? *next : *ring.begin());
@@ -46,6 +47,11 @@ std::optional<std::string> Site::successor() const {
 void Site::forget_successor() {
   const MutexLock guard(mutex_);
   successor_.reset();
+}
+
+std::string Site::name() const {
+  const MutexLock guard(mutex_);
+  return name_;
 }
 
 std::size_t Site::size() const {

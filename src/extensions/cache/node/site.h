@@ -30,11 +30,13 @@ class Site {
   // Returns nullopt if the view lists no other node, or if forget_successor() was called since.
   std::optional<std::string> successor() const;
   void forget_successor();
+  std::string name() const;  // Empty until the first view.
   std::size_t size() const;  // Includes this node.
 
  private:
   const Server self_;
   mutable Mutex mutex_;
+  std::string name_ HANSA_GUARDED_BY(mutex_);
   std::vector<std::string> peers_ HANSA_GUARDED_BY(mutex_);
   std::optional<std::string> successor_ HANSA_GUARDED_BY(mutex_);
   bool is_listed_ HANSA_GUARDED_BY(mutex_) = true;

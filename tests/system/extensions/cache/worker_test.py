@@ -210,10 +210,14 @@ class Problems(Case):
             site: [self.start_in(site, f'{site}{number}', **options) for number, options in enumerate(pair)]
             for site, pair in reversed(sites.items())
         }
+        other_site = {'cache': {'url': nodes['crashed'][0].url}}
+        nodes['foreign'] = [self.start_in('foreign', 'foreign0'), self.start_in('foreign', 'foreign1', other_site)]
         cache_testing.await_site(nodes['crashed'])
         nodes['crashed'][1].process.kill()
 
-        unreachable = {(site, 'cache_peer_unreachable') for site in ('closed', 'elsewhere', 'mixed', 'untrusted')}
+        unreachable = {
+            (site, 'cache_peer_unreachable') for site in ('closed', 'elsewhere', 'foreign', 'mixed', 'untrusted')
+        }
         text = self.await_problems(unreachable | {('same', 'cache_url_shared')})
         self.assertIn(
             f'{nodes["closed"][0].url} of the site closed cannot reach the cache node http://127.0.0.1:9 ', text
@@ -224,7 +228,7 @@ class Problems(Case):
         self.assertRegex(text, r'site same has the same URL as another cache node')
         self.assertTrue(self.has_metric(nodes['closed'][0], 'cache_peer_unreachable'))
 
-        for site in ('closed', 'elsewhere', 'mixed', 'untrusted', 'same'):
+        for site in nodes.keys() - {'working', 'crashed'}:
             nodes[site][1].stop()
         self.await_problems(set())
 
