@@ -64,7 +64,7 @@ class CacheNode(hansa_testing.Server):
         return sample(self.request('GET', '/metrics'), f'hansa_cache_node_{name}')
 
     def files(self):
-        return list((self.root / '_cache-node/blobs').iterdir())
+        return [file for file in (self.root / '_cache-node/blobs').iterdir() if file.name != 'probe']
 
     def has(self, digest):
         return any(file.name.endswith(digest.removeprefix('sha256:')) for file in self.files())

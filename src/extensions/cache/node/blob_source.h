@@ -55,6 +55,7 @@ struct SourcePorts {
   Logger& log;
   Counters& counters;
   std::function<bool()> is_leaving;
+  std::function<bool()> is_disk_hung;
 };
 
 class StoreOrigin final : public blob::BlobOrigin {
@@ -86,7 +87,7 @@ class SiteGroup final : public chain::Group {
   std::string self() const override { return ports_.site.self().url(); }
   std::vector<std::string> trackers() override { return ports_.site.owners(blob_.grant.digest); }
   io::Task<Result<chain::Reply>> call(std::string node, chain::Request request) override;
-  bool is_avoided() const override { return ports_.is_leaving(); }
+  bool is_avoided() const override { return ports_.is_leaving() || ports_.is_disk_hung(); }
   void count_failure() override { ++ports_.counters.peer_failures; }
   void count_received(std::size_t bytes, bool from_peer) override {
     (from_peer ? ports_.counters.peer_bytes : ports_.counters.store_bytes) += bytes;

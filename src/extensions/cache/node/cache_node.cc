@@ -58,8 +58,7 @@ http::Response failure_response(Error error) {
 }
 
 // Every node keeps the blobs that pass through it, but prefers its own, so that the disks of a site add up.
-blob::CacheOptions site_cache_options(blob::CacheOptions options, const Site& site) {
-  options.reports_problems = true;
+blob::CacheOptions evicting_others_first(blob::CacheOptions options, const Site& site) {
   options.is_secondary = [&site](const oci::Digest& digest) { return !site.owners(digest).empty(); };
   return options;
 }
@@ -70,11 +69,12 @@ CacheNode::CacheNode(Ports ports, Options options)
     : ports_(ports),
       options_(std::move(options)),
       site_(options_.self),
-      disk_(ports.system, options_.directory, site_cache_options(options_.cache, site_)),
+      disk_(ports.system, options_.directory, evicting_others_first(options_.cache, site_)),
+      disk_probe_(disk_, ports.system.clock, ports.system.log),
       stores_(options_.join.servers),
       client_(ports.to_stores, stores_, options_.join.credential),
       cache_({client_, ports.to_peers, options_.peer_name, site_, ports.system.clock, ports.system.log, counters_,
-              [this] { return heartbeats_.is_leaving(); }},
+              [this] { return heartbeats_.is_leaving(); }, [this] { return disk_probe_.is_hung(); }},
              disk_),
       proxy_(client_, cache_, counters_, ports.system.clock, ports.system.log, options_.self.url()),
       heartbeats_({client_, stores_, site_, ports.system.log, [this] { return report(); }}, options_.learn_stores),
@@ -91,6 +91,7 @@ io::Task<Result<void>> CacheNode::start() {
   scope_.spawn("heartbeats", heartbeats_.keep_beating());
   scope_.spawn("probe the store nodes", heartbeats_.keep_probing());
   scope_.spawn("probe the next cache node", peer_probe_.keep_probing());
+  scope_.spawn("probe the disk", disk_probe_.keep_probing());
   scope_.spawn("keep the disk free", io::every(free_disk_interval, [this] { return disk_.free_disk(); }));
   co_return {};
 }

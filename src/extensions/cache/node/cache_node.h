@@ -8,6 +8,7 @@
 
 #include "base/io/scope.h"
 #include "base/metrics/metrics.h"
+#include "extensions/cache/node/disk_probe.h"
 #include "extensions/cache/node/heartbeats.h"
 #include "extensions/cache/node/peer_probe.h"
 #include "extensions/cache/node/proxy.h"
@@ -59,6 +60,7 @@ class CacheNode {
   Counters counters_;
   Site site_;
   blob::Cache disk_;
+  DiskProbe disk_probe_;
   StoreList stores_;
   StoreClient client_;
   SiteCache cache_;

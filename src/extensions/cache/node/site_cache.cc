@@ -12,6 +12,11 @@ blob::FetchKey arrival_key(const Grant& grant) {
   return {grant.digest, "arriving " + grant.repository.text() + " " + grant.registry};
 }
 
+// A client then gets the blob from a store node, and another cache node uses the next owner.
+Error hung_disk_error() {
+  return make_error(ErrorCode::unavailable, Subject::blob, "the disk of this cache node does not respond");
+}
+
 }  // namespace
 
 // A download that began while the blob was arriving serves later clients too.
@@ -41,6 +46,7 @@ blob::FetchRequest SiteCache::fetch_request(const GrantedBlob& blob) {
 // ---- Clients ----------------------------------------------------------------------------------------------------
 
 SiteCache::Opened SiteCache::open(GrantedBlob blob, Use use) {
+  if (ports_.is_disk_hung()) co_return hung_disk_error();
   const auto deferred = std::make_shared<bool>(false);
   blob::OpenBlob attempt = [this, blob, use, deferred]() -> Opened {
     auto opened = co_await open_any(blob, use);
@@ -125,6 +131,7 @@ SiteCache::Opened SiteCache::follow_arrival(blob::FetchRequest request) {
 
 // The key comes from this node's own check of the grant, so the other node cannot choose whose bytes it gets.
 io::Task<Result<chain::Reply>> SiteCache::answer(GrantedBlob blob, ChainCall call) {
+  if (ports_.is_disk_hung()) co_return hung_disk_error();
   std::optional<blob::FetchResult> joined;
   chain::Supplier supplier{.open = [&] { return open_for_peer(blob, joined); },
                            .fetch = [&] { return fetch_for_peer(blob, joined); }};

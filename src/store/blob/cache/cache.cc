@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/io/problems.h"
 #include "base/io/wait.h"
 #include "store/blob/disk/content_hasher.h"
 #include "store/blob/disk/staged.h"
@@ -21,15 +20,6 @@ constexpr std::uint64_t cache_writeback_piece = 2 * MiB;
 
 Error not_cached(const oci::Digest& digest) {
   return make_error(ErrorCode::not_found, Subject::blob, "blob " + digest.text() + " is not in the cache");
-}
-
-// Other files may fill a disk for a moment, but any other error needs an operator at once.
-problems::Failure disk_failure(const Error& error) {
-  const bool is_full = error.code == ErrorCode::out_of_space;
-  return {.type = problems::named("cache_disk_failing"),
-          .text = "cannot write to its cache (" + error.message +
-                  "), so it downloads each blob again; repair or replace the disk",
-          .min_duration = is_full ? problems::default_min_duration : io::Duration::zero()};
 }
 
 }  // namespace
@@ -109,8 +99,6 @@ Result<void> Cache::NewFile::install(const oci::Digest& digest, disk::ChunkSums 
     renamed = disk.rename(path(), cache_.path_of(entry));
   }
   if (!renamed) return cache_.write_failed(std::move(renamed).error());
-  if (cache_.options_.reports_problems)
-    problems::note_success(cache_.ports_.log, problems::named("cache_disk_failing"));
   reserved_.reset();
   if (const auto replaced = cache_.index_.commit(entry)) cache_.remove_file(*replaced);
   auto blob = std::make_shared<disk::OpenBlob>(digest, std::move(file_), entry.size, std::move(sums));
@@ -223,7 +211,6 @@ bool Cache::is_paused() const {
 
 void Cache::pause(const Error& error) {
   ++errors_;
-  if (options_.reports_problems) problems::note_failure(ports_.log, disk_failure(error));
   const io::Duration now = ports_.clock.boot().since_boot;
   if (paused_until_.exchange(now + cache_pause) > now) return;
   ports_.log.warn("failed to use the cache directory, so blobs are served without being cached",
@@ -305,6 +292,17 @@ io::Task<void> Cache::evict_idle() {
 io::Task<void> Cache::free_disk() {
   auto work = [this] { remove_evicted(index_.shrink(shortfall_now(0))); };
   co_await io::blocking(io::Pool::disk, std::move(work));
+}
+
+Result<void> Cache::test_write() const {
+  const std::string name = temporary_.new_name();
+  const std::string target = directory() + "/probe";  // load() ignores this name.
+  HANSA_TRY(const auto file, temporary_.create(name));
+  Result<void> done = file->write(0, as_bytes(name));
+  if (done) done = ports_.disk.make_directories(directory());
+  if (done) done = ports_.disk.rename(temporary_.path(name), target);
+  const Result<void> removed = ports_.disk.remove(done ? target : temporary_.path(name));
+  return done ? removed : done;
 }
 
 io::Task<void> Cache::put(oci::Digest digest, io::SharedBytes content, disk::ChunkSums sums) {

@@ -62,6 +62,8 @@ class Cache final : public FetchStore {
   io::Task<void> evict_idle();
   // Removes blobs until the disk has the free space that CacheOptions demand, because other files may have grown.
   io::Task<void> free_disk();
+  // Writes a small file, moves it to the blobs and removes it. Blocks.
+  Result<void> test_write() const;
 
   // Return totals since the cache was created. Errors are those of the disk, and corrupt files.
   std::uint64_t evictions() const { return evictions_; }

@@ -21,8 +21,6 @@ struct CacheOptions {
   io::Duration verify_every = std::chrono::hours(24);  // How long a verified chunk of a cached file is trusted.
   // Returns true for a new blob that should be evicted before the others. It must be thread-safe, and may be null.
   std::function<bool(const oci::Digest&)> is_secondary = nullptr;
-  // Reports a failing disk as the problem `cache_disk_failing`. A member has health checks for its disk instead.
-  bool reports_problems = false;
 };
 
 }  // namespace hansa::blob

@@ -1,5 +1,6 @@
 """Tests what a cache node needs to run on every worker (docs/how-to/distribute-large-models.md)."""
 
+import contextlib
 import http.client
 import json
 import os
@@ -13,6 +14,7 @@ import pytest
 import cache_testing
 import cluster
 import hansa_testing
+import isolation
 import mirror_testing
 import real_clients
 import small_disks
@@ -232,15 +234,36 @@ class Problems(Case):
             nodes[site][1].stop()
         self.await_problems(set())
 
-    def test_a_failing_disk_is_reported(self):
+    @pytest.mark.slow
+    @isolation.isolated
+    def test_a_disk_that_fails_is_full_or_hangs_is_reported_until_it_recovers(self, stack):
         self.start_store()
-        node = self.start_node()
-        self.pull(node, self.push(MIB))
-        shutil.rmtree(node.root / '_cache-node')
-        (node.root / '_cache-node').touch()
-        self.pull(node, self.push(MIB))
-        self.assertIn('cannot write to its cache', self.await_problems({('here', 'cache_disk_failing')}))
-        self.assertTrue(self.has_metric(node, 'cache_disk_failing'))
+        full, hung = (
+            isolation.Disk(self, stack, self.directory / name / 'root', 32 * MIB) for name in ('full', 'hung')
+        )
+        nodes = {name: self.start_in(name, name) for name in ('broken', 'full', 'hung')}
+        neighbour = self.start_in('hung', 'neighbour')
+        for node in nodes.values():
+            stack.callback(node.stop)
+        cache_testing.await_site([nodes['hung'], neighbour])
+        with contextlib.ExitStack() as faults:
+            blobs = nodes['broken'].root / '_cache-node/blobs'
+            blobs.rename(blobs.with_name('moved'))
+            blobs.touch()
+            faults.callback(blobs.unlink)
+            faults.enter_context(full.full())
+            isolation.run('fsfreeze', '--freeze', hung.path)
+            faults.callback(isolation.run, 'fsfreeze', '--unfreeze', hung.path)
+
+            text = self.await_problems({(name, 'cache_disk_failing') for name in nodes})
+            self.assertRegex(text, 'site broken cannot write to its cache.*permissions')
+            self.assertRegex(text, 'site full cannot write to its cache.*free space')
+            self.assertRegex(text, 'site hung has a disk that does not respond')
+            self.assertTrue(all(self.has_metric(node, 'cache_disk_failing') for node in nodes.values()))
+            for path in [self.push(200_000) for _ in range(8)]:
+                self.pull(nodes['hung'], path)
+                self.pull(neighbour, path)
+        self.await_problems(set())
 
     def test_a_certificate_shows_its_expiry_and_a_failed_renewal_is_reported(self):
         self.start_store()
