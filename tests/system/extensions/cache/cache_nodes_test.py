@@ -137,7 +137,7 @@ class LargeBlobs(Case):
         owner.stop(signal.SIGKILL)
         for start, response in pulls:
             self.assertTrue(start + response.read() == content)
-        self.assertEqual([node.files() for node in others], [[], []])
+        self.assertLess(self.sent(), 2 * len(content), 'only the missing bytes are fetched again')
 
 
 class Content(Case):
