@@ -53,6 +53,17 @@ def sent_by_store(metrics):
     return sample(metrics, 'hansa_cache_gateway_sent_bytes_total') + sample(metrics, 'hansa_blob_sent_bytes_total')
 
 
+def await_sent(scrape, at_least):
+    """Returns the sum of sent_by_store() for the responses of `scrape()`. A store node counts a transfer only after
+    its last byte, so this waits for `at_least` bytes."""
+
+    def total():
+        return sum(map(sent_by_store, scrape()))
+
+    hansa_testing.wait_for(lambda: total() >= at_least, SECONDS, f'the store nodes have counted {at_least} bytes')
+    return total()
+
+
 class CacheNode(hansa_testing.Server):
     def __init__(self, directory, credential, config=None, **options):
         settings = {'role': 'cache', 'cache': {'join': credential['join'], 'stopDelay': '0s'}} | METRICS

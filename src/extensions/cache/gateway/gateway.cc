@@ -153,7 +153,7 @@ Gateway::Answer Gateway::granted_blob(const http::Request& request, const Creden
   if (pull.offset > content.head.size) co_return make_error(ErrorCode::range, Subject::blob, "the offset is too large");
   response.body = distribution::body_of(content.reader, pull.offset, content.head.size - pull.offset);
   response.transfer.priority = http::Priority::peer;
-  sent_bytes_ += content.head.size - pull.offset;
+  response.on_end = [this](const http::Request&, const http::Delivery& delivery) { sent_bytes_ += delivery.bytes; };
   co_return response;
 }
 

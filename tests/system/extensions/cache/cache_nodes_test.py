@@ -71,8 +71,8 @@ class Case(hansa_testing.TestCase):
             response.body[:300],
         )
 
-    def sent(self):
-        return cache_testing.sent_by_store(self.store.request('GET', '/metrics', user='admin:word'))
+    def sent(self, at_least=0):
+        return cache_testing.await_sent(lambda: [self.store.request('GET', '/metrics', user='admin:word')], at_least)
 
     def owner_first(self, nodes, path, content):
         nodes = cache_testing.ranked(nodes, hansa_testing.sha256(content))
@@ -119,7 +119,9 @@ class LargeBlobs(Case):
                 lambda: node.has(hansa_testing.sha256(content)), cache_testing.SECONDS, 'the node has a copy'
             )
         self.assertIn(
-            self.sent() - len(content), (1000, 2000), 'the store node serves ranges until the copy is complete'
+            self.sent(len(content) + 1000) - len(content),
+            (1000, 2000),
+            'the store node serves ranges until the copy is complete',
         )
 
     @pytest.mark.nightly
@@ -167,7 +169,7 @@ class Content(Case):
             return response.status, sorted(pair for pair in response.getheaders() if pair[0] != 'Date'), response.body
 
         answers = [[answer(node, *request) for request in requests] for node in nodes]
-        self.assertEqual(self.sent(), len(content))
+        self.assertEqual(self.sent(len(content)), len(content))
         for number, request in enumerate(requests):
             for of_node in answers:
                 self.assertEqual(of_node[number], answer(self.store, *request), request)
@@ -177,7 +179,7 @@ class Content(Case):
         blobs = [self.push(cache_testing.MIB // 2) for _ in range(40)]  # More than one node holds.
         for node, blob in itertools.product(nodes[:2], blobs):
             self.assert_serves(node, *blob)
-        self.assertEqual(self.sent(), 20 * cache_testing.MIB)
+        self.assertEqual(self.sent(20 * cache_testing.MIB), 20 * cache_testing.MIB)
 
         for size in [6 * cache_testing.MIB] * 5 + [17 * cache_testing.MIB]:
             self.assert_serves(nodes[0], *self.push(size))
@@ -448,7 +450,7 @@ class Mirrors(Case):
             responses = [self.begin_download(node, f'/v2/hub/app/blobs/{digest}') for node in nodes * 2]
             fault.release.set()
             self.assertEqual([hansa_testing.sha256(response.read()) for response in responses], [digest] * 4)
-        self.assertEqual(self.sent(), len(content))
+        self.assertEqual(self.sent(len(content)), len(content))
 
     def test_an_upstream_that_claims_a_digest_does_not_unlock_the_cached_blob(self):
         node, (path, content), release = (

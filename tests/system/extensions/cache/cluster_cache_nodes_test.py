@@ -91,8 +91,10 @@ class Sites:
             blob = node.request('GET', f'/v2/{repository}/blobs/{layer["digest"]}', headers=ANN)
             self.assertEqual((blob.status, hansa_testing.sha256(blob.body)), (200, layer['digest']))
 
-    def sent_by_stores(self):
-        return sum(cache_testing.sent_by_store(mirror_testing.get(url, '/metrics', ADMIN)) for url in self.stores.urls)
+    def sent_by_stores(self, at_least=0):
+        return cache_testing.await_sent(
+            lambda: [mirror_testing.get(url, '/metrics', ADMIN) for url in self.stores.urls], at_least
+        )
 
     def test_a_cold_image_leaves_the_store_nodes_once_for_each_site(self):
         nodes = self.start_site(5)
@@ -113,7 +115,7 @@ class Sites:
         size, before = sum(file.stat().st_size for file in blobs), self.sent_by_stores()
 
         mirror_testing.together(lambda node: self.pull_with_crane(node, 'team/cold:v1'), nodes * 2)
-        self.assertTrue(size <= (sent := self.sent_by_stores() - before) <= 1.1 * size, (sent, size))
+        self.assertLessEqual(self.sent_by_stores(before + size) - before, 1.1 * size)
         self.assertTrue(all(node.has(file.name) for node in nodes for file in blobs))
 
         elsewhere = self.start_node(cache_testing.create(self.config_file, 'elsewhere'))
