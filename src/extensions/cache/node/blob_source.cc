@@ -67,8 +67,9 @@ io::Task<Result<chain::Reply>> SiteGroup::call(std::string node, chain::Request 
   message.headers.add(std::string(chain_header), encode(ChainCall{.from = self(), .request = std::move(request)}));
   message.idempotent = true;
   message.identity = ports_.peer_name;
-  HANSA_CO_TRY(auto response,
-               co_await io::with_deadline(peer_reply_timeout, ports_.peers.send(peer->address, std::move(message))));
+  auto sent = co_await io::with_deadline(peer_reply_timeout, ports_.peers.send(peer->address, std::move(message)));
+  if (!sent && sent.error().code != ErrorCode::cancelled) ports_.site.note_failed_call(std::move(node));
+  HANSA_CO_TRY(auto response, std::move(sent));
   if (response.status != 200) co_return refusal(response);
   HANSA_CO_TRY(chain::Reply reply, decode_chain_reply(response.headers.get(chain_header).value_or("")));
   reply.body = std::move(response.body);

@@ -65,7 +65,7 @@ io::Task<Result<void>> Heartbeats::beat() {
     if (error.code != ErrorCode::cancelled && state_.exchange(state) != state) {
       ports_.log.error("failed to report to the store nodes", {{"error", error.message}});
     }
-    ports_.site.forget_successor();  // It may leave the site without this node noticing.
+    ports_.site.stop_probes();  // Others may leave the site without this node noticing.
     co_return error;
   }
   if (view->url_taken) note_shared_url(ports_.log);

@@ -19,19 +19,20 @@ constexpr io::Duration min_unreachable_time = std::chrono::seconds(30);
 }  // namespace
 
 io::Task<void> PeerProbe::keep_probing() {
-  return io::every(peer_probe_interval, [this] { return probe_successor(); });
+  return io::every(peer_probe_interval, [this] { return probe_next(); });
 }
 
-io::Task<void> PeerProbe::probe_successor() {
+io::Task<void> PeerProbe::probe_next() {
   constexpr problems::Type type = problems::named("cache_peer_unreachable");
-  const auto url = ports_.site.successor();
+  const auto url = ports_.site.next_to_probe(failing_);
   // Each time that a node joins the site, its failures count from zero.
-  if (std::exchange(probed_, url) != url) problems::note_success(ports_.log, type);
+  if (std::exchange(failing_, std::nullopt) != url) problems::note_success(ports_.log, type);
   if (!url) co_return;
   const auto reached = co_await io::with_deadline(peer_probe_timeout, call(*url));
   if (reached) {
     problems::note_success(ports_.log, type);
   } else if (reached.error().code != ErrorCode::cancelled) {
+    failing_ = url;
     std::string text = fmt::format(
         "cannot reach the cache node {} ({}), so the site downloads more from the registry; check that node's "
         "log and cache.url, the firewall and the certificates",

@@ -2,8 +2,8 @@
 // `cache_peer_unreachable` (base/io/problems.h) if it cannot.
 //
 // The nodes form a ring in the order of their URLs, so each node makes one request however large the site is. The ring
-// finds every node that cannot call or be called, and every split of the site. It does not find a failure between only
-// two nodes that are not neighbours.
+// finds every node that cannot call or be called, and every split of the site. A node to which a transfer has failed is
+// tested too, which finds a failure between two nodes that are not neighbours.
 //
 // Thread safety: run the task on one executor.
 #pragma once
@@ -24,7 +24,7 @@ class PeerProbe {
   struct Ports {
     http::Client& peers;
     std::string peer_name;  // See SourcePorts.
-    const Site& site;
+    Site& site;
     Logger& log;
   };
   explicit PeerProbe(Ports ports) : ports_(std::move(ports)) {}
@@ -33,11 +33,11 @@ class PeerProbe {
   io::Task<void> keep_probing();
 
  private:
-  io::Task<void> probe_successor();
+  io::Task<void> probe_next();
   io::Task<Result<void>> call(std::string url);
 
   const Ports ports_;
-  std::optional<std::string> probed_;  // The successor at the previous probe.
+  std::optional<std::string> failing_;  // The node of the previous probe, if that has failed.
 };
 
 }  // namespace hansa::cache

@@ -19,8 +19,7 @@ void Site::update(const SiteView& view) {
   const MutexLock guard(mutex_);
   name_ = view.site;
   is_listed_ = ring.erase(self_.url()) > 0;
-  const auto next = ring.upper_bound(self_.url());
-  successor_ = ring.empty() ? std::nullopt : std::optional(next != ring.end() ? *next : *ring.begin());
+  ring_ = std::move(ring);
   if (view.complete) peers_.clear();
   for (std::string& url : listed) {
     if (peers_.size() < max_site_nodes && std::ranges::count(peers_, url) == 0) peers_.push_back(std::move(url));
@@ -39,14 +38,23 @@ std::vector<std::string> Site::owners(const oci::Digest& digest) const {
   return order;
 }
 
-std::optional<std::string> Site::successor() const {
+std::optional<std::string> Site::next_to_probe(const std::optional<std::string>& failing) {
   const MutexLock guard(mutex_);
-  return successor_;
+  if (failing && ring_.contains(*failing)) return failing;
+  if (std::string url = std::exchange(failed_call_, {}); ring_.contains(url)) return url;
+  if (ring_.empty()) return std::nullopt;
+  const auto next = ring_.upper_bound(self_.url());
+  return next != ring_.end() ? *next : *ring_.begin();
 }
 
-void Site::forget_successor() {
+void Site::note_failed_call(std::string url) {
   const MutexLock guard(mutex_);
-  successor_.reset();
+  failed_call_ = std::move(url);
+}
+
+void Site::stop_probes() {
+  const MutexLock guard(mutex_);
+  ring_.clear();
 }
 
 std::string Site::name() const {

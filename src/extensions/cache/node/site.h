@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,10 +27,12 @@ class Site {
   // Returns the URLs of the nodes that rank before this one in the rendezvous hashing of `digest`, best first. If there
   // are none, this node owns the blob. A node that the site does not list owns nothing.
   std::vector<std::string> owners(const oci::Digest& digest) const;
-  // Returns the URL that follows this node's own in the latest view, or the first URL if this node has the last one.
-  // Returns nullopt if the view lists no other node, or if forget_successor() was called since.
-  std::optional<std::string> successor() const;
-  void forget_successor();
+  // Returns the node that PeerProbe should test, or nullopt if the latest view lists no other. The first choice is
+  // `failing`, whose previous probe has failed, and the second is the node of the latest note_failed_call(). Otherwise
+  // it is the node whose URL follows this one's in a ring.
+  std::optional<std::string> next_to_probe(const std::optional<std::string>& failing);
+  void note_failed_call(std::string url);
+  void stop_probes();        // Until the next view.
   std::string name() const;  // Empty until the first view.
   std::size_t size() const;  // Includes this node.
 
@@ -38,7 +41,8 @@ class Site {
   mutable Mutex mutex_;
   std::string name_ HANSA_GUARDED_BY(mutex_);
   std::vector<std::string> peers_ HANSA_GUARDED_BY(mutex_);
-  std::optional<std::string> successor_ HANSA_GUARDED_BY(mutex_);
+  std::set<std::string> ring_ HANSA_GUARDED_BY(mutex_);  // The other nodes of the latest view, with or without TLS.
+  std::string failed_call_ HANSA_GUARDED_BY(mutex_);
   bool is_listed_ HANSA_GUARDED_BY(mutex_) = true;
 };
 

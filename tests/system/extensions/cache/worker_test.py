@@ -235,6 +235,32 @@ class Problems(Case):
         self.await_problems(set())
 
     @pytest.mark.slow
+    def test_a_failure_between_two_nodes_that_are_not_neighbours_is_reported_after_a_pull(self):
+        self.start_store()
+        common, rare = (hansa_testing.Certificates(self.directory / name) for name in ('common', 'rare'))
+        both = self.directory / 'both.crt'
+        both.write_bytes(common.ca.read_bytes() + rare.ca.read_bytes())
+        trust = {'cache': {'peerCacert': str(both), 'peerName': 'localhost'}}
+        nodes = [
+            cache_testing.CacheNode(self.directory / name, self.credential, json.loads(json.dumps(trust)), tls=tls)
+            for name, tls in zip('abc', (common, common, rare))
+        ]
+        ring = sorted(nodes, key=lambda node: node.url)
+        caller = ring[(ring.index(nodes[2]) + 1) % 3]  # Its own successor is the third node.
+        caller.config['cache']['peerCacert'] = str(common.ca)
+        for node in nodes:
+            self.enterContext(node)
+        cache_testing.await_site(nodes)
+
+        def transfer_has_failed():
+            self.pull(caller, self.push(1000))
+            return caller.metric('peer_failures_total') > 0
+
+        hansa_testing.wait_for(transfer_has_failed, SECONDS, 'a blob that the untrusted node owns')
+        text = self.await_problems({('here', 'cache_peer_unreachable')})
+        self.assertIn(f'{caller.url} of the site here cannot reach the cache node {nodes[2].url} ', text)
+
+    @pytest.mark.slow
     @isolation.isolated
     def test_a_disk_that_fails_is_full_or_hangs_is_reported_until_it_recovers(self, stack):
         self.start_store()
