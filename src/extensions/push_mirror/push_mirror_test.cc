@@ -293,6 +293,19 @@ TEST(PushMirrorSchedule, AFailedJobWaitsLongerEachTimeUnlessItsItemChanges) {
   EXPECT_EQ(schedule.start({2 * first_job_retry}), job_for(1));
 }
 
+TEST(PushMirrorSchedule, ARetryIsNotSatisfiedByAnAttemptThatBeganBeforeIt) {
+  Schedule schedule(1);
+  schedule.add(job_for(1), true);
+  EXPECT_EQ(schedule.start({}), job_for(1));
+  schedule.retry(job_for(1));
+  schedule.finish(job_for(1), false, {});
+  EXPECT_TRUE(schedule.is_retrying());
+  EXPECT_EQ(schedule.start({}), job_for(1));
+  EXPECT_TRUE(schedule.is_retrying());
+  schedule.finish(job_for(1), false, {});
+  EXPECT_FALSE(schedule.is_retrying());
+}
+
 // A backlog without a worker, so all items stay pending. It has space for two of them.
 class PushMirrorBacklog : public ::testing::Test, public catalog::testing::Fixture, public io::HttpClient {
  protected:

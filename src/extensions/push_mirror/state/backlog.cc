@@ -31,6 +31,10 @@ std::size_t hash_of(const ItemId& id) {
   return std::hash<std::string>{}(oci::to_string(id.reference));
 }
 
+bool is_problem(State state) {
+  return state == State::failed || state == State::conflict;
+}
+
 // Adds a tag, and the attachments that may have become selected with it.
 Result<void> add_changed_tag(catalog::Snapshot& view, ItemReader& reader, const ItemId& id, std::set<ItemId>& items) {
   items.insert(id);
@@ -290,9 +294,8 @@ bool Backlog::update(const Item& item) {
     const Entry& old = found->second;
     // A tag that is pushed again and again has been waiting since the first of these pushes.
     if (old.last_synced == entry.last_synced) entry.since_ms = std::min(entry.since_ms, old.since_ms);
-    const bool is_outcome = entry.state == State::failed || entry.state == State::conflict;
-    needs_work =
-        old.pushed != entry.pushed || old.manifests != entry.manifests || (old.state != entry.state && !is_outcome);
+    needs_work = old.pushed != entry.pushed || old.manifests != entry.manifests ||
+                 (old.state != entry.state && !is_problem(entry.state));
   }
   entries_[item.id] = entry;
   return needs_work;
@@ -388,6 +391,15 @@ std::vector<ItemId> Backlog::find(const std::function<bool(const ItemId&, const 
     if (wanted(entry->first, entry->second)) ids.push_back(entry->first);
   }
   return ids;
+}
+
+std::vector<std::pair<ItemId, Backlog::Entry>> Backlog::problems() const {
+  std::vector<std::pair<ItemId, Entry>> found;
+  const MutexLock lock(mutex_);
+  for (const auto& [id, entry] : entries_) {
+    if (is_problem(entry.state)) found.emplace_back(id, entry);
+  }
+  return found;
 }
 
 }  // namespace hansa::push_mirror

@@ -11,6 +11,7 @@
 #include <map>
 #include <set>
 #include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include "catalog/jobs/feed_consumer.h"
@@ -67,6 +68,8 @@ class Backlog {
                            std::size_t limit = SIZE_MAX) const;
   // Like find(), but reads only the entries of one repository.
   std::vector<ItemId> find_in(const oci::RepositoryName& repository, bool (*wanted)(const Entry&)) const;
+  // Returns the entries that have failed or have a conflict.
+  std::vector<std::pair<ItemId, Entry>> problems() const;
 
  private:
   struct Changes;

@@ -44,6 +44,11 @@ void Schedule::retry_all() {
   queues_.back().merge(queues_.front());
 }
 
+void Schedule::retry(const Job& job, catalog::PushOrder pushed) {
+  add(job, false, pushed);
+  queued_retries_.insert(job);
+}
+
 std::optional<Job> Schedule::start(io::MonotonicTime now) {
   end_delays(now);
   const auto recent = std::ranges::count_if(starts_, [now](io::MonotonicTime at) { return now - at < slow_job_time; });
@@ -59,6 +64,7 @@ std::optional<Job> Schedule::start(io::MonotonicTime now) {
     Entry& entry = found->second;
     entry = {.phase = Phase::running, .failures = entry.failures, .time = now, .pushed = entry.pushed};
     if (&queue == &queues_.back()) running_backlog_.insert(job);
+    if (queued_retries_.erase(job) != 0) running_retries_.insert(job);
     starts_.insert(now);
     return job;
   }
@@ -69,6 +75,7 @@ void Schedule::finish(const Job& job, bool complete, io::MonotonicTime now) {
   const Entry entry = entries_.extract(job).mapped();
   starts_.erase(starts_.find(entry.time));
   running_backlog_.erase(job);
+  running_retries_.erase(job);
   if (entry.again) return add(job, true, entry.pushed);
   if (complete) return;
   const io::MonotonicTime due = now + io::doubled(first_job_retry, entry.failures, max_job_retry);

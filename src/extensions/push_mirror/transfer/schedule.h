@@ -44,6 +44,9 @@ class Schedule {
   void finish(const Job& job, bool complete, io::MonotonicTime now);
   // Ends all delays. The fresh jobs join the backlog, since they must not pass what failed in the same outage.
   void retry_all();
+  // Makes the job due like add(). is_retrying() is then true until an attempt that starts after this call has finished.
+  void retry(const Job& job, catalog::PushOrder pushed = {});
+  bool is_retrying() const { return !queued_retries_.empty() || !running_retries_.empty(); }
 
  private:
   enum class Phase : std::uint8_t { queued, running, delayed };
@@ -63,6 +66,8 @@ class Schedule {
   std::size_t turn_ = 0;
   std::set<std::pair<io::MonotonicTime, Job>> delayed_;
   std::set<Job> running_backlog_;
+  std::set<Job> queued_retries_;
+  std::set<Job> running_retries_;
   std::multiset<io::MonotonicTime> starts_;  // Of the running jobs.
 };
 

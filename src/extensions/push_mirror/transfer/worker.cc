@@ -34,6 +34,10 @@ bool is_removal(const Backlog::Entry& entry) {
   return entry.pushed == 0 && entry.state != State::held && entry.state > State::kept;
 }
 
+Job job_of(const ItemId& id, const Backlog::Entry& entry) {
+  return {id.repository, is_removal(entry) ? std::nullopt : std::optional(id.reference)};
+}
+
 bool needs_another_attempt(State state) {
   return state == State::pending || state == State::deleting || state == State::failed || state == State::conflict ||
          state == State::obsolete;
@@ -79,6 +83,7 @@ class WorkerTerm {
     };
     repeat(&WorkerTerm::update_rule_record, "failed to update the record of a push mirror");
     repeat(&WorkerTerm::record_expiries, "failed to record what retention leaves at a push mirror");
+    repeat(&WorkerTerm::retry_if_requested, "failed to retry the items of a push mirror");
     repeat(&WorkerTerm::check_if_due, "failed to check a push mirror");
   }
 
@@ -92,8 +97,7 @@ class WorkerTerm {
     has_new_deletes_ = has_new_deletes_ || entry.state == State::held;
     has_expiries_ = has_expiries_ || entry.state == State::expired;
     if (entry.state == State::skipped || entry.state == State::expired) return;
-    schedule_.add({id.repository, is_removal(entry) ? std::nullopt : std::optional(id.reference)}, is_fresh,
-                  entry.order);
+    schedule_.add(job_of(id, entry), is_fresh, entry.order);
     wakeup_.notify();
   }
 
@@ -137,7 +141,7 @@ class WorkerTerm {
   io::Task<Result<void>> await_turn(ItemId id) {
     const Job job{id.repository, id.reference};
     io::Condition::Ready is_next = [&] { return rule_.target->keeps_push_times() || !schedule_.would_overtake(job); };
-    HANSA_CO_RETURN_IF_ERROR(co_await job_ended_.wait(std::move(is_next), max_wait_for_turn));
+    HANSA_CO_RETURN_IF_ERROR(co_await progress_.wait(std::move(is_next), max_wait_for_turn));
     co_return {};
   }
 
@@ -155,16 +159,17 @@ class WorkerTerm {
       complete = complete && state && !needs_another_attempt(*state);
     }
     schedule_.finish(job, complete, rule_.ports.clock.monotonic());
+    announce_progress();
+  }
+
+  void announce_progress() {
     wakeup_.notify();
     const MutexLock lock(mutex_);
-    job_ended_.notify();
+    progress_.notify();
   }
 
   io::Task<Result<void>> update_rule_record() {
     HANSA_CO_TRY(const auto stored, read_rule_record(rule_));
-    if (std::exchange(checks_requested_, stored.record.checks_requested) != stored.record.checks_requested) {
-      schedule_.retry_all();
-    }
     if (has_probed_ && stored.record.error != outcomes_.outage()) {
       HANSA_CO_RETURN_IF_ERROR(
           co_await edit_rule(rule_, [error = outcomes_.outage()](RuleRecord& record) { record.error = error; }));
@@ -205,6 +210,19 @@ class WorkerTerm {
     co_return {};
   }
 
+  // A requested check includes another attempt at each item that has failed or has a conflict. These attempts do not
+  // wait for a comparison that is already running.
+  io::Task<Result<void>> retry_if_requested() {
+    HANSA_CO_TRY(const auto stored, read_rule_record(rule_));
+    if (stored.record.checks_requested <= std::max(stored.record.checks_done, retried_checks_)) co_return {};
+    HANSA_CO_RETURN_IF_ERROR(co_await backlog_.catch_up());
+    schedule_.retry_all();
+    for (const auto& [id, entry] : backlog_.problems()) schedule_.retry(job_of(id, entry), entry.order);
+    retried_checks_ = stored.record.checks_requested;
+    announce_progress();
+    co_return {};
+  }
+
   io::Task<Result<void>> check_if_due() {
     HANSA_CO_TRY(const auto stored, read_rule_record(rule_));
     const std::int64_t began_ms = rule_.now_ms();
@@ -219,6 +237,11 @@ class WorkerTerm {
       LossFinder losses(rule_);
       HANSA_CO_RETURN_IF_ERROR(
           co_await read_items(rule_, ids, std::bind_front(&WorkerTerm::check_page, this, std::ref(losses))));
+    }
+    if (requested > stored.record.checks_done) {
+      // The caller reads the status as soon as the check is done, and must not see the failures from before it.
+      io::Condition::Ready has_retried = [&] { return retried_checks_ >= requested && !schedule_.is_retrying(); };
+      HANSA_CO_RETURN_IF_ERROR(co_await progress_.wait(std::move(has_retried)));
     }
     HANSA_CO_RETURN_IF_ERROR(co_await edit_rule(rule_, [&](RuleRecord& record) {
       record.checked_ms = began_ms;
@@ -264,12 +287,12 @@ class WorkerTerm {
   Schedule schedule_;
   io::Wakeup wakeup_;
   Mutex mutex_;
-  io::Condition job_ended_{mutex_, "the earlier tags of a repository"};
+  io::Condition progress_{mutex_, "other jobs of a push mirror"};
   bool has_probed_ = false;
   bool has_new_deletes_ = false;
   bool has_expiries_ = false;
-  bool holds_deletes_ = false;  // These two are the values that the rule's record had at the last look.
-  std::uint64_t checks_requested_ = 0;
+  bool holds_deletes_ = false;        // The value that the rule's record had at the last look.
+  std::uint64_t retried_checks_ = 0;  // The last value of `checks_requested` for which retries were scheduled.
   io::TaskScope scope_;
 };
 

@@ -710,6 +710,20 @@ class Faults(Case):
             self.assertIsNone(value(self.west, 'app', 'v1'))
         self.command('wait', 'app:v1')
 
+    def test_a_check_ends_only_after_it_has_retried_a_failed_copy_or_delete(self):
+        self.start(deletes=True)
+        push(self.east, 'app', 'stays')
+        for method, change in [('PUT', push), ('DELETE', push_mirror_testing.delete)]:
+
+            def is_write(request, method=method):
+                return request.method == method and request.path.endswith('/v1')
+
+            with self.subTest(method), self.proxy.failing(store_proxy.only(is_write, REFUSE)):
+                change(self.east, 'app', 'v1')
+                self.assertEqual(self.check(), {'app:v1': 'failed'})
+                with self.proxy.failing(store_proxy.DelayOne(is_write, seconds=1.5)):
+                    self.command('check', 'west')
+
     def test_a_crash_between_the_write_and_its_record_is_no_conflict_and_loses_nothing(self):
         self.start()
         first = push(self.east, 'app', 'v1')
