@@ -4,6 +4,7 @@ import { button, expect, field, inspect, link, logIn, tab, test } from './fixtur
 test('an administrator turns the switch on and off, and every page shows the reason', async ({ page }) => {
   const banner = page.getByText('This registry is read-only: moving until noon');
   await logIn(page, 'root', 'root-secret', '/cluster');
+  await page.getByText(/^\d+ jobs, none failing$/).click();
   await expect(page.getByRole('rowheader', { name: 'gc-clock' })).toBeVisible();
   await inspect(page, 'jobs');
   await tab(page, 'Read-only').click();
