@@ -5,8 +5,10 @@
 
 #include "base/oci/relay.h"
 #include "catalog/testing/query_steps.h"
+#include "extensions/push_mirror/api/reports.h"
 #include "extensions/push_mirror/api/routes.h"
 #include "extensions/push_mirror/state/backlog.h"
+#include "extensions/push_mirror/state/commits.h"
 #include "extensions/push_mirror/state/decisions.h"
 #include "extensions/push_mirror/transfer/schedule.h"
 #include "registry/plane/local_disk.h"
@@ -312,7 +314,7 @@ class PushMirrorBacklog : public ::testing::Test, public catalog::testing::Fixtu
   io::Task<Result<io::HttpAnswer>> send(io::HttpExchange) override {
     co_return make_error(ErrorCode::unavailable, "the test has no network");
   }
-  void start() {
+  Rule make_rule() {
     blob::disk::DiskStoreOptions options;
     options.root = "/data";
     options.current_tick = [] { return blob::TickNumber{0}; };
@@ -321,10 +323,13 @@ class PushMirrorBacklog : public ::testing::Test, public catalog::testing::Fixtu
     RuleSettings settings{.name = "west"};
     settings.connection.urls = {"https://west.example"};
     const cloud::DriverPorts drivers{*this, disk, clock, random, log, [](const std::string&) { return std::string(); }};
-    rule_.emplace(Rule{{*store, *catalog, *plane_, clock, log, "n1", nullptr},
-                       settings,
-                       mirror::ContentRules::compile({{.prefix = "**"}}, {}).value(),
-                       upstream::remote::TargetRegistry::make(drivers, settings.connection).value()});
+    return {{*store, *catalog, *plane_, clock, log, "n1", nullptr},
+            settings,
+            mirror::ContentRules::compile({{.prefix = "**"}}, {}).value(),
+            upstream::remote::TargetRegistry::make(drivers, settings.connection).value()};
+  }
+  void start() {
+    rule_.emplace(make_rule());
     scope_.spawn("follow", backlog_.emplace(*rule_, 2U).follow());
     settle();
   }
@@ -385,6 +390,34 @@ TEST_F(PushMirrorBacklog, TheWorkerLearnsOfARepositoryOnlyWhenAllItsPagesAreRead
   EXPECT_TRUE(world.run_until([&announced] { return announced > 0; }, std::chrono::seconds(5)));
   EXPECT_EQ(announced, 201U);
   backlog_->listen(nullptr);
+}
+
+// The counts are only known to include the commits from before the call, so they may lack the results of such a check.
+TEST_F(PushMirrorBacklog, AStatusDoesNotReportACheckAsDoneThatEndedDuringTheCall) {
+  Counters counters;
+  const auto west = std::make_shared<PushMirror>(make_rule(), counters);
+  west->tasks.emplace(executor);  // Mirrors then starts neither the backlog nor a worker.
+  Mirrors mirrors;
+  sim::run(world, executor, mirrors.replace({west}));
+  const auto increment = [&](std::uint64_t RuleRecord::* counter) {
+    EXPECT_TRUE(
+        sim::run(world, executor, edit_rule(west->rule, [counter](RuleRecord& record) { ++(record.*counter); })));
+  };
+  std::vector<bool> checking;
+  const auto ask = [&]() -> io::Task<void> {
+    const Json status = (co_await report_status(mirrors)).value();
+    checking.push_back(status.at("mirrors").at(0).value("checking", false));
+  };
+
+  increment(&RuleRecord::checks_requested);
+  scope_.spawn("status", ask());
+  settle();
+  increment(&RuleRecord::checks_done);
+  west->tasks->spawn("follow", west->backlog.follow());
+  settle();
+  sim::run(world, executor, ask());
+  EXPECT_EQ(checking, (std::vector{true, false}));
+  sim::run(world, executor, mirrors.replace({}));
 }
 
 }  // namespace

@@ -54,8 +54,9 @@ answers::PushMirrorOmitted describe_omitted(std::map<Omission, std::uint64_t> co
   return {.cached = counts[Omission::cached], .filtered = counts[Omission::filtered]};
 }
 
+// `checks_done` is that of the last check whose results the backlog is known to have. The view may be further ahead.
 Result<answers::PushMirror> describe_mirror(catalog::Snapshot& view, const PushMirror& mirror,
-                                            std::string_view name_space) {
+                                            std::uint64_t checks_done, std::string_view name_space) {
   const RuleSettings& settings = mirror.rule.settings;
   const Summary summary = *mirror.backlog.summary(name_space);
   HANSA_TRY(const auto stored, read_rule_record(view, settings.name));
@@ -82,7 +83,7 @@ Result<answers::PushMirror> describe_mirror(catalog::Snapshot& view, const PushM
       .omitted = describe_omitted(summary.omitted),
       .lag_seconds = summary.lag_seconds,
       .checked_at = record.checked_ms / 1000,
-      .checking = record.checks_requested > record.checks_done,
+      .checking = record.checks_requested > checks_done,
       .problems = std::move(problems)};
 }
 
@@ -168,9 +169,11 @@ io::Task<Result<std::set<ItemId>>> items_at_either_site(const Rule& rule, const 
 io::Task<Result<Json>> report_status(const Mirrors& mirrors, std::string name_space) {
   std::vector<answers::PushMirror> all;
   for (const auto& mirror : mirrors.all()) {
+    HANSA_CO_TRY(const auto before, read_rule_record(mirror->rule));
     HANSA_CO_RETURN_IF_ERROR(co_await mirror->backlog.catch_up());
     HANSA_CO_TRY(auto one, co_await io::blocking(io::Pool::query, [&] {
-                   return mirror->rule.ports.catalog.read(describe_mirror, *mirror, name_space);
+                   return mirror->rule.ports.catalog.read(describe_mirror, *mirror, before.record.checks_done,
+                                                          name_space);
                  }));
     if (!name_space.empty()) {
       one.url = one.node = "";
