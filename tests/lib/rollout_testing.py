@@ -426,14 +426,15 @@ class Cluster(cluster_testing.TestCluster):
 
         self.wait(is_settled, WAIT_SECONDS, f'a healthy cluster with {wanted} replicas of each layer', pause=0.25)
 
-    def roll_out(self, groups, rate, spread=False, check_digests=True):
+    def roll_out(self, groups, rate, spread=False, check_digests=True, idle=0):
         """Limits the links to `rate` Mbit/s, runs the fleet and returns its Result.
 
-        Without a balancer, the workers know only the first member, unless they are `spread` over all.
+        Without a balancer, the workers know only the first member, unless they are `spread` over all but the
+        last `idle` members.
         """
         for node in self.nodes:
             self.network.limit(node.number, rate)
-        entries = self.nodes if spread else self.nodes[:1]
+        entries = self.nodes[: self.count - idle] if spread else self.nodes[:1]
         hosts = [self.balancer_host] if self.balancer_host else [node.name for node in entries]
         return measure(
             self.network,

@@ -72,7 +72,7 @@ void SpeedComparison::compare(io::Duration lag, const io::Latencies& unfinished)
     const bool heard = report.speed || report.condition;
     if (heard && report.failed_pings < failed_pings_to_forget) reports_.emplace(member.id, std::move(report));
   }
-  SpeedReport own;
+  SpeedReport own{.link_busy = link_busy_};
   for (auto& [resource, tracker] : trackers_) {
     // The probe of the link has a short deadline, and the peer may be the slow end.
     if (resource != io::Resource::link && unfinished.contains(resource))
@@ -108,7 +108,21 @@ io::Task<Result<io::Duration>> SpeedComparison::probe_link() {
   const io::Duration took = ports_.clock.monotonic() - began;
   if (!echoed || 2 * took >= kind_of(io::Resource::link).floor) echo_after_ = peer;
   if (!echoed && echoed.error().code != ErrorCode::timeout) co_return echoed.error();
-  co_return std::min(took - lags_per_request * lag, link_time_by_traffic());
+  const io::Duration by_traffic = link_time_by_traffic();
+  link_busy_ = is_link_busy(took, by_traffic);
+  const io::Duration sample = std::min(took - lags_per_request * lag, by_traffic);
+  if (sample >= kind_of(io::Resource::link).floor && peers_explain_slow_probe()) {
+    co_return make_error(ErrorCode::unavailable, "the links of most members are too busy for a probe");
+  }
+  co_return sample;
+}
+
+// A node with little traffic cannot tell a thin link of its own from the queues of its peers. If its own link is full,
+// the traffic shows the rate. A node that is already slow needs a quick probe to recover.
+bool SpeedComparison::peers_explain_slow_probe() {
+  if (tracker_of(io::Resource::link).is_slow() || ports_.heartbeats.is_link_full(ports_.members.self())) return false;
+  const auto is_busy = [](const auto& one) { return one.second.speed && one.second.speed->link_busy; };
+  return 2 * std::ranges::count_if(reports_, is_busy) > std::ssize(reports_);
 }
 
 // Returns the time in which the node has recently moved as many bytes as a probe does. A probe waits in the queue of a

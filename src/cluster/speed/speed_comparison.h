@@ -29,7 +29,7 @@ class SpeedComparison {
   explicit SpeedComparison(Ports ports) : ports_(ports) {}
 
   static void serve(PeerDispatch& dispatch);    // Registers the handler of the peer verb "echo".
-  io::Task<Result<io::Duration>> probe_link();  // Times an echo from one peer.
+  io::Task<Result<io::Duration>> probe_link();  // Times an echo from one peer. Fails if the time says nothing.
 
   // Returns how often the comparison needs a probe of `resource`, or nullopt while no peer responds.
   std::optional<io::Duration> probe_interval(io::Resource resource);
@@ -40,6 +40,7 @@ class SpeedComparison {
  private:
   SpeedTracker& tracker_of(io::Resource resource);
   io::Duration link_time_by_traffic();
+  bool peers_explain_slow_probe();
   void publish(SpeedReport own);
 
   const Ports ports_;
@@ -47,6 +48,7 @@ class SpeedComparison {
   std::map<io::NodeId, HeartbeatMonitor::Report> reports_;  // Of the peers that have responded recently.
   std::deque<io::Duration> lags_{io::Duration::zero()};     // By how much the latest rounds were late.
   io::NodeId echo_after_ = ports_.members.self();  // The probe of the link goes to the next peer after this id.
+  bool link_busy_ = false;
   // The node's traffic at the end of the previous probe of the link.
   std::uint64_t traffic_bytes_ = 0;
   io::MonotonicTime traffic_at_ = ports_.clock.monotonic();

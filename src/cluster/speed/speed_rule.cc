@@ -42,6 +42,7 @@ const ResourceKind& kind_of(io::Resource resource) {
 
 Json encode_speed(const SpeedReport& report) {
   Json out = {{"lag_ms", static_cast<std::uint64_t>(io::milliseconds_in(report.lag))}};
+  if (report.link_busy) out["link_busy"] = true;
   for (const auto& [name, field] : speed_fields) {
     for (const auto& [resource, latency] : report.*field)
       out[name][std::string(kind_of(resource).name)] = latency_ms(latency);
@@ -50,7 +51,7 @@ Json encode_speed(const SpeedReport& report) {
 }
 
 SpeedReport decode_speed(const Json& json) {
-  SpeedReport report{.lag = latency_from(json_number(json, "lag_ms"))};
+  SpeedReport report{.lag = latency_from(json_number(json, "lag_ms")), .link_busy = json_flag(json, "link_busy")};
   for (const auto& [name, field] : speed_fields) {
     for (const ResourceKind& kind : all_resource_kinds) {
       if (const auto ms = find_json_number(json_member(json, name), kind.name))
@@ -64,6 +65,10 @@ std::optional<io::Duration> upper_median(std::vector<io::Duration> values) {
   if (values.empty()) return std::nullopt;
   std::ranges::sort(values);
   return values[values.size() / 2];
+}
+
+bool is_link_busy(io::Duration probe, io::Duration by_traffic) {
+  return 2 * probe >= kind_of(io::Resource::link).floor && probe >= 2 * by_traffic;
 }
 
 void SpeedTracker::add(io::Duration sample) {

@@ -41,13 +41,18 @@ struct SpeedReport {
   // The resources in which it is slow, or soon will be, each with the latency of the other members.
   io::Latencies slow = {};
   io::Latencies suspected = {};
-  io::Duration lag{};  // The longest recent delay of its event loop.
+  io::Duration lag{};      // The longest recent delay of its event loop.
+  bool link_busy = false;  // See is_link_busy(). It describes the member's last probe.
 };
 nlohmann::json encode_speed(const SpeedReport& report);
 SpeedReport decode_speed(const nlohmann::json& json);  // Ignores unknown resources and malformed fields.
 
 // Returns the median, or the higher of the two middle values. Returns nullopt if there are no values.
 std::optional<io::Duration> upper_median(std::vector<io::Duration> values);
+
+// Returns true if a probe of the link has probably waited behind the node's own traffic. `by_traffic` is the time in
+// which the node has recently moved as many bytes as the probe. The probes of other members wait in the same queue.
+bool is_link_busy(io::Duration probe, io::Duration by_traffic);
 
 // Follows one resource of this node. Not thread-safe.
 class SpeedTracker {

@@ -54,6 +54,13 @@ TEST(SpeedRule, SlowMemberIsNotAvoidedWhileAllOthersAreSilent) {
   EXPECT_FALSE(records.begin()->second.is_avoided());
 }
 
+TEST(SpeedRule, ALinkIsBusyIfAProbeTakesMuchLongerThanItsBytesNeed) {
+  EXPECT_TRUE(is_link_busy(300ms, 10ms));
+  EXPECT_FALSE(is_link_busy(12ms, 1ms));     // A loaded link without a queue.
+  EXPECT_FALSE(is_link_busy(300ms, 500ms));  // An idle node, whose link is thin or whose peer is busy.
+  EXPECT_TRUE(decode_speed(encode_speed({.link_busy = true})).link_busy);
+}
+
 TEST(SpeedRule, UnknownAndMalformedFiguresAreIgnored) {
   const auto report = decode_speed(parse_json(R"({"ms": {"cpu": 7, "link": -1, "gpu": 3}, "slow": 1})"));
   EXPECT_EQ(report.latencies, (io::Latencies{{io::Resource::cpu, 7ms}}));

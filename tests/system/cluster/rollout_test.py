@@ -64,6 +64,29 @@ class OneImageWithTwoReplicas(RolloutCase):
 
 
 @pytest.mark.release_only
+class IdleMember(RolloutCase):
+    """The probes of a member without clients wait in the queues of the other members' links."""
+
+    MEMBERS, RATE = 3, 100
+
+    def check(self, stack, workers, layer_size):
+        images = fleet.images(layers=[layer_size])
+        cluster = rollout_testing.Cluster(stack, self.directory, self.MEMBERS, {'cluster': {'route': 'proxy'}})
+        cluster.push(images)
+        result = cluster.roll_out([fleet.Group(workers, images)], self.RATE, spread=True, idle=1)
+        self.assertFalse(result.errors, cluster.log())
+        self.assertEqual([verdict for verdict in result.slow if verdict.endswith(': link')], [], result.reasons)
+
+    @isolation.isolated
+    def test_it_is_not_slow_while_many_downloads_fill_the_other_links(self, stack):
+        self.check(stack, workers=60, layer_size=6_000_000)
+
+    @isolation.isolated
+    def test_it_is_not_slow_while_a_few_downloads_fill_the_other_links(self, stack):
+        self.check(stack, workers=12, layer_size=30_000_000)
+
+
+@pytest.mark.release_only
 class ManyImagesCase(RolloutCase):
     """With two replicas and no redirects, the members must fetch many layers from each other over their full links."""
 
