@@ -218,9 +218,15 @@ io::Task<void> ClusterClients::push_image(Client& client) {
 }
 
 // Adds a second tag to a tagged manifest, which may be deleted concurrently.
+io::Task<std::optional<oci::Digest>> ClusterClients::read_any_tag(Client& client,
+                                                                  const oci::RepositoryName& repository) {
+  const std::size_t member = draw_member(client);
+  return read_tag(client, member, repository, draw_tag(client));
+}
+
 io::Task<void> ClusterClients::retag(Client& client) {
   const auto repository = draw_repository(client);
-  const auto shown = co_await read_tag(client, draw_member(client), repository, draw_tag(client));
+  const auto shown = co_await read_any_tag(client, repository);
   if (!shown || !images_.contains(*shown)) co_return;
   co_await put_tag(client, repository, draw_tag(client), images_.at(*shown));
 }
@@ -331,7 +337,7 @@ io::Task<void> ClusterClients::delete_tag(Client& client) {
 
 io::Task<void> ClusterClients::delete_manifest(Client& client) {
   const auto repository = draw_repository(client);
-  const auto shown = co_await read_tag(client, draw_member(client), repository, draw_tag(client));
+  const auto shown = co_await read_any_tag(client, repository);
   if (shown) co_await erase(client, repository, *shown);
 }
 

@@ -124,6 +124,7 @@ class ClusterClients {
   io::Task<void> check_leases_resume(Client& client);
 
   // Reads the tag and records the result in the histories. Returns the digest if the response was current.
+  io::Task<std::optional<oci::Digest>> read_any_tag(Client& client, const oci::RepositoryName& repository);
   io::Task<std::optional<oci::Digest>> read_tag(Client& client, std::size_t member, oci::RepositoryName repository,
                                                 std::string tag);
   io::Task<bool> read_manifest(Client& client, std::size_t member, oci::RepositoryName repository, oci::Digest digest);

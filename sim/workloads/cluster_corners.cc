@@ -60,7 +60,7 @@ io::Task<void> ClusterClients::push_index(Client& client) {
 io::Task<void> ClusterClients::race_conditional_puts(Client& client) {
   const auto repository = draw_repository(client);
   const std::string tag = draw_tag(client);
-  const auto source = co_await read_tag(client, draw_member(client), repository, draw_tag(client));
+  const auto source = co_await read_any_tag(client, repository);
   if (!source || !images_.contains(*source)) co_return;
   const auto shown = co_await read_tag(client, draw_member(client), repository, tag);
   const std::string expected = shown ? shown->text() : std::string();

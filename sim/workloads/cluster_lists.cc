@@ -8,7 +8,7 @@ namespace hansa::sim {
 // Attaches an artifact to an image that was just pulled, as a signing tool does. The subject may be deleted meanwhile.
 io::Task<void> ClusterClients::attach(Client& client) {
   const auto repository = draw_repository(client);
-  const auto subject = co_await read_tag(client, draw_member(client), repository, draw_tag(client));
+  const auto subject = co_await read_any_tag(client, repository);
   if (!subject || !images_.contains(*subject)) co_return;
   const Image attachment = draw_attachment(client.random, images_.at(*subject));
   images_.emplace(attachment.digest, attachment);

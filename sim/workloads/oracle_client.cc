@@ -334,26 +334,39 @@ registry::Page OracleClient::draw_page(std::string after) {
 
 io::Task<void> OracleClient::any_request() {
   switch (random_.below(16)) {
-    case 0: return push_blob(draw_repository(), draw_blob().second);
+    case 0: {
+      const auto repository = draw_repository();
+      return push_blob(repository, draw_blob().second);
+    }
     case 1:
     case 2: return push_image();
-    case 3: return head_blob(draw_repository(), draw_blob().first);
+    case 3: {
+      const auto repository = draw_repository();
+      return head_blob(repository, draw_blob().first);
+    }
     case 4: return delete_blob();
     case 5: return mount();
     case 6:
     case 7:
     case 8: return put();
     case 9:
-    case 10: return get(draw_repository(), draw_reference());
+    case 10: {
+      const auto repository = draw_repository();
+      return get(repository, draw_reference());
+    }
     case 11:
     case 12: return remove();
-    case 13: return list_tags(draw_repository(), draw_page("t" + std::to_string(random_.below(oracle_tag_count))));
+    case 13: {
+      const auto repository = draw_repository();
+      return list_tags(repository, draw_page("t" + std::to_string(random_.below(oracle_tag_count))));
+    }
     case 14: return list_repositories(draw_page(draw_repository().text()));
     default: {
       std::vector<std::string> types;
       if (random_.one_in(2)) types.emplace_back(random_.one_in(2) ? signature_type : other_type);
-      return list_referrers(draw_repository(), draw_known().digest, std::move(types),
-                            draw_page(draw_known().digest.text()));
+      const auto repository = draw_repository();
+      const oci::Digest subject = draw_known().digest;
+      return list_referrers(repository, subject, std::move(types), draw_page(draw_known().digest.text()));
     }
   }
 }

@@ -178,7 +178,8 @@ void ScaleRun::run_load(io::Duration duration) {
   io::TaskScope requests(clients_);
   for (std::int64_t n = 0; n < duration / step; ++n) {
     if (n % (scale_pulls_per_second / scale_pushes_per_second) == 0) {
-      requests.spawn("push", push(random_.below(options_.nodes), draw_push()));
+      const auto node = random_.below(options_.nodes);
+      requests.spawn("push", push(node, draw_push()));
     }
     if (!pushed_.empty()) {
       const Pushed& wanted = pushed_[random_.below(pushed_.size())];

@@ -32,7 +32,8 @@ class Push {
     if (config_done_) EXPECT_EQ(fixture.pull_blob(app, digest(config)), config);
     if (manifest_done_ || fixture.pull(app, "v1") != nothing)
       expect_whole(fixture, "v1", image(config, {layer_}), {layer_});
-    EXPECT_EQ(fixture.push_image(app, "v1", {layer_}), fixture.pull(app, "v1"));
+    const std::string pushed = fixture.push_image(app, "v1", {layer_});
+    EXPECT_EQ(fixture.pull(app, "v1"), pushed);
   }
 
  private:
