@@ -64,17 +64,17 @@ bool asks_for_other_version(std::string_view text) {
   return std::ranges::count(line, ' ') == 2 && line.substr(space + 1).starts_with("HTTP/") && line.size() == space + 9;
 }
 
-Verdict check_grammar(const beast::error_code& error, std::string_view text) {
+Verdict check_grammar(const beast::error_code& code, std::string_view text) {
   using beast::http::error;
-  if (error == error::bad_version && asks_for_other_version(text))
+  if (code == error::bad_version && asks_for_other_version(text))
     return refuse(505, "this server supports only HTTP/1.1 and HTTP/1.0");
-  if (error == error::bad_content_length || error == error::multiple_content_length) {
+  if (code == error::bad_content_length || code == error::multiple_content_length) {
     return refuse(400, "the Content-Length header field is malformed or repeated");
   }
-  if (error == error::bad_transfer_encoding) {
+  if (code == error::bad_transfer_encoding) {
     return refuse(400, "Transfer-Encoding is repeated or combined with Content-Length");
   }
-  return refuse(400, "the request header is malformed (" + error.message() + ")");
+  return refuse(400, "the request header is malformed (" + code.message() + ")");
 }
 
 bool is_authority(std::string_view host) {
