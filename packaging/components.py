@@ -13,6 +13,8 @@ from tree import Tree
 # The compiler puts these into the binary, so its list of libraries does not show them.
 COMPILED_IN = ('libcli11-dev', 'libprotozero-dev', 'nlohmann-json3-dev', 'tao-pegtl-dev', 'golang-etcd-server-dev')
 BOOST_HEADER = '/usr/include/boost/version.hpp'  # The name of its package differs between releases.
+# The loader may otherwise prefer a library from outside Debian, such as the libstdc++ of a newer compiler.
+DEBIAN_LIBRARIES = f'/usr/lib/{os.uname().machine}-linux-gnu'
 DATA_PACKAGES = ('ca-certificates', 'tzdata')
 # A header of 32 bytes, the length of the version of Go, and that version. The list of modules follows.
 GO_BUILD_INFO = rb'\xff Go buildinf:.{19}go(1\.[0-9.]*[0-9])'
@@ -91,7 +93,7 @@ class Libraries:
         for program in programs:
             if 'INTERP' not in run('readelf', '--program-headers', program):
                 continue  # It is linked statically, as Go does without a C compiler, and ldd would fail.
-            for line in run('ldd', program, env={'LD_LIBRARY_PATH': '', 'LD_PRELOAD': ''}).splitlines():
+            for line in run('ldd', program, env={'LD_LIBRARY_PATH': DEBIAN_LIBRARIES, 'LD_PRELOAD': ''}).splitlines():
                 if 'not found' in line:
                     raise PackagingError(f'{program} needs {line.split()[0]}, which is not installed')
                 if match := re.match(r'\s*(\S+ => )?(/\S+)', line):
