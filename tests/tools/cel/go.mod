@@ -1,8 +1,8 @@
 module hansa/cel
 
-go 1.26.0
+go 1.27
 
-require github.com/google/cel-go v0.31.0
+require cel.dev/cel-go v0.33.5
 
 require (
 	cel.dev/expr v0.25.2 // indirect

@@ -9,8 +9,8 @@ import (
 	"log"
 	"os"
 
-	"github.com/google/cel-go/cel"
-	"github.com/google/cel-go/ext"
+	"cel.dev/cel-go/cel"
+	"cel.dev/cel-go/ext"
 )
 
 func outcome(env *cel.Env, source string, claims map[string]any) string {
