@@ -1,10 +1,10 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/base/version.h)
 file(STRINGS src/base/version.h version REGEX "program_version = ")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" version "${version}")
 if(NOT CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
-  find_program(CMAKE_CXX_COMPILER NAMES clang++-19 clang++ REQUIRED)
-  find_program(CMAKE_C_COMPILER NAMES clang-19 clang REQUIRED)
+  find_program(CMAKE_CXX_COMPILER NAMES clang++-22 clang++ REQUIRED)
+  find_program(CMAKE_C_COMPILER NAMES clang-22 clang REQUIRED)
 endif()
 set(CMAKE_BUILD_TYPE Release CACHE STRING "the kind of build")
 project(hansa VERSION ${version} LANGUAGES C CXX)
@@ -15,9 +15,9 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # Hansa has no C++ modules, and the scan needs another package.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  message(FATAL_ERROR "Hansa is built with clang 19 (g++ 12 destroys temporaries in co_await expressions twice). "
-                      "Use ./dev build, or set CXX=clang++-19.")
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22)
+  message(FATAL_ERROR "Hansa needs clang 22 or later, because GCC 16 miscompiles its coroutines (ADR 141). "
+                      "Remove the build directory, and use ./dev build or set CXX=clang++-22.")
 endif()
 
 option(HANSA_TESTS "build the tests" ON)
@@ -29,6 +29,7 @@ set(HANSA_SANITIZE "" CACHE STRING "value for -fsanitize=, empty for none")
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wnon-virtual-dtor -Wimplicit-fallthrough
                     -Wthread-safety $<$<BOOL:${HANSA_WERROR}>:-Werror> -fno-omit-frame-pointer -pthread)
+add_compile_options(-Wno-c2y-extensions)  # HANSA_TRY uses __COUNTER__.
 include(CheckLinkerFlag)
 string(REGEX MATCH "^[0-9]+" clang_major ${CMAKE_CXX_COMPILER_VERSION})
 foreach(linker lld-${clang_major} lld)

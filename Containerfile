@@ -10,7 +10,8 @@ COPY tools/dev /setup/tools/dev
 RUN /setup/dev setup && git config --system --add safe.directory '*'
 # The registry's image contains etcd, which is built with Go, and trivy and cosign from conda-forge.
 COPY --from=micromamba /bin/micromamba /usr/local/bin/
-RUN bash -c '. /setup/tools/dev/pins.sh && micromamba create -qy -p /opt/go --override-channels -c conda-forge "$GO_PACKAGE"' \
+RUN bash -c '. /setup/tools/dev/pins.sh && micromamba create -qy -p /opt/go --override-channels -c conda-forge "$GO_PACKAGE" \
+  && /opt/go/bin/go env -w "GOTOOLCHAIN=$GO_TOOLCHAIN"' \
   && micromamba clean -qay && rm -r /setup
 WORKDIR /hansa
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/go/bin

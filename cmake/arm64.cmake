@@ -4,7 +4,7 @@ set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
 set(CMAKE_CXX_COMPILER_TARGET aarch64-linux-gnu)
-set(CMAKE_EXE_LINKER_FLAGS_INIT -fuse-ld=lld-19)
+set(CMAKE_EXE_LINKER_FLAGS_INIT -fuse-ld=lld-22)
 
 if(NOT IS_DIRECTORY "$ENV{HANSA_SYSROOT}")
   message(FATAL_ERROR "HANSA_SYSROOT does not name the libraries for arm64. Use ./dev package --arm64.")

@@ -9,7 +9,7 @@ foreach(name grpc++ grpc gpr protobuf absl_synchronization absl_status absl_cord
 endforeach()
 find_program(PROTOC protoc REQUIRED)
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
 
 set(etcd_out ${CMAKE_BINARY_DIR}/generated)
 set(etcd_protos "")

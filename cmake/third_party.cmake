@@ -35,7 +35,7 @@ target_link_libraries(hansa_openssl INTERFACE OpenSSL::SSL OpenSSL::Crypto)
 
 set(HANSA_THIRD_boost hansa_boost)
 set(HANSA_THIRD_openssl hansa_openssl)
-set(HANSA_THIRD_sqlite3.h SQLite::SQLite3)
+set(HANSA_THIRD_sqlite3.h SQLite3::SQLite3)
 set(HANSA_THIRD_nlohmann nlohmann_json::nlohmann_json)
 set(HANSA_THIRD_simdjson.h simdjson::simdjson)
 set(HANSA_THIRD_yaml-cpp yaml-cpp)

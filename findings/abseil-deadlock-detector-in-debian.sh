@@ -31,7 +31,7 @@ int main() {
 }
 PROGRAM
 libraries=$(echo "$work"/usr/lib/*-linux-gnu)
-clang++-19 -O2 -DNDEBUG -rdynamic -I usr/include main.cc -L "$libraries" -labsl_synchronization -o main
+clang++-22 -O2 -DNDEBUG -rdynamic -I usr/include main.cc -L "$libraries" -labsl_synchronization -o main
 result=$(LD_LIBRARY_PATH=$libraries ./main)
 echo "$result"
 [ "$result" = "by default: some; after kIgnore: none" ]

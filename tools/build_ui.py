@@ -28,7 +28,7 @@ BYTES_PER_LINE = 2000
 def run(*command):
     if not shutil.which(command[0]):
         sys.exit(
-            f'the web UI needs Node.js 18.19 or later and npm, but there is no {command[0]}; ./dev build installs them'
+            f'the web UI needs Node.js 26 or later and npm, but there is no {command[0]}; ./dev build installs them'
         )
     if subprocess.run(command, cwd=UI, check=False).returncode != 0:
         sys.exit(f'failed to build the web UI: {" ".join(command)} failed in {UI}')

@@ -94,7 +94,7 @@ def command_line(pid):
     try:
         state = pathlib.Path(f'/proc/{pid}/stat').read_text().rsplit(')', 1)[1].split()[0]
         words = pathlib.Path(f'/proc/{pid}/cmdline').read_bytes().split(b'\0')
-    except (OSError, IndexError):
+    except OSError, IndexError:
         return []
     return [] if state in 'ZX' else [word.decode(errors='replace') for word in words if word]
 
@@ -164,7 +164,7 @@ class Node:
     def id(self):
         try:
             return json.loads((self.data / 'disk.json').read_text())['node']
-        except (OSError, ValueError, KeyError):
+        except OSError, ValueError, KeyError:
             return f'node{self.number}'
 
     @property
@@ -460,7 +460,7 @@ class Cluster:
             try:
                 members = node.etcd_call('/v3/cluster/member/list', {})['members']
                 return [m for m in members if not m.get('isLearner') and m.get('name')]
-            except (OSError, ValueError, KeyError):
+            except OSError, ValueError, KeyError:
                 continue
         return []
 
@@ -640,7 +640,7 @@ def up_command(options):
         cluster.prepare(options.nodes or 3, WEB_UI)
     try:
         cluster.up()
-    except (ClusterError, store_servers.ServerError, KeyboardInterrupt, subprocess.TimeoutExpired):
+    except ClusterError, store_servers.ServerError, KeyboardInterrupt, subprocess.TimeoutExpired:
         try:
             cluster.down()
         except ClusterError as error:

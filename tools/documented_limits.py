@@ -45,5 +45,5 @@ def problems(lines, sources):
             try:
                 if stated_value(text) != (actual := constant_value(sources, [file], name)):
                     yield f'{PAGE}:{number}: says {text}, but {name} is {actual}'
-            except (KeyError, ValueError):
+            except KeyError, ValueError:
                 yield f'{PAGE}:{number}: cannot compare "{text}"; {file} must define {name} once, as a product'

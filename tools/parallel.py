@@ -10,4 +10,4 @@ def workers():
 
 def add(first, second):
     """Adds two named tuples of the same type, field by field."""
-    return type(first)(*map(operator.add, first, second))
+    return type(first)(*map(operator.add, first, second, strict=True))

@@ -121,8 +121,7 @@ EtcdFaults draw_etcd_faults(SimRandom& random) {
 }
 
 EtcdModel::EtcdModel(World& world, std::string_view name)
-    : world_(world),
-      executor_(world, name),
+    : executor_(world, name),
       random_(world.random(std::string("model of ").append(name))),
       link_(world, std::string(name)) {}
 

@@ -200,7 +200,6 @@ class EtcdModel {
   void break_stream(Stream& stream);
   void check_routes();
 
-  World& world_;
   SimExecutor executor_;
   SimRandom random_;
   SimLink link_;

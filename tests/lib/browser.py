@@ -65,7 +65,7 @@ class Browser:
         try:
             if self.session:
                 self.call('DELETE', f'/session/{self.session}')
-        except (OSError, http.client.HTTPException, AssertionError):
+        except OSError, http.client.HTTPException, AssertionError:
             pass
         self.session = None
         if self.process:

@@ -59,7 +59,7 @@ class Node:
             if response.will_close:
                 self.close()
             return response
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             self.close()
             raise
 
@@ -296,7 +296,7 @@ class TestCluster:
                 status = self.etcd_status(node)
                 if status.get('leader') == status['header']['member_id']:
                     return node
-            except (OSError, ValueError, KeyError):
+            except OSError, ValueError, KeyError:
                 continue
         return None
 
@@ -426,7 +426,7 @@ def freeze(pid):
     def is_stopped(thread):
         try:
             return (thread / 'stat').read_text().rsplit(')', 1)[1].split()[0] in 'TZX'
-        except (OSError, IndexError):
+        except OSError, IndexError:
             return True
 
     def all_stopped():

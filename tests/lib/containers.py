@@ -189,7 +189,7 @@ class Container:
             connection.request('GET', path, headers=headers)
             response = connection.getresponse()
             return response.status, response.read().decode()
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return 0, ''
         finally:
             connection.close()

@@ -5,7 +5,6 @@ under libfaketime.
 """
 
 import pathlib
-import shutil
 import subprocess
 
 LIBRARY = next(iter(sorted(pathlib.Path('/usr/lib').glob('*/faketime/libfaketimeMT.so.1'))), None)
@@ -37,7 +36,7 @@ class FakeClock:
             return {}
         timers = self.file.with_suffix('.so')
         if not timers.exists():
-            command = [shutil.which('clang-19') or 'cc', '-shared', '-fPIC', '-x', 'c', '-', '-o', timers]
+            command = ['clang-22', '-shared', '-fPIC', '-x', 'c', '-', '-o', timers]
             subprocess.run(command, input=REAL_TIMERS, text=True, check=True)
         return {
             'LD_PRELOAD': f'{timers}:{LIBRARY}',

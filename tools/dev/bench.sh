@@ -1,10 +1,9 @@
 # shellcheck shell=bash
-# Installs what a benchmark needs, and runs it. The fixtures import Python packages of the distribution, which
-# another python3 on PATH would lack.
+# Installs what a benchmark needs, and runs it.
 
 bench() {
   local at baseline program
-  need "the comparison" "${BENCH_PACKAGES[@]}" "${PYTEST_PACKAGES[@]}" && build release hansa
+  need "the comparison" "${BENCH_PACKAGES[@]}" && install_pytest && build release hansa
   export HANSA_BINARY=${HANSA_BINARY:-$ROOT/build/release/hansa}
   export PYTHONPATH=$ROOT/tests/lib:$ROOT/tools
   if [ -z "${ZOT_BIN:-}" ] && [ -x "$CLIENTS/zot" ]; then export ZOT_BIN=$CLIENTS/zot; fi
@@ -41,7 +40,7 @@ bench() {
     program=bench/${1//-/_}.py
     grep -qs __main__ "$program" || die "unknown benchmark '$1'; ./dev help bench lists them"
     shift
-    exec /usr/bin/python3 "$program" "$@"
+    exec "$TEST_PYTHON" "$program" "$@"
   fi
-  exec /usr/bin/python3 bench/bench.py "$@"
+  exec "$TEST_PYTHON" bench/bench.py "$@"
 }

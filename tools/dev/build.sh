@@ -13,8 +13,14 @@ ui_script() {
   python3 tools/build_ui.py --install && npm --prefix ui run --silent "$1"
 }
 
-configure() {
+need_build_tools() {
   need "the build" "${BUILD_PACKAGES[@]}"
+  need_cmake
+  need_python
+}
+
+configure() {
+  need_build_tools
   case $1 in asan | tsan | fuzz) need "the sanitizers" "${SANITIZER_PACKAGES[@]}" ;; arm64) need_arm64 ;; esac
   [ ! -f "build/$1/build.ninja" ] || return 0
   say "configuring $1"
@@ -75,8 +81,9 @@ thin_out_progress() {
 }
 
 setup() {
-  need "the build" "${BUILD_PACKAGES[@]}" "${CHECK_PACKAGES[@]}"
+  need_build_tools
   need_node
+  need "the checks" "${CHECK_PACKAGES[@]}"
 }
 
 build_command() {
@@ -87,13 +94,15 @@ build_command() {
 }
 
 demo() {
-  need "the demo" python3 etcd-server busybox skopeo
+  need "the demo" etcd-server busybox skopeo
+  need_python
   if [ -z "${HANSA_BINARY:-}" ]; then build quick hansa; fi
   exec python3 tools/demo.py "$@"
 }
 
 cluster() {
-  need "a cluster" python3 etcd-server
+  need "a cluster" etcd-server
+  need_python
   if [[ " $* " == *" --store"[\ =]* ]]; then install_seaweedfs >&2; fi
   if [[ " $* " == *[\ =]"dynamodb "* ]]; then install_npm_servers >&2; fi
   # Standard output is reserved for the result, which scripts read with --json.
@@ -102,12 +111,14 @@ cluster() {
 }
 
 reference() {
+  need_python
   if [ -z "${HANSA_BINARY:-}" ]; then build quick hansa; fi
   python3 packaging/reference.py
   python3 packaging/chart_schema.py
 }
 
 package() {
+  need_python
   if [[ " $* " =~ \ (-h|--help)\  ]]; then exec python3 packaging/build.py --help; fi
   need "the packages" "${BUILD_PACKAGES[@]}" "${PACKAGING_PACKAGES[@]}"
   need_node
@@ -145,13 +156,14 @@ format_files() { find src sim tests bench -name '*.h' -o -name '*.cc' 2>/dev/nul
 
 check() {
   need "the checks" "${CHECK_PACKAGES[@]}"
+  install_pytest
   local failed=0 formatting lint
-  format_files | xargs -r clang-format-19 --dry-run -Werror &
+  format_files | xargs -r clang-format-22 --dry-run -Werror &
   formatting=$!
   python3 tools/lint.py &
   lint=$!
   python3 tools/check_modules.py || failed=1
-  /usr/bin/python3 tools/check_answers.py || failed=1  # Another python3 on PATH may lack python3-yaml.
+  "$TEST_PYTHON" tools/check_answers.py || failed=1
   run_ruff format --quiet --diff || failed=1
   run_ruff check --quiet || failed=1
   ui_script check || failed=1
@@ -162,7 +174,7 @@ check() {
 
 # Runs clang-tidy on the sources that differ from a commit. A header is checked through the source file of the same name.
 tidy() { # commit
-  need "clang-tidy" clang-tidy-19
+  need "clang-tidy" clang-tidy-22
   build dev hansa_{hot,warm,cold}_headers hansa_etcd_proto
   local file files=()
   for file in $({ git diff --name-only "${1:-HEAD}" -- src sim; git ls-files --others --exclude-standard src sim; } \
@@ -170,12 +182,13 @@ tidy() { # commit
     if [ -f "$file" ]; then files+=("$file"); fi
   done
   say "running clang-tidy on ${#files[@]} files"
-  printf '%s\n' "${files[@]}" | xargs -r -n 1 -P "$JOBS" clang-tidy-19 -p build/dev --quiet
+  printf '%s\n' "${files[@]}" | xargs -r -n 1 -P "$JOBS" clang-tidy-22 -p build/dev --quiet
 }
 
 format() {
   need "formatting" "${CHECK_PACKAGES[@]}"
-  format_files | xargs -r clang-format-19 -i
+  install_pytest
+  format_files | xargs -r clang-format-22 -i
   run_ruff check --quiet --select I --fix
   run_ruff format --quiet
   ui_script format

@@ -1,15 +1,10 @@
 # shellcheck shell=bash
 # Installs the test tools of pins.sh into $CLIENTS.
 
-go_is_new_enough() {
-  command -v go >/dev/null || return 1
-  local have
-  have=$(go env GOVERSION 2>/dev/null | sed 's/^go//')
-  [ "$(printf '%s\n%s\n' "$GO_MINIMUM" "$have" | sort -V | head -n 1)" = "$GO_MINIMUM" ]
-}
+go_is_new_enough() { has_version "$GO_MINIMUM" go env GOVERSION; }
 
 need_go() { # what needs it
-  go_is_new_enough || die "$1 need Go >= $GO_MINIMUM on PATH (Debian 12's is too old); found: $(go version 2>/dev/null || echo none)"
+  go_is_new_enough || die "$1 need Go >= $GO_MINIMUM on PATH (Debian's is too old); found: $(go version 2>/dev/null || echo none)"
 }
 
 # Runs "go build" or "go install". All programs use the same options, so that they share compiled packages. Without
@@ -89,12 +84,12 @@ etcd_releases() {
 
 zot() {
   need_go "zot and the comparison with it"
-  GOTOOLCHAIN=$ZOT_TOOLCHAIN module_program zot "$ZOT_MODULE/cmd/zot" "$ZOT_MODULE" "$ZOT_VERSION"
+  module_program zot "$ZOT_MODULE/cmd/zot" "$ZOT_MODULE" "$ZOT_VERSION"
   # Mirroring is an extension, which the minimal build of the benchmarks lacks.
-  GOTOOLCHAIN=$ZOT_TOOLCHAIN module_program zot-sync "$ZOT_MODULE/cmd/zot" "$ZOT_MODULE" "$ZOT_VERSION" sync
-  GOTOOLCHAIN=$ZOT_TOOLCHAIN module_program zot-search "$ZOT_MODULE/cmd/zot" "$ZOT_MODULE" "$ZOT_VERSION" search,mgmt,userprefs
-  GOTOOLCHAIN=$ZOT_TOOLCHAIN module_program zli "$ZOT_MODULE/cmd/zli" "$ZOT_MODULE" "$ZOT_VERSION" search
-  GOTOOLCHAIN=$ZOT_TOOLCHAIN module_program zb "$ZOT_MODULE/cmd/zb" "$ZOT_MODULE" "$ZOT_VERSION"
+  module_program zot-sync "$ZOT_MODULE/cmd/zot" "$ZOT_MODULE" "$ZOT_VERSION" sync
+  module_program zot-search "$ZOT_MODULE/cmd/zot" "$ZOT_MODULE" "$ZOT_VERSION" search,mgmt,userprefs
+  module_program zli "$ZOT_MODULE/cmd/zli" "$ZOT_MODULE" "$ZOT_VERSION" search
+  module_program zb "$ZOT_MODULE/cmd/zb" "$ZOT_MODULE" "$ZOT_VERSION"
 }
 
 distribution() {
@@ -157,7 +152,8 @@ install_keycloak() {
 }
 
 install_basic_test_tools() {
-  need "the tests" "${PYTEST_PACKAGES[@]}" "${BASIC_TEST_PACKAGES[@]}"
+  need "the tests" "${BASIC_TEST_PACKAGES[@]}"
+  install_pytest
   need_node
   install_npm_servers
   install_npm_packages openid-provider oidc-provider
@@ -249,38 +245,29 @@ install_builders() {
   rm -rf "$work"
 }
 
-# Runs the pinned ruff, which Debian 12 lacks. Other versions format differently.
-run_ruff() {
-  local directory=$CLIENTS/ruff-$RUFF_VERSION
-  if [ ! -x "$directory/bin/ruff" ]; then
-    say "installing ruff $RUFF_VERSION"
-    /usr/bin/python3 -m venv --clear "$directory" && "$directory/bin/pip" install --quiet "ruff==$RUFF_VERSION" \
-      || die "pip could not install ruff $RUFF_VERSION"
-  fi
-  "$directory/bin/ruff" "$@"
+# Creates the virtual environment $CLIENTS/NAME with the packages of a requirements file.
+python_environment() { # name, file
+  local directory=$CLIENTS/$1 version
+  need_python
+  version=$(python3 --version && sha256sum <"$2")
+  if [ -x "$directory/bin/python3" ] && [ "$(cat "$directory.version" 2>/dev/null)" = "$version" ]; then return; fi
+  say "installing the packages of $2"
+  rm -f "$directory.version"
+  python3 -m venv --clear "$directory" && "$directory/bin/pip" install --quiet -r "$2" \
+    || die "pip could not install the packages of $2"
+  echo "$version" >"$directory.version"
 }
 
-install_schemathesis() {
-  local directory=$CLIENTS/schemathesis requirements=tests/tools/schemathesis/requirements.txt
-  if cmp -s $requirements "$directory.version" && [ -d "$directory" ]; then return; fi
-  need "schemathesis" python3-venv
-  say "installing schemathesis"
-  if /usr/bin/python3 -m venv --clear "$directory" && "$directory/bin/pip" install --quiet -r $requirements; then
-    cp $requirements "$directory.version"
-  else
-    say "pip could not install schemathesis: its test will be skipped and counted"
-  fi
-}
+TEST_PYTHON=$CLIENTS/pytest/bin/python3
+install_pytest() { python_environment pytest tests/tools/pytest/requirements.txt; }
+
+run_ruff() { "$TEST_PYTHON" -m ruff "$@"; }
+
+install_schemathesis() { python_environment schemathesis tests/tools/schemathesis/requirements.txt; }
 
 # Installs the generator of the documentation site, and the script that draws its diagrams.
 install_docs_tools() {
-  local directory=$CLIENTS/zensical requirements=tests/tools/docs/requirements.txt
   install_npm_packages docs Mermaid
   [ -d "$CLIENTS/docs" ] || die "the documentation site needs Mermaid"
-  if cmp -s $requirements "$directory.version" && [ -d "$directory" ]; then return; fi
-  need "the documentation site" python3 python3-venv
-  say "installing Zensical"
-  /usr/bin/python3 -m venv --clear "$directory" && "$directory/bin/pip" install --quiet -r $requirements \
-    || die "pip could not install Zensical"
-  cp $requirements "$directory.version"
+  python_environment zensical tests/tools/docs/requirements.txt
 }

@@ -1,16 +1,14 @@
 # shellcheck shell=bash
 # The packages of the distribution, and their installation. In "a|b", the first one that apt offers is installed.
 
-BUILD_PACKAGES=(clang-19 lld-19 cmake ninja-build ccache pkg-config git ca-certificates
+BUILD_PACKAGES=(clang-22 lld-22 ninja-build ccache pkg-config git ca-certificates
   'libboost1.81-dev|libboost1.83-dev' 'libboost-url1.81-dev|libboost-url1.83-dev'
   libssl-dev libsqlite3-dev nlohmann-json3-dev libsimdjson-dev libyaml-cpp-dev
   libfmt-dev prometheus-cpp-dev libre2-dev libabsl-dev tzdata libcrypt-dev libcurl4-openssl-dev zlib1g-dev
-  libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev golang-etcd-server-dev python3
+  libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev golang-etcd-server-dev
   libarchive-dev libpugixml-dev libhiredis-dev libprotozero-dev libldap-dev tao-pegtl-dev libcbor-dev libnats-dev
   libzstd-dev libcli11-dev libgtest-dev libgmock-dev)
-CHECK_PACKAGES=(clang-format-19 python3 python3-venv python3-yaml)
-PYTEST_PACKAGES=(python3 python3-pytest python3-pytest-xdist python3-pytest-timeout python3-cryptography python3-jwt
-  python3-yaml python3-jsonschema)
+CHECK_PACKAGES=(clang-format-22)
 BASIC_TEST_PACKAGES=(openssl apache2-utils curl skopeo etcd-server etcd-client chromium docker-registry slapd ldap-utils
   chromium-driver chromium-headless-shell nats-server openapi-specification)
 TEST_PACKAGES=(podman buildah umoci haproxy nginx-light varnish iproute2 redis-server prometheus procps zstd jq)
@@ -28,7 +26,7 @@ command -v runc >/dev/null || KUBERNETES_NODE_PACKAGES+=(runc)
 BUILDER_PACKAGES=(iptables libdevmapper1.02.1)
 command -v runc >/dev/null || BUILDER_PACKAGES+=(runc)
 PROXY_PACKAGES=(nginx-light caddy)
-SANITIZER_PACKAGES=(libclang-rt-19-dev llvm-19)
+SANITIZER_PACKAGES=(libclang-rt-22-dev llvm-22)
 BENCH_PACKAGES=(nginx-light docker-registry wrk eatmydata openssl apache2-utils)
 # Debian starts these servers when it installs them. Each entry is package=service.
 SERVICES=(docker-registry=docker-registry etcd-server=etcd haproxy=haproxy nginx-light=nginx redis-server=redis-server
@@ -68,7 +66,7 @@ need() {
   mapfile -t missing < <(for package in "${missing[@]}"; do first_offered "$package"; done)
   say "installing for $purpose: ${missing[*]}"
   "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null \
-    || die "apt-get could not install: ${missing[*]} (Debian 12 and 13 have them in 'main')"
+    || die "apt-get could not install: ${missing[*]} (Debian 12 and 13 have them in 'main', with security updates enabled)"
   # The tests start their own servers. Those of the system would listen on all addresses, docker-registry on the port
   # of ./dev serve. A server that was installed before is left alone.
   for entry in "${SERVICES[@]}"; do
@@ -76,12 +74,4 @@ need() {
       "${root[@]}" systemctl disable --quiet --now "${entry#*=}" || say "could not stop the service ${entry#*=}"
     fi
   done
-}
-
-# Other builds of Node.js include npm and conflict with Debian's package of it, so only what is missing is installed.
-need_node() {
-  command -v node >/dev/null || need "the web UI" nodejs
-  command -v npm >/dev/null || need "the web UI" npm
-  [ "$(node -p 'parseInt(process.versions.node)')" -ge $UI_NODE_MINIMUM ] \
-    || die "the web UI needs Node.js >= $UI_NODE_MINIMUM on PATH; found $(node --version)"
 }

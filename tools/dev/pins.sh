@@ -1,9 +1,16 @@
 # shellcheck shell=bash
-# The versions of all test tools that do not come from the distribution. Those of npm packages are in the files
-# tests/tools/*/package-lock.json, and those of schemathesis and Zensical in tests/tools/*/requirements.txt.
+# The versions of all tools that do not come from the distribution. Those of npm packages are in the files
+# tests/tools/*/package-lock.json, and those of Python packages in tests/tools/*/requirements.txt.
 
-GO_MINIMUM=1.26
-GO_PACKAGE='go-nocgo=1.26.3'  # From conda-forge, for the Containerfile.
+# The toolchain: the oldest version that ./dev accepts on PATH, and the package of conda-forge that it installs otherwise.
+CMAKE_MINIMUM=4.4 CMAKE_PACKAGE='cmake=4.4.4'
+PYTHON_MINIMUM=3.15 PYTHON_PACKAGE='python=3.15.1'
+NODE_MINIMUM=26 NODE_PACKAGE='nodejs=26.10.0'
+RATTLER_PACKAGE='py-rattler==0.30.2'  # From PyPI. It installs these packages.
+
+GO_MINIMUM=1.27
+# For the Containerfile. This go command from conda-forge downloads the toolchain.
+GO_PACKAGE='go-nocgo=1.26.3' GO_TOOLCHAIN=go1.27.5
 GO_CLIENTS=(
   github.com/google/go-containerregistry/cmd/crane@v0.22.1
   oras.land/oras/cmd/oras@v1.3.6
@@ -13,10 +20,9 @@ GO_CLIENTS=(
 )
 NOTATION_MODULE=github.com/notaryproject/notation
 NOTATION_VERSION=v1.3.2
-# zot is only used for comparisons. It needs a newer Go than the clients, which the go command downloads.
+# zot is only used for comparisons.
 ZOT_MODULE=zotregistry.dev/zot/v2
 ZOT_VERSION=v2.1.23
-ZOT_TOOLCHAIN=go1.27.3
 DISTRIBUTION_MODULE=github.com/distribution/distribution/v3  # Debian's docker-registry is version 2.8.
 DISTRIBUTION_VERSION=v3.1.5
 SKOPEO_PACKAGE='skopeo=1.22.0'  # From conda-forge, for a benchmark. Debian 12's opens a connection for each request.
@@ -31,7 +37,7 @@ PYTHON_CLIENTS=(oras==0.2.43 oci-modelcar==1.3.0 modelpack-client==0.1.0 olot==1
   openapi-python-client==0.29.0)
 NODE_CLIENTS=(@sigstore/oci@0.7.2 @azure/container-registry@1.1.2)  # From npm.
 RENOVATE_PACKAGE='renovate@44.121.2'  # From npm.
-RENOVATE_NODE_PACKAGE='nodejs=24'     # From conda-forge. Debian's is too old for Renovate.
+RENOVATE_NODE_PACKAGE='nodejs=24'     # From conda-forge. Renovate requires this release.
 TRIVY_PACKAGE='trivy=0.70.0'        # From conda-forge.
 KUBERNETES_PACKAGE='kubernetes-server=1.34.3'  # From conda-forge.
 KUBECTL_PACKAGE='kubernetes-client=1.34.3'     # From conda-forge.
@@ -44,8 +50,6 @@ TRAEFIK_PACKAGE='traefik=3.7.1'       # From conda-forge.
 ACTIONLINT_PACKAGE='actionlint=1.7.12'  # From conda-forge.
 FAKE_GCS_MODULE=github.com/fsouza/fake-gcs-server@v1.56.1
 VERSITYGW_MODULE=github.com/versity/versitygw/cmd/versitygw@v1.8.0  # A second S3 server, for the tests on Kubernetes.
-RUFF_VERSION=0.17.8  # From PyPI. It formats and lints the Python files.
-UI_NODE_MINIMUM=18
 # Debian's etcd is 3.4, so the tests also run on a current version. Each entry is program=package.
 ETCD_VERSION=v3.6.9
 ETCD_PROGRAMS=(etcd=go.etcd.io/etcd/server/v3 etcdutl=go.etcd.io/etcd/etcdutl/v3)

@@ -51,7 +51,7 @@ run_ctest() {
 run_pytest() {
   local preset=$1
   shift
-  HANSA_BINARY=$ROOT/build/$preset/hansa HANSA_CLIENTS=$CLIENTS tools/sanitized /usr/bin/python3 -m pytest "$@"
+  HANSA_BINARY=$ROOT/build/$preset/hansa HANSA_CLIENTS=$CLIENTS tools/sanitized "$TEST_PYTHON" -m pytest "$@"
 }
 
 # Runs the C++ and Python tests of the basic tier, and reports the failures of both.
@@ -234,6 +234,7 @@ run_nightly_stage() { # stage, pattern
 
 mutants() {
   local programs
+  need_python
   programs=$(python3 tools/mutants.py --programs "$@")
   # shellcheck disable=SC2086  # The names are meant to be split.
   build mutants $programs
@@ -246,7 +247,8 @@ fuzz() {
 }
 
 nemesis() {
-  need "a cluster" "${PYTEST_PACKAGES[@]}" etcd-server
+  need "a cluster" etcd-server
+  install_pytest
   build release hansa
   case ${1:-} in
     --faults) nemesis_faults "$@" ;;
@@ -280,7 +282,8 @@ nemesis_faults() { # --faults N [--json FILE]
 upgrade_test() { # a commit, or a binary
   [ $# -eq 1 ] || die "usage: ./dev upgrade-test COMMIT|BINARY"
   previous_binary "$1"
-  need "the upgrade test" "${PYTEST_PACKAGES[@]}" etcd-server haproxy
+  need "the upgrade test" etcd-server haproxy
+  install_pytest
   install_seaweedfs
   build release hansa hansa_next
   HANSA_PREVIOUS_BINARY=$(realpath "$PREVIOUS") run_pytest release -s tests/system/cluster/upgrade_test.py

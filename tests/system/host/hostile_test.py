@@ -529,7 +529,7 @@ class HostileTls(hansa_testing.TestCase):
 
         try:
             self.fail(f'a weak cipher was accepted: {handshake(weak)}')
-        except (ssl.SSLError, ConnectionError):
+        except ssl.SSLError, ConnectionError:
             pass  # refused by the server, or unknown to this client
         statuses, _, closed = exchange(server, b'GET /v2/ HTTP/1.1\r\nHost: localhost\r\n\r\n')
         self.assertTrue(closed and set(statuses) <= {400}, statuses)

@@ -84,7 +84,7 @@ TEST(Retention, TheRoundedAgeOfAnotherSitesPullDoesNotDisplaceALaterPull) {
   KeepRules last = rules({});
   last.most_recently_pulled = 1;
   std::vector tags{tag("old", 9, 8), tag("there", 9, 2), tag("here", 9, 3)};
-  for (std::int64_t wall_ms = 0; Candidate & one : tags) {
+  for (std::int64_t wall_ms = 0; Candidate& one : tags) {
     one.pulled_ms = ++wall_ms;
     one.has_site_pulls = true;
   }

@@ -134,7 +134,7 @@ class Sites:
                 image, current = images[count % len(images)], nodes
                 try:
                     pull(current[count % len(current)], image)
-                except (OSError, http.client.HTTPException, AssertionError):
+                except OSError, http.client.HTTPException, AssertionError:
                     pull(nodes[-1], image)  # The newest node, as a load balancer would choose a live one.
                 if done.wait(0.3):
                     return

@@ -1,0 +1,39 @@
+# shellcheck shell=bash
+# Provides CMake, Python and Node.js, whose Debian packages are too old (ADR 141). A program on PATH is used if it
+# is new enough. Otherwise the version of pins.sh is installed from conda-forge into $TOOLCHAIN.
+
+TOOLCHAIN=${XDG_CACHE_HOME:-$HOME/.cache}/hansa/toolchain
+export PATH=$TOOLCHAIN/bin:$PATH
+
+# Succeeds if the last version number in the first line that a command prints is at least the minimum.
+has_version() { # minimum, command...
+  local found
+  found=$("${@:2}" 2>/dev/null | sed -n 1p | grep -oE '[0-9]+(\.[0-9]+)+' | tail -n 1) || return 1
+  printf '%s\n%s\n' "$1" "$found" | sort --check=quiet --version-sort
+}
+
+# Installs a package into $TOOLCHAIN/NAME. It uses rattler, conda's installer on PyPI, because Debian has no micromamba.
+install_tool() { # name, package
+  local installer=$TOOLCHAIN/installer
+  need "the installation of $2" python3-venv ca-certificates
+  say "installing $2 into $TOOLCHAIN, because PATH has no such version"
+  rm -rf "${TOOLCHAIN:?}/$1"
+  mkdir -p "$TOOLCHAIN/bin"
+  /usr/bin/python3 -m venv "$installer" && "$installer/bin/pip" install --quiet "$RATTLER_PACKAGE" \
+    && RATTLER_CACHE_DIR=$installer/cache "$installer/bin/python3" tools/dev/conda_install.py "$TOOLCHAIN/$1" "$2" \
+    || die "could not install $2 from conda-forge; check the network, or put that version on PATH"
+  rm -rf "$installer/cache"
+  hash -r
+}
+
+# Only the named programs go on PATH, because a package brings its own openssl and other commands.
+need_tool() { # minimum, package, programs...
+  local program
+  if has_version "$1" "$3" --version; then return; fi
+  install_tool "$3" "$2"
+  for program in "${@:3}"; do ln -sf "$TOOLCHAIN/$3/bin/$program" "$TOOLCHAIN/bin/"; done
+}
+
+need_cmake() { need_tool "$CMAKE_MINIMUM" "$CMAKE_PACKAGE" cmake ctest; }
+need_python() { need_tool "$PYTHON_MINIMUM" "$PYTHON_PACKAGE" python3; }
+need_node() { need_tool "$NODE_MINIMUM" "$NODE_PACKAGE" node npm npx; }
