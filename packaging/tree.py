@@ -82,4 +82,4 @@ def compressing(file, level):
 
 
 def compressed(text):
-    return gzip.compress(text.encode(), mtime=0)
+    return gzip.compress(text.encode(), 9, mtime=0)  # Debian requires level 9. Python 3.15 defaults to 6.

@@ -62,7 +62,7 @@ def asset_entry(file):
     if file.suffix not in MEDIA_TYPES:
         sys.exit(f'{file.name} has no known media type; add it to MEDIA_TYPES in {__file__}')
     content = file.read_bytes()
-    compressed = gzip.compress(content, mtime=0)  # Without a time, the build is reproducible.
+    compressed = gzip.compress(content, 9, mtime=0)  # Without a time, the build is reproducible.
     if len(compressed) > len(content) * (1 - MIN_SAVING):
         compressed = b''
     return f'Asset{{"{file.name}", "{MEDIA_TYPES[file.suffix]}",\n{literal(content)},\n{literal(compressed)}}}'
