@@ -80,6 +80,18 @@ def go_modules(program, version):
     return {Component(name, known, purl('golang', name, known)) for name, known in versions.items()}
 
 
+def packaged_file(library):
+    """Returns the file of a shared library, as its Debian package has it.
+
+    ldconfig points a link such as libstdc++.so.6 at the newest file beside it, which a newer compiler may have added.
+    """
+    if library.is_symlink() and len(versions := sorted(library.parent.glob(f'{library.name}.*'))) > 1:
+        for file in versions:
+            if run('dpkg-query', '--search', f'*/{file.parent.name}/{file.name}', check=False):
+                return file.resolve()
+    return library.resolve()
+
+
 @dataclasses.dataclass
 class Libraries:
     """The shared libraries that programs need, directly or not."""
@@ -105,7 +117,7 @@ class Libraries:
 
     def packages(self):
         # dpkg knows a library under /lib or under /usr/lib, whichever its package used.
-        paths = [str(file.resolve()).removeprefix('/usr') for file in self.files]
+        paths = [str(packaged_file(file)).removeprefix('/usr') for file in self.files]
         lines = run('dpkg-query', '--search', *paths, *(f'/usr{path}' for path in paths), check=False).splitlines()
         owners = {line.partition(': ')[2].removeprefix('/usr'): line.partition(':')[0] for line in lines}
         if unknown := set(paths) - set(owners):

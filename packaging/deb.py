@@ -47,7 +47,7 @@ def content(release, embedded):
 def library_dependencies(binary, work):
     (work / 'debian').mkdir()
     (work / 'debian/control').write_text('Source: hansa\n\nPackage: hansa\nArchitecture: any\n')
-    options, environment = [], {}
+    options, environment = [f'-l{components.DEBIAN_LIBRARIES}'], {}
     if sysroot := sysroot_of(binary):
         options = [
             f'--admindir={sysroot}/var/lib/dpkg',

@@ -34,7 +34,7 @@ def system_layer(libraries, packages):
     tree = Tree()
     for file in (libraries.loader, *libraries.files):
         path = str(file).removeprefix('/usr').lstrip('/')
-        tree.file(f'usr/{path}', file, 0o755)
+        tree.file(f'usr/{path}', components.packaged_file(file), 0o755)
         top = path.partition('/')[0]
         tree.link(top, f'usr/{top}')
     tree.link('bin', 'usr/bin')

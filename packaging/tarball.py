@@ -21,7 +21,7 @@ def build(release, output, _work, fast):
     tree.file('libexec/hansa', release.binary, 0o755)
     tree.file('lib/hansa', libraries.loader, 0o755)
     for file in libraries.files:
-        tree.file(f'lib/{file.name}', file)
+        tree.file(f'lib/{file.name}', components.packaged_file(file))
     tree.file('share/hansa/ca-certificates.crt', components.certificate_authorities())
     tree.include('share/hansa/zoneinfo', components.time_zones())
     tree.include('share/doc/hansa/third-party', components.notices(contained))
