@@ -46,7 +46,8 @@ class SigningKey:
             {name: value for name, value in part.items() if value is not None}
             for part in (claims, {'kid': self.id} | header)
         )
-        return jwt.encode(claims, self.private, algorithm or self.algorithm, header)
+        algorithm = algorithm or self.algorithm
+        return jwt.encode(claims, jwt.Key.load(self.private, algorithm), algorithm, header)
 
     def jwk(self):
         public = self.private.public_key()

@@ -10,11 +10,12 @@ PACKAGES = hansa_testing.CLIENTS / 'graphql-js'
 # Reads {introspection, source, requests} and prints both schemas in a normal form and a verdict for each request.
 JUDGE = """
 const g = require('graphql'), input = JSON.parse(require('fs').readFileSync(0, 'utf8'));
+const strict = {allowEmptySelectionSets: false};  // Version 17.2 accepts `{}` by default.
 const schema = g.buildClientSchema(input.introspection);
 const normal = each => g.printSchema(g.lexicographicSortSchema(each));
 function verdict([source, variableValues]) {
   let document;
-  try { document = g.parse(source); } catch (error) { return 'GRAPHQL_PARSE_FAILED'; }
+  try { document = g.parse(source, strict); } catch (error) { return 'GRAPHQL_PARSE_FAILED'; }
   if (g.validate(schema, document).length > 0) return 'GRAPHQL_VALIDATION_FAILED';
   // Only a request error, such as a bad variable, leaves the result without data.
   return 'data' in g.executeSync({schema, document, variableValues}) ? 'valid' : 'GRAPHQL_VALIDATION_FAILED';

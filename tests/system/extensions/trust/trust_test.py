@@ -356,7 +356,7 @@ class Keys(TestCase):
                 'store': 'ca',
                 'algorithm': 'ECDSA P-256',
                 'subject': 'CN=root,O=Example',
-                'expiresAt': f'{root.x509.not_valid_after.isoformat()}Z',
+                'expiresAt': f'{root.x509.not_valid_after_utc:%Y-%m-%dT%H:%M:%SZ}',
                 'addedBy': 'admin',
                 'addedAt': '',
                 'pem': root.pem.decode(),
