@@ -161,7 +161,7 @@ class Standby(site_testing.Sites, hansa_testing.TestCase):
             status, headers, body = handler.forward()
             offsets.append(int(handler.path.rpartition('=')[2]))
             handler.answer(status, headers, body[: 2 << 20])
-            handler.close_connection = True
+            handler.close_connection = len(body) > 2 << 20
 
         faults = [damage]
         with east.link.failing(store_proxy.only(is_blob, lambda *request: faults[-1](*request))):
