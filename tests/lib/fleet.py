@@ -62,6 +62,7 @@ class Group:
     delay: float = 0
     shared_address: bool = False
     piece_size: int = 0  # containerd's concurrent_layer_fetch_buffer; 0 means one request for each layer
+    hosts: list = None  # replaces the hosts of pull()
 
 
 def images_of(groups):
@@ -128,7 +129,7 @@ def pull(
             {
                 'name': group.name,
                 'workers': group.workers,
-                'hosts': hosts,
+                'hosts': group.hosts or hosts,
                 'images': [f'{image.repository}:{TAG}' for image in group.images],
                 'sources': [] if namespaces else sources_of(group),
                 'namespaces': namespaces,

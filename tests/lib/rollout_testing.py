@@ -426,14 +426,14 @@ class Cluster(cluster_testing.TestCluster):
 
         self.wait(is_settled, WAIT_SECONDS, f'a healthy cluster with {wanted} replicas of each layer', pause=0.25)
 
-    def roll_out(self, groups, rate, spread=False, check_digests=True, idle=0):
+    def roll_out(self, groups, rate, spread=False, check_digests=True, idle=0, idle_rate=None):
         """Limits the links to `rate` Mbit/s, runs the fleet and returns its Result.
 
         Without a balancer, the workers know only the first member, unless they are `spread` over all but the
-        last `idle` members.
+        last `idle` members. The links of those members have `idle_rate`, if it is given.
         """
         for node in self.nodes:
-            self.network.limit(node.number, rate)
+            self.network.limit(node.number, idle_rate if idle_rate and node.number > self.count - idle else rate)
         entries = self.nodes[: self.count - idle] if spread else self.nodes[:1]
         hosts = [self.balancer_host] if self.balancer_host else [node.name for node in entries]
         return measure(

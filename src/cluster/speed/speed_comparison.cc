@@ -117,10 +117,12 @@ io::Task<Result<io::Duration>> SpeedComparison::probe_link() {
   co_return sample;
 }
 
-// A node with little traffic cannot tell a thin link of its own from the queues of its peers. If its own link is full,
-// the traffic shows the rate. A node that is already slow needs a quick probe to recover.
+// A node with little traffic cannot tell a thin link of its own from the queues of its peers. If the network holds back
+// one of its downloads, the traffic shows the rate. A node that is already slow needs a quick probe to recover.
 bool SpeedComparison::peers_explain_slow_probe() {
-  if (tracker_of(io::Resource::link).is_slow() || ports_.heartbeats.is_link_full(ports_.members.self())) return false;
+  const io::Backlog own = ports_.traffic != nullptr ? ports_.traffic->backlog() : io::Backlog();
+  const bool shows_rate = own.is_link_full() || (own.running > 0 && own.held_by_network > 0);
+  if (shows_rate || tracker_of(io::Resource::link).is_slow()) return false;
   const auto is_busy = [](const auto& one) { return one.second.speed && one.second.speed->link_busy; };
   return 2 * std::ranges::count_if(reports_, is_busy) > std::ssize(reports_);
 }

@@ -87,6 +87,22 @@ class IdleMember(RolloutCase):
 
 
 @pytest.mark.release_only
+class ThinLink(RolloutCase):
+    @isolation.isolated
+    def test_a_member_with_two_clients_is_slow_although_the_other_links_are_full(self, stack):
+        large, small = fleet.Image('fleet/large', (6_000_000,)), fleet.Image('fleet/small', (7_000_000,))
+        cluster = rollout_testing.Cluster(stack, self.directory, 3, {'cluster': {'route': 'proxy'}})
+        cluster.push([large, small])
+        thin = cluster.nodes[-1]
+        groups = [fleet.Group(60, [large]), fleet.Group(2, [small], name='few', hosts=[thin.name])]
+        result = cluster.roll_out(groups, 50, spread=True, idle=1, idle_rate=5)
+        self.assertFalse(result.errors, cluster.log())
+        self.assertEqual(
+            [one for one in result.slow if one.endswith(': link')], ['n3.hansa.test: link'], result.reasons
+        )
+
+
+@pytest.mark.release_only
 class ManyImagesCase(RolloutCase):
     """With two replicas and no redirects, the members must fetch many layers from each other over their full links."""
 
