@@ -18,8 +18,8 @@ def create(config_file, site, *options, program=hansa_testing.BINARY):
     )
 
 
-def revoke(config_file, credential):
-    hansa_testing.run(hansa_testing.BINARY, 'cache', 'revoke', '--id', credential['id'], config_file)
+def revoke(config_file, credential, check=True):
+    hansa_testing.run(hansa_testing.BINARY, 'cache', 'revoke', '--id', credential['id'], config_file, check=check)
 
 
 def status(config_file):

@@ -49,6 +49,7 @@ struct Type {
 inline constexpr auto all_types = std::to_array<Type>({
     {"audit_log_unwritable"},
     {"cache_disk_failing"},
+    {"cache_node_disconnected"},
     {"cache_peer_unreachable"},
     {"cache_url_shared"},
     {"certificate_expired"},

@@ -45,6 +45,7 @@ inline constexpr auto all_jobs = std::to_array<Job>({
     {"check-owners", catalog::modes::all},
     {"follow-htpasswd", catalog::modes::all},
     {"commit-robot-uses", catalog::modes::all},
+    {"watch-cache-sites", catalog::modes::all},
     {"settle-namespaces", catalog::modes::writable},
     {"trim-history", catalog::modes::all},
     {"poll-upstream", catalog::modes::writable},

@@ -44,6 +44,23 @@ Result<catalog::Plan> plan_cache_revocation(const catalog::Planning& planning, c
   return catalog::plan_of(std::move(commit));
 }
 
+Result<catalog::Plan> plan_cache_use(const catalog::Planning& planning, const std::string& id, bool in_use) {
+  HANSA_TRY(auto stored, catalog::find_stored<CacheCredentialRecord>(planning.view, cache_key(id)));
+  if (!stored || stored->record.in_use == in_use) return catalog::Plan{};
+  stored->record.in_use = in_use;
+  return catalog::plan_replace(planning, cache_key(id), stored->mod, stored->record);
+}
+
+Result<std::vector<CacheCredentialRecord>> read_cache_credentials(catalog::Snapshot& view) {
+  // Concurrent creations can exceed the limit slightly.
+  HANSA_TRY(const auto stored, view.range(keys::cache_credential_prefix, "", 2 * max_cache_credentials));
+  std::vector<CacheCredentialRecord> records;
+  for (const auto& entry : stored) {
+    HANSA_TRY(records.emplace_back(), catalog::decode<CacheCredentialRecord>(entry.value));
+  }
+  return records;
+}
+
 }  // namespace
 
 io::Task<Result<CacheCredentials::Created>> CacheCredentials::create(std::string site, bool trusted) {
@@ -65,16 +82,11 @@ io::Task<Result<CacheCredentials::Created>> CacheCredentials::create(std::string
 }
 
 io::Task<Result<std::vector<CacheCredentialRecord>>> CacheCredentials::list() {
-  auto read = [](catalog::Snapshot& view) -> Result<std::vector<CacheCredentialRecord>> {
-    // Concurrent creations can exceed the limit slightly.
-    HANSA_TRY(const auto stored, view.range(keys::cache_credential_prefix, "", 2 * max_cache_credentials));
-    std::vector<CacheCredentialRecord> records;
-    for (const auto& entry : stored) {
-      HANSA_TRY(records.emplace_back(), catalog::decode<CacheCredentialRecord>(entry.value));
-    }
-    return records;
-  };
-  co_return co_await catalog_.read(catalog::Freshness::current, io::Pool::query, std::move(read));
+  co_return co_await catalog_.read(catalog::Freshness::current, io::Pool::query, read_cache_credentials);
+}
+
+io::Task<Result<std::vector<CacheCredentialRecord>>> CacheCredentials::list_recent() {
+  co_return co_await catalog_.read(catalog::Freshness::local, io::Pool::query, read_cache_credentials);
 }
 
 Result<bool> CacheCredentials::any() {
@@ -83,6 +95,12 @@ Result<bool> CacheCredentials::any() {
 
 io::Task<Result<void>> CacheCredentials::revoke(std::string id) {
   catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_cache_revocation(planning, id); };
+  HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
+  co_return {};
+}
+
+io::Task<Result<void>> CacheCredentials::set_in_use(std::string id, bool in_use) {
+  catalog::Planner planner = [&](const catalog::Planning& planning) { return plan_cache_use(planning, id, in_use); };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog_.submit(std::move(planner)));
   co_return {};
 }

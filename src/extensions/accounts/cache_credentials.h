@@ -33,10 +33,14 @@ class CacheCredentials {
   io::Task<Result<Created>> create(std::string site, bool trusted);
   // Returns all credentials in the order of their ids.
   io::Task<Result<std::vector<CacheCredentialRecord>>> list();
+  // Like list(), but passes no barrier, and so may miss a recent change.
+  io::Task<Result<std::vector<CacheCredentialRecord>>> list_recent();
   // Returns true if the local view has a credential.
   Result<bool> any();
   // Fails with ErrorCode::not_found.
   io::Task<Result<void>> revoke(std::string id);
+  // Sets CacheCredentialRecord::in_use. Does nothing if the credential has been revoked.
+  io::Task<Result<void>> set_in_use(std::string id, bool in_use);
 
   using Checked = io::Task<Result<std::shared_ptr<const CacheCredentialRecord>>>;
   // Returns the record of a credential that `client` presents. An acknowledged revocation holds as it does for API keys

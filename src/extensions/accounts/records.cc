@@ -105,6 +105,7 @@ void for_fields(Is<CacheCredentialRecord> auto& record, auto field) {
   field("site", record.site);
   field("trusted", record.trusted);
   field("suspended", record.suspended);
+  field.sparse("in_use", record.in_use);
   field("created", record.created_ms);
 }
 

@@ -185,6 +185,7 @@ struct CacheCredentialRecord : catalog::RecordBase {
   std::string site;
   bool trusted = false;    // The cache nodes may vouch for the addresses and certificates of their clients.
   bool suspended = false;  // Set by a restore (extensions/backup/access/grants.h).
+  bool in_use = false;     // Nodes of the site have reported, and the last of them has not announced its stop.
   std::int64_t created_ms = 0;
 };
 

@@ -9,7 +9,8 @@
 //
 // Cache nodes send each other GET blob_path with grant_header and a ChainCall in chain_header. The response has a
 // chain::Reply in the same field, and the bytes if that has a size. They test each other with GET peer_probe_path,
-// whose response has the fingerprint() of the answering node's site and URL in node_header.
+// whose response has the fingerprint() of the answering node's site and URL in node_header. The response also has
+// disconnected_header if that node's heartbeats fail.
 //
 // All functions are pure. Decoders fail with ErrorCode::invalid, and ignore fields that they do not know.
 #pragma once
@@ -41,6 +42,7 @@ inline constexpr std::string_view report_header = "Hansa-Report";
 inline constexpr std::string_view grant_header = "Hansa-Grant";
 inline constexpr std::string_view chain_header = "Hansa-Chain";
 inline constexpr std::string_view node_header = "Hansa-Cache-Node";
+inline constexpr std::string_view disconnected_header = "Hansa-Disconnected";
 inline constexpr std::string_view heartbeat_path = "/v2/_hansa/cache/heartbeat";
 inline constexpr std::string_view blob_path = "/v2/_hansa/cache/blob";
 inline constexpr std::string_view peer_probe_path = "/v2/_hansa/cache/probe";

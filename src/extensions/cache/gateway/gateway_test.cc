@@ -5,14 +5,17 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "extensions/cache/gateway/relayed_request.h"
 #include "extensions/cache/gateway/roster.h"
+#include "extensions/cache/gateway/site_monitor.h"
 
 namespace hansa::cache::gateway_test {
 namespace {
 
 using testing::ElementsAre;
+using testing::Pair;
 
 Report report_of(std::string site, std::string url) {
   return {.url = std::move(url), .version = "1", .site = std::move(site)};
@@ -41,6 +44,37 @@ TEST(Roster, IsBounded) {
   EXPECT_EQ(roster.list({}).size(), max_site_nodes);
   for (std::size_t i = 0; i < max_cache_nodes; ++i) roster.record(report_of(std::to_string(i), "a"), {});
   EXPECT_EQ(roster.list({}).size(), max_cache_nodes);
+}
+
+TEST(Roster, TellsASiteThatHasStoppedFromOneThatIsSilent) {
+  Roster roster;
+  const io::MonotonicTime start;
+  for (const char* site : {"silent", "stopped"}) {
+    Report leaving = report_of(site, "a");
+    leaving.leaving = true;
+    roster.record(report_of(site, "b"), start);
+    roster.record(leaving, start);
+  }
+  roster.record(report_of("silent", "b"), start);
+  EXPECT_THAT(roster.site_states(start),
+              ElementsAre(Pair("silent", SiteState::reporting), Pair("stopped", SiteState::reporting)));
+  EXPECT_THAT(roster.site_states(start + report_lifetime), ElementsAre(Pair("stopped", SiteState::stopped)));
+  EXPECT_TRUE(roster.site_states(start + stopped_site_lifetime).empty());
+}
+
+TEST(SiteAssessment, OnlyASiteThatWasInUseAndHasNotStoppedIsSilent) {
+  std::vector<accounts::CacheCredentialRecord> credentials;
+  for (const std::string site : {"new", "started", "running", "stopped", "cut", "restored"}) {
+    auto& credential = credentials.emplace_back();
+    credential.id = credential.site = site;
+    credential.in_use = site != "new" && site != "started";
+    credential.suspended = site == "restored";
+  }
+  const SiteAssessment found = assess_sites(
+      credentials,
+      {{"started", SiteState::reporting}, {"running", SiteState::reporting}, {"stopped", SiteState::stopped}});
+  EXPECT_THAT(found.in_use, ElementsAre(Pair("started", true), Pair("stopped", false)));
+  EXPECT_THAT(found.silent, ElementsAre("cut"));
 }
 
 TEST(RelayedRequest, BehindAProxyTheClientTakesThePlaceOfTheCacheNode) {

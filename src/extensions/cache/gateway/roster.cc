@@ -11,7 +11,7 @@ void Roster::expire(io::MonotonicTime now) {
   for (auto& [name, site] : sites_) {
     count_ -= std::erase_if(site.nodes, [now](const auto& node) { return now - node.second.seen >= report_lifetime; });
   }
-  std::erase_if(sites_, [](const auto& site) { return site.second.nodes.empty(); });
+  std::erase_if(sites_, [now](const auto& site) { return site.second.nodes.empty() && now >= site.second.kept_until; });
 }
 
 SiteView Roster::record(const Report& report, io::MonotonicTime now) {
@@ -23,6 +23,8 @@ SiteView Roster::record(const Report& report, io::MonotonicTime now) {
   if (std::ranges::none_of(site.nodes, is_recent)) site.since = now;
   const auto previous = site.nodes.find(report.url);
   const bool url_taken = previous != site.nodes.end() && previous->second.report.process_id != report.process_id;
+  site.last_report_was_leaving = report.leaving;
+  site.kept_until = now + (report.leaving ? stopped_site_lifetime : report_lifetime);
   count_ -= site.nodes.erase(report.url);
   if (!report.leaving && site.nodes.size() < max_site_nodes && count_ < max_cache_nodes) {
     site.nodes.emplace(report.url, Entry{.report = report, .seen = now});
@@ -42,6 +44,17 @@ std::vector<Report> Roster::list(io::MonotonicTime now) {
     for (const auto& [url, entry] : site.nodes) reports.push_back(entry.report);
   }
   return reports;
+}
+
+SiteStates Roster::site_states(io::MonotonicTime now) {
+  const MutexLock guard(mutex_);
+  expire(now);
+  SiteStates states;
+  for (const auto& [name, site] : sites_) {
+    states.emplace(name,
+                   site.nodes.empty() && site.last_report_was_leaving ? SiteState::stopped : SiteState::reporting);
+  }
+  return states;
 }
 
 }  // namespace hansa::cache

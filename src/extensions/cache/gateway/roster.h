@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
@@ -19,6 +20,14 @@ inline constexpr io::Duration report_lifetime = std::chrono::seconds(10);
 // sent a heartbeat by then.
 inline constexpr io::Duration roster_settle_time = 2 * heartbeat_interval;
 inline constexpr std::size_t max_cache_nodes = 4096;
+// The roster remembers for this long that a site has stopped, so that SiteMonitor can record it after an outage.
+inline constexpr io::Duration stopped_site_lifetime = std::chrono::hours(24);
+
+enum class SiteState : std::uint8_t {
+  reporting,
+  stopped,  // It has no node, and its last report came from a node that was leaving.
+};
+using SiteStates = std::map<std::string, SiteState>;  // By the name of the site. Any other site is silent.
 
 class Roster {
  public:
@@ -27,6 +36,7 @@ class Roster {
   SiteView record(const Report& report, io::MonotonicTime now);
   // Returns the reports in the order of their sites and URLs.
   std::vector<Report> list(io::MonotonicTime now);
+  SiteStates site_states(io::MonotonicTime now);
 
  private:
   struct Entry {
@@ -36,6 +46,8 @@ class Roster {
   struct Site {
     io::MonotonicTime since;
     std::map<std::string, Entry> nodes = {};  // By URL.
+    io::MonotonicTime kept_until = {};        // Even without nodes.
+    bool last_report_was_leaving = false;
   };
   void expire(io::MonotonicTime now) HANSA_REQUIRES(mutex_);
 

@@ -38,15 +38,26 @@ io::Task<Result<std::string>> SharedRoster::ask(io::NodeId member, std::string a
   co_return co_await io::read_to_end(std::move(response.body), max_roster_bytes);
 }
 
-io::Task<std::optional<std::string>> SharedRoster::ask_members(std::string arguments, bool& failed_over) {
-  if (!cluster_) co_return std::nullopt;
+std::vector<io::NodeId> SharedRoster::candidates() const {
   std::vector<io::NodeId> order;
   for (const auto members = cluster_->members.members(); const cluster::MemberState& member : members) {
     if (serves_caches(*cluster_, member)) order.push_back(member.id);
   }
   order = rendezvous::ranked(std::move(order), verb_, [](const io::NodeId& id) { return id.value(); });
   order.resize(std::min(order.size(), max_roster_attempts));
-  for (const io::NodeId& member : order) {
+  return order;
+}
+
+bool SharedRoster::has_roster() const {
+  if (!cluster_) return true;
+  const io::NodeId& self = cluster_->members.self();
+  const std::vector<io::NodeId> order = candidates();
+  return !order.empty() && order.front() == self && !cluster_->members.avoids(self);
+}
+
+io::Task<std::optional<std::string>> SharedRoster::ask_members(std::string arguments, bool& failed_over) {
+  if (!cluster_) co_return std::nullopt;
+  for (const auto order = candidates(); const io::NodeId& member : order) {
     if (member == cluster_->members.self()) break;
     auto answer = co_await io::with_deadline(roster_timeout, ask(member, arguments));
     if (answer) co_return *std::move(answer);

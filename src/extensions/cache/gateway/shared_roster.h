@@ -11,6 +11,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/io/clock.h"
 #include "base/io/peer_network.h"
@@ -29,8 +30,12 @@ class SharedRoster {
   // Returns the reports of all sites as a JSON array.
   io::Task<std::string> list_json();
   io::Task<Result<io::PeerResponse>> serve(io::PeerRequest request);
+  // Returns true if the members pass their reports to this node. Only then does own_site_states() know all sites.
+  bool has_roster() const;
+  SiteStates own_site_states() { return own_.site_states(clock_.monotonic()); }
 
  private:
+  std::vector<io::NodeId> candidates() const;  // REQUIRES: this node is a member of a cluster.
   // Returns nullopt if this node must use its own roster. Sets `failed_over` if a member did not answer.
   io::Task<std::optional<std::string>> ask_members(std::string arguments, bool& failed_over);
   io::Task<Result<std::string>> ask(io::NodeId member, std::string arguments);

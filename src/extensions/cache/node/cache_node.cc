@@ -37,9 +37,10 @@ http::Response health_response(bool good, const http::Request& request) {
   return plain_response(request.query.get("unready") == "404" ? 404 : 503, type, "not ready\n");
 }
 
-http::Response peer_probe_response(const Site& site) {
+http::Response peer_probe_response(const Site& site, bool is_disconnected) {
   http::Response response = plain_response(200, "text/plain", "");
   response.headers.add(std::string(node_header), fingerprint({site.name(), site.self().url()}));
+  if (is_disconnected) response.headers.add(std::string(disconnected_header), "true");
   return response;
 }
 
@@ -91,6 +92,7 @@ io::Task<Result<void>> CacheNode::start() {
   scope_.spawn("heartbeats", heartbeats_.keep_beating());
   scope_.spawn("probe the store nodes", heartbeats_.keep_probing());
   scope_.spawn("probe the next cache node", peer_probe_.keep_probing());
+  scope_.spawn("probe departed cache nodes", peer_probe_.keep_probing_departed());
   scope_.spawn("probe the disk", disk_probe_.keep_probing());
   scope_.spawn("keep the disk free", io::every(free_disk_interval, [this] { return disk_.free_disk(); }));
   co_return {};
@@ -106,7 +108,7 @@ io::Task<http::Response> CacheNode::handle(http::Request& request) {
   const std::string_view path = request.path();
   if (path == "/livez" || path == "/startupz") co_return health_response(true, request);
   if (path == "/readyz") co_return health_response(heartbeats_.ready(), request);
-  if (path.ends_with(peer_probe_path)) co_return peer_probe_response(site_);
+  if (path.ends_with(peer_probe_path)) co_return peer_probe_response(site_, heartbeats_.is_disconnected());
   if (!options_.metrics_path.empty() && path == options_.metrics_path) {
     co_return plain_response(200, metrics::text_format, metrics_.render());
   }

@@ -62,6 +62,11 @@ std::string Site::name() const {
   return name_;
 }
 
+std::set<std::string> Site::peers() const {
+  const MutexLock guard(mutex_);
+  return {peers_.begin(), peers_.end()};
+}
+
 std::size_t Site::size() const {
   const MutexLock guard(mutex_);
   return peers_.size() + 1;

@@ -35,6 +35,7 @@ class Site {
   void stop_probes();        // Until the next view.
   std::string name() const;  // Empty until the first view.
   std::size_t size() const;  // Includes this node.
+  std::set<std::string> peers() const;
 
  private:
   const Server self_;

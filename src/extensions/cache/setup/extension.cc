@@ -11,10 +11,12 @@
 
 #include "base/io/wait.h"
 #include "base/json.h"
+#include "catalog/jobs/runner.h"
 #include "extensions/accounts/cache_credentials.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/accounts/times.h"
 #include "extensions/cache/gateway/gateway.h"
+#include "extensions/cache/gateway/site_monitor.h"
 #include "extensions/cache/join_url.h"
 #include "extensions/cache/setup/answers.h"
 #include "extensions/cache/setup/cache_application.h"
@@ -24,6 +26,7 @@
 #include "host/bootstrap/own_address.h"
 #include "host/node/components.h"
 #include "host/server/extension.h"
+#include "host/server/main_thread.h"
 
 namespace hansa::server {
 namespace {
@@ -126,8 +129,10 @@ class CacheExtension final : public Extension {
   Result<void> reload(const config::Config& /*fresh*/, config::Config& /*running*/) override {
     return read_client_authority();
   }
+  void stop() override { close_and_wait(tasks_.executor(), tasks_); }
 
  private:
+  void watch_sites();
   void add_metrics(metrics::Registry& registry);
   // Returns Node::cluster_status(), with the cache nodes and their problems if there are credentials for any.
   // Thread-safe.
@@ -141,6 +146,8 @@ class CacheExtension final : public Extension {
   std::string client_ca_;  // The path in http.tls.cacert, or empty.
   std::function<std::string()> own_url_;
   std::function<io::Task<Result<answers::ClusterStatus>>()> inner_status_;
+  cache::SiteMonitor monitor_{accounts::of(host_.node).cache_credentials(), roster_, host_.clock, host_.log};
+  io::TaskScope tasks_{host_.loops.executor(0)};
 };
 
 // A cache node learns of the other members from any one of them.
@@ -157,7 +164,16 @@ Result<void> CacheExtension::start(const config::Config& config, Endpoints& endp
   inner_status_ = std::exchange(endpoints.status, [this] { return cluster_status(); });
   add_cache_routes(endpoints.routes, {accounts::of(node).cache_credentials(), [this] { return default_servers(); }});
   add_metrics(endpoints.metrics);
+  call_and_wait(tasks_.executor(), [this] { watch_sites(); });
   return read_client_authority();
+}
+
+void CacheExtension::watch_sites() {
+  const jobs::Schedule schedule{.job = jobs::named("watch-cache-sites"),
+                                .period = cache::heartbeat_interval,
+                                .failure = "failed to record which sites have cache nodes"};
+  const jobs::Work check = [this](jobs::Round&) { return monitor_.check(); };
+  tasks_.spawn(schedule.job.name, jobs::run(host_.node.catalog(), host_.log, schedule, check));
 }
 
 Result<void> CacheExtension::read_client_authority() {

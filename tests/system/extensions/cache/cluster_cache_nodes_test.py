@@ -53,9 +53,15 @@ class Sites:
     def setUp(self):
         super().setUp()
         self.numbers, self.site = itertools.count(), os.urandom(4).hex()
-        self.credential = cache_testing.create(self.config_file, self.site)
+        self.credential = self.create(self.site)
         self.admin = Administrator(self.stores.urls[1], cache_testing.SECONDS)
         self.addCleanup(self.admin.close)
+
+    def create(self, site, *options):
+        """Returns a credential that ends with the test, so that a site whose nodes were killed is no problem later."""
+        credential = cache_testing.create(self.config_file, site, *options)
+        self.addCleanup(cache_testing.revoke, self.config_file, credential, check=False)
+        return credential
 
     def start_node(self, credential=None):
         node = cache_testing.CacheNode(self.directory / f'cache{next(self.numbers)}', credential or self.credential)
@@ -118,7 +124,7 @@ class Sites:
         self.assertLessEqual(self.sent_by_stores(before + size) - before, 1.1 * size)
         self.assertTrue(all(node.has(file.name) for node in nodes for file in blobs))
 
-        elsewhere = self.start_node(cache_testing.create(self.config_file, 'elsewhere'))
+        elsewhere = self.start_node(self.create('elsewhere'))
         self.pull_with_crane(elsewhere, 'team/cold:v1')
         self.assertEqual(elsewhere.metric('fetched_bytes_total{source="store"}'), size)
 
@@ -153,7 +159,24 @@ class Sites:
         self.assertGreater(sum(node.metric('reads_total{result="peer"}') for node in nodes), 0)
         cache_testing.await_site(nodes)
 
-    def test_nodes_come_and_go_without_a_write_to_the_metadata(self):
+    @pytest.mark.nightly
+    def test_every_member_reports_a_site_that_falls_silent(self):
+        def await_health(expected):
+            def agree():
+                return {cache_testing.status(file)['health'] for file in self.stores.config_files} == {expected}
+
+            hansa_testing.wait_for(agree, 2 * cache_testing.SECONDS, f'all members say {expected}')
+
+        await_health('healthy')
+        self.start_node().stop(signal.SIGKILL)
+        await_health('degraded')
+        self.assertIn(f'all cache nodes of the site {self.site};', str(cache_testing.status(self.config_file)))
+        self.start_node()
+        await_health('healthy')
+
+    def test_further_nodes_come_and_go_without_a_write_to_the_metadata(self):
+        self.start_node()
+
         def writes_nothing():
             before = self.writes()
             node = self.start_node()
@@ -201,7 +224,7 @@ class Sites:
 
     def test_a_node_fails_over_to_store_nodes_that_its_join_url_does_not_name(self):
         self.admin.push_image('team/failover', 'v1')
-        node = self.start_node(cache_testing.create(self.config_file, self.site, '--url', self.stores.urls[0]))
+        node = self.start_node(self.create(self.site, '--url', self.stores.urls[0]))
         hansa_testing.wait_for(
             lambda: node.metric('store_nodes') == 3, cache_testing.SECONDS, 'the node has found all store nodes'
         )

@@ -2,9 +2,12 @@
 
 import contextlib
 import http.client
+import itertools
 import json
 import os
+import re
 import shutil
+import signal
 import socket
 import time
 import tomllib
@@ -18,6 +21,7 @@ import isolation
 import mirror_testing
 import real_clients
 import small_disks
+import store_proxy
 from cache_testing import MIB, SECONDS
 
 NAME = 'registry.example'
@@ -324,6 +328,60 @@ class Problems(Case):
             SECONDS,
             'the status names the store node',
         )
+
+
+@pytest.mark.slow
+class Disconnected(Case):
+    def test_nodes_and_sites_that_lose_the_registry_are_reported_and_stopped_ones_are_not(self):
+        self.start_store()
+        link = store_proxy.Proxy(f'http://127.0.0.1:{self.store.port}')
+        self.addCleanup(link.stop)
+        numbers, credentials = itertools.count(), {}
+
+        def start(site, url=f'http://127.0.0.1:{self.store.port}'):
+            credentials[site] = cache_testing.create(self.store.config_file, site, '--url', url)
+            return self.enterContext(
+                cache_testing.CacheNode(self.directory / f'cache{next(numbers)}', credentials[site])
+            )
+
+        def await_status(*patterns):
+            def matches():
+                found[:] = cache_testing.status(self.store.config_file)['degraded']
+                return len(found) == len(patterns) and all(re.search(one, '\n'.join(found)) for one in patterns)
+
+            found = []
+            self.assertTrue(cluster.wait_until(matches, 2 * SECONDS, 1), found)
+
+        stopped = start('stopped')
+        start('cut', link.url)
+        halves = [start('half'), start('half', link.url)]
+        restarts = [start('restart'), start('restart', link.url)]
+        removals = [start('removal') for _ in range(3)]
+        for nodes in (halves, restarts, removals):
+            cache_testing.await_site(nodes)
+        start('lost').stop(signal.SIGKILL)
+        for node, how in ((stopped, signal.SIGTERM), (removals[0], signal.SIGTERM), (removals[1], signal.SIGKILL)):
+            node.stop(how)
+        cache_testing.await_site(removals[2:])
+        restarts[1].stop()
+
+        with link.failing(store_proxy.disconnect):
+            self.store.stop()  # The registry forgets its list of cache nodes.
+            self.store.start()
+            restarts[1].expect_ready = False
+            restarts[1].start()
+            await_status(
+                f'site half reports that the cache node {halves[1].url} cannot reach the registry',
+                f'site restart reports that the cache node {restarts[1].url} cannot reach the registry',
+                r'lost contact with all cache nodes of the site cut \(2 sites have',
+            )
+            self.assertRegex(self.store.log(), 'lost contact with all cache nodes of a site","site":"lost"')
+            for server in (self.store, halves[0]):
+                metrics = server.request('GET', '/metrics')
+                self.assertEqual(cache_testing.sample(metrics, 'hansa_problem{problem="cache_node_disconnected"}'), 1)
+        await_status('lost contact with all cache nodes of the site lost;.* hansa cache revoke')
+        cache_testing.revoke(self.store.config_file, credentials['lost'])
+        self.store.await_problem(None)
 
 
 class ClientConfig(Case):
