@@ -37,7 +37,7 @@ void for_fields(Is<ChainCall> auto& call, auto field) {
   field.required("request", call.request);
 }
 
-// Lists of reports omit the fields "process", "leaving" and "known_nodes".
+// Lists of reports omit the fields "process", "disconnected", "leaving" and "known_nodes".
 void for_fields(Is<Report> auto& report, auto field) {
   field("site", report.site);
   field("url", report.url);
@@ -60,6 +60,7 @@ void for_fields(Is<SiteView> auto& view, auto field) {
   field("stores", view.stores);
   field.sparse("unchanged", view.unchanged);
   field.sparse("url_taken", view.url_taken);
+  field.sparse("disconnected", view.disconnected);
 }
 
 namespace {
@@ -84,6 +85,11 @@ bool is_plain(std::string_view text) {
     const char lower = http::lower(c);
     return http::is_digit(c) || (lower >= 'a' && lower <= 'z') || std::string_view(".:-_[]%+~").contains(c);
   });
+}
+
+bool is_node_url(const std::string& url) {
+  const auto server = parse_server(url);
+  return server && server->url() == url;
 }
 
 // The status prints these texts, and anyone with the credential of a site can send them.
@@ -176,8 +182,7 @@ std::string encode(const chain::Reply& reply) {
 Result<ChainCall> decode_chain_call(std::string_view field) {
   ChainCall call;
   if (!read_fields(from_field(field), call, Strictness::typed)) return malformed("the request of the cache node");
-  const auto server = parse_server(call.from);
-  if (!server || server->url() != call.from) return malformed("the URL of the cache node");
+  if (!is_node_url(call.from)) return malformed("the URL of the cache node");
   return call;
 }
 
@@ -190,6 +195,7 @@ Result<chain::Reply> decode_chain_reply(std::string_view field) {
 std::string encode(const Report& report) {
   Json json = json_of(report);
   json["process"] = report.process_id;
+  json["disconnected"] = report.disconnected;
   json["leaving"] = report.leaving;
   json["known_nodes"] = report.known_nodes;
   return to_field(json);
@@ -203,8 +209,11 @@ Result<Report> decode_report(std::string_view field) {
   report.process_id = json_text(json, "process").substr(0, max_short_text);
   report.leaving = json_flag(json, "leaving");
   report.known_nodes = json_text(json, "known_nodes").substr(0, max_short_text);
-  const auto server = parse_server(report.url);
-  if (!server || server->url() != report.url || report.version.size() > max_short_text || !is_plain(report.version)) {
+  for (std::string& url : json_strings(json, "disconnected")) {
+    if (report.disconnected.size() < max_named_disconnected && is_node_url(url))
+      report.disconnected.push_back(std::move(url));
+  }
+  if (!is_node_url(report.url) || report.version.size() > max_short_text || !is_plain(report.version)) {
     return malformed("the report of the cache node");
   }
   return report;

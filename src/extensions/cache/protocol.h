@@ -52,6 +52,8 @@ inline constexpr std::size_t max_site_nodes = 256;
 // A report has at most this many problems. The decoder drops further ones, and cuts longer texts.
 inline constexpr std::size_t max_reported_problems = 4;
 inline constexpr std::size_t max_reported_problem_bytes = 700;
+// A report and a view name at most this many disconnected nodes. One is enough to keep the problem reported.
+inline constexpr std::size_t max_named_disconnected = 4;
 
 // Returns how long a grant for a blob of `size` bytes lasts. A download that breaks off resumes with the same grant,
 // so each MiB adds a second.
@@ -118,6 +120,7 @@ struct Report {
   std::uint64_t unstored_size = 0;
   std::map<std::string, std::string> problems = {};  // The text of each problem (base/io/problems.h), by its name.
   std::string process_id = {};                       // Random. It distinguishes the processes that report one URL.
+  std::vector<std::string> disconnected = {};        // The URLs of nodes that run, but cannot reach the registry.
   bool leaving = false;
   std::string known_nodes = {};  // The fingerprint() of the last list of nodes that it has received.
   std::string site = {};         // The store node sets these two from the credential.
@@ -136,7 +139,8 @@ struct SiteView {
   std::vector<std::string> stores = {};  // The URLs of the live store nodes.
   // `nodes` is omitted, because it matches Report::known_nodes. A large site's lists would fill a thin link.
   bool unchanged = false;
-  bool url_taken = false;  // The previous report with this URL came from another process.
+  bool url_taken = false;                      // The previous report with this URL came from another process.
+  std::vector<std::string> disconnected = {};  // From recent reports, so that a restarted node goes on probing them.
 };
 std::string fingerprint(const std::vector<std::string>& nodes);
 std::string encode(const SiteView& view);  // Returns JSON.

@@ -58,5 +58,12 @@ TEST(Report, HasOnlyAFewKnownProblemsWithShortPrintableTexts) {
   EXPECT_EQ(shown.at("cache_disk_failing").size(), max_reported_problem_bytes);
 }
 
+TEST(Report, NamesOnlyAFewWellFormedDisconnectedNodes) {
+  Report report{.url = "http://a:80", .version = "1", .disconnected = {"not a URL"}};
+  report.disconnected.resize(2 * max_named_disconnected, "http://b:80");
+  EXPECT_EQ(decode_report(encode(report))->disconnected,
+            std::vector<std::string>(max_named_disconnected, "http://b:80"));
+}
+
 }  // namespace
 }  // namespace hansa::cache::protocol_test

@@ -62,6 +62,23 @@ TEST(Roster, TellsASiteThatHasStoppedFromOneThatIsSilent) {
   EXPECT_TRUE(roster.site_states(start + stopped_site_lifetime).empty());
 }
 
+TEST(Roster, PassesDisconnectedNodesOnAndDoesNotTakeTheirSiteForStopped) {
+  Roster roster;
+  const io::MonotonicTime start;
+  Report report = report_of("here", "a");
+  report.disconnected = {"b", "c"};
+  report.leaving = true;
+  roster.record(report, start);
+  EXPECT_THAT(roster.site_states(start), ElementsAre(Pair("here", SiteState::reporting)));
+  EXPECT_THAT(roster.record(report_of("here", "c"), start).disconnected, ElementsAre("b"));
+  for (std::size_t i = 1; i <= max_named_disconnected; ++i) {
+    report.disconnected = {std::to_string(i)};
+    roster.record(report, start + i * heartbeat_interval);
+  }
+  EXPECT_THAT(roster.record(report_of("here", "c"), start + report_lifetime).disconnected,
+              ElementsAre("1", "2", "3", "4"));
+}
+
 TEST(SiteAssessment, OnlyASiteThatWasInUseAndHasNotStoppedIsSilent) {
   std::vector<accounts::CacheCredentialRecord> credentials;
   for (const std::string site : {"new", "started", "running", "stopped", "cut", "restored"}) {

@@ -14,6 +14,18 @@ void Roster::expire(io::MonotonicTime now) {
   std::erase_if(sites_, [now](const auto& site) { return site.second.nodes.empty() && now >= site.second.kept_until; });
 }
 
+void Roster::note_disconnected(Site& site, const Report& report, io::MonotonicTime now) {
+  std::erase_if(site.disconnected, [now](const auto& node) { return now - node.second >= disconnected_node_lifetime; });
+  if (!report.leaving) site.disconnected.erase(report.url);
+  for (const std::string& url : report.disconnected) {
+    if (!site.nodes.contains(url)) site.disconnected[url] = now;
+  }
+  while (site.disconnected.size() > max_named_disconnected) {
+    site.disconnected.erase(
+        std::ranges::min_element(site.disconnected, {}, [](const auto& node) { return node.second; }));
+  }
+}
+
 SiteView Roster::record(const Report& report, io::MonotonicTime now) {
   const MutexLock guard(mutex_);
   expire(now);
@@ -23,8 +35,10 @@ SiteView Roster::record(const Report& report, io::MonotonicTime now) {
   if (std::ranges::none_of(site.nodes, is_recent)) site.since = now;
   const auto previous = site.nodes.find(report.url);
   const bool url_taken = previous != site.nodes.end() && previous->second.report.process_id != report.process_id;
-  site.last_report_was_leaving = report.leaving;
-  site.kept_until = now + (report.leaving ? stopped_site_lifetime : report_lifetime);
+  note_disconnected(site, report, now);
+  const auto still_runs = [now](const auto& node) { return now - node.second < report_lifetime; };
+  site.is_stopping = report.leaving && std::ranges::none_of(site.disconnected, still_runs);
+  site.kept_until = now + (site.is_stopping ? stopped_site_lifetime : report_lifetime);
   count_ -= site.nodes.erase(report.url);
   if (!report.leaving && site.nodes.size() < max_site_nodes && count_ < max_cache_nodes) {
     site.nodes.emplace(report.url, Entry{.report = report, .seen = now});
@@ -33,6 +47,7 @@ SiteView Roster::record(const Report& report, io::MonotonicTime now) {
   SiteView view{
       .site = report.site, .nodes = {}, .complete = now - site.since >= roster_settle_time, .url_taken = url_taken};
   for (const auto& [url, entry] : site.nodes) view.nodes.push_back(url);
+  for (const auto& [url, seen] : site.disconnected) view.disconnected.push_back(url);
   return view;
 }
 
@@ -51,8 +66,7 @@ SiteStates Roster::site_states(io::MonotonicTime now) {
   expire(now);
   SiteStates states;
   for (const auto& [name, site] : sites_) {
-    states.emplace(name,
-                   site.nodes.empty() && site.last_report_was_leaving ? SiteState::stopped : SiteState::reporting);
+    states.emplace(name, site.nodes.empty() && site.is_stopping ? SiteState::stopped : SiteState::reporting);
   }
   return states;
 }

@@ -22,10 +22,12 @@ inline constexpr io::Duration roster_settle_time = 2 * heartbeat_interval;
 inline constexpr std::size_t max_cache_nodes = 4096;
 // The roster remembers for this long that a site has stopped, so that SiteMonitor can record it after an outage.
 inline constexpr io::Duration stopped_site_lifetime = std::chrono::hours(24);
+// A node that was reported as disconnected stays in the views for this long, while the reporting node restarts.
+inline constexpr io::Duration disconnected_node_lifetime = std::chrono::minutes(10);
 
 enum class SiteState : std::uint8_t {
   reporting,
-  stopped,  // It has no node, and its last report came from a node that was leaving.
+  stopped,  // Its last node has announced its stop, and knew of no disconnected node.
 };
 using SiteStates = std::map<std::string, SiteState>;  // By the name of the site. Any other site is silent.
 
@@ -45,10 +47,12 @@ class Roster {
   };
   struct Site {
     io::MonotonicTime since;
-    std::map<std::string, Entry> nodes = {};  // By URL.
-    io::MonotonicTime kept_until = {};        // Even without nodes.
-    bool last_report_was_leaving = false;
+    std::map<std::string, Entry> nodes = {};                     // By URL.
+    std::map<std::string, io::MonotonicTime> disconnected = {};  // When each URL was last reported.
+    io::MonotonicTime kept_until = {};                           // Even without nodes.
+    bool is_stopping = false;
   };
+  static void note_disconnected(Site& site, const Report& report, io::MonotonicTime now);
   void expire(io::MonotonicTime now) HANSA_REQUIRES(mutex_);
 
   Mutex mutex_;

@@ -1,22 +1,19 @@
 #include "extensions/cache/gateway/site_monitor.h"
 
-#include <fmt/core.h>
-
 #include <utility>
 #include <vector>
 
 #include "base/io/problems.h"
+#include "base/strings.h"
 
 namespace hansa::cache {
 namespace {
 
+// The names come last, because a long text is cut.
 std::string describe_silent_sites(const std::vector<std::string>& sites) {
-  const std::string others =
-      sites.size() > 1 ? fmt::format(" ({} sites have this problem, and the log names each)", sites.size()) : "";
-  return fmt::format(
-      "has lost contact with all cache nodes of the site {}{}; check the site's link and the logs of its nodes, or "
-      "revoke its credentials with hansa cache revoke if the site no longer exists",
-      sites.front(), others);
+  return "has lost contact with all cache nodes of a site; check the site's link and the logs of its nodes, or revoke "
+         "its credentials with hansa cache revoke if the site no longer exists; affected: " +
+         strings::join(sites, ", ");
 }
 
 }  // namespace

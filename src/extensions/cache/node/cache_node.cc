@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <string_view>
+#include <vector>
 
 #include "base/io/every.h"
 #include "base/io/problems.h"
@@ -139,6 +140,8 @@ io::Task<http::Response> CacheNode::handle(http::Request& request) {
 }
 
 Report CacheNode::report() const {
+  std::vector<std::string> disconnected = peer_probe_.disconnected_nodes();
+  if (disconnected.size() > max_named_disconnected) disconnected.resize(max_named_disconnected);
   return {.url = options_.self.url(),
           .version = std::string(program_version),
           .cache_bytes = disk_.index().bytes(),
@@ -149,7 +152,8 @@ Report CacheNode::report() const {
           .peer_bytes = counters_.peer_bytes,
           .unstored_size = cache_.unstored_size(),
           .problems = problems_to_report(ports_.system.log),
-          .process_id = process_id_};
+          .process_id = process_id_,
+          .disconnected = std::move(disconnected)};
 }
 
 void CacheNode::refresh_metrics() {

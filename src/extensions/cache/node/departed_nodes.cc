@@ -7,12 +7,13 @@
 
 namespace hansa::cache {
 
-void DepartedNodes::update(std::set<std::string> listed) {
+void DepartedNodes::update(std::set<std::string> listed, const std::vector<std::string>& reported) {
   listed.insert(self_);
-  for (const std::string& url : listed_) departed_.try_emplace(url, Entry{.order = ++departures_});
+  for (const std::string& url : listed_) departed_.try_emplace(url, Entry{.turn = ++turns_});
+  for (const std::string& url : reported) departed_.try_emplace(url, Entry{.turn = ++turns_});
   std::erase_if(departed_, [&](const auto& one) { return listed.contains(one.first); });
   while (departed_.size() > max_site_nodes) {
-    departed_.erase(std::ranges::min_element(departed_, {}, [](const auto& one) { return one.second.order; }));
+    departed_.erase(std::ranges::min_element(departed_, {}, [](const auto& one) { return one.second.turn; }));
   }
   listed_ = std::move(listed);
 }
@@ -22,22 +23,32 @@ bool DepartedNodes::is_own(const std::string& url) const {
   return *std::prev(next == listed_.begin() ? listed_.end() : next) == self_;
 }
 
-std::optional<std::string> DepartedNodes::next_to_probe() const {
-  std::optional<std::string> best;
-  unsigned fewest = max_missed_probes;
+std::vector<std::string> DepartedNodes::next_to_probe() const {
+  std::vector<std::string> urls;
   for (const auto& [url, entry] : departed_) {
-    if (entry.missed_probes >= fewest || !is_own(url)) continue;
-    best = url;
-    fewest = entry.missed_probes;
+    if (is_own(url)) urls.push_back(url);
   }
-  return best;
+  std::ranges::sort(urls, {}, [this](const std::string& url) { return departed_.at(url).turn; });
+  urls.resize(std::min(urls.size(), max_probes_per_round));
+  return urls;
 }
 
 void DepartedNodes::note_probe(const std::string& url, bool is_disconnected) {
   const auto found = departed_.find(url);
   if (found == departed_.end()) return;
-  found->second.missed_probes = is_disconnected ? 0 : found->second.missed_probes + 1;
-  if (found->second.missed_probes == max_missed_probes) departed_.erase(found);
+  Entry& entry = found->second;
+  entry = {.turn = ++turns_,
+           .missed_probes = is_disconnected ? 0 : entry.missed_probes + 1,
+           .is_disconnected = is_disconnected};
+  if (entry.missed_probes == max_missed_probes) departed_.erase(found);
+}
+
+std::vector<std::string> DepartedNodes::disconnected() const {
+  std::vector<std::string> urls;
+  for (const auto& [url, entry] : departed_) {
+    if (entry.is_disconnected && is_own(url)) urls.push_back(url);
+  }
+  return urls;
 }
 
 }  // namespace hansa::cache

@@ -6,40 +6,46 @@
 // Thread safety: not thread-safe. The class performs no I/O.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace hansa::cache {
 
 // A node is forgotten after this many probes in a row have missed it. That leaves it the time to restart.
 inline constexpr unsigned max_missed_probes = 12;
+inline constexpr std::size_t max_probes_per_round = 4;
 
 class DepartedNodes {
  public:
   explicit DepartedNodes(std::string self) : self_(std::move(self)) {}
 
-  // Takes the URLs of the site's other nodes. Beyond max_site_nodes departed ones, it forgets the earliest.
-  void update(std::set<std::string> listed);
-  // Returns the departed node of this one that has missed the fewest probes, or nullopt if there is none.
-  std::optional<std::string> next_to_probe() const;
+  // Takes the URLs of the site's other nodes, and of those that any node has recently found disconnected. Beyond
+  // max_site_nodes departed ones, it forgets those that it has not probed for the longest time.
+  void update(std::set<std::string> listed, const std::vector<std::string>& reported = {});
+  // Returns up to max_probes_per_round of this node's departed nodes, in turn.
+  std::vector<std::string> next_to_probe() const;
   // Records whether a probe has found the node running without a connection to the registry.
   void note_probe(const std::string& url, bool is_disconnected);
+  // Returns those of this node's departed nodes whose last probe has found that.
+  std::vector<std::string> disconnected() const;
 
  private:
   struct Entry {
-    std::uint64_t order = 0;
-    unsigned missed_probes = 1;  // Not 0, so that it does not displace a node that is known to be disconnected.
+    std::uint64_t turn = 0;  // A lower one is probed earlier.
+    unsigned missed_probes = 0;
+    bool is_disconnected = false;
   };
   bool is_own(const std::string& url) const;
 
   const std::string self_;
   std::set<std::string> listed_;
   std::map<std::string, Entry> departed_;  // By URL.
-  std::uint64_t departures_ = 0;
+  std::uint64_t turns_ = 0;
 };
 
 }  // namespace hansa::cache

@@ -1,5 +1,6 @@
 #include "extensions/cache/node/departed_nodes.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <cstddef>
@@ -10,43 +11,50 @@
 namespace hansa::cache::departed_nodes_test {
 namespace {
 
+using testing::ElementsAre;
+using testing::IsEmpty;
+
 TEST(DepartedNodes, OnlyThePreviousNodeOfTheRingProbesADepartedOne) {
   DepartedNodes nodes("m");
   nodes.update({"a", "n", "z"});
-  EXPECT_EQ(nodes.next_to_probe(), std::nullopt);
+  EXPECT_THAT(nodes.next_to_probe(), IsEmpty());
   nodes.update({"n", "z"});
-  EXPECT_EQ(nodes.next_to_probe(), std::nullopt);  // "z" is before "a".
+  EXPECT_THAT(nodes.next_to_probe(), IsEmpty());  // "z" is before "a".
   nodes.update({});
-  EXPECT_EQ(nodes.next_to_probe(), "a");
+  EXPECT_THAT(nodes.next_to_probe(), ElementsAre("a", "n", "z"));
   nodes.update({"a", "z"});
-  EXPECT_EQ(nodes.next_to_probe(), "n");
-  nodes.update({"a", "n", "z"});
-  EXPECT_EQ(nodes.next_to_probe(), std::nullopt);
+  EXPECT_THAT(nodes.next_to_probe(), ElementsAre("n"));
 }
 
-TEST(DepartedNodes, StoppedNodesDoNotHideADisconnectedOneAndAreForgotten) {
+TEST(DepartedNodes, ARestartedNodeLearnsFromTheRegistryWhomToProbe) {
   DepartedNodes nodes("a");
-  nodes.update({"b", "c", "d"});
+  nodes.update({"c"}, {"a", "b", "c", "d"});
+  EXPECT_THAT(nodes.next_to_probe(), ElementsAre("b"));
+  EXPECT_THAT(nodes.disconnected(), IsEmpty());
+}
+
+TEST(DepartedNodes, StoppedNodesDoNotHideDisconnectedOnesAndAreForgotten) {
+  DepartedNodes nodes("a");
+  nodes.update({"b", "c", "d", "e", "f", "g"});
   nodes.update({});
-  const auto probe = [&] {
-    const std::string url = nodes.next_to_probe().value_or("");
-    nodes.note_probe(url, url == "c");
-    return url;
+  const auto run_round = [&] {
+    for (const std::string& url : nodes.next_to_probe()) nodes.note_probe(url, url >= "f");
   };
-  EXPECT_EQ(probe(), "b");
-  EXPECT_EQ(probe(), "c");
-  nodes.update({"d"});
-  for (unsigned i = 0; i < 2 * max_missed_probes; ++i) EXPECT_EQ(probe(), "c");
-  nodes.update({"c", "d"});
-  for (unsigned i = 2; i < max_missed_probes; ++i) EXPECT_EQ(probe(), "b");
-  EXPECT_EQ(probe(), "");
+  run_round();
+  EXPECT_THAT(nodes.disconnected(), IsEmpty());
+  for (unsigned i = 0; i < 2 * max_missed_probes; ++i) {
+    run_round();
+    EXPECT_THAT(nodes.disconnected(), ElementsAre("f", "g"));
+  }
+  nodes.update({"g"});
+  EXPECT_THAT(nodes.next_to_probe(), ElementsAre("f"));
 }
 
 TEST(DepartedNodes, ForgetsTheEarliestBeyondItsLimit) {
   DepartedNodes nodes("a");
   for (std::size_t i = 0; i <= max_site_nodes; ++i) nodes.update({std::to_string(1000 + i)});
   nodes.update({});
-  EXPECT_EQ(nodes.next_to_probe(), "1001");
+  EXPECT_THAT(nodes.next_to_probe(), ElementsAre("1001", "1002", "1003", "1004"));
 }
 
 }  // namespace

@@ -2,11 +2,13 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <chrono>
 
 #include "base/io/every.h"
 #include "base/io/problems.h"
 #include "base/io/wait.h"
+#include "base/strings.h"
 
 namespace hansa::cache {
 namespace {
@@ -49,17 +51,21 @@ io::Task<void> PeerProbe::keep_probing_departed() {
 
 io::Task<void> PeerProbe::probe_departed() {
   constexpr problems::Type type = problems::named("cache_node_disconnected");
-  departed_.update(ports_.site.peers());
-  const auto url = departed_.next_to_probe();
-  if (!url) co_return problems::note_success(ports_.log, type);
-  const auto answer = co_await io::with_deadline(peer_probe_timeout, call(*url));
-  const bool is_disconnected = answer && answer->is_disconnected;
-  departed_.note_probe(*url, is_disconnected);
-  if (!is_disconnected) co_return problems::note_success(ports_.log, type);
-  std::string text = fmt::format(
-      "reports that the cache node {} cannot reach the registry or is refused by it, and so fails all requests; that "
-      "node's log has the cause",
-      *url);
+  departed_.update(ports_.site.peers(), ports_.site.reported_as_disconnected());
+  for (const auto urls = departed_.next_to_probe(); const std::string& url : urls) {
+    const auto answer = co_await io::with_deadline(peer_probe_timeout, call(url));
+    const bool is_disconnected = answer && answer->is_disconnected;
+    if (is_disconnected && std::ranges::count(departed_.disconnected(), url) == 0) {
+      ports_.log.warn("found a cache node that cannot reach the registry", {{"url", url}});
+    }
+    departed_.note_probe(url, is_disconnected);
+  }
+  const std::vector<std::string> disconnected = departed_.disconnected();
+  if (disconnected.empty()) co_return problems::note_success(ports_.log, type);
+  std::string text =
+      "has found a cache node that cannot reach the registry or is refused by it, and so fails all requests; that "
+      "node's log has the cause; affected: " +
+      strings::join(disconnected, ", ");
   problems::note_failure(ports_.log, {.type = type, .text = std::move(text), .min_duration = min_disconnected_time});
 }
 

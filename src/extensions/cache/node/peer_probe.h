@@ -8,12 +8,13 @@
 // It also asks the nodes that have dropped out of the site's list (departed_nodes.h), and reports the problem
 // `cache_node_disconnected` for one that still runs but cannot reach the registry.
 //
-// Thread safety: run the tasks on one executor.
+// Thread safety: use it on one executor.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/log.h"
 #include "extensions/cache/node/departed_nodes.h"
@@ -36,6 +37,7 @@ class PeerProbe {
   // These two run until they are cancelled.
   io::Task<void> keep_probing();
   io::Task<void> keep_probing_departed();
+  std::vector<std::string> disconnected_nodes() const { return departed_.disconnected(); }
 
  private:
   struct Answer {

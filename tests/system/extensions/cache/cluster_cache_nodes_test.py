@@ -170,7 +170,7 @@ class Sites:
         await_health('healthy')
         self.start_node().stop(signal.SIGKILL)
         await_health('degraded')
-        self.assertIn(f'all cache nodes of the site {self.site};', str(cache_testing.status(self.config_file)))
+        self.assertIn(f'affected: {self.site}', str(cache_testing.status(self.config_file)))
         self.start_node()
         await_health('healthy')
 

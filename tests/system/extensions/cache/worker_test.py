@@ -347,7 +347,7 @@ class Disconnected(Case):
         def await_status(*patterns):
             def matches():
                 found[:] = cache_testing.status(self.store.config_file)['degraded']
-                return len(found) == len(patterns) and all(re.search(one, '\n'.join(found)) for one in patterns)
+                return len(found) == len(patterns) and all(re.search(one, '\n'.join(found), re.M) for one in patterns)
 
             found = []
             self.assertTrue(cluster.wait_until(matches, 2 * SECONDS, 1), found)
@@ -370,16 +370,20 @@ class Disconnected(Case):
             self.store.start()
             restarts[1].expect_ready = False
             restarts[1].start()
-            await_status(
-                f'site half reports that the cache node {halves[1].url} cannot reach the registry',
-                f'site restart reports that the cache node {restarts[1].url} cannot reach the registry',
-                r'lost contact with all cache nodes of the site cut \(2 sites have',
-            )
+            half = f'site half has found a cache node that cannot reach .*affected: {halves[1].url}'
+            restart = f'site restart has found .*affected: {restarts[1].url}'
+            await_status(half, restart, 'lost contact with all cache nodes of a site.*affected: cut, lost$')
             self.assertRegex(self.store.log(), 'lost contact with all cache nodes of a site","site":"lost"')
             for server in (self.store, halves[0]):
                 metrics = server.request('GET', '/metrics')
                 self.assertEqual(cache_testing.sample(metrics, 'hansa_problem{problem="cache_node_disconnected"}'), 1)
-        await_status('lost contact with all cache nodes of the site lost;.* hansa cache revoke')
+
+            # The problems outlast a restart and a stop of the nodes that have found them.
+            halves[0].stop()
+            halves[0].start()
+            restarts[0].stop()
+            await_status(half, 'affected: cut, lost, restart$')
+        await_status('hansa cache revoke.*affected: lost$')
         cache_testing.revoke(self.store.config_file, credentials['lost'])
         self.store.await_problem(None)
 
