@@ -2,6 +2,7 @@
 
 import pathlib
 import subprocess
+import sys
 
 import pytest
 
@@ -142,3 +143,14 @@ def test_lint_keeps_extensions_from_the_parts_of_a_read():
 def test_lint_finds_a_tag_that_the_design_does_not_define():
     texts = {'docs/design/hazards.md': ['| H4 | A restored disk. |'], 'src/a.h': ['// See (H4, T8).']}
     assert list(lint.undefined_tags(texts)) == ['src/a.h:1: tag T8 is not defined in docs/design']
+
+
+def test_workers_take_the_classes_in_the_order_of_the_collection(tmp_path):
+    (tmp_path / 'order_test.py').write_text(
+        'class TestSlow:\n    def test_one(self): pass\n'
+        'class TestQuick:\n    def test_one(self): pass\n    def test_two(self): pass\n'
+    )
+    config = pathlib.Path(__file__).parent.parent / 'pytest.ini'
+    command = [sys.executable, '-m', 'pytest', '-c', config, '--rootdir', tmp_path, '-n', '1', '-v', tmp_path]
+    output = subprocess.run(command, check=True, capture_output=True, text=True).stdout
+    assert output.index('TestSlow') < output.index('TestQuick')

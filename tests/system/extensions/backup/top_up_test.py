@@ -25,6 +25,7 @@ def answer_of(*words):
     return json.loads(hansa(*words, '--json').stdout)
 
 
+@pytest.mark.slow
 class TopUp(bucket_testing.TestCase):
     def back_up_twice(self, place):
         """Makes two generations, between which each kind of change happens."""

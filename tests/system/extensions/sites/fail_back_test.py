@@ -5,6 +5,8 @@ import shutil
 import signal
 import time
 
+import pytest
+
 import hansa_testing
 import login_testing
 import namespace_testing
@@ -13,6 +15,7 @@ import site_testing
 from site_testing import ANN, APP, EVE, USERS
 
 
+@pytest.mark.slow
 class FailBack(site_testing.Sites, hansa_testing.TestCase):
     def lose_east(self):
         east, west = self.sites

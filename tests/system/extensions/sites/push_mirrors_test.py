@@ -2,6 +2,8 @@
 
 import signal
 
+import pytest
+
 import hansa_testing
 import namespace_testing
 import policy_testing
@@ -12,6 +14,7 @@ from push_mirror_testing import digest
 from site_testing import APP
 
 
+@pytest.mark.slow
 class ThirdRegistry(site_testing.Sites, hansa_testing.TestCase):
     def setUp(self):
         super().setUp()

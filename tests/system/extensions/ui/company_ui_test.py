@@ -100,6 +100,7 @@ class EmptyRegistry(hansa_testing.TestCase):
 
 
 @pytest.mark.release_only
+@pytest.mark.slow
 class Company(hansa_testing.TestCase):
     @classmethod
     def setUpClass(cls):

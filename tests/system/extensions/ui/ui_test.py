@@ -165,6 +165,7 @@ class Shop(hansa_testing.TestCase):
 
 
 @pytest.mark.release_only
+@pytest.mark.slow
 class OtherDeployments(hansa_testing.TestCase):
     def test_empty_registry_below_a_path_prefix(self):
         port = hansa_testing.free_port()
