@@ -1,4 +1,13 @@
 # Maps the header prefixes of tools/modules.txt to libraries. Debian 12 and 13 have all of them; nothing is downloaded.
+
+# CMake also searches the directory in which it is installed. That of conda-forge has its own libatomic, which Debian
+# 13's Abseil requests. The program would then load libcurl, OpenSSL and libstdc++ from that directory too.
+cmake_path(GET CMAKE_ROOT PARENT_PATH cmake_prefix)
+cmake_path(GET cmake_prefix PARENT_PATH cmake_prefix)
+if(NOT cmake_prefix MATCHES "^/usr(/local)?$")
+  list(REMOVE_ITEM CMAKE_SYSTEM_PREFIX_PATH ${cmake_prefix})
+endif()
+
 find_package(Threads REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
 find_package(SQLite3 3.40 REQUIRED)

@@ -10,7 +10,7 @@ BUILD_PACKAGES=(clang-22 lld-22 ninja-build ccache pkg-config git ca-certificate
   libzstd-dev libcli11-dev libgtest-dev libgmock-dev)
 CHECK_PACKAGES=(clang-format-22)
 BASIC_TEST_PACKAGES=(openssl apache2-utils curl skopeo etcd-server etcd-client chromium docker-registry slapd ldap-utils
-  chromium-driver chromium-headless-shell nats-server openapi-specification)
+  binutils chromium-driver chromium-headless-shell nats-server openapi-specification)
 TEST_PACKAGES=(podman buildah umoci haproxy nginx-light varnish iproute2 redis-server prometheus procps zstd jq)
 # Docker's build of containerd also works, and installing Debian's would replace it.
 command -v containerd >/dev/null && command -v ctr >/dev/null || TEST_PACKAGES+=(containerd)
