@@ -56,6 +56,7 @@ def check_row(site, row):
         assert isinstance(json.loads(done[2].stdout), dict)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('name', [pytest.param(name, marks=table.get('MARKS', ())) for name, table in TABLES.items()])
 def test_a_command_has_the_same_output_over_the_socket_and_over_tls(name, tmp_path):
     table, failures = TABLES[name], []
