@@ -208,5 +208,12 @@ def run(stack, directory, scenario, program=hansa_testing.BINARY, check_digests=
             for number in faults:
                 nodes[number - 1].stop(signal.SIGKILL)
     workers = [worker | {'group': faults.get(node.number, 'healthy')} for node, worker in zip(nodes, pulls.result())]
+    if scenario.kind == 'mirror' and not any(worker['error'] for worker in workers):
+        # The second replica belongs to the rollout's traffic, and is made after the owner's pull.
+        client, path = nodes[0].client(), f'/v2/{image.repository}/blobs/{largest_layer(image)}'
+        stack.callback(client.close)
+        hansa_testing.wait_for(
+            lambda: mirror_testing.has_stored(client, path), fleet.TIMEOUT_SECONDS, 'the mirror has stored the layer'
+        )
     amounts = sent()
     return Result(workers, link_time, sum_of_origins(amounts), amounts[: len(nodes)])

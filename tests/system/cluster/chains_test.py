@@ -23,13 +23,13 @@ class ChainCase(cluster_testing.TestCase):
         super().setUp()
         rollout_testing.require()
 
-    def check(self, stack, kind, machines, origins=1, max_from_node=MAX_FROM_NODE, **options):
+    def check(self, stack, kind, machines, origins=1, **options):
         result = chain_testing.run(
             stack, self.directory, chain_testing.Scenario(kind, machines, LAYERS, RATE, **options)
         )
         amounts = f'the origin sent {result.origin_sent:.2f}, and the nodes {[round(one, 2) for one in result.sent]}'
         self.assertEqual((result.errors, result.unfinished), ({}, 0), amounts)
-        self.assertLessEqual(max(result.sent), max_from_node, amounts)
+        self.assertLessEqual(max(result.sent), MAX_FROM_NODE, amounts)
         self.assertLessEqual(result.origin_sent, origins * MAX_FROM_ORIGIN, amounts)
         return result
 
@@ -59,8 +59,7 @@ class StoreNodes(ChainCase):
 
     @isolation.isolated
     def test_members_of_a_mirror_pass_the_layer_on(self, stack):
-        # In about one run of four, a member sends more than 1.3 copies. Without a chain, the owner would send three.
-        self.check(stack, 'mirror', 4, max_from_node=2)
+        self.check(stack, 'mirror', 4)
 
     @isolation.isolated
     def test_members_with_two_replicas_send_the_layer_once(self, stack):

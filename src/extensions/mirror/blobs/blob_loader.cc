@@ -22,6 +22,8 @@ constexpr std::size_t staged_id_bytes = 16;
 // A verified download waits this long for an outage of the metadata to end, and tries again at this interval.
 constexpr io::Duration max_link_delay = std::chrono::seconds(30);
 constexpr io::Duration link_retry_interval = std::chrono::seconds(1);
+// The second replica waits this long for the other members of the blob's chain.
+constexpr io::Duration max_wait_for_receivers = std::chrono::seconds(5);
 
 bool may_be_metadata_outage(const Error& error) {
   return error.code == ErrorCode::unavailable || error.code == ErrorCode::ambiguous || error.code == ErrorCode::timeout;
@@ -266,6 +268,8 @@ io::Task<Result<void>> BlobLoader::link_downloaded(const Attempt& attempt) {
     CachedOrigin origin(*std::move(reader));
     co_return co_await store_from(request, origin);
   }
+  // A member that is still receiving the blob would be sent a second copy, which competes with the chain for the links.
+  HANSA_CO_RETURN_IF_ERROR(co_await context_.chains.await_receivers(arrival_key(request), max_wait_for_receivers));
   registry::StoredBlob local{.digest = request.digest, .size = (*reader)->size(), .where = {}};
   HANSA_CO_TRY(auto stored, co_await plane.renew(std::move(local)));
   co_return co_await plane.link(request.target.local, std::move(stored), request.target.client().identity());

@@ -94,6 +94,7 @@ Result<Reply> Chains::track(const blob::FetchKey& key, const std::string& from, 
   if (now - swept_at_ >= report_lifetime) {
     swept_at_ = now;
     std::erase_if(lists_, [now](const auto& list) { return !list.second.has_receivers(now); });
+    list_removed_.notify();
   }
   if (lists_.size() >= max_tracked_blobs && !lists_.contains(key)) {
     return make_error(ErrorCode::too_many, Subject::blob, "this node tracks too many blobs");
@@ -102,7 +103,10 @@ Result<Reply> Chains::track(const blob::FetchKey& key, const std::string& from, 
   if (own) list.offer(self, *std::move(own), now);
   auto reply = list.answer(from, std::move(report), now);
   // The next pull then reads from the owner at once, instead of being sent to a node that has finished.
-  if (!list.has_receivers(now)) lists_.erase(key);
+  if (!list.has_receivers(now)) {
+    lists_.erase(key);
+    list_removed_.notify();
+  }
   return reply;
 }
 
@@ -110,6 +114,16 @@ bool Chains::is_tracking(const blob::FetchKey& key) const {
   const MutexLock guard(mutex_);
   const auto list = lists_.find(key);
   return list != lists_.end() && list->second.has_receivers(clock_.monotonic());
+}
+
+io::Task<Result<void>> Chains::await_receivers(blob::FetchKey key, io::Duration limit) {
+  if (!is_tracking(key)) co_return {};
+  const auto has_ended = [this, &key] {
+    mutex_.assume_held();
+    return !lists_.contains(key);
+  };
+  HANSA_CO_RETURN_IF_ERROR(co_await list_removed_.wait(has_ended, limit));
+  co_return {};
 }
 
 std::shared_ptr<DownloadWindow> Chains::new_window(std::uint64_t size) {

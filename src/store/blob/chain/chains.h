@@ -21,6 +21,7 @@
 #include <string>
 
 #include "base/io/scope.h"
+#include "base/io/wakeup.h"
 #include "base/log.h"
 #include "base/lru.h"
 #include "base/mutex.h"
@@ -72,6 +73,9 @@ class Chains {
                                  Supplier supplier);
   // Returns true if a transfer of this node has this key, and other nodes may read from it.
   bool is_receiving(const blob::FetchKey& key) const { return find_receiver(key) != nullptr; }
+  // Waits until the nodes that report this blob to this node have all finished, but at most for `limit`. Returns at
+  // once if this node is not their tracker. Fails only with ErrorCode::cancelled.
+  io::Task<Result<void>> await_receivers(blob::FetchKey key, io::Duration limit);
   // Returns a window for a blob that this node passes to a client without storing it, or null beyond max_windows.
   std::shared_ptr<DownloadWindow> new_window(std::uint64_t size);
 
@@ -106,6 +110,7 @@ class Chains {
   mutable Mutex mutex_;
   std::map<blob::FetchKey, std::shared_ptr<Receiver>> receivers_ HANSA_GUARDED_BY(mutex_);
   std::map<blob::FetchKey, ReceiverList> lists_ HANSA_GUARDED_BY(mutex_);
+  io::Condition list_removed_{mutex_, "the other receivers of a blob"};
   io::MonotonicTime swept_at_ HANSA_GUARDED_BY(mutex_);
   std::map<std::string, io::MonotonicTime> suspended_until_ HANSA_GUARDED_BY(mutex_);  // As trackers.
 };

@@ -74,6 +74,21 @@ TEST_F(Rollout, TheDeathOfTheHeadSendsOneNodeToTheOrigin) {
   EXPECT_EQ(most_attempts(), 1);
 }
 
+TEST_F(Rollout, TheTrackerCanWaitForAllReceivers) {
+  start();
+  middle().receives_slower = 2;
+  const auto await_receivers = [&](Node& node, io::Duration limit) {
+    const io::Duration began = group.world.now();
+    EXPECT_TRUE(sim::run(group.world, node.executor, node.chains.await_receivers({blob->digest}, limit)));
+    return group.world.now() - began;
+  };
+  group.world.run_for(1s);
+  EXPECT_EQ(await_receivers(middle(), 1min), 0s);
+  EXPECT_EQ(await_receivers(owner(), 2s), 2s);
+  EXPECT_LT(await_receivers(owner(), 1min), 20s);
+  EXPECT_TRUE(group.all_finished());
+}
+
 TEST_F(Rollout, AFrozenHeadIsBypassed) {
   start();
   group.world.run_for(3500ms);
