@@ -74,6 +74,27 @@ TEST_F(Rollout, TheDeathOfTheHeadSendsOneNodeToTheOrigin) {
   EXPECT_EQ(most_attempts(), 1);
 }
 
+// The new tracker has an empty list. If the rear part of the chain reports first, both parts are sent to the origin.
+TEST_F(Rollout, TwoPartsOfAChainJoinAgainWithinTwoReports) {
+  const auto reader_of = [&](const Node& source) -> Node& {
+    return *std::ranges::find_if(
+        group.nodes, [&](const Node& node) { return node.sources.contains(0) && node.sources.at(0) == &source; });
+  };
+  start();
+  group.world.run_for(2500ms);
+  Node& front = reader_of(owner());
+  Node& between = reader_of(reader_of(front));
+  between.sends_slower = 4;
+  group.world.run_for(1s);
+  group.freeze(front, 300ms);
+  group.kill(between);
+  group.kill(owner());
+  EXPECT_LT(finish(), 1.4);
+  EXPECT_GT(blob->origin_copies(), 1.05) << "the rear part has not used the origin";
+  EXPECT_LT(blob->origin_copies(), 1.05 + 2.0 * report_interval / blob->link_time);
+  EXPECT_EQ(most_attempts(), 1);
+}
+
 TEST_F(Rollout, TheTrackerCanWaitForAllReceivers) {
   start();
   middle().receives_slower = 2;
