@@ -416,8 +416,16 @@ class Cluster(cluster_testing.TestCluster):
         """Pushes images and waits for their replicas, without requesting a layer, so that all caches stay empty."""
         digests = fleet.push(images, self.nodes[0].client)
         wanted = self.extra['cluster'].get('replicas', self.count)
+        revision = self.nodes[0].status()['revision']
+
+        def is_backfilled():
+            members = self.nodes[0].status()['members']
+            return all((member['watermark'] or {}).get('revision', 0) >= revision for member in members)
 
         def is_settled():
+            # The two members that took an upload are two copies too, before the assigned members have fetched theirs.
+            if not allow_surplus and not is_backfilled():
+                return False
             copies = [sum(cluster_testing.has_blob(node, digest) for node in self.nodes) for digest in digests]
             if min(copies) < wanted or (max(copies) > wanted and not allow_surplus):
                 return False

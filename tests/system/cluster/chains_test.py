@@ -68,4 +68,4 @@ class StoreNodes(ChainCase):
 
     @isolation.isolated
     def test_members_with_two_replicas_send_the_layer_once(self, stack):
-        self.check(stack, 'replicas', 5, max_from_origin=2 * MAX_FROM_NODE)
+        self.check(stack, 'replicas', 5, max_from_origin=2 * MAX_FROM_REGISTRY)
