@@ -121,6 +121,7 @@ class HAProxy(Proxy):
 
 class Nginx(Proxy):
     program, file = 'nginx', 'nginx.conf'
+    workers = 2
 
     def site(self):
         """Returns the contents of the http block."""
@@ -132,7 +133,8 @@ class Nginx(Proxy):
 
     def configure(self):
         main = (
-            f'user root; daemon off; worker_processes 2; pid {self.directory}/pid; error_log stderr warn; events {{}}\n'
+            f'user root; daemon off; worker_processes {self.workers}; pid {self.directory}/pid; '
+            'error_log stderr warn; events {}\n'
             f'http {{ access_log off; client_body_temp_path {self.directory}/body; '
             f'proxy_temp_path {self.directory}/temp; include {self.write("nginx.conf", self.site())}; }}\n'
         )
@@ -147,6 +149,8 @@ class NginxCachingEverything(Nginx):
     """A common configuration, which stores each response unless the response itself forbids that."""
 
     settings = 'proxy_cache_valid any 10m;'
+    # Without proxy_cache_lock, a second worker can get the next request before the first has stored the response.
+    workers = 1
 
     def site(self):
         return (
