@@ -13,6 +13,14 @@ import hansa_testing
 
 PASSWORD = 'root-secret'
 ROOT = f'root:{PASSWORD}'
+# The measurements in the output of `cluster status`. Any number may change between two runs.
+STATUS_VARIES = [
+    r'"jobs":\[.*?"\}\]',
+    r'"history":\{.*?"step_seconds":\d+\}',
+    r'"(downloads|latencies_ms)":\{[^}]*\}',
+    r'(\nMEMBER +DOWNLOADS RUNNING.*\n(.+\n)+)?\nformat:',  # This table is absent from an idle node's status.
+    r'\d+(\.\d+)?( [KMGT]?i?B)?',
+]
 
 
 @dataclasses.dataclass

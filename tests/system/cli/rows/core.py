@@ -3,15 +3,7 @@
 A single node refuses the operations of a cluster. They succeed in members.py and bucket.py.
 """
 
-from command_rows import Row
-
-JOBS = r'"jobs":\[.*?"\}\]'
-LOAD = [
-    JOBS,
-    r'"history":\{.*"step_seconds":\d+\}',
-    r'\d+%',
-    r'"(disk_available|requests|sent|received|applied|lag|revision)":\d+',
-]
+from command_rows import STATUS_VARIES, Row
 
 
 def prepare(site):
@@ -27,8 +19,8 @@ ROWS = [
     Row('read-only on --reason moving', shows='read-only is on: moving'),
     Row('read-only status', shows='read-only is'),
     Row('read-only off', shows='read-only is off'),
-    Row('cluster status', shows='healthy: single node', varies=LOAD),
-    Row('cluster status --jobs', shows='gc-clock', varies=[*LOAD, r'(?m) (idle|running) .*$']),
+    Row('cluster status', shows='healthy: single node', varies=STATUS_VARIES),
+    Row('cluster status --jobs', shows='gc-clock', varies=[*STATUS_VARIES, r'(?m) (idle|running) .*$']),
     Row('cluster raise-format', shows='already has format'),
     Row('cluster checkpoint', shows='only to nodes on a bucket', code=1),
     *(

@@ -8,7 +8,7 @@ import pytest
 
 import cluster_testing
 import hansa_testing
-from command_rows import Row, Site
+from command_rows import STATUS_VARIES, Row, Site
 
 
 class TlsMember(cluster_testing.tool.Node):
@@ -93,11 +93,7 @@ SITE = ClusterSite
 MARKS = [pytest.mark.nightly]
 ROWS = [
     Row('cluster may-stop {member}', before=stoppable_member),
-    Row(
-        'cluster status',
-        shows='3 members',
-        varies=[r'"jobs":\[.*?"\}\]', r'"history":\{.*?"step_seconds":\d+\}', r'\d+(\.\d+)?( [KMGT]?i?B)?'],
-    ),
+    Row('cluster status', shows='3 members', varies=STATUS_VARIES),
     Row('client-config podman', shows='[[registry.mirror]]'),
     Row('cluster clear-alarm', shows='cleared the alarm'),
     Row('cluster raise-format', shows='already has format'),
