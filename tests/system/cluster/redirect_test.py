@@ -3,6 +3,7 @@ credentials."""
 
 import base64
 import contextlib
+import functools
 import gzip
 import hashlib
 import hmac
@@ -98,6 +99,19 @@ def installed(commands):
             yield name, program, words
 
 
+def environment_of(home):
+    """Returns the environment of a client that keeps all its files in the directory `home`."""
+    return dict(
+        os.environ,
+        HOME=str(home),
+        XDG_RUNTIME_DIR=str(home),
+        REGISTRY_AUTH_FILE=str(home / 'auth.json'),
+        DOCKER_CONFIG=str(home / '.docker'),
+        XDG_DATA_HOME=str(home / '.local'),
+        TMPDIR=str(home),
+    )
+
+
 def credentials():
     return {'Authorization': 'Basic ' + base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode()}
 
@@ -177,52 +191,31 @@ class Redirects(cluster_testing.TestCase):
 
     def clients(self, cluster, blobs):
         """Verifies that each installed client pulls the image through one address and follows redirects."""
-        home = pathlib.Path(tempfile.mkdtemp(prefix='home-', dir=self.directory))
-        env = dict(
-            os.environ,
-            HOME=str(home),
-            XDG_RUNTIME_DIR=str(home),
-            REGISTRY_AUTH_FILE=str(home / 'auth.json'),
-            DOCKER_CONFIG=str(home / '.docker'),
-            XDG_DATA_HOME=str(home / '.local'),
-            TMPDIR=str(home),
-        )
-        (home / 'auth.json').write_text('{}')
         image = f'localhost:{cluster.nodes[0].ports["http"]}/team/app:v1'
         entry = cluster_testing.Node(cluster.urls[0], 30.0)
         commands = {
-            'skopeo': [
-                'copy',
-                '--insecure-policy',
-                '--src-tls-verify=false',
-                f'docker://{image}',
-                f'dir:{home}/skopeo',
-            ],
-            'podman': [
-                '--storage-driver',
-                'vfs',
-                '--root',
-                f'{home}/graph',
-                '--runroot',
-                f'{home}/run',
-                'pull',
-                '-q',
-                '--tls-verify=false',
-                image,
-            ],
-            'crane': ['pull', '--insecure', '--format', 'oci', image, f'{home}/crane'],
-            'oras': ['copy', '--from-plain-http', '--to-oci-layout', image, f'{home}/oras:v1'],
+            'skopeo': f'copy --insecure-policy --src-tls-verify=false docker://{image} dir:HOME/skopeo',
+            'podman': f'--storage-driver vfs --root HOME/graph --runroot HOME/run pull -q --tls-verify=false {image}',
+            'crane': f'pull --insecure --format oci {image} HOME/crane',
+            'oras': f'copy --from-plain-http --to-oci-layout {image} HOME/oras:v1',
         }
-        ran = 0
-        for name, program, words in installed(commands):
+
+        def is_redirected(program, line):
+            home = pathlib.Path(tempfile.mkdtemp(prefix='home-', dir=self.directory))
+            env = environment_of(home)
+            (home / 'auth.json').write_text('{}')
             before = entry.metrics()['hansa_redirects_total']
-            hansa_testing.run(program, *words, env=env)
-            self.assertGreater(entry.metrics()['hansa_redirects_total'], before, name)
-            ran += 1
-        self.assertGreaterEqual(ran, 1, 'no client is installed')
+            hansa_testing.run(program, *(word.replace('HOME', str(home)) for word in line.split()), env=env)
+            return entry.metrics()['hansa_redirects_total'] > before
+
+        clients = list(installed(commands))
+        self.assertTrue(clients, 'no client is installed')
+        # A member serves a whole pull itself if the others have more load, or if they answer its probes late.
+        for name, program, line in clients:
+            hansa_testing.wait_for(functools.partial(is_redirected, program, line), 60, f'{name} is redirected')
         for blob in blobs:
             hexadecimal = hansa_testing.sha256(blob).split(':')[1]
-            files = [path for path in home.rglob(hexadecimal) if path.is_file()]
+            files = [path for path in self.directory.glob(f'home-*/**/{hexadecimal}') if path.is_file()]
             self.assertTrue(files)
             for file in files:
                 self.assertEqual(hansa_testing.sha256(file.read_bytes()).split(':')[1], hexadecimal)
@@ -248,17 +241,16 @@ class Redirects(cluster_testing.TestCase):
             f'http://localhost:{node.ports["http"]}': cluster_testing.Node(node.url, 30.0) for node in cluster.nodes
         }
 
-        def redirect_target():
-            for _ in range(50):
-                response = entry.request(
-                    'GET', f'/v2/team/secret/blobs/{hansa_testing.sha256(first)}', None, credentials()
-                )
-                if response.status == 307:
-                    name, path = response.headers['Location'].split('/v2/')
-                    return by_name[name], '/v2/' + path
-            raise AssertionError('no request was redirected')
+        locations = []
 
-        node, path = redirect_target()
+        def is_redirected():
+            response = entry.request('GET', f'/v2/team/secret/blobs/{hansa_testing.sha256(first)}', None, credentials())
+            locations.append(response.headers.get('Location'))
+            return response.status == 307
+
+        hansa_testing.wait_for(is_redirected, 60, 'a request is redirected')
+        name, prefix, path = locations[-1].partition('/v2/')
+        node, path = by_name[name], prefix + path
         self.assertEqual(node.expect(200, 'GET', path).body, first)
         self.assertEqual(node.expect(200, 'GET', path, None, {'Authorization': 'Bearer nonsense'}).body, first)
         part = node.expect(206, 'GET', path, None, {'Range': 'bytes=10-19'})
@@ -453,15 +445,7 @@ class Private(cluster_testing.SharedCluster):
         # a different host name from the redirect targets
         image = f'127.0.0.1:{cluster.nodes[0].ports["http"]}/team/app:v1'
         home = pathlib.Path(tempfile.mkdtemp(prefix='home-', dir=self.directory))
-        env = dict(
-            os.environ,
-            HOME=str(home),
-            XDG_RUNTIME_DIR=str(home),
-            REGISTRY_AUTH_FILE=str(home / 'auth.json'),
-            DOCKER_CONFIG=str(home / '.docker'),
-            XDG_DATA_HOME=str(home / '.local'),
-            TMPDIR=str(home),
-        )
+        env = environment_of(home)
         auth = json.dumps(
             {'auths': {image.split('/')[0]: {'auth': base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode()}}}
         )
