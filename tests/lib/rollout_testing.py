@@ -123,6 +123,16 @@ class SwitchedNetwork(net_cluster.Network):
         """Limits both directions of a node's link to `rate` Mbit/s."""
         self.shape(net_cluster.namespace(number), f'n{number}', rate)
 
+    def limit_clients(self, number, rate):
+        """Puts the clients of a node behind a shared link of `rate` Mbit/s. Call it for one node only."""
+        commands = (
+            'qdisc replace dev client root handle 1: htb',
+            f'class add dev client parent 1: classid 1:1 htb rate {rate}mbit',
+            'qdisc add dev client parent 1:1 bfifo limit 64k',
+            f'filter add dev client parent 1: protocol ip u32 match ip src {net_cluster.address(number)} flowid 1:1',
+        )
+        hansa_testing.run('tc', '-n', net_cluster.SWITCH, '-batch', '-', stdin='\n'.join(commands) + '\n')
+
 
 def default_tls_settings():
     """Returns a context in which new processes use OpenSSL's own defaults, so that all hosts run the same rollout.
@@ -430,7 +440,8 @@ class Cluster(cluster_testing.TestCluster):
             if min(copies) < wanted or (max(copies) > wanted and not allow_surplus):
                 return False
             status = self.nodes[0].status()
-            return status['health'] == 'healthy' and not any(one['repair']['pending'] for one in status['members'])
+            is_well = status['health'] == 'healthy' or self.count == 2  # Two voters of etcd are always degraded.
+            return is_well and not any(one['repair']['pending'] for one in status['members'])
 
         self.wait(is_settled, WAIT_SECONDS, f'a healthy cluster with {wanted} replicas of each layer', pause=0.25)
 

@@ -253,6 +253,7 @@ void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& tex
                 .error = {},
                 .reverse_error = json_string(pong, "error"),
                 .received = clock_.monotonic(),
+                .round_trip = clock_.boot() - sent,
                 .reaches_this_node = find_json_string(pong, "reached") == boot_,
                 .reaches_others = json_flag(pong, "reaches_others"),
                 .cut_downloads = json_number(pong, "cut")};

@@ -133,6 +133,7 @@ class HeartbeatMonitor {
     std::string reverse_error;       // Why the member's own pings of this node keep failing, or empty.
     // The remaining fields are as of its last response, which arrived at `received`.
     io::MonotonicTime received = {};
+    io::Duration round_trip{};
     std::shared_ptr<const Condition> condition = nullptr;  // Null if it sends none.
     std::shared_ptr<const SpeedReport> speed = nullptr;    // Likewise.
     bool reaches_this_node = false;                        // Its pings reach this process.

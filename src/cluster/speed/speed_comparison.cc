@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "base/json.h"
 #include "cluster/status/condition.h"
 
 namespace hansa::cluster {
@@ -11,23 +12,23 @@ namespace {
 
 constexpr std::size_t echo_bytes = 64 * KiB;
 constexpr io::Duration echo_timeout = std::chrono::milliseconds(900);
-// A request waits for an event loop about this often. A node that is merely busy would otherwise seem to have a bad
-// link.
-constexpr int lags_per_request = 8;
 // A thin link fails many pings, so a report stays in use until this many have failed in a row.
 constexpr std::uint64_t failed_pings_to_forget = 12;
 constexpr std::uint64_t failed_pings_to_avoid = 3;
 
+// With the argument "one_way", the body is not returned.
 io::Task<Result<io::PeerResponse>> answer_echo(io::NodeId, io::PeerRequest request) {
   if (!request.body) co_return make_error(ErrorCode::invalid, "the echo request has no body");
-  HANSA_CO_TRY(std::string bytes,
-               co_await io::with_deadline(2 * echo_timeout, io::read_to_end(request.body, echo_bytes)));
+  HANSA_CO_TRY(std::string bytes, co_await io::with_deadline(2 * echo_timeout + max_queue_allowance,
+                                                             io::read_to_end(request.body, echo_bytes)));
+  if (json_flag(parse_json(request.arguments), "one_way")) co_return io::PeerResponse{.result = "{}", .body = nullptr};
   co_return io::PeerResponse{.result = "{}", .body = std::make_shared<io::BufferedSource>(std::move(bytes))};
 }
 
-io::Task<Result<void>> call_echo(io::PeerNetwork* peers, io::NodeId to) {
-  io::PeerRequest request{
-      .verb = "echo", .arguments = "{}", .body = std::make_shared<io::BufferedSource>(std::string(echo_bytes, 'e'))};
+io::Task<Result<void>> call_echo(io::PeerNetwork* peers, io::NodeId to, bool one_way) {
+  io::PeerRequest request{.verb = "echo",
+                          .arguments = one_way ? R"({"one_way":true})" : "{}",
+                          .body = std::make_shared<io::BufferedSource>(std::string(echo_bytes, 'e'))};
   HANSA_CO_TRY(const auto response, co_await peers->call(std::move(to), std::move(request)));
   if (response.body) HANSA_CO_RETURN_IF_ERROR(co_await io::read_to_end(response.body, echo_bytes));
   co_return {};
@@ -72,7 +73,7 @@ void SpeedComparison::compare(io::Duration lag, const io::Latencies& unfinished)
     const bool heard = report.speed || report.condition;
     if (heard && report.failed_pings < failed_pings_to_forget) reports_.emplace(member.id, std::move(report));
   }
-  SpeedReport own{.link_busy = link_busy_};
+  SpeedReport own{.link_busy = link_busy_, .round_trip = shortest_round_trip()};
   for (auto& [resource, tracker] : trackers_) {
     // The probe of the link has a short deadline, and the peer may be the slow end.
     if (resource != io::Resource::link && unfinished.contains(resource))
@@ -96,35 +97,52 @@ void SpeedComparison::compare(io::Duration lag, const io::Latencies& unfinished)
 
 // Stays with one peer while it answers quickly. Only a node whose own link is slow thus gets many slow samples.
 io::Task<Result<io::Duration>> SpeedComparison::probe_link() {
-  std::map<io::NodeId, io::Duration> lags;
+  std::map<io::NodeId, std::shared_ptr<const SpeedReport>> peers;
   for (const auto& [id, report] : reports_) {
-    if (report.speed && report.failed_pings < failed_pings_to_report) lags.emplace(id, report.speed->lag);
+    if (report.speed && report.failed_pings < failed_pings_to_report) peers.emplace(id, report.speed);
   }
-  if (lags.empty()) co_return make_error(ErrorCode::unavailable, "no member responds");
-  const auto next = lags.upper_bound(echo_after_);
-  const auto [peer, lag] = next == lags.end() ? *lags.begin() : *next;
+  if (peers.empty()) co_return make_error(ErrorCode::unavailable, "no member responds");
+  const auto next = peers.upper_bound(echo_after_);
+  const auto [peer, speed] = next == peers.end() ? *peers.begin() : *next;
+
+  // A returning body would compete with the downloads of a busy peer. Without it, the peer's queue only delays each
+  // round trip by a known time. A node that is already slow needs a quick probe in both directions to recover.
+  const bool one_way = are_most_peers_busy() && !tracker_of(io::Resource::link).is_slow();
+  const auto allowance = one_way ? std::optional(queue_allowance(speed->round_trip)) : std::nullopt;
+  const io::Duration timeout = echo_timeout + allowance.value_or(io::Duration::zero());
   const io::MonotonicTime began = ports_.clock.monotonic();
-  const auto echoed = co_await io::with_deadline(echo_timeout, call_echo(&ports_.peers, peer));
+  const auto echoed = co_await io::with_deadline(timeout, call_echo(&ports_.peers, peer, one_way));
   const io::Duration took = ports_.clock.monotonic() - began;
   if (!echoed || 2 * took >= kind_of(io::Resource::link).floor) echo_after_ = peer;
   if (!echoed && echoed.error().code != ErrorCode::timeout) co_return echoed.error();
+
   const io::Duration by_traffic = link_time_by_traffic();
   link_busy_ = is_link_busy(took, by_traffic);
-  const io::Duration sample = std::min(took - lags_per_request * lag, by_traffic);
-  if (sample >= kind_of(io::Resource::link).floor && peers_explain_slow_probe()) {
-    co_return make_error(ErrorCode::unavailable, "the links of most members are too busy for a probe");
-  }
-  co_return sample;
+  const auto sample = link_latency({.took = took,
+                                    .by_traffic = by_traffic,
+                                    .peer_lag = speed->lag,
+                                    .allowance = allowance,
+                                    .is_download_held = is_download_held()});
+  if (!sample) co_return make_error(ErrorCode::unavailable, "the busy links of other members explain the slow probe");
+  co_return *sample;
 }
 
-// A node with little traffic cannot tell a thin link of its own from the queues of its peers. If the network holds back
-// one of its downloads, the traffic shows the rate. A node that is already slow needs a quick probe to recover.
-bool SpeedComparison::peers_explain_slow_probe() {
-  const io::Backlog own = ports_.traffic != nullptr ? ports_.traffic->backlog() : io::Backlog();
-  const bool shows_rate = own.is_link_full() || (own.running > 0 && own.held_by_network > 0);
-  if (shows_rate || tracker_of(io::Resource::link).is_slow()) return false;
+bool SpeedComparison::are_most_peers_busy() const {
   const auto is_busy = [](const auto& one) { return one.second.speed && one.second.speed->link_busy; };
   return 2 * std::ranges::count_if(reports_, is_busy) > std::ssize(reports_);
+}
+
+bool SpeedComparison::is_download_held() const {
+  const io::Backlog own = ports_.traffic != nullptr ? ports_.traffic->backlog() : io::Backlog();
+  return own.is_link_full() || (own.running > 0 && own.held_by_network > 0);
+}
+
+// Every round trip includes the queues of this node's link, and the shortest includes the least besides them.
+io::Duration SpeedComparison::shortest_round_trip() const {
+  if (reports_.empty()) return io::Duration::zero();
+  io::Duration shortest = ports_.traffic != nullptr ? ports_.traffic->backlog().round_trip : io::Duration::max();
+  for (const auto& [id, report] : reports_) shortest = std::min(shortest, report.round_trip);
+  return shortest;
 }
 
 // Returns the time in which the node has recently moved as many bytes as a probe does. A probe waits in the queue of a

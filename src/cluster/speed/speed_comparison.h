@@ -40,7 +40,9 @@ class SpeedComparison {
  private:
   SpeedTracker& tracker_of(io::Resource resource);
   io::Duration link_time_by_traffic();
-  bool peers_explain_slow_probe();
+  io::Duration shortest_round_trip() const;
+  bool are_most_peers_busy() const;
+  bool is_download_held() const;
   void publish(SpeedReport own);
 
   const Ports ports_;

@@ -61,6 +61,28 @@ TEST(SpeedRule, ALinkIsBusyIfAProbeTakesMuchLongerThanItsBytesNeed) {
   EXPECT_TRUE(decode_speed(encode_speed({.link_busy = true})).link_busy);
 }
 
+TEST(SpeedRule, AProbeMayWaitInThePeersQueueForALimitedTime) {
+  EXPECT_EQ(queue_allowance(decode_speed(encode_speed({.round_trip = 90ms})).round_trip), 450ms);
+  EXPECT_EQ(queue_allowance(decode_speed(encode_speed({})).round_trip), 0ms);
+  EXPECT_EQ(queue_allowance(decode_speed({{"round_trip_ms", UINT64_MAX}}).round_trip), max_queue_allowance);
+}
+
+TEST(SpeedRule, AProbeCountsWithoutThePeersLagAndForNoLongerThanTheTrafficNeeds) {
+  EXPECT_EQ(link_latency({.took = 300ms, .by_traffic = 900ms, .peer_lag = 10ms}), 220ms);
+  EXPECT_EQ(link_latency({.took = 300ms, .by_traffic = 21ms}), 21ms);
+  EXPECT_EQ(link_latency({.took = 300ms, .by_traffic = 21ms, .allowance = 450ms}), 21ms);
+}
+
+TEST(SpeedRule, AmongBusyPeersOnlyAThinLinkOfTheNodeItselfCounts) {
+  const auto latency = [](io::Duration took, bool is_download_held, io::Duration lag = 0ms) {
+    return link_latency({took, 200ms, lag, queue_allowance(90ms), is_download_held});
+  };
+  EXPECT_EQ(latency(365ms, true), std::nullopt);  // The links of its clients are thin.
+  EXPECT_EQ(latency(900ms, false), std::nullopt);
+  EXPECT_EQ(latency(900ms, true), 200ms);
+  EXPECT_EQ(latency(540ms, true, 10ms), 10ms);
+}
+
 TEST(SpeedRule, UnknownAndMalformedFiguresAreIgnored) {
   const auto report = decode_speed(parse_json(R"({"ms": {"cpu": 7, "link": -1, "gpu": 3}, "slow": 1})"));
   EXPECT_EQ(report.latencies, (io::Latencies{{io::Resource::cpu, 7ms}}));

@@ -88,18 +88,59 @@ class IdleMember(RolloutCase):
 
 @pytest.mark.release_only
 class ThinLink(RolloutCase):
-    @isolation.isolated
-    def test_a_member_with_two_clients_is_slow_although_the_other_links_are_full(self, stack):
-        large, small = fleet.Image('fleet/large', (6_000_000,)), fleet.Image('fleet/small', (7_000_000,))
-        cluster = rollout_testing.Cluster(stack, self.directory, 3, {'cluster': {'route': 'proxy'}})
+    """A rollout fills the links of all members but the last, which sends only 5 Mbit/s to a few clients of its own."""
+
+    RATE, THIN_RATE, FEW_BYTES = 50, 5, 14_000_000
+
+    def check(self, stack, thin, members=3, clients=2):
+        """`thin` says which link limits the last member: 'own' or 'clients'."""
+        large, small = (
+            fleet.Image('fleet/large', (6_000_000,)),
+            fleet.Image('fleet/small', (self.FEW_BYTES // clients,)),
+        )
+        cluster = rollout_testing.Cluster(stack, self.directory, members, {'cluster': {'route': 'proxy'}})
         cluster.push([large, small])
-        thin = cluster.nodes[-1]
-        groups = [fleet.Group(60, [large]), fleet.Group(2, [small], name='few', hosts=[thin.name])]
-        result = cluster.roll_out(groups, 50, spread=True, idle=1, idle_rate=5)
+        last = cluster.nodes[-1]
+        if thin == 'clients':
+            cluster.network.limit_clients(last.number, self.THIN_RATE)
+        groups = [fleet.Group(30 * (members - 1), [large]), fleet.Group(clients, [small], 'few', hosts=[last.name])]
+        result = cluster.roll_out(
+            groups, self.RATE, spread=True, idle=1, idle_rate=self.THIN_RATE if thin == 'own' else None
+        )
         self.assertFalse(result.errors, cluster.log())
         self.assertEqual(
-            [one for one in result.slow if one.endswith(': link')], ['n3.hansa.test: link'], result.reasons
+            [one for one in result.slow if one.endswith(': link')],
+            [f'n{members}.hansa.test: link'] if thin == 'own' else [],
+            result.reasons,
         )
+
+    @isolation.isolated
+    def test_a_member_whose_own_link_is_thin_is_slow(self, stack):
+        self.check(stack, 'own')
+
+    @isolation.isolated
+    def test_a_member_whose_clients_have_a_thin_link_is_not_slow(self, stack):
+        self.check(stack, 'clients')
+
+    @pytest.mark.nightly
+    @isolation.isolated
+    def test_one_of_two_members_whose_own_link_is_thin_is_slow(self, stack):
+        self.check(stack, 'own', members=2)
+
+    @pytest.mark.nightly
+    @isolation.isolated
+    def test_one_of_two_members_whose_clients_have_a_thin_link_is_not_slow(self, stack):
+        self.check(stack, 'clients', members=2)
+
+    @pytest.mark.nightly
+    @isolation.isolated
+    def test_a_member_whose_own_link_is_thin_and_full_is_slow(self, stack):
+        self.check(stack, 'own', clients=12)
+
+    @pytest.mark.nightly
+    @isolation.isolated
+    def test_a_member_whose_clients_make_its_link_seem_full_is_not_slow(self, stack):
+        self.check(stack, 'clients', clients=12)
 
 
 @pytest.mark.release_only
