@@ -61,8 +61,8 @@ std::optional<io::Duration> SpeedComparison::probe_interval(io::Resource resourc
 
 void SpeedComparison::add(io::Resource resource, const Result<io::Duration>& took) {
   if (!took) return tracker_of(resource).forget_samples();
-  const bool is_request = resource == io::Resource::link || resource == io::Resource::bucket;
-  tracker_of(resource).add(*took - (is_request ? lags_per_request : 0) * std::ranges::max(lags_));
+  const int lags = resource == io::Resource::bucket ? lags_per_request : 0;  // probe_link() subtracts them itself.
+  tracker_of(resource).add(*took - lags * std::ranges::max(lags_));
 }
 
 void SpeedComparison::compare(io::Duration lag, const io::Latencies& unfinished) {
@@ -120,7 +120,7 @@ io::Task<Result<io::Duration>> SpeedComparison::probe_link() {
   link_busy_ = is_link_busy(took, by_traffic);
   const auto sample = link_latency({.took = took,
                                     .by_traffic = by_traffic,
-                                    .peer_lag = speed->lag,
+                                    .lag = speed->lag + std::ranges::max(lags_),
                                     .allowance = allowance,
                                     .is_download_held = is_download_held()});
   if (!sample) co_return make_error(ErrorCode::unavailable, "the busy links of other members explain the slow probe");

@@ -80,12 +80,12 @@ io::Duration queue_allowance(io::Duration round_trip) {
 
 std::optional<io::Duration> link_latency(const LinkProbe& probe) {
   const io::Duration floor = kind_of(io::Resource::link).floor;
-  const io::Duration lags = lags_per_request * probe.peer_lag;
+  const io::Duration lags = lags_per_request * probe.lag;
   const io::Duration latency = std::min(probe.took - lags, probe.by_traffic);
   if (!probe.allowance || latency < floor) return latency;
   const io::Duration excess = probe.took - *probe.allowance;
   if (excess < floor || !probe.is_download_held) return std::nullopt;
-  // A late event loop of the peer gives one quick sample, because nullopt would discard the other samples too.
+  // A late event loop gives one quick sample, because nullopt would discard the other samples too.
   return excess - lags < floor ? excess - lags : latency;
 }
 

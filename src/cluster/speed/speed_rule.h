@@ -70,7 +70,7 @@ io::Duration queue_allowance(io::Duration round_trip);
 struct LinkProbe {
   io::Duration took;
   io::Duration by_traffic;  // As for is_link_busy().
-  io::Duration peer_lag{};  // See SpeedReport::lag.
+  io::Duration lag{};       // The sum of SpeedReport::lag at both ends. It lengthens `took`, and not `by_traffic`.
   // The peer's queue_allowance(). Set only if the probe went in one direction because most peers are busy.
   std::optional<io::Duration> allowance = std::nullopt;
   bool is_download_held = false;  // The network holds back a download: on this node's link, or on that of the client.

@@ -67,8 +67,9 @@ TEST(SpeedRule, AProbeMayWaitInThePeersQueueForALimitedTime) {
   EXPECT_EQ(queue_allowance(decode_speed({{"round_trip_ms", UINT64_MAX}}).round_trip), max_queue_allowance);
 }
 
-TEST(SpeedRule, AProbeCountsWithoutThePeersLagAndForNoLongerThanTheTrafficNeeds) {
-  EXPECT_EQ(link_latency({.took = 300ms, .by_traffic = 900ms, .peer_lag = 10ms}), 220ms);
+TEST(SpeedRule, AProbeCountsWithoutTheLagAndForNoLongerThanTheTrafficNeeds) {
+  EXPECT_EQ(link_latency({.took = 300ms, .by_traffic = 900ms, .lag = 10ms}), 220ms);
+  EXPECT_EQ(link_latency({.took = 900ms, .by_traffic = 200ms, .lag = 60ms}), 200ms);
   EXPECT_EQ(link_latency({.took = 300ms, .by_traffic = 21ms}), 21ms);
   EXPECT_EQ(link_latency({.took = 300ms, .by_traffic = 21ms, .allowance = 450ms}), 21ms);
 }
