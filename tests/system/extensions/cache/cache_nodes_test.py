@@ -3,10 +3,12 @@ with clusters."""
 
 import base64
 import concurrent.futures
+import contextlib
 import http.client
 import itertools
 import json
 import os
+import re
 import signal
 import socket
 import threading
@@ -201,9 +203,9 @@ class Content(Case):
         self.assertLess(other.metric('fetched_bytes_total{source="store"}'), len(content))
 
     def test_wrong_bytes_from_another_cache_node_or_a_store_node_never_complete_a_response(self):
-        damage = store_proxy.only(
+        damage = store_proxy.only(  # The reports of a chain use the same path, and their responses have no body.
             lambda request: (request.method, request.path) == ('GET', BLOB_PATH),
-            mirror_testing.change_body(lambda body: bytes([body[0] ^ 1]) + body[1:]),
+            mirror_testing.change_body(lambda body: body and bytes([body[0] ^ 1]) + body[1:]),
         )
         to_store = store_proxy.Proxy(f'http://127.0.0.1:{self.store.port}')
         self.addCleanup(to_store.stop)
@@ -235,8 +237,12 @@ class Content(Case):
 
         hansa_testing.wait_for(find_owner, cache_testing.SECONDS, 'a blob that the second node owns')
         with nodes[1].proxy.failing(damage):
-            self.assertRaises(CUT_SHORT, nodes[0].request, 'GET', self.blob[0])
+            # A node that notices the mismatch before it has sent anything serves the right bytes instead.
+            with contextlib.suppress(*CUT_SHORT):
+                self.assert_serves(nodes[0], *self.blob)
             self.assert_serves(nodes[0], *self.blob)
+        mismatch = re.compile(f'does not match the digest.*{nodes[1].url}.*{hansa_testing.sha256(self.blob[1])}')
+        hansa_testing.wait_for(lambda: mismatch.search(nodes[0].log()), cache_testing.SECONDS, 'the mismatch is logged')
 
     def test_the_cache_survives_a_restart_and_serves_nothing_without_a_store_node(self):
         node, (path, content) = self.start_node(), self.push(100_000)
