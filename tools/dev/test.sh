@@ -75,6 +75,8 @@ at_lowest_priority() {
 # The same for the integration tier. The simulations use the CPU time in which the Python tests wait.
 run_integration_tier() { # preset
   local preset=$1 failed=0 status=0 log=build/$1/ctest-integration.log simulations_log=build/$1/ctest-simulations.log
+  # Some tests exist only if their server is installed, and ctest may have cached its list before the installation.
+  rm -f "build/$preset"/*_test_*_tests.cmake
   await_store_servers
   run_ctest "$preset" -R "$INTEGRATION_CTESTS" -E "$VIRTUAL_TIME_CTESTS" | tee "$log" || failed=1
   say "the C++ tests ended after $SECONDS s, except for the simulations"
