@@ -15,11 +15,7 @@ import store_servers
 pytestmark = [pytest.mark.slow, pytest.mark.release_only]
 # A link needs 4 s for the layer, so the pulls, which start within a second, overlap.
 LAYERS, RATE = (12_000_000,), 25
-# Multiples of the image. A node, and a bucket, also send metadata for as long as the pulls last.
-MAX_FROM_REGISTRY, MAX_FROM_NODE = 1.1, 1.3
-# After the loss of the tracker, two parts of a chain may read the same bytes until both have reported twice.
-REPAIR_SECONDS = 2
-REPAIR_COST = REPAIR_SECONDS / rollout_testing.links_time(sum(LAYERS), 1, RATE)
+MAX_FROM_ORIGIN, MAX_FROM_NODE = 1.1, 1.3  # multiples of the image
 
 
 class ChainCase(cluster_testing.TestCase):
@@ -27,15 +23,14 @@ class ChainCase(cluster_testing.TestCase):
         super().setUp()
         rollout_testing.require()
 
-    def check(self, stack, kind, machines, max_from_origin=MAX_FROM_REGISTRY, **options):
+    def check(self, stack, kind, machines, origins=1, **options):
         result = chain_testing.run(
             stack, self.directory, chain_testing.Scenario(kind, machines, LAYERS, RATE, **options)
         )
         amounts = f'the origin sent {result.origin_sent:.2f}, and the nodes {[round(one, 2) for one in result.sent]}'
         self.assertEqual((result.errors, result.unfinished), ({}, 0), amounts)
-        repair = REPAIR_COST if options.get('at_owner') else 0
-        self.assertLessEqual(max(result.sent), MAX_FROM_NODE + repair, amounts)
-        self.assertLessEqual(result.origin_sent, max_from_origin + repair, amounts)
+        self.assertLessEqual(max(result.sent), MAX_FROM_NODE, amounts)
+        self.assertLessEqual(result.origin_sent, origins * MAX_FROM_ORIGIN, amounts)
         return result
 
 
@@ -60,7 +55,7 @@ class StoreNodes(ChainCase):
     def test_nodes_on_a_bucket_send_the_layer_once(self, stack):
         if not store_servers.S3.program.exists():
             hansa_testing.missing_tool(f'{store_servers.S3.program} is not installed')
-        self.check(stack, 'bucket', 4, max_from_origin=MAX_FROM_NODE, in_pieces=True)
+        self.check(stack, 'bucket', 4, in_pieces=True)
 
     @isolation.isolated
     def test_members_of_a_mirror_pass_the_layer_on(self, stack):
@@ -68,4 +63,4 @@ class StoreNodes(ChainCase):
 
     @isolation.isolated
     def test_members_with_two_replicas_send_the_layer_once(self, stack):
-        self.check(stack, 'replicas', 5, max_from_origin=2 * MAX_FROM_REGISTRY)
+        self.check(stack, 'replicas', 5, origins=2)
