@@ -48,7 +48,7 @@ struct GrantedBlob {
 // The referenced objects must outlive all sources and their readers.
 struct SourcePorts {
   StoreClient& stores;
-  http::Client& peers;
+  http::Sender& peers;
   std::string peer_name;  // The name in the certificates of other cache nodes. Empty means the host of their URL.
   Site& site;
   io::Clock& clock;

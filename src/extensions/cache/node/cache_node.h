@@ -23,8 +23,8 @@ class CacheNode {
   struct Ports {
     blob::CachePorts system;
     io::Executor& executor;
-    http::Client& to_stores;
-    http::Client& to_peers;
+    http::Sender& to_stores;
+    http::Sender& to_peers;
     Logger& access_log;
     io::Traffic& traffic;
   };

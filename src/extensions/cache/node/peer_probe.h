@@ -27,7 +27,7 @@ class PeerProbe {
  public:
   // The referenced objects must outlive this one.
   struct Ports {
-    http::Client& peers;
+    http::Sender& peers;
     std::string peer_name;  // See SourcePorts.
     Site& site;
     Logger& log;

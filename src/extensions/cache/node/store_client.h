@@ -22,7 +22,7 @@ inline constexpr io::Duration store_silence_timeout = std::chrono::seconds(5);
 class StoreClient {
  public:
   // `http` and `stores` must outlive this object.
-  StoreClient(http::Client& http, StoreList& stores, std::string credential)
+  StoreClient(http::Sender& http, StoreList& stores, std::string credential)
       : http_(http), stores_(stores), credential_(std::move(credential)) {}
 
   // Sends `request` to the first store node in the order of `key`. After a failure, a read goes to the next one. A
@@ -41,7 +41,7 @@ class StoreClient {
   // Like send_to(), but sets `silent` and fails with ErrorCode::timeout if the store node is silent.
   io::Task<Result<http::ClientResponse>> send_watched(Server store, http::ClientRequest request, bool& silent);
 
-  http::Client& http_;
+  http::Sender& http_;
   StoreList& stores_;
   const std::string credential_;
 };

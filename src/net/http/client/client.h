@@ -74,21 +74,28 @@ struct ClientResponse {
   std::shared_ptr<io::ByteSource> body;
 };
 
+// Sends requests. The simulator has its own implementation.
+class Sender {
+ public:
+  virtual ~Sender() = default;
+  // Sends `request` to `address`, which is "host:port" with an IPv6 host in brackets. Returns once the response head
+  // has arrived.
+  virtual io::Task<Result<ClientResponse>> send(std::string address, ClientRequest request) = 0;
+};
+
 class ClientLoop;
 
-class Client {
+class Client final : public Sender {
  public:
   // Creates a client. Blocks while it reads the TLS files. `loops` must outlive the client.
   static Result<std::unique_ptr<Client>> make(io::asio::EventLoops& loops, ClientOptions options);
   // Closes pooled connections. REQUIRES: no send() is in progress, the caller is not on one of the loops, and the loops
   // are either all running or all stopped.
-  ~Client();
+  ~Client() override;
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  // Sends `request` to `address`, which is "host:port" with an IPv6 host in brackets. Returns once the response head
-  // has arrived.
-  io::Task<Result<ClientResponse>> send(std::string address, ClientRequest request);
+  io::Task<Result<ClientResponse>> send(std::string address, ClientRequest request) override;
 
   // Reloads the TLS files. Existing connections are not reused afterwards. On failure nothing changes. Blocks, and may
   // be called from any thread.
