@@ -9,6 +9,7 @@ import tempfile
 
 import pytest
 
+import cost_recording
 import hansa_testing
 
 FIRST_PORT, PORTS_PER_WORKER, MAX_WORKERS = 15_000, 500, 32
@@ -25,6 +26,7 @@ def is_basic(item):
 def pytest_addoption(parser):
     parser.addoption('--nightly', action='store_true', help='also select the nightly tests, without the full volumes')
     parser.addoption('--tier', choices=('basic', 'integration'), help='select the tests of basic.txt, or all others')
+    parser.addoption('--costs', type=pathlib.Path, help="write each test's CPU time to this file")
 
 
 def deselect(config, items, unwanted):
@@ -106,6 +108,13 @@ def terminate_children():
     os.killpg(0, signal.SIGTERM)
 
 
+def record_costs(config):
+    if path := config.getoption('costs'):
+        config.pluginmanager.register(cost_recording.Meter())
+        if not hasattr(config, 'workerinput'):
+            config.pluginmanager.register(cost_recording.Table(path))
+
+
 def pytest_configure(config):
     """Gives this worker and its child processes their own session, ports and network namespace names."""
     if hasattr(config, 'workerinput'):
@@ -113,6 +122,7 @@ def pytest_configure(config):
         # one shared session, all workers and their servers together would get only as much as a single node.
         os.setsid()
         config.add_cleanup(terminate_children)  # the terminal's Ctrl-C no longer reaches them
+    record_costs(config)
     hide_logins_of_developer(config)
     # OpenSSL 3.0 would parse the system's whole bundle in each process. It still finds these authorities in their
     # directory.

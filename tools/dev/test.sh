@@ -56,13 +56,15 @@ run_pytest() {
 
 # Runs the C++ and Python tests of the basic tier, and reports the failures of both.
 run_basic_tier() { # preset, options of pytest
-  local preset=$1 failed=0 log=build/$1/ctest-basic.log
+  local preset=$1 failed=0 status=0 log=build/$1/ctest-basic.log costs=$ROOT/build/$1/costs/basic
   shift
-  run_ctest "$preset" -E "$INTEGRATION_CTESTS" | tee "$log" || failed=1
+  run_ctest "$preset" -E "$INTEGRATION_CTESTS" --output-junit "$costs.xml" | tee "$log" || failed=1
   if grep -F '(Skipped)' "$log"; then failed=1; fi
   say "the C++ tests ended after $SECONDS s"
-  run_pytest "$preset" -n "$PYTEST_WORKERS" --tier basic "$@" || return 1
+  run_pytest "$preset" -n "$PYTEST_WORKERS" --tier basic --costs="$costs.tsv" "$@" || status=1
+  python3 tools/costs.py "$costs".{xml,tsv}
   [ $failed -eq 0 ] || die "C++ tests failed or were skipped; see $log"
+  [ $status -eq 0 ] || die "Python tests failed; see the summary of pytest above"
 }
 
 # Runs a command at the lowest priority. Linux divides CPU time between sessions first (autogroup), so the command gets
@@ -75,19 +77,22 @@ at_lowest_priority() {
 # The same for the integration tier. The simulations use the CPU time in which the Python tests wait.
 run_integration_tier() { # preset
   local preset=$1 failed=0 status=0 log=build/$1/ctest-integration.log simulations_log=build/$1/ctest-simulations.log
+  local costs=$ROOT/build/$1/costs/integration
   # Some tests exist only if their server is installed, and ctest may have cached its list before the installation.
   rm -f "build/$preset"/*_test_*_tests.cmake
   await_store_servers
-  run_ctest "$preset" -R "$INTEGRATION_CTESTS" -E "$VIRTUAL_TIME_CTESTS" | tee "$log" || failed=1
+  run_ctest "$preset" -R "$INTEGRATION_CTESTS" -E "$VIRTUAL_TIME_CTESTS" --output-junit "$costs.xml" | tee "$log" \
+    || failed=1
   say "the C++ tests ended after $SECONDS s, except for the simulations"
   at_lowest_priority ctest --test-dir "build/$preset" --output-on-failure -j "$JOBS" -R "$VIRTUAL_TIME_CTESTS" \
     --no-tests=error >"$simulations_log" 2>&1 &
   local simulations=$!
-  run_pytest "$preset" -n "$PYTEST_WORKERS" --tier integration || status=1
+  run_pytest "$preset" -n "$PYTEST_WORKERS" --tier integration --costs="$costs.tsv" || status=1
   wait $simulations || failed=1
   tee -a "$log" <"$simulations_log"
+  python3 tools/costs.py "$costs".{xml,tsv}
   [ $failed -eq 0 ] || die "C++ tests failed; see $log"
-  return $status
+  [ $status -eq 0 ] || die "Python tests failed; see the summary of pytest above"
 }
 
 # Runs the tests of both tiers, or only those whose name contains a pattern.
