@@ -1,4 +1,4 @@
-"""conda_install.py DIRECTORY PACKAGE: installs a package of conda-forge. It runs on the distribution's Python."""
+"""conda_install.py DIRECTORY PACKAGE...: installs packages of conda-forge. It runs on the distribution's Python."""
 
 import asyncio
 import sys
@@ -6,8 +6,8 @@ import sys
 import rattler
 
 
-async def install(directory, package):
-    records = await rattler.solve(['conda-forge'], [package], virtual_packages=rattler.VirtualPackage.detect())
+async def install(directory, *packages):
+    records = await rattler.solve(['conda-forge'], packages, virtual_packages=rattler.VirtualPackage.detect())
     await rattler.install(records, directory, show_progress=sys.stderr.isatty())
 
 

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Provides CMake, Python and Node.js, whose Debian packages are too old (ADR 141). A program on PATH is used if it
-# is new enough. Otherwise the version of pins.sh is installed from conda-forge into $TOOLCHAIN.
+# Provides GCC, CMake, Python and Node.js, whose Debian packages are too old (ADR 141). A program on PATH is used if
+# it is new enough. Otherwise the version of pins.sh is installed from conda-forge into $TOOLCHAIN.
 
 TOOLCHAIN=${XDG_CACHE_HOME:-$HOME/.cache}/hansa/toolchain
 export PATH=$TOOLCHAIN/bin:$PATH
@@ -12,17 +12,25 @@ has_version() { # minimum, command...
   printf '%s\n%s\n' "$1" "$found" | sort --check=quiet --version-sort
 }
 
-# Installs a package into $TOOLCHAIN/NAME. It uses rattler, conda's installer on PyPI, because Debian has no micromamba.
-install_tool() { # name, package
-  local installer=$TOOLCHAIN/installer
+# Installs packages of conda-forge. It uses rattler, conda's installer on PyPI, because Debian has no micromamba.
+conda_install() { # directory, packages...
+  local installer=$TOOLCHAIN/installer status=0
   need "the installation of $2" python3-venv ca-certificates
+  if [ "$(cat "$installer.version" 2>/dev/null)" != "$RATTLER_PACKAGE" ]; then
+    /usr/bin/python3 -m venv --clear "$installer" && "$installer/bin/pip" install --quiet "$RATTLER_PACKAGE" || return 1
+    echo "$RATTLER_PACKAGE" >"$installer.version"
+  fi
+  rm -rf "$1"
+  RATTLER_CACHE_DIR=$installer/cache "$installer/bin/python3" tools/dev/conda_install.py "$@" || status=1
+  rm -rf "$installer/cache/pkgs"
+  return $status
+}
+
+install_tool() { # name, package
   say "installing $2 into $TOOLCHAIN, because PATH has no such version"
-  rm -rf "${TOOLCHAIN:?}/$1"
   mkdir -p "$TOOLCHAIN/bin"
-  /usr/bin/python3 -m venv "$installer" && "$installer/bin/pip" install --quiet "$RATTLER_PACKAGE" \
-    && RATTLER_CACHE_DIR=$installer/cache "$installer/bin/python3" tools/dev/conda_install.py "$TOOLCHAIN/$1" "$2" \
+  conda_install "$TOOLCHAIN/$1" "$2" \
     || die "could not install $2 from conda-forge; check the network, or put that version on PATH"
-  rm -rf "$installer/cache"
   hash -r
 }
 
@@ -34,6 +42,7 @@ need_tool() { # minimum, package, programs...
   for program in "${@:3}"; do ln -sf "$TOOLCHAIN/$3/bin/$program" "$TOOLCHAIN/bin/"; done
 }
 
+need_gcc() { need_tool "$GCC_MINIMUM" "$GCC_PACKAGE" g++ gcc; }
 need_cmake() { need_tool "$CMAKE_MINIMUM" "$CMAKE_PACKAGE" cmake ctest; }
 need_python() { need_tool "$PYTHON_MINIMUM" "$PYTHON_PACKAGE" python3; }
 need_node() { need_tool "$NODE_MINIMUM" "$NODE_PACKAGE" node npm npx; }
