@@ -8,18 +8,23 @@
 #include <condition_variable>
 #include <mutex>
 
-#define HANSA_GUARDED_BY(mutex) __attribute__((guarded_by(mutex)))
-#define HANSA_REQUIRES(mutex) __attribute__((requires_capability(mutex)))
+#ifdef __clang__
+#define HANSA_ANALYSIS(annotation) __attribute__((annotation))
+#else
+#define HANSA_ANALYSIS(annotation)
+#endif
+#define HANSA_GUARDED_BY(mutex) HANSA_ANALYSIS(guarded_by(mutex))
+#define HANSA_REQUIRES(mutex) HANSA_ANALYSIS(requires_capability(mutex))
 
 namespace hansa {
 
-class __attribute__((capability("mutex"))) Mutex {
+class HANSA_ANALYSIS(capability("mutex")) Mutex {
  public:
-  void lock() __attribute__((acquire_capability())) { native_.lock(); }
-  void unlock() __attribute__((release_capability())) { native_.unlock(); }
+  void lock() HANSA_ANALYSIS(acquire_capability()) { native_.lock(); }
+  void unlock() HANSA_ANALYSIS(release_capability()) { native_.unlock(); }
 
   // Tells the analysis that the mutex is held where it cannot see that, such as in a lambda. Checks nothing.
-  void assume_held() const __attribute__((assert_capability())) {}
+  void assume_held() const HANSA_ANALYSIS(assert_capability()) {}
 
  private:
   friend class ConditionVariable;
@@ -27,20 +32,20 @@ class __attribute__((capability("mutex"))) Mutex {
 };
 
 // Holds a mutex until the end of the scope, or until unlock().
-class __attribute__((scoped_lockable)) MutexLock {
+class HANSA_ANALYSIS(scoped_lockable) MutexLock {
  public:
-  explicit MutexLock(Mutex& mutex) __attribute__((acquire_capability(mutex))) : mutex_(mutex) { mutex_.lock(); }
-  ~MutexLock() __attribute__((release_capability())) {
+  explicit MutexLock(Mutex& mutex) HANSA_ANALYSIS(acquire_capability(mutex)) : mutex_(mutex) { mutex_.lock(); }
+  ~MutexLock() HANSA_ANALYSIS(release_capability()) {
     if (held_) mutex_.unlock();
   }
   MutexLock(const MutexLock&) = delete;
   MutexLock& operator=(const MutexLock&) = delete;
 
-  void unlock() __attribute__((release_capability())) {
+  void unlock() HANSA_ANALYSIS(release_capability()) {
     held_ = false;
     mutex_.unlock();
   }
-  void lock() __attribute__((acquire_capability())) {
+  void lock() HANSA_ANALYSIS(acquire_capability()) {
     mutex_.lock();
     held_ = true;
   }

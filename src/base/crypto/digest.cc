@@ -20,11 +20,11 @@ std::string sha256_hex(std::string_view bytes) {
 std::string md5(std::string_view bytes) {
   std::string hash(MD5_DIGEST_LENGTH, '\0');
   // Unlike the EVP interface, this function also works on hosts that load only OpenSSL's FIPS provider.
-#pragma clang diagnostic push
-#pragma clang diagnostic ignored "-Wdeprecated-declarations"
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
   MD5(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
       reinterpret_cast<unsigned char*>(hash.data()));
-#pragma clang diagnostic pop
+#pragma GCC diagnostic pop
   return hash;
 }
 

@@ -22,7 +22,7 @@ Task<void> run_on_executor(Executor& executor, Task<void> task) {
     const auto context = std::make_shared<TaskContext>(executor);
     const RootTask root = run_then_complete(std::move(task), context, std::move(ended));
     root.handle.promise().context = context.get();
-    executor.post([handle = root.handle] { handle.resume(); });
+    executor.post([handle = root.handle] { io::resume(handle); });
     return [&executor, context] { executor.post([context] { context->cancel(); }); };
   });
   co_await end;

@@ -22,7 +22,7 @@ void TaskScope::spawn(std::string_view name, Task<void> task) {
   if (cancelled_) entry->context.cancel();
   RootTask root = run(*this, entry, std::move(task));
   root.handle.promise().context = &entry->context;
-  executor_.post([handle = root.handle] { handle.resume(); });
+  executor_.post([handle = root.handle] { io::resume(handle); });
 }
 
 void TaskScope::finished(std::list<Entry>::iterator entry) {

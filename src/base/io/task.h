@@ -10,6 +10,7 @@
 // - Take parameters by value. References are safe only if the caller awaits the task immediately.
 // - Do not hold a lock or an iterator across a co_await.
 // - Assume that shared state has changed after every co_await.
+// - Do not use &&, || or ?: in an expression with co_await. GCC evaluates skipped operands (tools/check_awaits.py).
 // - Store a coroutine lambda in a variable before calling it, so that its captures outlive the coroutine.
 #pragma once
 
@@ -28,6 +29,22 @@ class Task;
 
 namespace detail {
 
+// The coroutine to which the one that is suspending hands over. Returning it from await_suspend() would grow the stack
+// wherever the compiler makes no tail call, as GCC does not without optimisation.
+inline constinit thread_local std::coroutine_handle<> successor;
+
+}  // namespace detail
+
+// Runs a suspended task, and the tasks that it starts or returns to, until one waits. Nothing else may resume a task.
+inline void resume(std::coroutine_handle<> handle) {
+  while (handle) {
+    handle();
+    handle = std::exchange(detail::successor, {});
+  }
+}
+
+namespace detail {
+
 struct PromiseBase {
   TaskContext* context = nullptr;
   std::coroutine_handle<> continuation;
@@ -36,7 +53,7 @@ struct PromiseBase {
   struct Final {
     std::coroutine_handle<> continuation;
     bool await_ready() const noexcept { return false; }
-    std::coroutine_handle<> await_suspend(std::coroutine_handle<>) const noexcept { return continuation; }
+    void await_suspend(std::coroutine_handle<>) const noexcept { successor = continuation; }
     void await_resume() const noexcept {}
   };
   std::suspend_always initial_suspend() const noexcept { return {}; }
@@ -94,10 +111,10 @@ struct AwaiterBase {
 
   bool await_ready() const noexcept { return false; }
   template <class P>
-  std::coroutine_handle<> await_suspend(std::coroutine_handle<P> parent) noexcept {
+  void await_suspend(std::coroutine_handle<P> parent) noexcept {
     promise->context = context != nullptr ? context : parent.promise().context;
     promise->continuation = parent;
-    return handle;
+    successor = handle;
   }
 };
 

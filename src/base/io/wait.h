@@ -47,7 +47,7 @@ class Completion {
     void resume() {
       context->end_wait();
       on_cancel = nullptr;
-      handle.resume();
+      io::resume(handle);
     }
   };
   explicit Completion(std::shared_ptr<State> state) : state_(std::move(state)) {}

@@ -161,7 +161,7 @@ void run_until_stopped(Executor& executor, Task<void> task, const std::function<
   TaskContext context(executor);
   RootTask root = run_then_notify(std::move(task), std::move(ended));
   root.handle.promise().context = &context;
-  executor.post([handle = root.handle] { handle.resume(); });
+  executor.post([handle = root.handle] { io::resume(handle); });
   while (end.wait_for(Duration::zero()) != std::future_status::ready && executor.step()) continue;
   while (stop && end.wait_for(poll_interval) != std::future_status::ready) {
     if (!stop()) continue;

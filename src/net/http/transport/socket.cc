@@ -71,7 +71,7 @@ void Socket::Wait::finish(bool ready) {
   socket_.wait_ = nullptr;
   if (ready) result_ = Wake::ready;
   context_->end_wait();
-  handle_.resume();
+  io::resume(handle_);
 }
 
 }  // namespace hansa::http

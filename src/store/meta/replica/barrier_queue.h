@@ -50,7 +50,7 @@ class BarrierQueue {
     void cancel_wait() override { queue_.leave(*this); }
     void resume() {
       context_->end_wait();
-      handle_.resume();
+      io::resume(handle_);
     }
 
     BarrierQueue& queue_;
