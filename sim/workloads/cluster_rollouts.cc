@@ -74,7 +74,9 @@ io::Task<void> ClusterPushPull::run_rollouts() {
       if (pushed) scope.spawn("worker", pull_until(worker, tag, image, *end));
     }
     co_await scope.join();
-    if (*end > world_.now() && !co_await io::sleep_for(*end - world_.now())) co_return;
+    if (*end > world_.now()) {
+      if (!co_await io::sleep_for(*end - world_.now())) co_return;
+    }
   }
 }
 

@@ -214,7 +214,8 @@ ReferenceRegistry::Put OracleClient::draw_put(const oci::RepositoryName& reposit
 io::Task<void> OracleClient::put() {
   const auto repository = draw_repository();
   const auto push = draw_put(repository);
-  co_await put_manifest(repository, push, push.tags.size() != 1 || random_.one_in(2));
+  const bool by_digest = push.tags.size() != 1 || random_.one_in(2);
+  co_await put_manifest(repository, push, by_digest);
   if (push.image.subject) co_await list_referrers(repository, *push.image.subject, {}, {});
   if (!push.tags.empty()) co_await list_tags(repository, {});
 }

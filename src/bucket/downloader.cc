@@ -248,8 +248,10 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> Downloader::open(Object obje
   const Span first = spans.front();
   auto cached = co_await cache_.open(object.digest);
   // A short range is verified at once. A long one is verified while it is sent, and gets sendfile() the next time.
-  const bool hit =
-      cached && (first.length() > max_small_size || co_await (*cached)->verify(first.offset, first.length()));
+  bool hit = cached.has_value();
+  if (hit && first.length() <= max_small_size) {
+    hit = (co_await (*cached)->verify(first.offset, first.length())).has_value();
+  }
   ++(hit ? environment_.cache_hits : environment_.cache_misses);
   if (hit && (*cached)->descriptor() >= 0 && (*cached)->is_verified(first.offset, first.length())) co_return cached;
   const bool whole = first.length() == object.size;
@@ -321,7 +323,8 @@ io::Task<Result<void>> Downloader::try_connect(Read& read) {
   const bool may_use_peers = !history_of(digest)->avoids_peers;
   const bool passes = read.whole && read.may_use_cache && !wants_fill && read.object.size > max_small_size;
   std::optional<ChosenPeer> peer;
-  if (may_use_peers) peer = co_await choose_peer(environment_.ports.peers, digest, wants_fill || passes);
+  const bool may_fill = wants_fill || passes;
+  if (may_use_peers) peer = co_await choose_peer(environment_.ports.peers, digest, may_fill);
   if (auto cached = co_await cache_.open(digest); cached && read.may_use_cache) {
     read.from = Read::From::cache;
     read.reader = *std::move(cached);

@@ -363,7 +363,8 @@ std::shared_ptr<Fill> Fills::start(std::shared_ptr<Origin> origin, const std::ve
 }
 
 io::Task<void> Fills::run(std::shared_ptr<Fill> fill) {
-  co_await fill->run(fill->origin()->waits_for_peer() ? behind_peers_ : independent_, shared_streams_);
+  FillQueues& queues = fill->origin()->waits_for_peer() ? behind_peers_ : independent_;
+  co_await fill->run(queues, shared_streams_);
   const MutexLock guard(mutex_);
   const auto found = running_.find(key_of(fill->origin()->object()));
   if (found != running_.end() && found->second == fill) running_.erase(found);

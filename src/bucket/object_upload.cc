@@ -135,7 +135,8 @@ io::Task<Result<void>> ObjectUpload::keep(ConstBytes data, io::TaskScope& hashin
       co_await hashing.join();
       if (was_hashing) continue;
       const std::size_t in_flight = sender_->in_flight();
-      if (in_flight == 0 || !co_await sender_->await_at_most(in_flight - 1)) break;
+      if (in_flight == 0) break;
+      if (!co_await sender_->await_at_most(in_flight - 1)) break;
     }
   }
   co_return co_await pending_.append(data);
@@ -239,7 +240,8 @@ io::Task<Result<Object>> ObjectUpload::create_object(oci::Digest expected) {
   Object object{
       .store = target_.store_name, .digest = expected, .key = sender_->upload().key, .size = size(), .checksums = {}};
   if (!verified) HANSA_CO_RETURN_IF_ERROR(co_await read_back(object));
-  co_await (verified ? copy_.install(hasher_) : copy_.discard());
+  auto finish_copy = verified ? copy_.install(hasher_) : copy_.discard();
+  co_await std::move(finish_copy);
   ChunkSums sums = hasher_.sums();
   object.checksums = describe_checksums(object.size, sums);
   HANSA_CO_RETURN_IF_ERROR(co_await write_checksums(target_.store, object, std::move(sums)));

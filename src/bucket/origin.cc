@@ -15,7 +15,8 @@ class Origin::Source final : public io::ByteSource {
     if (rest_.length() == 0 || out.empty()) co_return std::size_t{0};
     if (may_use_peer_ && origin_.peer_ && !origin_.peer_failed_) {
       auto count = co_await read_from_peer(out.first(std::min<std::uint64_t>(out.size(), rest_.length())));
-      if (count || (co_await io::current_context()).cancelled()) co_return count;
+      if (count) co_return count;
+      if ((co_await io::current_context()).cancelled()) co_return count;
       origin_.peer_failed_ = true;
     }
     peer_body_.reset();

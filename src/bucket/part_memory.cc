@@ -62,8 +62,8 @@ std::shared_ptr<PartBuffer> PartMemory::try_allocate(std::size_t capacity) {
 
 io::Task<Result<std::shared_ptr<PartBuffer>>> PartMemory::allocate_for_loading(std::size_t capacity) {
   if (auto buffer = try_allocate(capacity)) co_return buffer;
-  HANSA_CO_TRY(auto permit,
-               co_await (capacity > options_.part_size ? loaded_large_ : loaded_).take(load_queue_timeout));
+  io::Semaphore& permits = capacity > options_.part_size ? loaded_large_ : loaded_;
+  HANSA_CO_TRY(auto permit, co_await permits.take(load_queue_timeout));
   co_return std::make_shared<PartBuffer>(*this, capacity, std::make_shared<io::Semaphore::Permit>(std::move(permit)));
 }
 

@@ -137,7 +137,8 @@ io::Task<Result<std::size_t>> Prefetcher::stream(std::uint64_t offset, Bytes out
   while (true) {
     // The bytes between two spans that share this request are read and dropped.
     const std::uint64_t gap = offset - streamed_.offset;
-    HANSA_CO_TRY(const std::size_t count, co_await stream_->read(gap > 0 && gap < out.size() ? out.first(gap) : out));
+    const Bytes into = gap > 0 && gap < out.size() ? out.first(gap) : out;
+    HANSA_CO_TRY(const std::size_t count, co_await stream_->read(into));
     streamed_.offset += count;
     if (gap == 0) co_return count;
   }

@@ -8,8 +8,8 @@ io::Task<void> UploadCopy::append(ConstBytes data) {
   if (!space_) co_return;
   const std::uint64_t end = size_ + data.size();
   auto work = [this, end, data] { return file_.reserve(end) && file_.write(size_, data); };
-  const bool written =
-      cache_.accepts(end) && space_->grow_to(end) && co_await io::blocking(io::Pool::disk, std::move(work));
+  bool written = false;
+  if (cache_.accepts(end) && space_->grow_to(end)) written = co_await io::blocking(io::Pool::disk, std::move(work));
   size_ = end;
   if (!written) co_await discard();
 }

@@ -151,7 +151,8 @@ io::Task<Result<void>> detail::visit_view(Catalog& catalog, Freshness freshness,
     return {};
   };
   const auto visit_here = [&]() -> io::Task<Result<void>> { co_return visit(); };
-  co_return co_await catalog.read(freshness, pool ? io::blocking(*pool, visit) : visit_here(), scope);
+  auto reads = pool ? io::blocking(*pool, visit) : visit_here();
+  co_return co_await catalog.read(freshness, std::move(reads), scope);
 }
 
 io::Task<Result<meta::BarrierResult>> Catalog::barrier() {

@@ -28,7 +28,8 @@ class BatcherTest : public ::testing::Test {
   // Submits `item` after `delay`, and then repeats it after pauses of 2 ms.
   Task<void> call(int item, Duration delay = {}, int times = 1) {
     for (int i = 0; i < times; ++i) {
-      if (!co_await sleep_for(i == 0 ? delay : 2ms)) co_return;
+      const Duration pause = i == 0 ? delay : 2ms;
+      if (!co_await sleep_for(pause)) co_return;
       auto outcome = co_await batcher.submit(item);
       outcomes.insert_or_assign(item, std::move(outcome));
     }

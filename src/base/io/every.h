@@ -51,7 +51,9 @@ inline Period now_and_after(Duration interval) {
 // Repeats a step that cannot fail. It returns void or a Task<void>.
 template <class Step>
 Task<void> every(Period period, Step step) {
-  if (!period.at_once && !co_await sleep_for(period.interval)) co_return;
+  if (!period.at_once) {
+    if (!co_await sleep_for(period.interval)) co_return;
+  }
   do {
     if constexpr (std::is_void_v<decltype(step())>) {
       step();
@@ -67,7 +69,9 @@ Task<void> every(Period period, Step step) {
 template <class Step>
 Task<void> every(Period period, Step step, OnFailure on_failure) {
   Duration pause = period.interval;
-  if (!period.at_once && !co_await sleep_for(pause)) co_return;
+  if (!period.at_once) {
+    if (!co_await sleep_for(pause)) co_return;
+  }
   do {
     const auto result = co_await step();
     const bool failed = on_failure.report(result);

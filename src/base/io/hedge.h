@@ -49,7 +49,10 @@ Task<Result<T>> hedged(std::optional<Duration> delay, HedgedRequest<T> first, He
   Result<T> result = co_await first().in(*race.of_first);
   race.of_first.reset();
   if (timer) outer.executor().cancel_timer(*timer);
-  if (of_second.running() > 0) co_await (race.is_answer(result) ? of_second.close() : of_second.join());
+  if (of_second.running() > 0) {
+    auto ending = race.is_answer(result) ? of_second.close() : of_second.join();
+    co_await std::move(ending);
+  }
   if (!result && race.second_answer) result = *std::move(race.second_answer);
   co_return result;
 }

@@ -31,7 +31,8 @@ class SemaphoreTest : public ::testing::Test {
     if (!permit) refused.emplace_back(id, permit.error().code);
     if (!permit) co_return;
     max_running = std::max(max_running, ++running);
-    for (int step = 0; step < minutes * 6 && co_await sleep_for(10s); ++step) {
+    for (int step = 0; step < minutes * 6; ++step) {
+      if (!co_await sleep_for(10s)) break;
       if (advances) permit->note_progress();
     }
     --running;

@@ -99,7 +99,8 @@ class BackupTest : public testing::TestWithParam<EtcdRelease> {
   Result<std::string> record(ChannelSettings at, std::string value = {}) {
     const auto body = [](std::shared_ptr<meta::etcd::Channel> connection,
                          std::string put) -> io::Task<Result<std::string>> {
-      for (int tries = 0; !(co_await connection->status(1s)) && tries < 100; ++tries) {
+      for (int tries = 0; !co_await connection->status(1s); ++tries) {
+        if (tries == 100) break;
         HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(50ms));
       }
       meta::etcd::TxnRequest txn;

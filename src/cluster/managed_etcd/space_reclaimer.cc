@@ -91,8 +91,8 @@ io::Task<void> SpaceReclaimer::poll() {
   std::vector<VoterSize> voters;
   for (const auto& [endpoint, channel] : Channels(channels_)) {
     VoterSize voter{.endpoint = endpoint};
-    const auto status =
-        co_await channel->status(ports_.store != nullptr ? ports_.store->stretched(size_deadline) : size_deadline);
+    const io::Duration deadline = ports_.store != nullptr ? ports_.store->stretched(size_deadline) : size_deadline;
+    const auto status = co_await channel->status(deadline);
     if (status && status->leader != 0) {
       voter.responding = true;
       voter.leader = status->leader == status->header.member;

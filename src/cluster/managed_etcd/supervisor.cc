@@ -406,7 +406,8 @@ io::Task<Result<void>> ManagedEtcd::request_registration(const std::optional<Reg
   record.disk = options_.disk;
   record.peer_url = peer_url(options_.etcd);
   record.client_url = client_url(options_.etcd);
-  co_return co_await put_registration(options_.node, std::move(record), before ? before->mod : 0);
+  const auto expected_mod = before ? before->mod : 0;
+  co_return co_await put_registration(options_.node, std::move(record), expected_mod);
 }
 
 io::Task<Result<void>> ManagedEtcd::join_as_learner(RegistrationEntry registration) {

@@ -144,14 +144,22 @@ io::Task<void> MemberDriver::alive_loop() {
   while (!displaced_) {
     bool rolled_back = was_rolled_back();
     // The view may only be behind, so check again after a barrier.
-    if (rolled_back) rolled_back = (co_await catalog_.barrier()).has_value() && was_rolled_back();
+    if (rolled_back) {
+      const auto passed = co_await catalog_.barrier();
+      rolled_back = passed.has_value() && was_rolled_back();
+    }
     if (rolled_back)
       log_.warn(
           "the metadata store no longer has this node's registration, probably after a restore; registering again");
     // For a node that has left, the forced write fails and thereby ends this loop.
     const bool force = must_publish || has_left() || lease_ == nullptr || !lease_->alive() || lease_->is_outdated() ||
                        !has_liveness_record();
-    auto result = rolled_back ? co_await start(record_.get()) : co_await publish_liveness(force);
+    Result<void> result;
+    if (rolled_back) {
+      result = co_await start(record_.get());
+    } else {
+      result = co_await publish_liveness(force);
+    }
     must_publish = rolled_back || !result;
     if (!result && result.error().code == ErrorCode::cancelled) co_return;
     // These errors mean that another process has taken this node's id, or that the node was forgotten or has left,

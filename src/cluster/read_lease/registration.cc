@@ -124,12 +124,15 @@ io::Task<void> Registration::run() {
     const auto done = co_await take_step(step, state);
     if (!done && done.error().code != ErrorCode::cancelled) {
       ports_.log.debug("failed to keep a read lease", {{"error", done.error().message}});
-      if (!co_await io::sleep_for(step == RegistrationStep::renew ? settings_.span / 4 : settings_.span)) co_return;
+      const io::Duration pause = step == RegistrationStep::renew ? settings_.span / 4 : settings_.span;
+      if (!co_await io::sleep_for(pause)) co_return;
     }
     const bool registered = state.record != RegistrationState::Record::absent;
     const io::Duration interval =
         registered ? settings_.span / registration_checks_per_span : unregistered_check_interval;
-    if (step != RegistrationStep::enroll && !co_await tracker_.events().wait(events + 1, interval)) co_return;
+    if (step != RegistrationStep::enroll) {
+      if (!co_await tracker_.events().wait(events + 1, interval)) co_return;
+    }
   }
 }
 

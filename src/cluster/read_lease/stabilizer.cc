@@ -172,7 +172,8 @@ io::Task<void> Stabilizer::ask(std::string boot) {
     if (error.code == ErrorCode::cancelled) break;
     const bool missed = error.code == ErrorCode::timeout || ++failures >= max_failed_confirmations;
     if (missed && !reader->revoked_at) co_await evictor_.revoke(*reader, error.message);
-    if (!co_await io::sleep_for(missed ? reader->span / 4 : confirm_retry_pause)) break;
+    const io::Duration pause = missed ? reader->span / 4 : confirm_retry_pause;
+    if (!co_await io::sleep_for(pause)) break;
   }
   asking_.erase(boot);
 }

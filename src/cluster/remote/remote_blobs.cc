@@ -109,14 +109,16 @@ io::Task<RemoteBlobs::Opened> RemoteBlobs::open(Read read) {
   const bool large = read.size >= replicas_.options.large_blob_size;
   const bool streams = large && read.may_stream;
   if (!loaded_ || read.length == 0 || !cache_.accepts(read.size)) {
-    co_return co_await (streams && read.is_whole() ? pass_on(read) : open_replica(read));
+    if (streams && read.is_whole()) co_return co_await pass_on(read);
+    co_return co_await open_replica(read);
   }
   const bool follows_fill =
       read.continues_pull() && fills_.in_flight().will_soon_reach({.digest = read.digest}, read.offset);
   if (read.is_whole() || !large || follows_fill) {
     if (large && read.is_whole()) whole_demand_.add(read.digest, bytes, read.size, ports_.cache.clock.monotonic());
     // A small blob is verified before its first byte is sent.
-    auto copy = co_await (streams ? fills_.stream(fill_request(read)) : fills_.fetch(fill_request(read)));
+    auto filling = streams ? fills_.stream(fill_request(read)) : fills_.fetch(fill_request(read));
+    auto copy = co_await std::move(filling);
     if (copy || copy.error().code == ErrorCode::cancelled) co_return copy;
   } else if (!read.continues_pull() &&
              range_demand_.add(read.digest, bytes, read.size, ports_.cache.clock.monotonic()) >= 1) {

@@ -169,7 +169,8 @@ class RecordRestorer {
       draft.put(std::string(restored_from_key), origin);
       return {};
     };
-    co_return co_await commit(last_writes, after == AfterRestore::serve ? Then::serve : Then::copy_to_etcd);
+    const Then then = after == AfterRestore::serve ? Then::serve : Then::copy_to_etcd;
+    co_return co_await commit(last_writes, then);
   }
 
  private:

@@ -196,7 +196,8 @@ io::Task<Result<void>> Restorer::check_limit(const RestoreStep& step) {
 }
 
 io::Task<Result<void>> Restorer::restore(const RestoreStep& step, answers::RestoreItem& outcome) {
-  HANSA_CO_TRY(const auth::Access who, co_await access_for("PUT", step.tag ? step.tag->text() : step.target->text()));
+  std::string reference = step.tag ? step.tag->text() : step.target->text();
+  HANSA_CO_TRY(const auth::Access who, co_await access_for("PUT", std::move(reference)));
   HANSA_CO_RETURN_IF_ERROR(
       registry::require(who, step.current ? auth::Action::update : auth::Action::create, step.repository));
   HANSA_CO_RETURN_IF_ERROR(co_await check_limit(step));

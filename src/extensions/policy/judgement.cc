@@ -174,7 +174,8 @@ io::Task<Outcome> Judgement::decide() {
 io::Task<Outcome> Judgement::decide_after(const registry::Tagging& tagging) {
   HANSA_CO_TRY(const auto pulled, co_await examine(read_.digest));
   if (!pulled) co_return not_examinable(read_.digest);
-  co_return co_await judge(*pulled, tagging.source == tagging.repository ? nullptr : &tagging);
+  const registry::Tagging* const copy = tagging.source == tagging.repository ? nullptr : &tagging;
+  co_return co_await judge(*pulled, copy);
 }
 
 io::Task<Judgement::Examined> Judgement::examine(oci::Digest digest) {

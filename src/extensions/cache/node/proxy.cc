@@ -173,8 +173,8 @@ io::Task<Result<http::Response>> Proxy::serve_client(http::Request& request) {
   }
   // The store node knows which paths are blobs. A request with a body could not be sent a second time.
   const bool has_body = request.chunked || request.content_length.value_or(0) > 0;
-  HANSA_CO_TRY(auto answer,
-               co_await ask_store(request, has_body ? distribution::blob_inline : distribution::blob_check));
+  const std::string_view blob_mode = has_body ? distribution::blob_inline : distribution::blob_check;
+  HANSA_CO_TRY(auto answer, co_await ask_store(request, blob_mode));
   http::Transfer transfer;
   if (answer.status == 204 && answer.headers.get(grant_header)) {
     request.awaits_blob = true;
@@ -232,8 +232,9 @@ io::Task<Result<GrantedBlob>> Proxy::check_grant(std::string field, bool for_rep
 
 io::Task<Result<http::Response>> Proxy::serve_peer(http::Request& request) {
   const auto call = decode_chain_call(request.headers.get(chain_header).value_or(""));
-  HANSA_CO_TRY(GrantedBlob blob, co_await check_grant(std::string(request.headers.get(grant_header).value_or("")),
-                                                      call && !call->request.offset));
+  const bool for_report = call && !call->request.offset;
+  HANSA_CO_TRY(GrantedBlob blob,
+               co_await check_grant(std::string(request.headers.get(grant_header).value_or("")), for_report));
   if (!call) co_return call.error();
   if (request.exempt_from_client_limits) request.exempt_from_client_limits();
 

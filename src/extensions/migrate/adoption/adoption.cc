@@ -58,8 +58,8 @@ io::Task<Result<bool>> adopt_content(const Ports& ports, std::string store, Inve
                                      Totals& totals) {
   const StoreWork work{ports, store, inventory, task};
   const bool found = !inventory.repositories().empty();
-  HANSA_CO_RETURN_IF_ERROR(
-      co_await set_state(ports, store, found ? AdoptionState::running : AdoptionState::complete, task));
+  const AdoptionState state = found ? AdoptionState::running : AdoptionState::complete;
+  HANSA_CO_RETURN_IF_ERROR(co_await set_state(ports, store, state, task));
   report_incomplete_layouts(work, totals);
   if (!found) co_return false;
   ports.log.info("importing zot's images in place; the originals are kept",
@@ -160,7 +160,8 @@ io::Task<Result<void>> adopt_at_start(Ports ports) {
       }
       ports.log.warn("failed to import zot's images; retrying", {{"error", done.error().message}});
     }
-    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(done ? leader_poll : outage_pause));
+    const io::Duration pause = done ? leader_poll : outage_pause;
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pause));
   }
 }
 

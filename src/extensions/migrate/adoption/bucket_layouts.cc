@@ -68,7 +68,8 @@ io::Task<Result<std::string>> BucketLayouts::read_manifest(importer::OciLayout l
     if (outage_) co_return *outage_;
     if (!body && body.error().code == ErrorCode::too_large) co_return body;
     auto matches = [&body, &digest] { return oci::Digest::compute(digest.algorithm(), as_bytes(*body)) == digest; };
-    if (!body || !co_await io::blocking(io::Pool::maintenance, std::move(matches))) continue;
+    if (!body) continue;
+    if (!co_await io::blocking(io::Pool::maintenance, std::move(matches))) continue;
     manifests_.insert_or_assign(digest, copy);
     co_return body;
   }
@@ -213,9 +214,9 @@ io::Task<std::size_t> BucketLayouts::prepare(importer::OciLayout layout, SomeEnt
                    [this, &layout](oci::Digest digest) { return read_manifest(layout, std::move(digest)); });
   co_await batch.load(entries, reads_);
   bodies_ = batch.take_bodies();
-  if (outage_ || !co_await link_early(layout.repository, batch.blobs()) || !work_.ports.keeps_order) {
-    co_return entries.size();
-  }
+  if (outage_) co_return entries.size();
+  const auto linked = co_await link_early(layout.repository, batch.blobs());
+  if (!linked || !work_.ports.keeps_order) co_return entries.size();
   std::vector<ImageBatch::Image> ranked;
   std::vector<ImageBatch::Image> referrers;  // The plan of a referrer depends on whether the view has its subject.
   for (const ImageBatch::Image& image : batch.images()) (is_ranked(image) ? ranked : referrers).push_back(image);

@@ -138,7 +138,8 @@ io::Task<Result<void>> BlobLoader::load(BlobRequest request, std::shared_ptr<Arr
   const Attempt attempt{.request = request, .arrival = arrival};
   const blob::FetchKey key{
       request.digest, request.target.client().identity() + (request.separate ? joined(request.target.source.via) : "")};
-  const bool just_arrived = unlinked_.contains(key) && (co_await confirm_at_upstream(request)).has_value();
+  bool just_arrived = false;
+  if (unlinked_.contains(key)) just_arrived = (co_await confirm_at_upstream(request)).has_value();
   if (!just_arrived) {
     auto downloaded = co_await download_if_it_fits(attempt, key);
     if (!downloaded && is_store_failure(downloaded.error())) {
@@ -154,7 +155,8 @@ io::Task<Result<void>> BlobLoader::load(BlobRequest request, std::shared_ptr<Arr
   const io::MonotonicTime give_up_at = context_.ports.clock.monotonic() + max_link_delay;
   // The first commits after an outage may fail too. If the metadata can be read, two more attempts are enough.
   for (int left = 2; !linked && may_be_metadata_outage(linked.error()) && left > 0;) {
-    if (context_.ports.clock.monotonic() >= give_up_at || !co_await io::sleep_for(link_retry_interval)) break;
+    if (context_.ports.clock.monotonic() >= give_up_at) break;
+    if (!co_await io::sleep_for(link_retry_interval)) break;
     if (!co_await context_.ports.catalog.barrier()) continue;
     --left;
     linked = co_await link_downloaded(attempt);
@@ -175,9 +177,10 @@ io::Task<Result<void>> BlobLoader::check_local_space(const BlobRequest& request,
   if (size <= max_unchecked_size || fetcher_.in_flight().find_partial(key)) co_return {};
   registry::SpaceRequests* const space = context_.ports.space;
   // A running download cannot be evicted, so those that run together leave a third of the space to pushes.
-  if (space != nullptr && arriving_bytes_ > size &&
-      !co_await space->could_hold(arriving_bytes_ / 2 * 3, max_capacity_wait)) {
-    co_return make_error(ErrorCode::out_of_space, Subject::blob, "other downloads occupy the disk");
+  if (space != nullptr && arriving_bytes_ > size) {
+    if (!co_await space->could_hold(arriving_bytes_ / 2 * 3, max_capacity_wait)) {
+      co_return make_error(ErrorCode::out_of_space, Subject::blob, "other downloads occupy the disk");
+    }
   }
   blob::FetchStore& local = context_.ports.plane.fetch_store();
   const auto id = local.new_staged_id();
@@ -212,7 +215,8 @@ io::Task<Result<bool>> BlobLoader::reuse_stored(const BlobRequest& request) {
   HANSA_CO_TRY(const auto mount, ports.catalog.read(find_reusable, ports, request));
   if (!mount) co_return false;
   HANSA_CO_TRY(const bool available, co_await ports.plane.is_available(mount->from, request.digest));
-  if (!available || !co_await confirm_at_upstream(request)) co_return false;
+  if (!available) co_return false;
+  if (!co_await confirm_at_upstream(request)) co_return false;
   catalog::Planner plan = [change = *mount](const catalog::Planning& planning) { return plan_mount(planning, change); };
   const auto mounted = co_await ports.catalog.submit(std::move(plan));
   if (!mounted && mounted.error().code != ErrorCode::not_found) co_return mounted.error();
@@ -232,7 +236,9 @@ io::Task<Result<void>> BlobLoader::download(const Attempt& attempt, blob::FetchK
     // The download may be that of another repository, whose upstream repository has other content.
     const bool fits =
         first && (!first->partial || attempt.request.size.value_or(first->partial->size()) == first->partial->size());
-    if (!fits || !co_await confirm_at_upstream(attempt.request)) {
+    bool confirmed = false;
+    if (fits) confirmed = (co_await confirm_at_upstream(attempt.request)).has_value();
+    if (!confirmed) {
       key.domain += " for " + attempt.request.target.local.text();
       co_return co_await download(attempt, std::move(key), false);
     }
@@ -259,7 +265,9 @@ io::Task<Result<void>> BlobLoader::link_downloaded(const Attempt& attempt) {
   // An open file stays readable if the cache evicts it.
   auto reader = co_await plane.fetch_store().open(request.digest);
   // The owner commits the link. If it dies first, the verified copy here saves a second download.
-  if (attempt.report->from_peer && (co_await owners_.store(request)).value_or(false)) co_return {};
+  if (attempt.report->from_peer) {
+    if ((co_await owners_.store(request)).value_or(false)) co_return {};
+  }
   if (!reader) {
     co_return make_error(ErrorCode::unavailable, Subject::blob,
                          "cannot read the download of " + request.digest.text() + ": " + reader.error().message);

@@ -94,7 +94,8 @@ io::Task<Result<MirroredBlobs::Opened>> MirroredBlobs::open(BlobRequest request,
   }
   // Without a file, a later offset takes as long to reach as a second attempt to store the blob, which lasts.
   const bool whole = to_end && pull.offset == 0 && pull.further.empty();
-  HANSA_CO_TRY(state, co_await arrival->wait(whole ? Arrival::Stage::passing : Arrival::Stage::verified));
+  const Arrival::Stage awaited_stage = whole ? Arrival::Stage::passing : Arrival::Stage::verified;
+  HANSA_CO_TRY(state, co_await arrival->wait(awaited_stage));
   if (state.verified) opened.reader = (co_await local.open(request.digest)).value_or(nullptr);
   if (opened.reader) co_return opened;
   if (!whole || state.stage == Arrival::Stage::ended) {

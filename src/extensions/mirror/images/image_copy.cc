@@ -143,7 +143,8 @@ io::Task<Result<void>> ImageCopy::copy_tree(oci::Digest digest, const PlatformFi
   }
   HANSA_CO_TRY(auto document, co_await manifests_.find_incomplete(target_.local, digest));
   if (!document) {
-    auto loaded = co_await (stored ? manifests_.read(target_.local, *stored) : manifests_.fetch(target_, digest));
+    auto loading = stored ? manifests_.read(target_.local, *stored) : manifests_.fetch(target_, digest);
+    auto loaded = co_await std::move(loading);
     // The upstream's index may be sparse, and its list of referrers may be outdated.
     if (!loaded && loaded.error().code == ErrorCode::not_found && (depth > 0 || subject)) co_return {};
     HANSA_CO_TRY(document, std::move(loaded));

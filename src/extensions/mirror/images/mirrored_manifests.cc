@@ -95,8 +95,8 @@ io::Task<Result<Document>> MirroredManifests::fetch(MirroredRepository target, o
     }
   }
   const auto* wanted = std::get_if<oci::Digest>(&reference);
-  HANSA_CO_TRY(auto document, co_await parse_document(wanted != nullptr ? *wanted : fetched.digest,
-                                                      std::move(fetched.media_type), std::move(fetched.body)));
+  const oci::Digest& digest = wanted != nullptr ? *wanted : fetched.digest;
+  HANSA_CO_TRY(auto document, co_await parse_document(digest, std::move(fetched.media_type), std::move(fetched.body)));
   document.reservation = std::move(reservation);
   // The commit would refuse it too, but only after its platforms and layers have been stored.
   if (is_periodic(*target.upstream)) {
@@ -216,8 +216,10 @@ io::Task<Result<void>> MirroredManifests::complete(MirroredRepository target, Do
   HANSA_CO_TRY(const auto missing, missing_blobs(target, document));
   registry::SpaceRequests* const space = missing.empty() ? nullptr : context_.ports.space;
   // Otherwise each attempt would evict the whole cache, and then the first layers of this image.
-  if (space != nullptr && !co_await space->could_hold(bytes_of_blobs(document.manifest->blobs), max_image_space_wait)) {
-    co_return make_error(ErrorCode::out_of_space, Subject::manifest, "the image does not fit on the disk");
+  if (space != nullptr) {
+    if (!co_await space->could_hold(bytes_of_blobs(document.manifest->blobs), max_image_space_wait)) {
+      co_return make_error(ErrorCode::out_of_space, Subject::manifest, "the image does not fit on the disk");
+    }
   }
   const Progress no_progress;
   auto fetch = space != nullptr && demand == Demand::none

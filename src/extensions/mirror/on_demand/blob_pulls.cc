@@ -168,8 +168,9 @@ io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route rou
   if (needs_stored_content(who, route)) {
     if (!sources.awaited && !sources.present) co_return stored;
     // After a failure the answer is 404, which tells a pusher to upload the blob.
-    if (sources.awaited && may_belong_to_push(context_, who, route) && co_await is_upstream_silent(sources))
-      co_return stored;
+    if (sources.awaited && may_belong_to_push(context_, who, route)) {
+      if (co_await is_upstream_silent(sources)) co_return stored;
+    }
     if (sources.awaited) static_cast<void>(co_await store_from_any(blobs_, sources, blob_text(route, digest)));
     co_return co_await registry.head_blob(who, route.local, digest);
   }

@@ -64,7 +64,8 @@ io::Task<Result<registry::NameList>> Lists::tags(auth::Access who, Route route, 
   if (!remote || page.after.empty() || context_.ports.clock.monotonic() - remote->used_at.load() > paging_interval) {
     auto fetch = calls_.run(route.group(), "tags " + route.key(), [this, route] { return fetch_tags(route); });
     // The local tags are not a substitute for a first list, because clients would take them for all tags.
-    const auto fetched = co_await (remote ? io::with_deadline(max_tags_wait, std::move(fetch)) : std::move(fetch));
+    if (remote) fetch = io::with_deadline(max_tags_wait, std::move(fetch));
+    const auto fetched = co_await std::move(fetch);
     remote = listings_.find(route.key());
     if (!fetched && ((!local && !remote) || fetched.error().code == ErrorCode::cancelled)) co_return fetched.error();
     if (!remote && local) local->partial = fetched.has_value() || is_outage(fetched.error());
@@ -131,7 +132,8 @@ io::Task<Result<registry::ReferrerList>> Lists::referrers(auth::Access who, Rout
   } else if (ask) {
     auto copy = calls_.run(route.group(), key,
                            [this, route, subject, types, key] { return copy_referrers(route, subject, types, key); });
-    copied = co_await io::with_deadline(may_omit_upstream ? max_pusher_wait : max_list_wait, std::move(copy));
+    const io::Duration max_wait = may_omit_upstream ? max_pusher_wait : max_list_wait;
+    copied = co_await io::with_deadline(max_wait, std::move(copy));
   }
   who.options.barrier.reset();  // Referrers may have been fetched since.
   HANSA_CO_TRY(auto list, co_await context_.ports.registry.list_referrers(who, route.local, subject, types, page));

@@ -120,8 +120,9 @@ io::Task<ManifestPulls::Found> ManifestPulls::by_tag(const Pull& pull, const oci
     const bool trusted = before.state.pushed || (cached && refresher_.was_checked_recently(route, tag));
     Result<void> refreshed;
     if (!trusted && !route.background) {
-      refreshed = co_await (cached ? io::with_deadline(max_check_wait, refresher_.refresh(route, tag))
-                                   : refresh_uncached(pull, tag));
+      auto refreshing =
+          cached ? io::with_deadline(max_check_wait, refresher_.refresh(route, tag)) : refresh_uncached(pull, tag);
+      refreshed = co_await std::move(refreshing);
       if (!refreshed && refreshed.error().code == ErrorCode::cancelled) co_return refreshed.error();
     }
     // The answer always comes from the catalog, so a push that ended before this request wins over a shared check.
@@ -183,7 +184,8 @@ io::Task<ManifestPulls::Found> ManifestPulls::complete_by_digest(const Pull& pul
   if (complete) co_return found;
   const catalog::IncompleteId id{pull.route.local, digest};
   const bool has_record = refresher_.unstored(pull.route, digest) == nullptr;
-  const auto completed = co_await (has_record ? refresher_.complete(id) : refresher_.refresh(pull.route, digest));
+  auto completing = has_record ? refresher_.complete(id) : refresher_.refresh(pull.route, digest);
+  const auto completed = co_await std::move(completing);
   if (!completed && completed.error().code == ErrorCode::cancelled) co_return completed.error();
   co_return co_await stored(pull, digest);
 }
@@ -262,7 +264,8 @@ io::Task<ManifestPulls::Found> ManifestPulls::local_by_tag(const Pull& pull, con
       const auto passed = co_await context_.ports.catalog.barrier();
       if (!passed && hidden) co_return passed.error();
       // During an outage, only the registry knows whether it may answer from a stale view (P6).
-      if (!passed) co_return co_await stored(pull, pull.route.narrowed ? oci::Reference(*guess.state.digest) : tag);
+      if (!passed && pull.route.narrowed) co_return co_await stored(pull, *guess.state.digest);
+      if (!passed) co_return co_await stored(pull, tag);
     } else {
       found = co_await stored(pull, guess.name);
     }

@@ -121,8 +121,8 @@ io::Task<Result<T>> MirroredRegistry::read(auth::Access who, oci::RepositoryName
   if (is_cached && by_digest) std::swap(names.first, *names.second);
   const bool covers_outage = is_cached && !by_digest;
   auto attempt = read_local(who, names.first, reader);
-  Result<T> found =
-      co_await (covers_outage ? io::with_deadline(max_first_name_wait, std::move(attempt)) : std::move(attempt));
+  if (covers_outage) attempt = io::with_deadline(max_first_name_wait, std::move(attempt));
+  Result<T> found = co_await std::move(attempt);
   if (found) co_return found;
   const ErrorCode code = found.error().code;
   const bool is_unknown = code == ErrorCode::unavailable || code == ErrorCode::timeout;

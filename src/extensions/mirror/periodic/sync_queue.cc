@@ -51,9 +51,10 @@ io::Task<Result<void>> SyncQueue::check_overdue() {
   while (is_fetching_) {
     const io::Duration wait = due - clock_.monotonic();
     const bool is_early = wait > io::Duration::zero();
+    const auto timeout = is_early ? std::optional(wait) : std::nullopt;
     if (!is_early && !checks_.empty()) {
       HANSA_CO_RETURN_IF_ERROR(co_await check_next());
-    } else if (!co_await changed_.wait(is_early ? std::optional(wait) : std::nullopt)) {
+    } else if (!co_await changed_.wait(timeout)) {
       co_return make_error(ErrorCode::cancelled, "the sync was cancelled");
     }
   }

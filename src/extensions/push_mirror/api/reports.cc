@@ -199,7 +199,11 @@ io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Item
     if (arrival.state == State::replicated) {
       const auto confirmed = co_await io::with_deadline(confirmation_timeout, confirm_arrival(*mirror, arrival.items));
       if (!confirmed || !*confirmed) state = confirmed ? to_string(State::pending) : "unconfirmed";
-      is_away = !confirmed && (is_away || !co_await answers_ping(*mirror));
+      if (confirmed) {
+        is_away = false;
+      } else if (!is_away) {
+        is_away = !co_await answers_ping(*mirror);
+      }
     }
     all.push_back({.name = mirror->rule.settings.name, .state = std::string(state)});
     if (is_away) all.back().away = true;

@@ -164,7 +164,8 @@ api::JsonAnswer post_resolve(RoutePorts ports, api::AdminCall& call) {
     ids.push_back(std::move(id));
   }
   audit_decision(ports, call, "push_mirror_conflicts_decided");
-  HANSA_CO_TRY(const auto count, co_await edit_items(mirror->rule, ids, keep == "source" ? keep_source : keep_target));
+  const auto decision = keep == "source" ? keep_source : keep_target;
+  HANSA_CO_TRY(const auto count, co_await edit_items(mirror->rule, ids, decision));
   if (count == 0 && !image.empty()) {
     co_return make_error(ErrorCode::wrong_state, Subject::request, image + " has no conflict; see the status");
   }
@@ -189,7 +190,8 @@ api::JsonAnswer post_confirm_deletes(RoutePorts ports, api::AdminCall& call) {
                                      format_count(ids.size(), "delete is", "deletes are")));
   }
   audit_decision(ports, call, "push_mirror_deletes_decided");
-  HANSA_CO_TRY(const auto count, co_await edit_items(mirror->rule, ids, keeps ? keep_target : allow_deletion));
+  const auto decision = keeps ? keep_target : allow_deletion;
+  HANSA_CO_TRY(const auto count, co_await edit_items(mirror->rule, ids, decision));
   HANSA_CO_RETURN_IF_ERROR(co_await edit_rule(mirror->rule, [](RuleRecord& record) {
     record.holds_deletes = false;
     record.recent_deletes = 0;

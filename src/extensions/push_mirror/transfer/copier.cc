@@ -38,7 +38,8 @@ io::Task<Result<ItemValue>> look_at_target(const Rule& rule, Sender& sender, con
     if (!visibility) static_cast<void>(co_await sender.look_ahead(item));
     co_return {};
   };
-  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(is_new ? 2 : 1, 2, look));
+  const std::size_t looks = is_new ? 2 : 1;
+  HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(looks, 2, look));
   co_return at_target;
 }
 
@@ -70,7 +71,8 @@ io::Task<Result<void>> Copier::copy_alone(ItemId id, bool distrusts_record) {
   // The item was deleted here. If the target lacks it too, only the record is deleted, which needs no approval.
   const auto at_target = co_await value_at_target(rule_, item);
   if (!at_target) co_return co_await outcomes_.finish(item, at_target.error());
-  co_return *at_target ? Result<void>{} : co_await writer_.save(item, std::nullopt);
+  if (*at_target) co_return {};
+  co_return co_await writer_.save(item, std::nullopt);
 }
 
 io::Task<Result<void>> Copier::make_equal(Item& item) {

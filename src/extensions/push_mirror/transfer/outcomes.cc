@@ -35,7 +35,8 @@ io::Task<Result<void>> Outcomes::finish(Item& item, Result<void> result) {
   if (result) failed_once_.erase(item.id);
   if (result || result.error().code == ErrorCode::cancelled) co_return result;
   ++counters_.failures;
-  if (result.error().code == ErrorCode::precondition || !co_await probe()) co_return result;
+  if (result.error().code == ErrorCode::precondition) co_return result;
+  if (!co_await probe()) co_return result;
   const bool is_first = item.record.error.empty() && failed_once_.erase(item.id) == 0;
   if (is_first && io::is_transient(result.error().code)) {
     failed_once_.insert(item.id);

@@ -181,8 +181,8 @@ io::Task<Result<oci::RepositoryName>> Sender::place_blob(const Item& item, const
   };
   HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(places.size(), places.size(), ask));
   if (best != 0) {
-    HANSA_CO_RETURN_IF_ERROR(
-        co_await upload(item, digest, best < places.size() ? std::optional(places[best]) : std::nullopt));
+    auto from = best < places.size() ? std::optional(places[best]) : std::nullopt;
+    HANSA_CO_RETURN_IF_ERROR(co_await upload(item, digest, std::move(from)));
   }
   placed_.put(digest, std::make_shared<const oci::RepositoryName>(item.destination), 1);
   co_return item.destination;

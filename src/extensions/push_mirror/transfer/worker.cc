@@ -230,7 +230,8 @@ class WorkerTerm {
     const std::uint64_t requested = stored.record.checks_requested;
     const bool is_due =
         requested > stored.record.checks_done || age_ms >= io::milliseconds_in(rule_.settings.check_interval);
-    if (!is_due || !outcomes_.outage().empty() || !co_await outcomes_.probe()) co_return {};
+    if (!is_due || !outcomes_.outage().empty()) co_return {};
+    if (!co_await outcomes_.probe()) co_return {};
     HANSA_CO_TRY(const auto repositories, co_await list_repositories(rule_));
     for (const oci::RepositoryName& repository : repositories) {
       HANSA_CO_TRY(const auto ids, co_await list_items(rule_, repository));
@@ -259,7 +260,9 @@ class WorkerTerm {
   // Makes the item pending if the target lacks a part of it.
   io::Task<Result<void>> check_parts(const Item& item, LossFinder& losses) {
     const auto lost = co_await losses.find_lost_part(item);
-    if (!lost && !co_await outcomes_.probe()) co_return lost.error();
+    if (!lost) {
+      if (!co_await outcomes_.probe()) co_return lost.error();
+    }
     const std::vector<ItemId> ids{item.id};
     // After an error, the copy meets it too and records it.
     if (!lost || *lost) HANSA_CO_RETURN_IF_ERROR(co_await edit_items(rule_, ids, complete_again));
@@ -337,12 +340,15 @@ io::Task<Result<void>> lead_rule(const Rule& rule, Backlog& backlog, Counters& c
   rule.ports.log.info("began to work on a push mirror", {{"mirror", rule.settings.name}});
   WorkerTerm term(rule, backlog, counters, *leadership, (co_await io::current_context()).executor());
   term.start();
-  while (epoch.create != 0 && co_await io::sleep_for(worker_tick)) {
+  while (epoch.create != 0) {
+    if (!co_await io::sleep_for(worker_tick)) break;
     const auto held = co_await round.lead_unless_slow();
     const auto record = read_rule_record(rule);
     if (!held || !*held || (*held)->create != leadership->create || !record || record->create != epoch.create) break;
     round.report(record->record.error);
-    if (record->record.answered_challenges != record->record.challenges && !co_await edit_rule(rule, sign)) break;
+    if (record->record.answered_challenges != record->record.challenges) {
+      if (!co_await edit_rule(rule, sign)) break;
+    }
   }
   co_await term.stop();
   co_return {};
