@@ -55,7 +55,8 @@ class ConsistentReader {
     } else {
       const bool uses_lease = freshness == ReadMode::lease || freshness == ReadMode::lease_or_late;
       if (freshness != ReadMode::lease_or_late) deadline.reset();
-      begun = co_await (uses_lease ? catalog_.begin_read(scope, deadline) : catalog_.barrier());
+      auto beginning = uses_lease ? catalog_.begin_read(scope, deadline) : catalog_.barrier();
+      begun = co_await std::move(beginning);
     }
     std::optional<std::invoke_result_t<Query&, ReadView&>> result;
     catalog::Revision revision = 0;  // Stays 0 for a stale view, which promises no order.

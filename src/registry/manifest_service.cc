@@ -91,11 +91,12 @@ io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Acc
   Result<meta::BarrierResult> begun = meta::BarrierResult{};
   if (const auto& passed = who.options.barrier) {
     begun = meta::BarrierResult{.revision = passed->revision, .round = passed->round};
-  } else {
+  } else if (freshness == ReadMode::lease) {
     // A stale tag could deploy the wrong image (P3), which is worse than a pull that the client repeats.
     const auto deadline = std::holds_alternative<oci::Tag>(reference) ? std::nullopt : who.options.deadline;
-    begun = co_await (freshness == ReadMode::lease ? deps_.catalog.begin_read(repository.text(), deadline)
-                                                   : deps_.catalog.barrier());
+    begun = co_await deps_.catalog.begin_read(repository.text(), deadline);
+  } else {
+    begun = co_await deps_.catalog.barrier();
   }
   if (begun) {
     if (auto cached = lookups_.find(*begun, repository, reference)) co_return FoundManifest{.state = std::move(cached)};

@@ -229,8 +229,11 @@ void Indexer::set_failure(std::optional<std::string> message) {
 io::Task<void> Indexer::retry_loop() {
   while (true) {
     bool more = (co_await retry()).value_or(false);
-    if (reports_) more = (co_await reports_->retry(retry_read_timeout)).value_or(false) || more;
-    if (!co_await io::sleep_for(more ? batching_delay : check_interval)) co_return;
+    if (reports_) {
+      if ((co_await reports_->retry(retry_read_timeout)).value_or(false)) more = true;
+    }
+    const io::Duration delay = more ? batching_delay : check_interval;
+    if (!co_await io::sleep_for(delay)) co_return;
   }
 }
 

@@ -114,7 +114,8 @@ io::Task<Result<Json>> compare_sites(Site& site, api::Progress& progress) {
     for (const std::string& key : differing_settings(site.ports().settings(), other.settings))
       report({link.site.name, setting_label + key, "the configurations differ"});
     if (!other.loss.empty()) report({link.site.name, "lost blobs", other.loss});
-    co_return co_await compare_with(own, {link, lists_unsent ? own.self.term.id : ""}, &progress, report);
+    const std::string term = lists_unsent ? own.self.term.id : "";
+    co_return co_await compare_with(own, {link, term}, &progress, report);
   };
   HANSA_CO_TRY(const SiteState state, site.state());
   if (!state.loss.empty()) report({own.name(), "lost blobs", state.loss});

@@ -42,7 +42,10 @@ io::Task<auth::Verdict> LocalLogin::verify(const auth::UserPassword& sent) {
   }
   const std::string hash = user != nullptr ? user->password_hash : std::string();
   const bool ended_by_file = user != nullptr && follower_.ends_password_of(*user);
-  const bool correct = user != nullptr && co_await matches_password(hash, sent.password) && !ended_by_file;
+  bool correct = false;
+  if (user != nullptr) {
+    if (co_await matches_password(hash, sent.password)) correct = !ended_by_file;
+  }
   if (!correct || user->disabled) co_await pad_refusal(hash);
   if (user == nullptr && !shared_.of_file && file_.password_fingerprint(sent.user)) {
     co_return auth::unauthenticated_error("the password does not match the htpasswd file");

@@ -81,7 +81,8 @@ io::Task<Result<void>> BucketConnection::with_provider_retries(ProviderStep step
   const io::MonotonicTime began = ports_.clock.monotonic();
   const io::Duration wait = contact_ ? resumable_wait : provider_wait;
   for (bool first = true;; first = false) {
-    auto done = co_await io::with_deadline(contact_ ? resumable_attempt_limit : step.attempt_limit, step.attempt());
+    const io::Duration limit = contact_ ? resumable_attempt_limit : step.attempt_limit;
+    auto done = co_await io::with_deadline(limit, step.attempt());
     if (done || !io::is_transient(done.error().code)) co_return done;
     if (ports_.clock.monotonic() - began >= wait) {
       std::string message = done.error().message;
@@ -231,7 +232,8 @@ io::Task<Result<void>> BucketConnection::connect(Purpose purpose) {
     HANSA_CO_RETURN_IF_ERROR(co_await with_provider_retries(std::move(check)));
   }
   using meta::dynamodb::MissingTable;
-  co_return co_await open_log(purpose == Purpose::restore ? MissingTable::create : MissingTable::fail);
+  const MissingTable if_missing = purpose == Purpose::restore ? MissingTable::create : MissingTable::fail;
+  co_return co_await open_log(if_missing);
 }
 
 // The checks of connect() have succeeded with the same places before, and the commit log repeats its own.

@@ -114,8 +114,8 @@ io::Task<Result<bool>> MemberCertificate::renew_if_needed() {
   HANSA_CO_TRY(const auto stored, co_await read_stored_certificate(env_.disk, root_, subject_.hosts));
   if (stored.covers_hosts) {
     if (!pki::renewal_due(stored.info, env_.clock.wall())) co_return false;
-    const bool contradicted = co_await is_contradicted(stored.info);
-    if (contradicted || (co_await io::current_context()).cancelled()) co_return false;
+    if (co_await is_contradicted(stored.info)) co_return false;
+    if ((co_await io::current_context()).cancelled()) co_return false;
   }
   HANSA_CO_RETURN_IF_ERROR(co_await io::blocking(io::Pool::auth, [&] { return renew(stored.info); }));
   co_return true;

@@ -127,8 +127,9 @@ io::Task<std::string> ObstacleFinder::find(bool may_have_moved) {
   if (node::Node* const node = ports_.node) {
     const auto reaches_etcd = [node] { return node->status().metadata.value_or(meta::StoreHealth()).reachable; };
     if (co_await io::blocking(io::Pool::programs, reaches_etcd)) {
+      if (node->ready()) co_return std::string();
       // A wrong clock may fail only the calls of other members.
-      co_return node->ready() ? std::string() : co_await certificate_->explain_clock();
+      co_return co_await certificate_->explain_clock();
     }
   }
   if (co_await has_leader(managed_etcd::client_url(settings_))) co_return std::string();
@@ -139,7 +140,8 @@ io::Task<std::string> ObstacleFinder::find(bool may_have_moved) {
   if (found.empty() && may_have_moved) found = moved_voters_advice;
   if (found.empty()) co_return found;
   for (const std::string& url : ports_.etcd.known_urls()) {
-    if (url != managed_etcd::client_url(settings_) && co_await has_leader(url)) co_return std::string();
+    if (url == managed_etcd::client_url(settings_)) continue;
+    if (co_await has_leader(url)) co_return std::string();
   }
   co_return found;
 }

@@ -331,7 +331,8 @@ io::Task<void> DiskNode::check_files() {
     if (!report && report.error().code == ErrorCode::cancelled) co_return;
     ports_.log.warn("failed to verify all blobs in the data directory; retrying",
                     {{"error", report ? "some blob directories could not be listed" : report.error().message}});
-    auto slept = co_await io::sleep_for(report ? long_pause : pause);
+    const io::Duration delay = report ? long_pause : pause;
+    auto slept = co_await io::sleep_for(delay);
     if (!slept) co_return;
   }
 }

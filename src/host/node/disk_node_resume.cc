@@ -145,7 +145,8 @@ io::Task<void> DiskNode::register_after_outage() {
     observed_store_->set_disk_full(full);
     if (!full && !is_outage(done.error())) co_return options_.cluster->on_refusal(done.error());
     cluster_->release_lease();  // The attempt may have registered after all.
-    if (!co_await io::sleep_for(full ? full_disk_retry_delay : late_registration_delay)) co_return;
+    const io::Duration delay = full ? full_disk_retry_delay : late_registration_delay;
+    if (!co_await io::sleep_for(delay)) co_return;
   }
   ports_.log.info("registered with the cluster after the outage; accepting writes");
   run_jobs();

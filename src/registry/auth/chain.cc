@@ -137,7 +137,8 @@ class Chain::Methods {
     if (credentials.several) co_return unauthenticated_error("there is more than one Authorization field");
     Proof proof;
     if (settings.has_methods()) {
-      HANSA_CO_TRY(proof, co_await (has_own_token(credentials) ? by_own_token(credentials) : by_login(credentials)));
+      auto proving = has_own_token(credentials) ? by_own_token(credentials) : by_login(credentials);
+      HANSA_CO_TRY(proof, co_await std::move(proving));
       if (settings.stored_users) HANSA_CO_RETURN_IF_ERROR(co_await settings.stored_users->check_not_ended(proof.login));
     } else {
       HANSA_CO_RETURN_IF_ERROR(check_logins_not_required());

@@ -123,8 +123,9 @@ io::Task<BlobPlane::Opened> SharedBucket::open_range(BlobRead read) {
   std::vector<bucket::Span> further;
   for (const auto& [offset, length] : read.further) further.push_back({.offset = offset, .end = offset + length});
   const bool has_no_end = read.suffix == 0 && read.length > object.size;
-  co_return co_await storage_.open(std::move(object), range.offset, has_no_end ? bucket::to_end : range.length,
-                                   std::move(further), std::string(read.client));
+  const std::uint64_t length = has_no_end ? bucket::to_end : range.length;
+  co_return co_await storage_.open(std::move(object), range.offset, length, std::move(further),
+                                   std::string(read.client));
 }
 
 io::Task<Result<bool>> SharedBucket::is_available(const oci::RepositoryName& repository, const oci::Digest& digest) {

@@ -90,9 +90,12 @@ std::optional<io::NodeId> SessionHandover::unanswered_peer(const std::string& id
 
 io::Task<Result<std::shared_ptr<const void>>> SessionHandover::pin(std::string id) {
   while (true) {
-    if (unanswered_peer(id) && co_await try_move(id) == Outcome::failed && unanswered_peer(id)) {
-      co_return make_error(ErrorCode::unavailable, Subject::upload,
-                           "this upload is moving to a member that has not answered yet; try again later");
+    if (unanswered_peer(id)) {
+      const Outcome outcome = co_await try_move(id);
+      if (outcome == Outcome::failed && unanswered_peer(id)) {
+        co_return make_error(ErrorCode::unavailable, Subject::upload,
+                             "this upload is moving to a member that has not answered yet; try again later");
+      }
     }
     {
       const MutexLock guard(mutex_);

@@ -293,7 +293,8 @@ io::Task<Result<UploadStatus>> UploadRouter::route(auth::Access who, UploadReque
     }
   }
   io::MemorySource empty{ConstBytes{}};
-  co_return co_await local_.execute(std::move(request), body == nullptr ? empty : *body);
+  io::ByteSource& source = body == nullptr ? empty : *body;
+  co_return co_await local_.execute(std::move(request), source);
 }
 
 bool UploadRouter::is_responsive(const io::NodeId& node) const {
@@ -335,7 +336,8 @@ io::Task<Result<UploadStatus>> UploadRouter::route_to_owner(UploadRequest reques
       search.set_hint(request.session, *owner);
     }
     ++forwards;
-    auto result = co_await forward_request(*cluster_, *owner, request, body == nullptr ? nullptr : &rewindable);
+    io::ByteSource* const forwarded_body = body == nullptr ? nullptr : &rewindable;
+    auto result = co_await forward_request(*cluster_, *owner, request, forwarded_body);
     if (result.reachable && !result.actual_owner) co_return std::move(result.response);
     search.set_hint(request.session, result.actual_owner.value_or(io::NodeId()));
     const bool stopping = result.unavailable && cluster_->heartbeats.leaving(*owner) && forwards < max_forwards;

@@ -96,7 +96,8 @@ io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSour
   Result<void> outcome = co_await staged_->append(charged, std::move(staging));
 
   // 4. Wait until the peer has received the bytes. It needs them after an error too, because the client may resume.
-  auto received = co_await outlasting_client(size(), await_replica(relay, outcome && !is_final));
+  const bool catch_up = outcome && !is_final;
+  auto received = co_await outlasting_client(size(), await_replica(relay, catch_up));
   if (!received) outcome = std::move(received);
   if (outcome && options.range && size() != options.range->last + 1) outcome = wrong_length_error(*options.range);
   if (outcome) co_return {};

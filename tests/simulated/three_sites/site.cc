@@ -118,7 +118,8 @@ class Site::Server {
     http::Request request = parse_request(call->request);
     io::MemorySource body(as_bytes(call->request.body));
     request.body = &body;
-    http::Response response = co_await (call->request.is_local ? local_ : network_)(request);
+    http::Handler& handler = call->request.is_local ? local_ : network_;
+    http::Response response = co_await handler(request);
     call->reply = co_await read_reply(std::move(response));
     call->answered.notify();
   }

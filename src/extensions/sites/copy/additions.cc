@@ -145,7 +145,9 @@ io::Task<Result<void>> Additions::copy_blob(const Change& change, const oci::Rep
     const auto plan = [&](const catalog::Planning& planning) {
       return here ? catalog::plan_renew_blob(planning, name, digest) : catalog::plan_mount(planning, mount);
     };
-    if (is_available && (co_await writer_.submit({&change, 1}, plan)).has_value()) co_return {};
+    if (is_available) {
+      if ((co_await writer_.submit({&change, 1}, plan)).has_value()) co_return {};
+    }
   }
   HANSA_CO_TRY(const auto permit, co_await downloads_.take(max_turn_wait));
   const auto check_wanted = [&change] { return *change.is_outdated ? Result<void>(waits()) : Result<void>(); };

@@ -68,7 +68,10 @@ class Applier {
   // Waits for a current view before planning. On a stale view, a planner could wrongly find nothing to do, and no
   // commit would then detect the mistake.
   io::Task<void> run_lane(std::string lane, Changes changes) {
-    if (co_await ports_.catalog.barrier()) co_await (lane.empty() ? remove_and_grant(changes) : add_and_purge(changes));
+    if (co_await ports_.catalog.barrier()) {
+      auto work = lane.empty() ? remove_and_grant(changes) : add_and_purge(changes);
+      co_await std::move(work);
+    }
     busy_.erase(lane);
   }
 

@@ -116,7 +116,8 @@ io::Task<Result<Page>> answer_question(const Ports& ports, std::string site, std
     if (verb == "purged") return ports.catalog.read(read_purged, question);
     return ports.catalog.read(read_differences, question, own.self.promoted_at);
   };
-  HANSA_CO_TRY(Page page, co_await io::blocking(verb == "purged" ? io::Pool::query : io::Pool::metadata, read));
+  const io::Pool pool = verb == "purged" ? io::Pool::query : io::Pool::metadata;
+  HANSA_CO_TRY(Page page, co_await io::blocking(pool, read));
   page.switch_id = own.self.switch_id;
   if (!question.received || (page.items.empty() && !page.needs_scan)) co_return page;
   HANSA_CO_TRY(const auto group, ports.catalog.read(catalog::find_or_default<Group>, group_key));

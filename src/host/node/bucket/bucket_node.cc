@@ -210,7 +210,8 @@ io::Task<Result<void>> BucketNode::open_cluster() {
 
 io::Task<Result<void>> BucketNode::join_log() {
   if (log_store_ == nullptr) co_return {};
-  HANSA_CO_RETURN_IF_ERROR(co_await log_store_->join(group_ ? group_->known_members() : meta::log::Peers{}));
+  meta::log::Peers members = group_ ? group_->known_members() : meta::log::Peers{};
+  HANSA_CO_RETURN_IF_ERROR(co_await log_store_->join(std::move(members)));
   if (!group_) co_return {};
   // A new log lacks the registry's format. The record protects the registry even if this copy cannot be made now.
   if (const auto copied = co_await copy_format_to_log(); !copied) {

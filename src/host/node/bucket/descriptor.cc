@@ -184,7 +184,8 @@ io::Task<Result<void>> check_access(object_store::ObjectStore& store, io::Random
   // A missing permission to write fails both, and the error of the simpler request explains it best.
   std::array<Result<void>, 2> results;
   jobs::Step check = [&](std::size_t i) -> io::Task<Result<void>> {
-    results[i] = co_await (i == 0 ? check_object_access(store, key) : check_upload_access(store, key + "-parts"));
+    auto attempt = i == 0 ? check_object_access(store, key) : check_upload_access(store, key + "-parts");
+    results[i] = co_await std::move(attempt);
     co_return {};
   };
   HANSA_CO_RETURN_IF_ERROR(co_await jobs::run_parallel(results.size(), results.size(), std::move(check)));

@@ -134,8 +134,8 @@ io::Task<Result<ConnectionPtr>> connect(std::shared_ptr<ClientLoop> loop, std::s
     // The idle timer stops while it has no sockets, so the deadline counts from a tick that is at most one step old.
     const Tick deadline = loop->idle_timer.deadline(loop->shared->options.limits.connect_timeout);
     const bool last = &endpoint == &endpoints.back();
-    result =
-        co_await connect_to(loop, address, endpoint, last ? deadline : loop->idle_timer.deadline(fallback_timeout));
+    const Tick attempt_deadline = last ? deadline : loop->idle_timer.deadline(fallback_timeout);
+    result = co_await connect_to(loop, address, endpoint, attempt_deadline);
     if (result && tls != nullptr) {
       auto secured = co_await tls_handshake(**result, address, tls, identity, deadline);
       if (!secured) result = std::move(secured).error();

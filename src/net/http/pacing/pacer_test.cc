@@ -51,7 +51,9 @@ class Pacing : public ::testing::Test {
       flow.begin({sender.priority, sender.repository, sender.pull_age}, sender.client, 0, sender.size);
       while (const std::uint64_t wanted = std::min(flow.body_left(), 512 * KiB)) {
         const io::MonotonicTime asked = clock.monotonic();
-        if (flow.allowed(wanted) == 0 && !co_await flow.wait_for_tokens(wanted)) co_return;
+        if (flow.allowed(wanted) == 0) {
+          if (!co_await flow.wait_for_tokens(wanted)) co_return;
+        }
         sender.longest_silence = std::max(sender.longest_silence, clock.monotonic() - asked);
         const std::uint64_t bytes = flow.allowed(sender.blocks_for ? std::min(wanted, 16 * KiB) : wanted);
         flow.wrote(bytes);

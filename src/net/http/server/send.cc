@@ -84,8 +84,9 @@ io::Task<Sent> send_piece(Channel& channel, int file, std::uint64_t offset, std:
   const bool is_budgeted = channel.stream.tls() && length > max_unbudgeted_bytes;
   CipherBudget& budget = channel.loop.cipher_budget;
   while (length > 0) {
-    if (channel.flow.allowed(length) == 0 && !co_await channel.flow.wait_for_tokens(length + further)) {
-      co_return wake_error(Wake::cancelled, "the response");
+    if (channel.flow.allowed(length) == 0) {
+      if (!co_await channel.flow.wait_for_tokens(length + further))
+        co_return wake_error(Wake::cancelled, "the response");
     }
     if (is_budgeted && budget.is_spent()) co_await budget.next_round();
     const std::uint64_t allowed = channel.flow.allowed(length);

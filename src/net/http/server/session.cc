@@ -445,9 +445,11 @@ io::Task<bool> Session::deliver(Request& request, Response& response, ResponseCo
   // Free both before waiting for the rest of the body, which the client may never send.
   response = Response{};
   request = Request{};
-  const bool reusable = !closes && co_await body.drain(limit);
-  if (!reusable) end_ = End::linger;
-  co_return reusable;
+  if (!closes) {
+    if (co_await body.drain(limit)) co_return true;
+  }
+  end_ = End::linger;
+  co_return false;
 }
 
 [[gnu::noinline]] io::Task<void> Session::refuse(Refusal refusal) {

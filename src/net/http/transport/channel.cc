@@ -64,7 +64,9 @@ void Channel::release() {
 io::Task<Result<void>> Channel::send(ConstBytes first, ConstBytes second, bool more, std::string_view what) {
   while (!first.empty() || !second.empty()) {
     const std::size_t left = first.size() + second.size();
-    if (flow.allowed(left) == 0 && !co_await flow.wait_for_tokens(left)) co_return wake_error(Wake::cancelled, what);
+    if (flow.allowed(left) == 0) {
+      if (!co_await flow.wait_for_tokens(left)) co_return wake_error(Wake::cancelled, what);
+    }
     const bool is_budgeted = stream.tls() && left > max_unbudgeted_bytes;
     if (is_budgeted && loop.cipher_budget.is_spent()) co_await loop.cipher_budget.next_round();
     const std::size_t allowed = flow.allowed(left);

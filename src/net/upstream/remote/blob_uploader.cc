@@ -96,7 +96,8 @@ class BlobUploader::Transfer {
     }
     while (!is_stored_) {
       if (!progress_.session) HANSA_CO_RETURN_IF_ERROR(co_await begin());
-      HANSA_CO_TRY(open_, co_await blob_.prepare(progress_.offset < blob_.size ? progress_.offset : 0));
+      const std::uint64_t resume_at = progress_.offset < blob_.size ? progress_.offset : 0;
+      HANSA_CO_TRY(open_, co_await blob_.prepare(resume_at));
       const auto sent = co_await send_rest();
       if (sent) break;
       if (!progress_.adapt_to(sent.error().code, blob_.size)) co_return sent.error();

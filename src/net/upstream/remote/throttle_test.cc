@@ -21,8 +21,11 @@ class UpstreamSlots : public ::testing::Test {
   }
   io::Task<void> perform(Request request, io::Duration time) {
     const auto slot = co_await throttle.enter(request);
-    if (!slot) ++refused;
-    if (!slot || !co_await io::sleep_for(time)) co_return;
+    if (!slot) {
+      ++refused;
+      co_return;
+    }
+    if (!co_await io::sleep_for(time)) co_return;
     throttle.note_answer(request);
     ++answered;
   }

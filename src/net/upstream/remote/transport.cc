@@ -79,12 +79,15 @@ io::HttpExchange Transport::make_exchange(const Message& message) const {
 
 io::Task<Result<io::HttpAnswer>> Transport::send(const Message& message) const {
   HANSA_CO_RETURN_IF_ERROR(ask_guard(message.guard));
-  auto sending = http_.send(make_exchange(message));
-  auto answer = co_await (message.upload ? std::move(sending) : io::with_deadline(header_timeout_, std::move(sending)));
+  const auto attempt = [&] {
+    auto sending = http_.send(make_exchange(message));
+    return message.upload ? std::move(sending) : io::with_deadline(header_timeout_, std::move(sending));
+  };
+  auto answer = co_await attempt();
   // A server may close an idle connection just as it is reused. That is not a fault, and must not use up a retry.
   if (!answer && answer.error().code == ErrorCode::disconnected && !message.upload) {
     HANSA_CO_RETURN_IF_ERROR(ask_guard(message.guard));
-    answer = co_await io::with_deadline(header_timeout_, http_.send(make_exchange(message)));
+    answer = co_await attempt();
   }
   if (answer) co_return answer;
   Error error = std::move(answer).error();

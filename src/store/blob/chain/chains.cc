@@ -52,7 +52,9 @@ io::Task<Result<Reply>> Chains::answer(blob::FetchKey key, std::string self, std
     if (!started) co_return Reply{.origin_error = started.error()};
     running = find_receiver(key);
     if (!running) copy = (co_await supplier.open()).value_or(nullptr);
-    if (running && !co_await running->await_bytes(max_answer_wait)) co_return Reply{.wait = true};
+    if (running) {
+      if (!co_await running->await_bytes(max_answer_wait)) co_return Reply{.wait = true};
+    }
   }
 
   // 3. As the tracker, choose the source of the other node.

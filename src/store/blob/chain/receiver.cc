@@ -343,7 +343,8 @@ io::Task<void> Receiver::ask_suspect(std::shared_ptr<Receiver> self, std::string
 
 io::Task<void> Receiver::keep_reporting(std::shared_ptr<Receiver> self) {
   int timeouts = 0;
-  for (bool is_last = false; !is_last && co_await self->finished_signal_.wait(report_interval);) {
+  for (bool is_last = false; !is_last;) {
+    if (!co_await self->finished_signal_.wait(report_interval)) break;
     const Report latest = self->report();
     is_last = latest.complete || latest.gone;
     if (is_last || latest.source) co_await self->report_once(timeouts);  // Otherwise open() is asking the tracker.

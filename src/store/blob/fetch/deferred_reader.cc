@@ -39,7 +39,8 @@ class DeferredReader final : public BlobReader {
 // Sets `interrupted` if the attempt was cancelled, which tells the deadline from a timeout of the source.
 io::Task<Result<std::shared_ptr<BlobReader>>> attempt_open(const OpenBlob& open, bool& interrupted) {
   auto opened = co_await open();
-  interrupted = !opened && (co_await io::current_context()).cancelled();
+  io::TaskContext& context = co_await io::current_context();
+  interrupted = !opened && context.cancelled();
   co_return opened;
 }
 
@@ -50,7 +51,8 @@ io::Task<Result<std::shared_ptr<BlobReader>>> open_or_defer(std::uint64_t size, 
   if (size == 0) co_return co_await open();
   bool interrupted = false;
   auto opened = co_await io::with_deadline(max_wait_before_header, attempt_open(open, interrupted));
-  if (!interrupted || (co_await io::current_context()).cancelled()) co_return opened;
+  if (!interrupted) co_return opened;
+  if ((co_await io::current_context()).cancelled()) co_return opened;
   co_return std::shared_ptr<BlobReader>(std::make_shared<DeferredReader>(size, std::move(open)));
 }
 

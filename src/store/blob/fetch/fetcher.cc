@@ -81,7 +81,9 @@ io::Task<void> Fetcher::run_fetch(FetchRequest request, std::string request_id) 
 
 io::Task<Result<FetchResult>> Fetcher::store_or_buffer(const FetchRequest& request) {
   // The blob may have arrived since the caller checked. Fetches for clients skip the second check to save latency.
-  if (request.background && co_await store_.contains(request.key.digest)) co_return FetchResult{};
+  if (request.background) {
+    if (co_await store_.contains(request.key.digest)) co_return FetchResult{};
+  }
   const auto origin = request.make_origin();
   HANSA_CO_TRY(const auto permit, co_await origin->admit());
   auto stored = co_await store(request.key, *origin, permit);

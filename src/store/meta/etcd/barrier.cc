@@ -112,7 +112,8 @@ io::Task<void> EtcdStore::linger(BarrierQueue::Ticket newest, std::size_t answer
 // Runs while there are waiters. A waiter whose deadline would pass before the next check expires at this one.
 io::Task<void> EtcdStore::expire_loop() {
   const io::Duration step = options_.barrier_deadline / expiry_checks_per_deadline;
-  while (waiting_.size() > 0 && co_await io::sleep_for(step)) {
+  while (waiting_.size() > 0) {
+    if (!co_await io::sleep_for(step)) break;
     const io::Duration extension = endpoints_.stretched(options_.barrier_deadline) - options_.barrier_deadline;
     waiting_.expire(clock_.monotonic() + (step - extension),
                     progress_.state().loading ? view_loading_error() : view_lagging_error());

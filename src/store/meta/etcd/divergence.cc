@@ -29,7 +29,8 @@ io::Task<void> EtcdStore::divergence_loop() {
       compared_ = true;
       health_changed_.notify();
     }
-    if (!co_await compare_now_.wait(settled ? comparison_interval : comparison_retry)) co_return;
+    const io::Duration delay = settled ? comparison_interval : comparison_retry;
+    if (!co_await compare_now_.wait(delay)) co_return;
   }
 }
 

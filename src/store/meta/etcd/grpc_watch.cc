@@ -139,7 +139,8 @@ io::Task<Result<std::unique_ptr<Watch>>> open_watch(std::shared_ptr<GrpcConnecti
   create->set_start_revision(static_cast<std::int64_t>(from));
   create->set_fragment(true);
   const bool started = co_await stream->start();
-  const bool asked = started && co_await stream->write();
+  bool asked = false;
+  if (started) asked = co_await stream->write();
   if (!asked) {
     Error error = co_await stream->finish(connection->endpoint());
     if (error.code == ErrorCode::unauthenticated) connection->drop_token(token);
@@ -159,8 +160,10 @@ io::Task<Result<io::Duration>> keep_alive_once(std::shared_ptr<GrpcConnection> c
   stream->stream = stub->PrepareAsyncLeaseKeepAlive(&stream->context, connection->queue());
   stream->request.set_id(static_cast<std::int64_t>(lease));
   const bool started = co_await stream->start();
-  const bool asked = started && co_await stream->write();
-  const bool answered = asked && co_await stream->read();
+  bool asked = false;
+  if (started) asked = co_await stream->write();
+  bool answered = false;
+  if (asked) answered = co_await stream->read();
   const auto seconds = answered ? stream->reply.ttl() : 0;
   const Error ended = co_await stream->finish(connection->endpoint());
   if (!answered && ended.code == ErrorCode::unauthenticated) connection->drop_token(token);

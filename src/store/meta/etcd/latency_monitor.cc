@@ -47,7 +47,8 @@ void LatencyMonitor::note_call(io::MonotonicTime began) {
 
 io::Task<void> LatencyMonitor::run() {
   io::TaskContext& context = co_await io::current_context();
-  while (!context.cancelled() && co_await late_.wait()) {
+  while (!context.cancelled()) {
+    if (!co_await late_.wait()) break;
     io::TaskScope scope(context.executor());
     scope.spawn("etcd quorum", watch_quorum());
     if (ports_.disks_frozen) scope.spawn("etcd disks", watch_disks());
@@ -77,8 +78,8 @@ io::Task<void> LatencyMonitor::measure_while_slow() {
     // The first measurement must end within max_wait_for_latency, or late calls would count as an outage meanwhile.
     if (sees_disks && !known && !failed_) deadline = frozen_after;
     auto sample = co_await measure(deadline);
-    if (!sample && sees_disks && ports_.endpoints.is_slow() && co_await has_applied_more()) {
-      sample = std::min(ports_.clock.monotonic() - began, max_measured_latency);
+    if (!sample && sees_disks && ports_.endpoints.is_slow()) {
+      if (co_await has_applied_more()) sample = std::min(ports_.clock.monotonic() - began, max_measured_latency);
     }
     const io::Duration took = ports_.clock.monotonic() - began;
     unanswered = sample || !has_quorum_ ? io::Duration::zero() : unanswered + took;
@@ -118,7 +119,8 @@ io::Task<void> LatencyMonitor::write_to(std::shared_ptr<Channel> channel, io::Du
   if (first) race->fastest = ports_.clock.monotonic() - race->began;
   if (channel != race->current && *race->fastest < fast_latency) {
     // etcd is fast, so this endpoint replaces the current one unless that responds soon and ends the wait.
-    if (!first || !co_await io::sleep_for(io::nominal_commit_latency)) co_return;
+    if (!first) co_return;
+    if (!co_await io::sleep_for(io::nominal_commit_latency)) co_return;
     ports_.endpoints.use(channel);
     ports_.on_switch();
   }
@@ -129,9 +131,11 @@ io::Task<void> LatencyMonitor::write_to(std::shared_ptr<Channel> channel, io::Du
 // write is unanswered shows that etcd works, and that a commit takes at least this long.
 io::Task<void> LatencyMonitor::read_from(std::shared_ptr<Channel> channel, io::Duration deadline, Race* race) {
   const io::Duration delay = std::clamp(2 * ports_.endpoints.latency(), min_read_delay, max_read_delay);
-  if (!co_await io::sleep_for(delay) || race->refused.contains(channel.get())) co_return;
+  if (!co_await io::sleep_for(delay)) co_return;
+  if (race->refused.contains(channel.get())) co_return;
   RangeRequest request{.key = ports_.empty_write.success.front().key, .end = {}};
-  if (!co_await channel->range(std::move(request), deadline) || race->fastest) co_return;
+  if (!co_await channel->range(std::move(request), deadline)) co_return;
+  if (race->fastest) co_return;
   race->fastest = ports_.clock.monotonic() - race->began;
   writes_->cancel();
 }

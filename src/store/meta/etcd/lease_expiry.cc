@@ -22,8 +22,11 @@ io::Task<void> EtcdStore::lease_expiry_loop() {
   std::map<std::string, Revision> before;
   while (co_await io::sleep_for(expiry_check_interval)) {
     // The barrier rules out a view that is merely behind.
-    auto passed = co_await barrier();
-    auto ended = passed ? co_await find_expired_keys() : Result<std::map<std::string, Revision>>(passed.error());
+    if (!co_await barrier()) {
+      before.clear();
+      continue;
+    }
+    auto ended = co_await find_expired_keys();
     if (!ended) {
       before.clear();
       continue;

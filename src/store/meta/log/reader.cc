@@ -67,7 +67,8 @@ io::Task<void> Reader::round_loop(io::TaskScope& scope) {
       }
     }
     waiting_.when_after(last, [this] { wake(); });
-    co_await wakeup_.wait(done ? timings_.poll_interval : backoff.next());
+    const io::Duration delay = done ? timings_.poll_interval : backoff.next();
+    co_await wakeup_.wait(delay);
     waiting_.cancel_wake();
   }
   waiting_.end(health_.stopped().value_or(stopping_error()));
@@ -82,7 +83,8 @@ io::Task<void> Reader::read_with_long_limit() {
 }
 
 io::Task<void> Reader::verify_loop() {
-  while (!health_.stopped() && co_await io::sleep_for(timings_.verify_interval)) {
+  while (!health_.stopped()) {
+    if (!co_await io::sleep_for(timings_.verify_interval)) break;
     if (health_.damage()) continue;
     const auto verified = co_await verify();
     if (verified) continue;

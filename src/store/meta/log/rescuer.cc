@@ -35,12 +35,14 @@ io::Task<void> Rescuer::run() {
   if (parts_.view.from_disk()) wake();  // The log may have lost entries while no node was running.
   while (!context.cancelled() && !parts_.health.stopped()) {
     const bool is_urgent = found_loss_ || parts_.health.damage();
-    co_await wakeup_.wait(is_urgent ? parts_.timings.poll_interval : parts_.timings.verify_interval);
+    const io::Duration delay = is_urgent ? parts_.timings.poll_interval : parts_.timings.verify_interval;
+    co_await wakeup_.wait(delay);
     const bool is_routine = parts_.trimmer.is_responsible() && parts_.health.admit(Health::Access::read);
     const bool has_cause = std::exchange(woken_, false) || is_urgent;
     if (!has_cause && !is_routine) continue;
     if (context.cancelled() || parts_.health.stopped()) break;
-    const auto done = co_await inspect(true, has_cause ? Extent::whole : Extent::part);
+    const Extent extent = has_cause ? Extent::whole : Extent::part;
+    const auto done = co_await inspect(true, extent);
     if (done || !found_loss_ || parts_.health.damage() || done.error().code == ErrorCode::cancelled) continue;
     parts_.ports.log.warn("failed to repair the commit log; retrying", {{"error", done.error().message}});
   }
@@ -57,7 +59,8 @@ io::Task<void> Rescuer::inspect_before_stop() {
 io::Task<Result<void>> Rescuer::inspect(bool may_save_view, Extent extent) {
   HANSA_CO_TRY(const auto permit, co_await inspecting_.take(max_wait_for_inspection));
   const bool was_damaged = parts_.health.damage().has_value();
-  auto done = co_await repair(was_damaged ? Extent::whole : extent);
+  if (was_damaged) extent = Extent::whole;
+  auto done = co_await repair(extent);
   // Damage that was reported meanwhile has not been examined. Rounds skip their checks from then on.
   if (parts_.health.damage() && !was_damaged && !parts_.health.stopped())
     done = co_await repair(Extent::whole);
@@ -92,7 +95,8 @@ io::Task<Result<void>> Rescuer::repair(Extent extent) {
     if (parts_.reader.missing_trim_points() > 1) co_return parts_.health.damaged(Damage::loss, loss);
   }
   if (loss.empty()) {
-    HANSA_CO_TRY(loss, co_await find_lost_entry(found_loss_ ? Extent::whole : extent));
+    const Extent searched = found_loss_ ? Extent::whole : extent;
+    HANSA_CO_TRY(loss, co_await find_lost_entry(searched));
   }
   if (loss.empty()) {
     HANSA_CO_TRY(loss, co_await find_lost_checkpoint(point, listed));

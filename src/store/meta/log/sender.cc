@@ -84,7 +84,12 @@ io::Task<void> Sender::run() {
       continue;
     }
     const io::MonotonicTime began = ports_.clock.monotonic();
-    const Result<void> sent = co_await (node_lease_ == 0 ? open_node_lease() : send_batch());
+    Result<void> sent;
+    if (node_lease_ == 0) {
+      sent = co_await open_node_lease();
+    } else {
+      sent = co_await send_batch();
+    }
     if (sent) {
       backoff.reset();
       health_.succeeded(Health::Access::write);
@@ -139,7 +144,8 @@ io::Task<void> Sender::gather() {
       ports_.clock.monotonic() + std::min(last_batch_took_ / gatherings_per_batch, max_gathering);
   while (queue_.callers() < std::ranges::max(recent_callers_)) {
     const io::Duration left = until - ports_.clock.monotonic();
-    if (left <= io::Duration::zero() || !co_await wakeup_.wait(left)) break;
+    if (left <= io::Duration::zero()) break;
+    if (!co_await wakeup_.wait(left)) break;
   }
 }
 

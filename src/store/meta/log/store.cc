@@ -236,7 +236,10 @@ class LogStore final : public Store {
     while (true) {
       Result<void> done;
       while (done && progress_ < goal && !needs_repair()) done = co_await take_start_step();
-      if (needs_repair() && !health_.stopped()) done = co_await rescuer_.inspect(view_.from_disk() || from_view_);
+      if (needs_repair() && !health_.stopped()) {
+        const bool may_save_view = view_.from_disk() || from_view_;
+        done = co_await rescuer_.inspect(may_save_view);
+      }
       if (const auto reason = health_.stopped()) co_return *reason;
       if (done && progress_ >= goal) co_return done;
       // A node that already serves pulls stays read-only until the log is repaired.
@@ -292,7 +295,8 @@ class LogStore final : public Store {
       }
     }
     const std::string& name = client_.trim_point().checkpoint.name;
-    co_return co_await check_private(ports_, view_.entry(), name.empty() ? "" : checkpoints_.manifest_key(name));
+    const std::string manifest_key = name.empty() ? "" : checkpoints_.manifest_key(name);
+    co_return co_await check_private(ports_, view_.entry(), manifest_key);
   }
 
   const StorePorts ports_;

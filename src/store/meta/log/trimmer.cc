@@ -34,7 +34,8 @@ bool Trimmer::is_responsible() const {
 
 io::Task<void> Trimmer::run() {
   io::Duration delay = options_.timings.poll_interval;
-  while (!health_.stopped() && co_await io::sleep_for(std::exchange(delay, options_.timings.poll_interval))) {
+  while (!health_.stopped()) {
+    if (!co_await io::sleep_for(std::exchange(delay, options_.timings.poll_interval))) break;
     if (!is_responsible() || !health_.admit(Health::Access::write)) continue;
     const auto done = co_await work();
     if (done) problems::note_success(ports_.log, problems::named("job_failing"), "trim-log");

@@ -83,7 +83,8 @@ class FaultyLog final : public CommitLog {
   io::Task<Result<void>> travel() {
     if (credential_fetch > 0s) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(credential_fetch));
     credential_fetch = 0s;
-    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(outage == ErrorCode::timeout ? 1h : latency));
+    const io::Duration delay = outage == ErrorCode::timeout ? 1h : latency;
+    HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(delay));
     if (outage) co_return make_error(*outage, "the provider is away");
     co_return {};
   }
