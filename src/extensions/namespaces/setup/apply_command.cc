@@ -12,7 +12,6 @@
 #include "extensions/namespaces/api/routes.h"
 #include "extensions/namespaces/setup/commands.h"
 #include "extensions/namespaces/setup/team_files.h"
-#include "host/cli/input_file.h"
 #include "host/config/value.h"
 
 namespace hansa::cli {
@@ -93,11 +92,6 @@ Error located_in_files(Error error, const std::vector<TeamEntry>& entries) {
       entries[*position].place_of(dot == std::string::npos ? "" : path.substr(dot + 1)));
 }
 
-// Returns the field managedBy of the namespaces in `file`. It omits the directory, which differs between checkouts.
-std::string manager_name_of(const std::string& file) {
-  return file.substr(file.rfind('/') + 1);
-}
-
 Result<Json> send_team_entries(Call& call, std::vector<TeamEntry> entries) {
   skip_foreign_namespaces(entries);
   Json body = call.fields();
@@ -106,7 +100,7 @@ Result<Json> send_team_entries(Call& call, std::vector<TeamEntry> entries) {
     HANSA_RETURN_IF_ERROR(hash_robot_secrets(entry));
     // What the API has printed has a role. It is applied by hand, and no file manages the namespace because of that.
     if (entry.fields.is_object() && !entry.fields.contains("managedBy") && !entry.fields.contains("role"))
-      entry.fields["managedBy"] = manager_name_of(entry.file);
+      entry.fields["managedBy"] = entry.file.substr(entry.file.rfind('/') + 1);
     body["namespaces"].push_back(entry.fields);
   }
   if (format_json(body).size() > namespaces::max_request_bytes) {
@@ -120,8 +114,7 @@ Result<Json> send_team_entries(Call& call, std::vector<TeamEntry> entries) {
 }
 
 // Returns why --prune leaves a namespace that the files omit, or empty text. It never deletes an image.
-// `given` has the manager_name_of() each file.
-Result<std::string> reason_to_keep(Call& call, const answers::Namespace& omitted, const std::set<std::string>& given) {
+Result<std::string> reason_to_keep(Call& call, const answers::Namespace& omitted) {
   const std::string& name = omitted.name;
   if (omitted.managed_by.empty())
     return "no file has managed it; add it to a file, or run `hansa namespaces delete " + name + "`";
@@ -133,18 +126,15 @@ Result<std::string> reason_to_keep(Call& call, const answers::Namespace& omitted
       return "it has images; `hansa namespaces delete " + name + " --with-repositories` deletes them too";
   }
   if (call.has("--confirm")) return "";
-  if (!given.contains(omitted.managed_by)) {
-    return "it is managed by " + format_json(omitted.managed_by) +
-           ", which was not given; add that file, or --confirm to delete the namespace";
-  }
+  // No name or path tells whether the files are those that declared it, because other repositories have the same ones.
   const bool has_history = omitted.history && parse_duration(omitted.history->keep_content_for) != io::Duration::zero();
-  return has_history ? "" : "it has no history and could not be restored; --confirm deletes it";
+  return fmt::format("it is managed by {}{}; if no pipeline still declares it, --confirm deletes it",
+                     format_json(omitted.managed_by), has_history ? "" : " and could not be restored");
 }
 
-Result<answers::AppliedNamespace> prune_namespace(Call& call, const std::string& name,
-                                                  const std::set<std::string>& given) {
+Result<answers::AppliedNamespace> prune_namespace(Call& call, const std::string& name) {
   HANSA_TRY(const auto omitted, call.get<answers::Namespace>({.path = namespaces::namespace_path, .names = {name}}));
-  HANSA_TRY(const std::string reason, reason_to_keep(call, omitted, given));
+  HANSA_TRY(const std::string reason, reason_to_keep(call, omitted));
   if (!reason.empty())
     return answers::AppliedNamespace{
         .name = name, .result = "unchanged", .kept = {"is not in the files, but " + reason}};
@@ -157,16 +147,13 @@ Result<answers::AppliedNamespace> prune_namespace(Call& call, const std::string&
 }
 
 // Adds a result for each of the caller's namespaces that `entries` omit to `results`.
-Result<void> prune_namespaces(Call& call, const std::vector<std::string>& files, const std::vector<TeamEntry>& entries,
-                              Json& results) {
-  std::set<std::string> given;
-  for (const std::string& file : files) given.insert(manager_name_of(input_name(file)));
+Result<void> prune_namespaces(Call& call, const std::vector<TeamEntry>& entries, Json& results) {
   std::set<std::string> listed;
   for (const TeamEntry& entry : entries) listed.insert(json_string(entry.fields, "name"));
   HANSA_TRY(const auto owned, owned_namespaces(call));
   for (const std::string& name : owned) {
     if (listed.contains(name)) continue;
-    auto result = prune_namespace(call, name, given);
+    auto result = prune_namespace(call, name);
     if (!result) return std::move(result).error().with_context("namespace " + name);
     results.push_back(json_of(*result));
   }
@@ -181,7 +168,6 @@ void hide_new_secrets(Json& results) {
 }
 
 Result<void> run_apply_command(Call& call) {
-  HANSA_TRY(const auto files, team_files_in(call.texts("--file")));
   HANSA_TRY(const auto entries, read_team_files(call.texts("--file")));
   if (entries.empty() && call.has("--prune"))
     return make_error(ErrorCode::invalid, "the files list no namespace, so --prune would delete all; check them");
@@ -191,7 +177,7 @@ Result<void> run_apply_command(Call& call) {
   // The results so far are printed also after a failure, because they may have secrets.
   std::optional<std::string> failure = read_answer<answers::AppliedNamespaces>(answer).error;
   if (!failure && call.has("--prune")) {
-    if (const auto pruned = prune_namespaces(call, files, entries, results); !pruned) failure = pruned.error().message;
+    if (const auto pruned = prune_namespaces(call, entries, results); !pruned) failure = pruned.error().message;
   }
   const auto applied = read_answer<answers::AppliedNamespaces>(answer);
   call.print(answer, [&](const Json&) {
@@ -297,11 +283,10 @@ void add_apply_command(Commands& commands) {
       .details(apply_help)
       .with({text_option("-f,--file", "PATH", "A file, a directory, or - for standard input").required().repeated(),
              flag("--dry-run", "Only show the difference, and exit with 3 if there is one").field("dryRun"),
-             flag("--confirm",
-                  "Remove a last owner, shorten a history, take over names, or prune for good or for other files")
+             flag("--confirm", "Remove a last owner, shorten a history, take over names, or let --prune delete")
                  .field("confirm"),
              flag("--delete-robots", "Delete the robots that a namespace's list omits").field("deleteRobots"),
-             flag("--prune", "List the namespaces that the files omit, and delete the empty ones that they managed"),
+             flag("--prune", "List the namespaces that the files omit, and with --confirm delete the empty ones"),
              flag("--show-secrets", "Print the secrets that the registry makes for new robots")})
       .anywhere(run_apply_command);
   commands.find("namespaces")

@@ -181,13 +181,7 @@ Result<std::string> hash_of_given_secret(const Json& reference) {
                   auth::robot_secret_prefix, namespaces::min_given_secret_bytes, namespaces::max_given_secret_bytes));
 }
 
-}  // namespace
-
-std::string TeamEntry::place_of(std::string_view field) const {
-  const std::size_t line = config::line_of_path(*text, document, path + "." + std::string(field));
-  return line == 0 ? file : fmt::format("{}:{}", file, line);
-}
-
+// Replaces each directory by the files below it.
 Result<std::vector<std::string>> team_files_in(const std::vector<std::string>& paths) {
   std::vector<std::string> all;
   std::size_t visited = 0;
@@ -203,6 +197,13 @@ Result<std::vector<std::string>> team_files_in(const std::vector<std::string>& p
     all.insert(all.end(), files.begin(), files.end());
   }
   return all;
+}
+
+}  // namespace
+
+std::string TeamEntry::place_of(std::string_view field) const {
+  const std::size_t line = config::line_of_path(*text, document, path + "." + std::string(field));
+  return line == 0 ? file : fmt::format("{}:{}", file, line);
 }
 
 Result<std::vector<TeamEntry>> read_team_files(const std::vector<std::string>& paths) {

@@ -27,9 +27,6 @@ struct TeamEntry {
   std::string place_of(std::string_view field) const;
 };
 
-// Returns `paths` with each directory replaced by the files that read_team_files() reads below it.
-Result<std::vector<std::string>> team_files_in(const std::vector<std::string>& paths);
-
 // Returns the namespaces of files, of directories and of "-", which is standard input. A directory means the .yaml,
 // .yml and .json files below it, without the names that start with a dot. Fails if there is no document, or if two
 // entries have the same name.

@@ -53,16 +53,24 @@ class Commands(hansa_testing.TestCase):
         catalog = json.loads(self.node.request('GET', '/v2/_catalog', user='ann').body)
         self.assertEqual(catalog['repositories'], ['listed'], output)
 
-    def test_prune_needs_a_confirmation_for_the_namespaces_of_a_file_that_was_not_given(self):
-        self.apply('a.yaml', [{'name': 'a', 'robots': [{'name': 'ci', 'role': 'reader'}]}])
-        self.apply('b.yaml', [{'name': 'b'}, {'name': 'dropped'}])
-        self.apply('c.yaml', [{'name': 'c'}])
-        (self.directory / 'c.yaml').write_text('namespaces: []')
-        output = self.apply('b.yaml', [{'name': 'b'}], '-f', self.directory / 'c.yaml', '--prune')
-        self.assertEqual(self.teams(), ['a', 'b'])
-        self.assertIn('managed by "a.yaml", which was not given', output)
-        self.apply('b.yaml', [{'name': 'b'}], '--prune', '--confirm')
+    def test_prune_needs_a_confirmation_whatever_the_other_file_is_called(self):
+        theirs = [{'name': 'a', 'robots': [{'name': 'ci', 'role': 'reader'}]}]
+        for checkout in ('a', 'b'):
+            (self.directory / checkout).mkdir()
+        self.apply('a/team.yaml', theirs)
+        # Another name, another directory, and the same path, as in two jobs that check out different repositories.
+        for file in ('b/other.yaml', 'b/team.yaml', 'a/team.yaml'):
+            output = self.apply(file, [{'name': 'b'}], '--prune', '--delete-robots')
+            self.assertEqual(self.teams(), ['a', 'b'], file)
+        self.assertIn('it is managed by "team.yaml"', output)
+        self.assertIn('a: unchanged', self.apply('a/team.yaml', theirs))
+        self.apply('b/team.yaml', [{'name': 'b'}], '--prune', '--confirm')
         self.assertEqual(self.teams(), ['b'])
+
+    def test_prune_keeps_the_namespace_of_another_standard_input(self):
+        self.through_socket('name: a', 'apply', '-f', '-')
+        output = self.through_socket('name: b', 'apply', '-f', '-', '--prune')
+        self.assertEqual(self.teams(), ['a', 'b'], output)
 
     def test_apply_revokes_but_creates_nothing_while_the_registry_is_read_only(self):
         ann, bob = {'user': 'ann', 'role': 'owner'}, {'user': 'bob', 'role': 'writer'}

@@ -181,11 +181,12 @@ def test_prune_lists_the_omitted_namespaces_and_deletes_the_empty_ones_of_a_file
     listed['namespaces'] = [one for one in listed['namespaces'] if not re.match('p-', one['name'])]
     listed['namespaces'].append({'name': 'p-listed'})
     assert 'p-empty' not in site.apply(listed)
-    planned = site.apply(listed, '--prune', '--dry-run', code=DRIFT)
+    assert '--confirm deletes it' in site.apply(listed, '--prune', '--dry-run', code=DRIFT)
+    planned = site.apply(listed, '--prune', '--confirm', '--dry-run', code=DRIFT)
     assert re.search('p-empty: would be deleted\n.*\np-full.*\n.*has images.*\np-hand.*\n.*no file has', planned)
     assert exists(site, 'p-empty')
     assert 'would delete all' in site.apply({'namespaces': []}, '--prune', code=1)
-    site.apply(listed, '--prune')
+    site.apply(listed, '--prune', '--confirm')
     assert [exists(site, f'p-{name}') for name in ('empty', 'full', 'hand', 'listed')] == [False, True, True, True]
     site.hansa('namespaces', 'restore', 'p-empty')
 
