@@ -16,7 +16,7 @@ Result<std::uint32_t> format_of(Snapshot& view) {
   HANSA_TRY(const auto record, find_record<FormatRecord>(view, format_key));
   if (record) return record->number;
   HANSA_TRY(const bool exists, has_record(view, keys::layout));
-  return exists ? unreleased_format : first_format;
+  return exists ? 0U : first_format;
 }
 
 Result<void> require_format(const Planning& planning, const NodeRecord& node, Draft& draft) {

@@ -82,13 +82,6 @@ TEST_F(Formats, RollBackWithdrawsTheSupport) {
   EXPECT_EQ(fixture.refusal(raising(3)), ErrorCode::precondition);
 }
 
-TEST_F(Formats, NumberOfAnUnreleasedBuildIsNotTakenForThatOfALaterRelease) {
-  fixture.must([](const Planning& p) -> Result<Plan> {
-    return Plan{meta::Commit{p.operation, {}, {{"format", R"({"f":1,"number":3})", 0}}, {}}, std::nullopt};
-  });
-  EXPECT_EQ(fixture.refusal(starting("n2", 3)), ErrorCode::unsupported);
-}
-
 TEST_F(Formats, FormatIsNeverLowered) {
   fixture.must(raising(3));
   EXPECT_FALSE(fixture.submit(raising(2)).value().changed);

@@ -14,12 +14,7 @@ void for_fields(Is<FormatRecord> auto& record, auto field) {
 constinit const Codec<FormatRecord> FormatRecord::codec = json::codec<FormatRecord>("format");
 
 Result<void> check_format(std::string_view what, std::uint64_t format, std::uint32_t supported) {
-  if (format == unreleased_format) {
-    return make_error(ErrorCode::unsupported,
-                      fmt::format("{} was written by a build from before the first release, which this version cannot "
-                                  "read; run `hansa export` with that build, and `hansa import` into a new registry",
-                                  what));
-  }
+  if (format < first_format) return make_error(ErrorCode::unsupported, fmt::format("{} has no format number", what));
   if (format <= supported) return {};
   return make_error(
       ErrorCode::unsupported,
@@ -28,7 +23,7 @@ Result<void> check_format(std::string_view what, std::uint64_t format, std::uint
 }
 
 Result<void> check_format_of_file(std::string_view location, const Json& content) {
-  if (!content.contains(format_field) && !content.contains("format")) return {};
+  if (!content.is_object()) return {};
   return check_format(location, json_number(content, format_field));
 }
 

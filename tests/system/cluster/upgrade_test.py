@@ -236,7 +236,7 @@ class Formats(hansa_testing.TestCase):
         server.start()
         self.assertEqual(json.loads(server.request('GET', '/v2/app/tags/list').body)['tags'], ['v0', 'v1', 'v2'])
 
-    def test_data_directory_of_a_newer_or_unreleased_format_is_refused_and_not_changed(self):
+    def test_data_directory_of_a_newer_or_unknown_format_is_refused_and_not_changed(self):
         server = self.server()
         server.push_image('app', 'v1')
         self.assertIn('format: 1\n', bucket_testing.hansa(server, 'cluster', 'status').stdout)
@@ -255,7 +255,7 @@ class Formats(hansa_testing.TestCase):
 
         for marker, message in (
             ({'released_format': 2}, 'has format 2, but this version supports formats up to 1; upgrade Hansa'),
-            ({'format': 4}, 'was written by a build from before the first release'),
+            ({'format': 4}, 'has no format number'),
         ):
             identity.write_text(json.dumps(fields | marker))
             before = content()

@@ -295,7 +295,6 @@ class BadInput(Case):
             (generation, truncate, 'is damaged'),
             (generation, replace('"tags": 1', '"tags": 2'), 'is damaged'),
             (generation, replace('format": 1', 'format": 2'), 'has format 2'),
-            ('hansa-backup.json', replace('released_', ''), 'before the first release'),
             ('hansa-backup.json', replace('1', '2'), 'has format 2'),
             ('hansa-backup.json', os.remove, 'holds no backups'),
         ]
