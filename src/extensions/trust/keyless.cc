@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
@@ -9,6 +11,7 @@
 #include "base/io/every.h"
 #include "base/io/wait.h"
 #include "base/json.h"
+#include "base/strings.h"
 #include "catalog/jobs/task_leader.h"
 #include "catalog/records/key_names.h"
 #include "extensions/trust/cosign.h"
@@ -30,23 +33,26 @@ std::optional<bool> decode_result(std::string_view value, io::WallTime now) {
   return std::abs(age_ms) < io::milliseconds_in(rejection_lifetime) ? std::optional(false) : std::nullopt;
 }
 
+// cosign 4 knows only the thresholds, and cosign 3.0 only the switches that they replace.
+enum class CosignOptions : std::uint8_t { thresholds, switches };
+
 // The root says which services exist. Each that it lists must have vouched for the signature.
 std::vector<std::string> cosign_arguments(const CertifiedSigner& signer, const std::string& root,
-                                          const std::string& files) {
+                                          const std::string& files, CosignOptions options) {
+  const bool has_thresholds = options == CosignOptions::thresholds;
   const Json services = parse_json(root);
   std::vector<std::string> words = {signer.is_statement ? "verify-blob-attestation" : "verify-blob",
-                                    "--new-bundle-format=true",
-                                    "--bundle=" + files + ".bundle",
-                                    "--trusted-root=" + files + ".root",
+                                    "--bundle=" + files + ".bundle", "--trusted-root=" + files + ".root",
                                     "--certificate-identity=" + signer.name,
                                     "--certificate-oidc-issuer=" + signer.issuer};
   if (json_member(services, "ctlogs").empty()) words.emplace_back("--insecure-ignore-sct");
-  if (json_member(services, "tlogs").empty()) words.emplace_back("--insecure-ignore-tlog");
+  const bool has_log = !json_member(services, "tlogs").empty();
+  if (!has_log) words.emplace_back(has_thresholds ? "--rekor-threshold=0" : "--insecure-ignore-tlog");
   // Rekor 2 states no time, so such a signature is dated by a timestamp alone.
   const Json bundle = parse_json(signer.bundle);
   const Json& entries = json_member(json_member(bundle, "verificationMaterial"), "tlogEntries");
   const bool is_dated = entries.is_array() && !entries.empty() && entries.front().contains("inclusionPromise");
-  if (!is_dated || json_member(services, "tlogs").empty()) words.emplace_back("--use-signed-timestamps");
+  if (!is_dated || !has_log) words.emplace_back(has_thresholds ? "--timestamp-threshold=1" : "--use-signed-timestamps");
   const std::size_t colon = signer.artifact.find(':');
   if (!signer.is_statement) {
     words.push_back(signer.artifact);
@@ -56,6 +62,38 @@ std::vector<std::string> cosign_arguments(const CertifiedSigner& signer, const s
                {"--digestAlg=" + signer.artifact.substr(0, colon), "--digest=" + signer.artifact.substr(colon + 1),
                 "--type=" + std::string(cosign_predicate)});
   return words;
+}
+
+// Returns the error with which cosign has ended, or nothing if it has crashed or was never loaded.
+std::string_view cosign_complaint(const io::Exit& exit) {
+  constexpr std::string_view mark = "Error: ";
+  if (exit.status == 0) return {};
+  for (const std::string_view line : strings::split(exit.diagnostics, '\n')) {
+    if (line.starts_with(mark)) return line.substr(mark.size());
+  }
+  return {};
+}
+
+// cosign has the same exit status for a bad signature, an unknown option and a missing network. So only the errors
+// that are known to be about the bundle are a verdict.
+Result<bool> cosign_verdict(const io::Exit& exit) {
+  if (exit.succeeded()) return true;
+  constexpr auto rejections = std::to_array<std::string_view>({
+      "failed to verify ",
+      "--trusted-root only supported with",  // cosign 3 takes a malformed bundle for its older format.
+      "proto:",                              // cosign 4 passes on the errors of sigstore-go's parser.
+      "validation error",
+      "invalid bundle",
+      "error getting bundle version",
+  });
+  const std::string_view complaint = cosign_complaint(exit);
+  if (std::ranges::any_of(rejections, [&](std::string_view start) { return complaint.starts_with(start); }))
+    return false;
+  if (exit.signal != 0)
+    return make_error(ErrorCode::unavailable, fmt::format("cosign was killed by signal {}", exit.signal));
+  const std::string_view detail = complaint.empty() ? strings::trim(exit.diagnostics) : complaint;
+  return make_error(ErrorCode::unavailable, fmt::format("cosign ended with status {} and no verdict: {}", exit.status,
+                                                        detail.substr(0, max_logged_bytes)));
 }
 
 catalog::Plan repeatable_plan_of(meta::Commit commit) {
@@ -112,26 +150,29 @@ io::Task<Result<bool>> KeylessVerifier::run_cosign(const oci::Digest& manifest, 
   // Nothing listens at the proxy, so a request fails at once and leaves this machine in no case.
   io::Command command{
       .program = ports_.program,
-      .arguments = cosign_arguments(signer, root, files),
+      .arguments = cosign_arguments(signer, root, files, CosignOptions::thresholds),
       .environment = {"HOME=" + ports_.directory, "HTTP_PROXY=http://127.0.0.1:1", "HTTPS_PROXY=http://127.0.0.1:1"},
       .directory = ports_.directory,
       .timeout = cosign_timeout,
       .max_file_bytes = MiB};
   Result<io::Exit> exit = io::Exit{};
-  if (written) exit = co_await ports_.process.run(std::move(command));
+  if (written) exit = co_await ports_.process.run(command);
+  if (exit && cosign_complaint(*exit).starts_with("unknown flag")) {
+    command.arguments = cosign_arguments(signer, root, files, CosignOptions::switches);
+    exit = co_await ports_.process.run(std::move(command));
+  }
   auto remove = [&] {
     for (const char* suffix : {".root", ".bundle"}) static_cast<void>(ports_.disk.remove(files + suffix).has_value());
   };
   co_await io::blocking(io::Pool::disk, std::move(remove));
   HANSA_CO_RETURN_IF_ERROR(written);
   if (!exit) co_return std::move(exit).error().with_context("failed to run cosign");
-  if (exit->signal != 0)
-    co_return make_error(ErrorCode::unavailable, fmt::format("cosign was killed by signal {}", exit->signal));
-  if (!exit->succeeded()) {
+  HANSA_CO_TRY(const bool accepted, cosign_verdict(*exit));
+  if (!accepted) {
     ports_.log.info("cosign has rejected a signature",
                     {{"digest", manifest.text()}, {"error", exit->diagnostics.substr(0, max_logged_bytes)}});
   }
-  co_return exit->succeeded();
+  co_return accepted;
 }
 
 io::Task<Result<void>> KeylessVerifier::store_result(const std::string& key, bool accepted) {

@@ -356,16 +356,19 @@ class CachingVerifier final : public Service {
 
   io::Task<Result<void>> find_root(const Attachment& attachment, const CertifiedSigner& signer, const KeyRing& ring,
                                    Match& match) {
+    Result<void> all_tried;  // A root that cosign cannot read must not hide the others.
     for (const auto& [id, root] : ring.keys(Store::sigstore_root)) {
       if (root.serial <= match.tried_roots) continue;
       if (ports_.keyless == nullptr) co_return make_error(ErrorCode::unsupported, "this node cannot run cosign");
-      HANSA_CO_TRY(const bool accepted, co_await ports_.keyless->verify(attachment.digest, signer, root.pem));
-      if (!accepted) continue;
+      const auto accepted = co_await ports_.keyless->verify(attachment.digest, signer, root.pem);
+      if (!accepted && accepted.error().code != ErrorCode::unavailable) co_return accepted.error();
+      if (!accepted) all_tried = accepted.error();
+      if (!accepted.value_or(false)) continue;
       match.root_id = id;
       co_return {};
     }
-    match.tried_roots = ring.last_serial();
-    co_return {};
+    if (all_tried) match.tried_roots = ring.last_serial();
+    co_return all_tried;
   }
 
   void log_failure(const oci::RepositoryName& repository, const oci::Digest& digest, const Error& error) {
