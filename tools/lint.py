@@ -31,6 +31,7 @@ LARGE_CLASSES = {
 BANNED = [
     (r'\bstd::regex\b|#include <regex>', (), 'RE2 or a hand-written parser, because std::regex overflows the stack'),
     (r'\.load_(buffer|string)\w*\(', ('src/net/cloud/xml.cc',), 'cloud::parse_xml, which has limits'),
+    (r'[hH]andle_?\.resume\(\)', (), 'io::resume, which also runs the task that takes over'),
     (r'\basio::detached\b', (), 'TaskScope::spawn'),
     (r'\b(system|steady|high_resolution)_clock::now\b', ('src/base/io/asio/',), 'io::Clock'),
     (r'\brandom_device\b|\bmt19937|#include <random>', (), 'io::Random'),
