@@ -2,12 +2,9 @@ cmake_minimum_required(VERSION 4.4)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/base/version.h)
 file(STRINGS src/base/version.h version REGEX "program_version = ")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" version "${version}")
-if(NOT CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
-  find_program(CMAKE_CXX_COMPILER NAMES clang++-22 clang++ REQUIRED)
-  find_program(CMAKE_C_COMPILER NAMES clang-22 clang REQUIRED)
-endif()
+set(CMAKE_CXX_FLAGS_INIT --sysroot=/)  # conda-forge's GCC would otherwise not see Debian's libraries.
 set(CMAKE_BUILD_TYPE Release CACHE STRING "the kind of build")
-project(hansa VERSION ${version} LANGUAGES C CXX)
+project(hansa VERSION ${version} LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -15,10 +12,6 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # Hansa has no C++ modules, and the scan needs another package.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22)
-  message(FATAL_ERROR "Hansa needs clang 22 or later, because GCC 16 miscompiles its coroutines (ADR 141). "
-                      "Remove the build directory, and use ./dev build or set CXX=clang++-22.")
-endif()
 
 option(HANSA_TESTS "build the tests" ON)
 option(HANSA_WERROR "treat warnings as errors, as the presets do" OFF)
@@ -27,19 +20,7 @@ option(HANSA_MUTANTS "compile the mutant switches of src/base/mutant_list.h; nev
 option(HANSA_FUZZ "build the fuzz targets (needs the fuzz preset)" OFF)
 set(HANSA_SANITIZE "" CACHE STRING "value for -fsanitize=, empty for none")
 
-add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wnon-virtual-dtor -Wimplicit-fallthrough
-                    -Wthread-safety $<$<BOOL:${HANSA_WERROR}>:-Werror> -fno-omit-frame-pointer -pthread)
-add_compile_options(-Wno-c2y-extensions)  # HANSA_TRY uses __COUNTER__.
-include(CheckLinkerFlag)
-string(REGEX MATCH "^[0-9]+" clang_major ${CMAKE_CXX_COMPILER_VERSION})
-foreach(linker lld-${clang_major} lld)
-  string(MAKE_C_IDENTIFIER HANSA_HAS_${linker} available)
-  check_linker_flag(CXX -fuse-ld=${linker} ${available})
-  if(${available})
-    add_link_options(-fuse-ld=${linker})
-    break()
-  endif()
-endforeach()
+include(cmake/compiler.cmake)
 if(HANSA_MUTANTS)
   add_compile_definitions(HANSA_MUTANTS)
 endif()

@@ -27,6 +27,7 @@ add_custom_command(
           --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN} ${etcd_protos}
   DEPENDS ${CMAKE_SOURCE_DIR}/tools/strip_protos.py
   COMMENT "Generating the etcd client" VERBATIM)
+add_custom_target(hansa_etcd_headers DEPENDS ${etcd_sources})  # For the checks, which compile nothing.
 add_library(hansa_etcd_proto STATIC ${etcd_sources})
 target_include_directories(hansa_etcd_proto SYSTEM PUBLIC ${etcd_out})
 target_compile_options(hansa_etcd_proto PRIVATE -w ${HANSA_OPTIMISE_warm})

@@ -14,9 +14,6 @@ function(hansa_add_precompiled_header target)
   target_link_libraries(${target} PRIVATE fmt::fmt nlohmann_json::nlohmann_json)
 endfunction()
 
-# ccache can then reuse the header after a checkout.
-add_compile_options("SHELL:-Xclang -fno-pch-timestamp")
-
 foreach(level hot warm cold)
   hansa_add_precompiled_header(hansa_${level}_headers ${HANSA_BASE_HEADERS})
   target_compile_options(hansa_${level}_headers PRIVATE ${HANSA_OPTIMISE_${level}})

@@ -75,7 +75,7 @@ def source_of(bundle):
 
 #include "extensions/ui/pages.h"
 
-#pragma clang diagnostic ignored "-Woverlength-strings"
+#pragma GCC diagnostic ignored "-Woverlength-strings"
 
 namespace hansa::api::ui {{
 

@@ -36,7 +36,7 @@ class FakeClock:
             return {}
         timers = self.file.with_suffix('.so')
         if not timers.exists():
-            command = ['clang-22', '-shared', '-fPIC', '-x', 'c', '-', '-o', timers]
+            command = ['g++', '-shared', '-fPIC', '-x', 'c', '-', '-o', timers]
             subprocess.run(command, input=REAL_TIMERS, text=True, check=True)
         return {
             'LD_PRELOAD': f'{timers}:{LIBRARY}',

@@ -15,18 +15,25 @@ ui_script() {
 
 need_build_tools() {
   need "the build" "${BUILD_PACKAGES[@]}"
+  need_gcc
   need_cmake
   need_python
 }
 
 configure() {
   need_build_tools
-  case $1 in asan | tsan | fuzz) need "the sanitizers" "${SANITIZER_PACKAGES[@]}" ;; arm64) need_arm64 ;; esac
-  [ ! -f "build/$1/build.ninja" ] || return 0
+  case $1 in
+    asan | tsan | fuzz) need "the sanitizers" clang-22 "${SANITIZER_PACKAGES[@]}" ;;
+    clang) need "the build with clang" clang-22 ;;
+    arm64) need "arm64" clang-22 && need_arm64 ;;
+  esac
+  # A changed preset may name another compiler, which needs a new configuration.
+  if [ -f "build/$1/build.ninja" ] && cmp -s CMakePresets.json "build/$1/presets.json"; then return; fi
   say "configuring $1"
   # shellcheck disable=SC2086  # The options are meant to be split.
-  cmake --preset "$1" ${HANSA_CMAKE_OPTIONS:-} >"$(mkdir -p build; echo "build/configure-$1.log")" 2>&1 \
+  cmake --fresh --preset "$1" ${HANSA_CMAKE_OPTIONS:-} >"$(mkdir -p build; echo "build/configure-$1.log")" 2>&1 \
     || { tail -n 30 "build/configure-$1.log" >&2; die "cmake failed; the full log is build/configure-$1.log"; }
+  cp CMakePresets.json "build/$1/presets.json"
 }
 
 # Says how long the parts of build/quick take that have never been built.
@@ -163,6 +170,7 @@ check() {
   python3 tools/lint.py &
   lint=$!
   python3 tools/check_modules.py || failed=1
+  build quick hansa_etcd_headers >/dev/null && python3 tools/check_awaits.py || failed=1
   "$TEST_PYTHON" tools/check_answers.py || failed=1
   run_ruff format --quiet --diff || failed=1
   run_ruff check --quiet || failed=1

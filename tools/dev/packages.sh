@@ -1,14 +1,14 @@
 # shellcheck shell=bash
 # The packages of the distribution, and their installation. In "a|b", the first one that apt offers is installed.
 
-BUILD_PACKAGES=(clang-22 lld-22 ninja-build ccache pkg-config git ca-certificates
+BUILD_PACKAGES=('libstdc++-14-dev|libstdc++-12-dev' binutils lld-22 ninja-build ccache pkg-config git ca-certificates
   'libboost1.81-dev|libboost1.83-dev' 'libboost-url1.81-dev|libboost-url1.83-dev'
   libssl-dev libsqlite3-dev nlohmann-json3-dev libsimdjson-dev libyaml-dev
   libfmt-dev prometheus-cpp-dev libre2-dev libabsl-dev tzdata libcrypt-dev libcurl4-openssl-dev zlib1g-dev
   libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev golang-etcd-server-dev
   libarchive-dev libpugixml-dev libhiredis-dev libprotozero-dev libldap-dev tao-pegtl-dev libcbor-dev libnats-dev
   libzstd-dev libcli11-dev libgtest-dev libgmock-dev)
-CHECK_PACKAGES=(clang-format-22)
+CHECK_PACKAGES=(clang-format-22 clang-tools-22)
 BASIC_TEST_PACKAGES=(openssl apache2-utils curl skopeo etcd-server etcd-client chromium docker-registry slapd ldap-utils
   binutils chromium-driver chromium-headless-shell nats-server openapi-specification)
 TEST_PACKAGES=(podman buildah umoci haproxy nginx-light varnish iproute2 redis-server prometheus procps zstd jq)

@@ -3,7 +3,7 @@
 # tests/tools/*/package-lock.json, and those of Python packages in tests/tools/*/requirements.txt.
 
 # The toolchain: the oldest version that ./dev accepts on PATH, and the package of conda-forge that it installs otherwise.
-GCC_MINIMUM=16 GCC_PACKAGE='gxx=16.2.0'
+GCC_MINIMUM=16 GCC_VERSION=16.2.0
 CMAKE_MINIMUM=4.4 CMAKE_PACKAGE='cmake=4.4.4'
 PYTHON_MINIMUM=3.15 PYTHON_PACKAGE='python=3.15.1'
 NODE_MINIMUM=26 NODE_PACKAGE='nodejs=26.10.0'

@@ -113,7 +113,7 @@ run_suites() { # preset, pattern
   [ $failed -eq 0 ] && [ $status -eq 0 ]
 }
 
-NIGHTLY_STAGES=dev,fuzz,asan,tsan,full,mutants,seeds,recovery,kubernetes,keycloak,builders,proxies,openapi,hosts,arm64
+NIGHTLY_STAGES=dev,clang,fuzz,asan,tsan,full,mutants,seeds,recovery,kubernetes,keycloak,builders,proxies,openapi,hosts,arm64
 NIGHTLY_STAGES_WITH_PATTERN=asan,tsan,full  # A pattern without stages runs these.
 
 run_tests() {
@@ -156,6 +156,10 @@ run_nightly_stage() { # stage, pattern
   say "nightly stage: $1"
   case $1 in
     dev) build dev ;;  # It compiles each file alone, which reveals the missing includes that a merged unit hides.
+    clang)  # It also checks the use of locks.
+      build clang
+      run_basic_tier clang
+      ;;
     fuzz) fuzz 60 ;;
     asan | tsan)
       build "$1"

@@ -42,7 +42,16 @@ need_tool() { # minimum, package, programs...
   for program in "${@:3}"; do ln -sf "$TOOLCHAIN/$3/bin/$program" "$TOOLCHAIN/bin/"; done
 }
 
-need_gcc() { need_tool "$GCC_MINIMUM" "$GCC_PACKAGE" g++ gcc; }
+need_gcc() {
+  local architecture
+  if has_version "$GCC_MINIMUM" g++ -dumpfullversion; then return; fi
+  architecture=$(uname -m)
+  install_tool gcc "gxx_impl_linux-${architecture#x86_}=$GCC_VERSION"
+  # This file would make each program look for its libraries in the compiler's directory.
+  rm "$TOOLCHAIN"/gcc/lib/gcc/*/*/specs
+  ln -sf "$TOOLCHAIN/gcc/bin/$architecture-conda-linux-gnu-g++" "$TOOLCHAIN/bin/g++"
+}
+
 need_cmake() { need_tool "$CMAKE_MINIMUM" "$CMAKE_PACKAGE" cmake ctest; }
 need_python() { need_tool "$PYTHON_MINIMUM" "$PYTHON_PACKAGE" python3; }
 need_node() { need_tool "$NODE_MINIMUM" "$NODE_PACKAGE" node npm npx; }
