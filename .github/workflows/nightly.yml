@@ -18,7 +18,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [dev, fuzz, asan, tsan, full, mutants, seeds, kubernetes, keycloak, builders, openapi]
+        # A test compares this list with NIGHTLY_STAGES in tools/dev/test.sh.
+        stage: [dev, clang, fuzz, asan, tsan, full, mutants, seeds, recovery, kubernetes, keycloak, builders, proxies,
+          openapi, hosts, arm64]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
