@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Builds, packages, checks and runs Hansa.
+# Builds, packages and runs Hansa.
 
 # What build/quick costs with an empty compiler cache, on a busy machine. README.md gives the same times.
 QUICK_PRODUCT_CPU_MINUTES=20
@@ -157,47 +157,4 @@ previous_binary() { # a commit, or a binary
     git archive "$commit" | tar -x -C "$sources"
     CCACHE_BASEDIR=$sources "$sources/dev" build
   fi
-}
-
-format_files() { find src sim tests bench -name '*.h' -o -name '*.cc' 2>/dev/null; }
-
-check() {
-  need "the checks" "${CHECK_PACKAGES[@]}"
-  install_pytest
-  local failed=0 formatting lint
-  format_files | xargs -r clang-format-22 --dry-run -Werror &
-  formatting=$!
-  python3 tools/lint.py &
-  lint=$!
-  python3 tools/check_modules.py || failed=1
-  build quick hansa_etcd_headers >/dev/null && python3 tools/check_awaits.py || failed=1
-  "$TEST_PYTHON" tools/check_answers.py || failed=1
-  run_ruff format --quiet --diff || failed=1
-  run_ruff check --quiet || failed=1
-  ui_script check || failed=1
-  wait $formatting || failed=1
-  wait $lint || failed=1
-  return $failed
-}
-
-# Runs clang-tidy on the sources that differ from a commit. A header is checked through the source file of the same name.
-tidy() { # commit
-  need "clang-tidy" clang-tidy-22
-  build dev hansa_{hot,warm,cold}_headers hansa_etcd_proto
-  local file files=()
-  for file in $({ git diff --name-only "${1:-HEAD}" -- src sim; git ls-files --others --exclude-standard src sim; } \
-    | sed -n 's/\.\(h\|cc\)$/.cc/p' | grep -vE '_(test|fuzz)\.cc$' | sort -u); do
-    if [ -f "$file" ]; then files+=("$file"); fi
-  done
-  say "running clang-tidy on ${#files[@]} files"
-  printf '%s\n' "${files[@]}" | xargs -r -n 1 -P "$JOBS" clang-tidy-22 -p build/dev --quiet
-}
-
-format() {
-  need "formatting" "${CHECK_PACKAGES[@]}"
-  install_pytest
-  format_files | xargs -r clang-format-22 -i
-  run_ruff check --quiet --select I --fix
-  run_ruff format --quiet
-  ui_script format
 }

@@ -8,7 +8,7 @@ BUILD_PACKAGES=('libstdc++-14-dev|libstdc++-12-dev' binutils lld-22 ninja-build 
   libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev golang-etcd-server-dev
   libarchive-dev libpugixml-dev libhiredis-dev libprotozero-dev libldap-dev tao-pegtl-dev libcbor-dev libnats-dev
   libzstd-dev libcli11-dev libgtest-dev libgmock-dev)
-CHECK_PACKAGES=(clang-format-22 clang-tools-22)
+CHECK_PACKAGES=(clang-format-22 clang-tools-22 clang-tidy-22)
 BASIC_TEST_PACKAGES=(openssl apache2-utils curl skopeo etcd-server etcd-client chromium docker-registry slapd ldap-utils
   binutils chromium-driver chromium-headless-shell nats-server openapi-specification)
 TEST_PACKAGES=(podman buildah umoci haproxy nginx-light varnish iproute2 redis-server prometheus procps zstd jq)

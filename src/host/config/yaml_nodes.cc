@@ -76,7 +76,7 @@ Result<std::size_t> merge_yaml_pairs(YamlNode& map, std::size_t most) {
   const auto is_merge = [](const YamlNode::Pair& pair) { return pair.key->is_merge_key; };
   const auto found = std::ranges::find_if(map.pairs, is_merge);
   if (found == map.pairs.end()) return 0;
-  const YamlNode::Pair merge = *found;
+  const YamlNode::Pair merge = *found;  // NOLINT(performance-unnecessary-copy-initialization): it is erased next.
   if (std::erase_if(map.pairs, is_merge) > 1) {
     return yaml_mistake(merge.key->place, "the key \"<<\" appears twice; write <<: [*first, *second]");
   }
