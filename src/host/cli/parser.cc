@@ -19,7 +19,8 @@ constexpr std::array topic_headings = {  // In the order of Topic.
     "Commands for servers and clusters", "Commands for this client",        "Commands for users and access",
     "Commands for images and space",     "Commands for mirrors and caches", "Commands for backups and migration"};
 
-void declare_to_parser(const Command& command, CLI::App& parser) {
+// Declares only the verbs among `words`, because all of them would take a sixth of the time of a short command.
+void declare_to_parser(const Command& command, const std::vector<std::string>& words, CLI::App& parser) {
   for (const Option& option : command.options) {
     if (option.kind == ValueKind::none) {
       parser.add_flag(option.names)->disable_flag_override();  // Otherwise --force=false would count as --force.
@@ -31,9 +32,10 @@ void declare_to_parser(const Command& command, CLI::App& parser) {
   if (command.reach == Command::Reach::this_machine) parser.add_option("--registry")->take_all();
   parser.require_subcommand(0, 1);
   for (const Command& verb : command.verbs) {
+    if (std::ranges::count(words, verb.name) + std::ranges::count(words, verb.alias) == 0) continue;
     CLI::App* const below = parser.add_subcommand(verb.name);
     if (!verb.alias.empty()) below->alias(verb.alias);
-    declare_to_parser(verb, *below);
+    declare_to_parser(verb, words, *below);
   }
 }
 
@@ -46,11 +48,12 @@ const CLI::App& follow_verbs(const CLI::App& parser, Invocation& found) {
     }
   }
   for (const Command& verb : found.command->verbs) {
-    const CLI::App& below = *parser.get_subcommand(verb.name);
-    if (!below.parsed()) continue;
+    const auto parsed = parser.get_subcommands(
+        [&](const CLI::App* below) { return below->get_name() == verb.name && below->parsed(); });
+    if (parsed.empty()) continue;
     found.command = &verb;
     found.path += " " + verb.name;
-    return follow_verbs(below, found);
+    return follow_verbs(*parsed.front(), found);
   }
   return parser;
 }
@@ -109,7 +112,7 @@ std::string verbs_in_help(const Command& command, bool by_topic) {
 
 Result<Invocation> parse_command_line(const Command& program, int argc, const char* const* argv) {
   CLI::App parser("", program.name);
-  declare_to_parser(program, parser);
+  declare_to_parser(program, std::vector<std::string>(argv, argv + argc), parser);
   Invocation found{.command = &program, .path = program.name};
   std::string problem;
   try {
