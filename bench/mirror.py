@@ -27,6 +27,7 @@ import cluster_testing
 import hansa_testing
 import mirror_testing
 import report
+import verdicts
 
 HEADING = '## As a mirror'
 QUICK = bool(os.environ.get('HANSA_BENCH_QUICK'))
@@ -98,8 +99,11 @@ def download(url, path, digest):
             if response.status == 307:
                 target = urllib.parse.urlsplit(urllib.parse.urljoin(target.geturl(), response.headers['Location']))
                 continue
-            assert response.status == 200, f'GET {target.geturl()}: {response.status} {response.read(500)}'
-            assert f'sha256:{hashlib.file_digest(response, "sha256").hexdigest()}' == digest, f'{path} is incomplete'
+            if response.status != 200:
+                raise verdicts.NotYet(f'GET {target.geturl()}: {response.status} {response.read(500)}')
+            found = f'sha256:{hashlib.file_digest(response, "sha256").hexdigest()}'
+            verdicts.require_ready(not response.length, f'{path} is incomplete')  # The bytes that were still due.
+            verdicts.require_intact(found == digest, f'{path} has wrong bytes')
             return
 
 
@@ -136,7 +140,7 @@ def cold_round(upstream, link, urls, interrupt=None, layers=LAYERS, parallel=PAR
             try:
                 pull(urls[(number + retries) % len(urls)], repository, parallel)
                 return retries
-            except (*cluster_testing.NO_ANSWER, AssertionError):
+            except cluster_testing.TRANSIENT:
                 if not interrupt or retries == len(urls):
                     raise
                 assert interrupted.wait(mirror_testing.SECONDS)

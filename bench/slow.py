@@ -60,7 +60,7 @@ def run_client(number, urls, layers, period, over):
         return result
 
     def pull(tag, digest, blobs):
-        assert target.tag(repository, tag) == (digest, False), 'the answer is stale'
+        assert target.check_tag(repository, tag, digest), 'the answer is stale'
         for blob in blobs:
             target.blob(repository, blob)
 

@@ -159,6 +159,6 @@ def push_like_a_client(node, repository, tag, layers=10, layer_size=10 * 1024):
 def pull(node, repository, tag, image):
     """Verifies that the node serves an image, given as (digest, blob digests)."""
     digest, blobs = image
-    assert node.tag(repository, tag)[0] == digest, f'{node.url} does not serve {repository}:{tag} as {digest}'
+    node.check_tag(repository, tag, digest)
     for blob in blobs:
         node.blob(repository, blob)

@@ -17,12 +17,16 @@ import sqlite3
 import tempfile
 import urllib.parse
 
+import admin_socket
 import cluster as tool
 import hansa_testing
 import packed_values
 import proxies
+import settling
+import verdicts
 
 NO_ANSWER = (OSError, http.client.HTTPException)  # raised when a node is down or does not respond
+TRANSIENT = (verdicts.NotYet, *NO_ANSWER)  # the failures that a client may retry
 LEASE_WAIT = 2.2  # seconds; how long a write waits for a silent reader with the default cluster.readLease
 PREFIX = b'hansa/'
 HEAD_KEY = PREFIX + b'head'
@@ -55,7 +59,7 @@ class Node:
             self.sent = True
             self.connection.request(method, path, body=body, headers=headers or {})
             response = self.connection.getresponse()
-            response.body = response.read()
+            response.body = verdicts.read_body(response, method, path)
             if response.will_close:
                 self.close()
             return response
@@ -68,14 +72,15 @@ class Node:
             self.connection.close()
             self.connection = None
 
-    # Shortcuts for the distribution API. They raise AssertionError on an unexpected status.
+    # Shortcuts for the distribution API. They raise NotYet on an unexpected status.
 
     def expect(self, status, method, path, body=None, headers=None):
         response = self.request(method, path, body, headers)
         wanted = status if isinstance(status, tuple) else (status,)
-        assert response.status in wanted, (
-            f'{method} {self.url}{path}: {response.status} instead of {status}: {response.body[:500]}'
-        )
+        if response.status not in wanted:
+            raise verdicts.NotYet(
+                f'{method} {self.url}{path}: {response.status} instead of {status}: {response.body[:500]}'
+            )
         return response
 
     def push_blob(self, repository, data):
@@ -124,9 +129,20 @@ class Node:
         assert response.headers['Docker-Content-Digest'] == digest, (response.headers['Docker-Content-Digest'], digest)
         return digest, stale
 
+    def check_tag(self, repository, tag, digest):
+        """Verifies an acknowledged push, or with None a deletion. Returns whether the answer is current.
+
+        Only an answer that is marked stale may differ, and it then raises NotYet.
+        """
+        found, stale = self.tag(repository, tag)
+        require = verdicts.require_ready if stale else verdicts.require_intact
+        require(found == digest, f'{self.url} serves {repository}:{tag} as {found} instead of {digest}')
+        return not stale
+
     def blob(self, repository, digest):
-        response = self.expect(200, 'GET', f'/v2/{repository}/blobs/{digest}')
-        assert hansa_testing.sha256(response.body) == digest, f'{self.url} serves wrong bytes for {digest}'
+        """Downloads and verifies a blob whose push was acknowledged."""
+        response = self.expect((200, 404), 'GET', f'/v2/{repository}/blobs/{digest}')
+        verdicts.require_found(response, f'{repository}@{digest} at {self.url}')
         return response
 
     def metrics(self):
@@ -252,19 +268,44 @@ class TestCluster:
                 self.resume(pid)
 
     def wait(self, condition, seconds, what, pause=0.05):
-        """Waits until `condition` is true. On a timeout, fails with `what`, the last error and the node logs."""
+        """Waits until `condition` is true. On a timeout, fails with `what`, the last error and the node logs.
+
+        A refused or unanswered request counts as false, and so does an incomplete status. A failed assertion ends the
+        wait (see verdicts.py).
+        """
         last = ['']
 
         def satisfied():
             try:
                 return condition()
-            except (OSError, http.client.HTTPException, AssertionError, ValueError, KeyError, IndexError) as error:
+            except (*TRANSIENT, ValueError, KeyError, IndexError) as error:
                 last[0] = str(error)
                 return False
 
         assert tool.wait_until(satisfied, seconds, pause), (
             f'timed out after {seconds} s waiting for: {what}; {last[0]}\n{self.log()}'
         )
+
+    def settled(self, replicas=None, nodes=None, seconds=180):
+        """Waits until the cluster has caught up with all earlier writes, and returns the first node's status.
+
+        The `nodes`, by default all, are then the members. Each has those writes in its view and its replicas on its
+        disk, and reports nothing degraded. With `replicas`, the layout has that number. Surplus replicas may remain.
+        """
+        nodes, statuses, goal = nodes or self.nodes, [], None
+
+        def has_settled():
+            nonlocal goal
+            statuses[:] = map(status_of, nodes)
+            newest, status = max(zip(nodes, statuses), key=lambda pair: pair[1]['revision'])
+            if not goal or status['revision'] < goal.view:  # A restore lowers the revision.
+                goal = settling.goal_of(newest, status)
+            reason = settling.obstacle(statuses, goal, replicas)
+            verdicts.require_ready(not reason, reason)
+            return True
+
+        self.wait(has_settled, seconds, 'the cluster has settled', pause=0.25)
+        return statuses[0]
 
     def wait_ready(self, seconds=60):
         self.wait(lambda: all(node.is_ready() for node in self.nodes), seconds, 'every node is ready')
@@ -449,6 +490,13 @@ def copy_frozen(node, copy):
     finally:
         for pid in processes:
             tool.send(pid, signal.SIGCONT)
+
+
+def status_of(node):
+    """Returns a node's status. Its socket needs no login, TLS or route, and a request costs less than a command."""
+    response = admin_socket.request(node.data, 'GET', '/v2/_hansa/cluster')
+    verdicts.require_ready(response.status == 200, f'node {node.number} has no status: {response.body}')
+    return json.loads(response.body)
 
 
 def has_blob(node, digest):

@@ -32,7 +32,7 @@ class Pusher(threading.Thread):
                     image = client.push_image(self.repository, f'v{number}', seed=number, layer_size=self.layer)
                     self.done[f'v{number}'] = image
                     break
-                except (AssertionError, *cluster_testing.NO_ANSWER):
+                except cluster_testing.TRANSIENT:
                     self.refused += 1
                 finally:
                     client.close()
@@ -76,27 +76,3 @@ def check_all(test, cluster, pushers, when, before=None, repository_before='old/
 
 def status(cluster, node):
     return json.loads(cluster.hansa('cluster', 'status', '--json', node.config, check=False).stdout)
-
-
-def wait_full(cluster, count=None, seconds=180, node=None):
-    """Waits until the status of `node` (default: the first) shows every member fully replicated and nothing
-    degraded."""
-    last = {}
-
-    def full():
-        last.update(status(cluster, node or cluster.nodes[0]))
-        members = last['members']
-        good = all(
-            m['alive']
-            and m['in_layout']
-            and m['watermark']
-            and m['watermark']['full']
-            and not m['watermark']['exceptions']
-            for m in members
-        )
-        return good and len(members) == (count or len(cluster.nodes)) and last['degraded'] == []
-
-    try:
-        cluster.wait(full, seconds, 'full redundancy', pause=0.25)  # each poll starts a process
-    except AssertionError as error:
-        raise AssertionError(f'{error}\n{json.dumps(last, indent=1)}') from None

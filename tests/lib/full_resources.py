@@ -13,6 +13,7 @@ import time
 import cluster_testing
 import hansa_testing
 import namespace_testing
+import verdicts
 
 RECOVERY_SECONDS = 300  # from the refusal until pushes work again, without the grace periods
 HEALTH_SECONDS = 60  # until the status shows a change that no request through that node has met
@@ -59,7 +60,7 @@ class Advice:
     def says(self, pattern):
         """Returns the match of a step that is not a command, such as deleting images or changing a key."""
         found = re.search(pattern, self.text)
-        assert found, f'the message does not say "{pattern}": {self.text}'
+        verdicts.require_ready(found, f'the message does not say "{pattern}": {self.text}')
         return found
 
     def run(self, start, env=None, **placeholders):
@@ -119,7 +120,7 @@ class Row:
         done = hansa_testing.run(
             hansa_testing.BINARY, 'cluster', 'status', '--json', self.members[index].config, check=False
         )
-        assert done.stdout, done.stderr
+        verdicts.require_ready(done.stdout, done.stderr)
         return json.loads(done.stdout)
 
     def wait_health(self, wanted, index=0):
@@ -149,7 +150,7 @@ class Row:
         """Suspends the pulls while the row stops and starts nodes, and waits until each serves them again."""
 
         def serves(index):
-            with contextlib.suppress(AssertionError, *cluster_testing.NO_ANSWER):
+            with contextlib.suppress(*cluster_testing.TRANSIENT):
                 self.pull(index)
                 return True
 
@@ -164,7 +165,7 @@ class Row:
     def pull(self, index):
         digest, blobs = self.pulled
         with self.client(index) as client:
-            assert client.tag(self.pulled_repository, 'stable')[0] == digest
+            client.check_tag(self.pulled_repository, 'stable', digest)
             for blob in blobs:
                 client.blob(self.pulled_repository, blob)
 

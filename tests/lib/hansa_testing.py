@@ -26,6 +26,7 @@ import unittest
 import uuid
 
 import cluster
+import verdicts
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BINARY = pathlib.Path(os.environ.get('HANSA_BINARY', ROOT / 'build/quick/hansa'))
@@ -90,7 +91,9 @@ def run(*command, env=None, cwd=None, check=True, stdin=None):
         input=stdin,
     )
     if check and done.returncode != 0:
-        raise AssertionError(f'{" ".join(str(w) for w in command)}\nexit {done.returncode}\n{done.stdout}{done.stderr}')
+        raise verdicts.failure_of_command(
+            f'{" ".join(str(w) for w in command)}\nexit {done.returncode}\n{done.stdout}{done.stderr}'
+        )
     return done
 
 
@@ -352,7 +355,7 @@ class Server:
         try:
             connection.request(method, path, body=body, headers=headers)
             response = connection.getresponse()
-            response.body = response.read()
+            response.body = verdicts.read_body(response, method, path)
             return response
         finally:
             connection.close()
@@ -360,7 +363,7 @@ class Server:
     # Shortcuts for the distribution API, for tests that only need some content in the registry.
     def push_blob(self, repository, data, user=None):
         response = self.request('POST', f'/v2/{repository}/blobs/uploads/?digest={sha256(data)}', data, OCTETS, user)
-        assert response.status == 201, (response.status, response.body)
+        verdicts.require_ready(response.status == 201, (response.status, response.body))
         return sha256(data)
 
     def push_manifest(self, repository, reference, manifest, media_type=OCI_MANIFEST, user=None):
@@ -368,7 +371,7 @@ class Server:
         response = self.request(
             'PUT', f'/v2/{repository}/manifests/{reference}', body, {'Content-Type': media_type}, user
         )
-        assert response.status == 201, (response.status, response.body)
+        verdicts.require_ready(response.status == 201, (response.status, response.body))
         return sha256(body)
 
     def push_image(self, repository, tag, seed=1, layers=2, layer_size=1000, user=None):

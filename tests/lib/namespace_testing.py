@@ -5,6 +5,7 @@ import json
 import cluster_testing
 import hansa_testing
 import login_testing
+import verdicts
 
 NAMESPACES = '/v2/_hansa/namespaces'
 ROOT = login_testing.basic('root', 'root-secret')
@@ -29,7 +30,7 @@ def call(url, method, path, body=None, credential=ROOT):
 
 def ok(url, method, path, body=None, credential=ROOT):
     response = call(url, method, path, body, credential)
-    assert response.status < 300, (method, path, response.status, response.body)
+    verdicts.require_ready(response.status < 300, (method, path, response.status, response.body))
     return response.json
 
 

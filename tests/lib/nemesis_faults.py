@@ -15,7 +15,6 @@ import threading
 import time
 
 import cluster_testing
-import continuous_pushes
 from fake_clock import FakeClock
 from net_cluster import NetCluster, NetNode, Network, address, namespace, run
 from tags_workload import Fault
@@ -232,9 +231,7 @@ class Nemesis:
         return lambda: node.clock.set('+0'), []
 
     def wait_fully_replicated(self):
-        """Waits until every node reports full redundancy. Any of them may be the leader of the repair tasks."""
-        for node in self.cluster.nodes:
-            continuous_pushes.wait_full(self.cluster, node=node)
+        self.cluster.settled()
         self.cluster.wait(lambda: len(self.cluster.tool.voters()) == len(self.cluster.nodes), 120, 'three voters')
 
     def destroy(self, node):

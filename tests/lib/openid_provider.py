@@ -21,6 +21,7 @@ import urllib.parse
 
 import cluster
 import hansa_testing
+import verdicts
 
 PACKAGES = hansa_testing.CLIENTS / 'openid-provider'
 SECRET = 'a secret: with+signs/that%need&escaping'
@@ -138,7 +139,7 @@ class Visitor:
                 ({'Cookie': sent} if sent else {}) | (headers or {}),
             )
             response = connection.getresponse()
-            response.body = response.read()
+            response.body = verdicts.read_body(response, method, url)
         finally:
             connection.close()
         for field in response.headers.get_all('Set-Cookie', []):
@@ -154,7 +155,7 @@ class Visitor:
         """Returns the provider's URL to which the registry sends this visitor."""
         query = urllib.parse.urlencode({'provider': provider, **query}, quote_via=urllib.parse.quote)
         response = self.request('GET', f'{registry}/zot/auth/login?{query}')
-        assert response.status == 302, (response.status, response.body)
+        verdicts.require_ready(response.status == 302, (response.status, response.body))
         return response.location
 
     def authorize(self, url, name):

@@ -9,6 +9,7 @@ import yaml
 
 import hansa_testing
 import mirror_testing
+import verdicts
 
 ALERTS = hansa_testing.ROOT / 'deploy/monitoring/alerts.yml'
 RULES = [rule for group in yaml.safe_load(ALERTS.read_text())['groups'] for rule in group['rules']]
@@ -65,5 +66,5 @@ class Prometheus:
             return None
         if response.status == 503:
             return None
-        assert response.status == 200, f'{expression}: {response.body}'
+        verdicts.require_ready(response.status == 200, f'{expression}: {response.body}')
         return json.loads(response.body)['data']['result']

@@ -7,6 +7,7 @@ import os
 import hansa_testing
 import mirror_testing
 import policy_testing
+import verdicts
 
 SECONDS = 120
 SBOM = 'application/spdx+json'
@@ -100,7 +101,7 @@ def signature_tag(subject, suffix='.sig'):
 def value(site, repository, reference):
     """Returns the digest that a site has under a reference, or None."""
     response = site.request('HEAD', f'/v2/{repository}/manifests/{reference}', None, mirror_testing.ACCEPT)
-    assert response.status in (200, 404), response.status
+    verdicts.require_ready(response.status in (200, 404), response.status)
     return response.headers['Docker-Content-Digest'] if response.status == 200 else None
 
 

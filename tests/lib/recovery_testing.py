@@ -74,7 +74,7 @@ class Ledger:
             while not stopping.wait(pause):
                 try:
                     self.push(url)
-                except (AssertionError, *cluster_testing.NO_ANSWER):
+                except cluster_testing.TRANSIENT:
                     stopping.wait(0.1)
 
         threads = [threading.Thread(target=work, args=(url,)) for url in urls]
@@ -99,7 +99,7 @@ class Ledger:
     def check(self, url):
         with contextlib.closing(self.client(url)) as client:
             for tag, image in self.tags.items():
-                assert client.tag(REPOSITORY, tag)[0] == (image and image[0]), f'{url} has lost the change of {tag}'
+                client.check_tag(REPOSITORY, tag, image and image[0])
                 for blob in image[1] if image else []:
                     client.blob(REPOSITORY, blob)
 
@@ -219,7 +219,7 @@ class Cluster(cluster_testing.DisposableCluster):
                 self.wait(lambda: self.ledger.push(url), SECONDS, f'a push through {url}', pause=0.25)
             self.ledger.check(voter.url)
         self.assert_equal_voters()
-        continuous_pushes.wait_full(self)
+        self.settled()
         assert self.status()['metadata']['alarm'] == '', self.log()
 
 

@@ -5,6 +5,7 @@ import json
 import random
 
 import cluster_testing
+import verdicts
 
 SECONDS = 180  # for rebalancing on a busy machine; a member keeps a surplus replica for at least 10 s
 
@@ -54,27 +55,6 @@ class ReplicaCluster(cluster_testing.DisposableCluster):
             raise AssertionError(f'{last.get("degraded")}\n{error}') from None
         return last
 
-    def wait_healthy(self, replicas):
-        return self.wait_status(
-            lambda status: (
-                status['health'] == 'healthy'
-                and status['layout']['replicas'] == replicas
-                and len(status['layout']['members']) == len(self.nodes)
-            ),
-            f'healthy with {replicas} replicas',
-        )
-
-    def wait_backfilled(self):
-        """Waits until each member has its replicas of all earlier pushes. A healthy status does not imply this,
-        because the member that took an upload counts as a copy until the assigned members have theirs."""
-        revision = max(self.status(node)['revision'] for node in self.nodes)
-        self.wait_status(
-            lambda status: all(
-                (member['watermark'] or {}).get('revision', 0) >= revision for member in status['members']
-            ),
-            f'each member has its blobs up to revision {revision}',
-        )
-
     def wait_replicas(self, digests, count, nodes=None):
         """Waits until exactly `count` of the nodes have a file for each digest, and returns {node: its digests}."""
         found = {}
@@ -83,7 +63,7 @@ class ReplicaCluster(cluster_testing.DisposableCluster):
             found.update({node: stored(node) & set(digests) for node in nodes or self.nodes})
             copies = collections.Counter(digest for own in found.values() for digest in own)
             spread = collections.Counter(copies[digest] for digest in digests)
-            assert set(spread) == {count}, f'blobs by their number of replicas: {dict(spread)}'
+            verdicts.require_ready(set(spread) == {count}, f'blobs by their number of replicas: {dict(spread)}')
             return True
 
         self.wait(exact, SECONDS, f'each blob has {count} replicas', pause=0.5)

@@ -28,6 +28,7 @@ import isolation
 import net_cluster
 import proxies
 import store_servers
+import verdicts
 
 WORKER_SUBNET = '10.78.0.0/16'
 BALANCER_NAME = 'registry.hansa.test'  # ctr 1.6 does not use TLS for localhost.
@@ -227,7 +228,7 @@ class Member(net_cluster.NetNode):
 
     def status(self):
         code, body = self.get('/v2/_hansa/cluster')
-        assert code == 200, f'{self.name} has no status: {code} {body[:300]}'
+        verdicts.require_ready(code == 200, f'{self.name} has no status: {code} {body[:300]}')
         return json.loads(body)
 
 
@@ -426,24 +427,13 @@ class Cluster(cluster_testing.TestCluster):
         """Pushes images and waits for their replicas, without requesting a layer, so that all caches stay empty."""
         digests = fleet.push(images, self.nodes[0].client)
         wanted = self.extra['cluster'].get('replicas', self.count)
-        revision = self.nodes[0].status()['revision']
 
-        def is_backfilled():
-            members = self.nodes[0].status()['members']
-            return all((member['watermark'] or {}).get('revision', 0) >= revision for member in members)
+        def has_no_surplus():
+            return all(sum(cluster_testing.has_blob(node, one) for node in self.nodes) == wanted for one in digests)
 
-        def is_settled():
-            # The two members that took an upload are two copies too, before the assigned members have fetched theirs.
-            if not allow_surplus and not is_backfilled():
-                return False
-            copies = [sum(cluster_testing.has_blob(node, digest) for node in self.nodes) for digest in digests]
-            if min(copies) < wanted or (max(copies) > wanted and not allow_surplus):
-                return False
-            status = self.nodes[0].status()
-            is_well = status['health'] == 'healthy' or self.count == 2  # Two voters of etcd are always degraded.
-            return is_well and not any(one['repair']['pending'] for one in status['members'])
-
-        self.wait(is_settled, WAIT_SECONDS, f'a healthy cluster with {wanted} replicas of each layer', pause=0.25)
+        self.settled(seconds=WAIT_SECONDS)
+        if not allow_surplus:
+            self.wait(has_no_surplus, WAIT_SECONDS, f'each layer has {wanted} replicas', pause=0.25)
 
     def roll_out(self, groups, rate, spread=False, check_digests=True, idle=0, idle_rate=None):
         """Limits the links to `rate` Mbit/s, runs the fleet and returns its Result.

@@ -22,6 +22,7 @@ import tempfile
 import zipfile
 
 import hansa_testing
+import verdicts
 
 TRIVY = hansa_testing.CLIENTS / 'trivy/bin/trivy'
 SCAN_SECONDS = 240
@@ -160,7 +161,7 @@ def push(registry, repository, reference, manifest, blobs=(), **request):
             hansa_testing.OCTETS,
             **request,
         )
-        assert response.status == 201, (response.status, response.body)
+        verdicts.require_ready(response.status == 201, (response.status, response.body))
     response = registry.request(
         'PUT',
         f'/v2/{repository}/manifests/{reference or hansa_testing.sha256(body)}',
@@ -168,7 +169,7 @@ def push(registry, repository, reference, manifest, blobs=(), **request):
         {'Content-Type': manifest['mediaType']},
         **request,
     )
-    assert response.status == 201, (response.status, response.body)
+    verdicts.require_ready(response.status == 201, (response.status, response.body))
     return hansa_testing.descriptor(manifest['mediaType'], body)
 
 
@@ -268,7 +269,7 @@ def push_index(registry, repository, tag, platforms, **request):
 def result(registry, repository, reference, **request):
     """Returns the state and the findings of a scan (docs/reference/api.md)."""
     response = registry.request('GET', f'/v2/{repository}/_hansa/scan/{reference}', **request)
-    assert response.status == 200, (response.status, response.body)
+    verdicts.require_ready(response.status == 200, (response.status, response.body))
     return json.loads(response.body)
 
 

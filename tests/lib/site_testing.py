@@ -12,6 +12,7 @@ import hansa_testing
 import namespace_testing
 import push_mirror_testing
 import store_proxy
+import verdicts
 
 SITES = '/v2/_hansa/sites'
 ALLOW_DIFFERENT = '--allow-different-settings'
@@ -56,8 +57,8 @@ class Site:
 
     def hansa(self, *words, code=0):
         done = hansa_testing.run(hansa_testing.BINARY, *words, self.config_file, check=False)
-        assert code in (None, done.returncode), (
-            f'{self.name} {words}: exit {done.returncode}\n{done.stdout}{done.stderr}'
+        verdicts.require_ready(
+            code in (None, done.returncode), f'{self.name} {words}: exit {done.returncode}\n{done.stdout}{done.stderr}'
         )
         return done.stdout + done.stderr
 

@@ -50,7 +50,7 @@ class TwoReplicas(PiecesCase, cluster_testing.TestCase):
         cluster = replica_testing.ReplicaCluster(self.directory / 'cluster', [{}] * 4, settings)
         self.addCleanup(cluster.stop)
         cluster.begin()
-        cluster.wait_healthy(2)
+        cluster.settled(replicas=2)
         cluster.wait_replicas(fleet.push([IMAGE], lambda: cluster_testing.Node(cluster.urls[0], 60)), 2)
         for node in cluster.nodes:
             self.pull(node.name)

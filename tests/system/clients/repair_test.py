@@ -146,10 +146,10 @@ class SingleNode(hansa_testing.TestCase):
 class TwoReplicas(cluster_testing.TestCase):
     def test_each_member_knows_lost_data_from_data_on_a_member_that_is_down(self):
         cluster = self.cluster(kind=replica_testing.ReplicaCluster, own=[{'replicas': 2, 'route': 'local'}] * 3)
-        cluster.wait_healthy(2)
+        cluster.settled(replicas=2)
         clients = cluster.clients(60.0)
         images = [clients[0].push_image('app', f'v{n}', seed=n, layer_size=1_100_000)[1] for n in range(3)]
-        cluster.wait_backfilled()
+        cluster.settled()
         for number, client in enumerate(clients):
             for digest, damage in zip(images[number][-2:], DAMAGES.values()):
                 files = [node.data / backup_testing.file_of(digest) for node in cluster.nodes]

@@ -6,6 +6,7 @@ import subprocess
 
 import cluster_testing
 import hansa_testing
+import verdicts
 from external_etcd import ExternalEtcdCluster, ExternalEtcdNode
 
 RELOAD_SECONDS = 30  # seconds to wait for a reload; nodes check the files every five seconds
@@ -47,7 +48,7 @@ class OperatorCertificates(cluster_testing.TestCase):
             timeout=20,
         ).stdout
         pem = re.search(r'-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----', shown, re.DOTALL)
-        self.assertTrue(pem, shown)
+        verdicts.require_ready(pem, shown)
         return hansa_testing.run('openssl', 'x509', '-noout', '-serial', stdin=pem[0]).stdout.strip()
 
     def test_renewed_certificate_is_reloaded_without_a_restart(self):

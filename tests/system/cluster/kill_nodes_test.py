@@ -37,7 +37,7 @@ class KillLoop(cluster_testing.TestCase):
                     image = choice.choice(nodes).push_image('loop/app', tag, seed=serial)
                     with mutex:
                         acknowledged[tag] = image
-                except (AssertionError, *cluster_testing.NO_ANSWER):
+                except cluster_testing.TRANSIENT:
                     refused[0] += 1
                     stop.wait(0.02)
 

@@ -16,7 +16,7 @@ class LargeCluster(cluster_testing.TestCase):
             own=[{'node': {'zone': f'z{n % 3}'}} for n in range(NODES)],
             extra={'cluster': {'replicas': 3}},
         )
-        cluster.wait_healthy(3)
+        cluster.settled(replicas=3)
         manifest, blobs = cluster_testing.Node(cluster.urls[0], 60.0).push_image('app', 'v1')
         cluster.wait_replicas([manifest, *blobs], 3)
         *others, last = cluster.nodes

@@ -8,8 +8,8 @@ import time
 import pytest
 
 import cluster_testing
-import continuous_pushes
 import hansa_testing
+import verdicts
 
 HEALTHY, DEGRADED, DOWN = 0, 3, 4  # exit codes of `hansa cluster status`
 SECONDS = 60
@@ -54,7 +54,7 @@ class Monitoring(cluster_testing.SharedCluster):
     def setUp(self):
         super().setUp()
         self.one, self.two, self.three = self.cluster.nodes
-        continuous_pushes.wait_full(self.cluster)
+        self.cluster.settled()
 
     def command(self, *words):
         return self.cluster.hansa('cluster', *words, self.one.config, check=False)
@@ -65,8 +65,9 @@ class Monitoring(cluster_testing.SharedCluster):
 
         def matches():
             done = self.command('status')
-            assert done.returncode == code and re.match(pattern, done.stdout), (
-                f'{done.returncode}: {done.stdout}{done.stderr}'
+            verdicts.require_ready(
+                done.returncode == code and re.match(pattern, done.stdout),
+                f'{done.returncode}: {done.stdout}{done.stderr}',
             )
             found.append(done.stdout)
             return True
@@ -78,7 +79,7 @@ class Monitoring(cluster_testing.SharedCluster):
         def matches():
             metrics = metrics_of(self.one)
             found = {name: metrics[f'hansa_{name}'] for name in wanted}
-            assert found == wanted, found
+            verdicts.require_ready(found == wanted, found)
             return True
 
         self.cluster.wait(matches, SECONDS, f'the metrics are {wanted}', pause=0.2)

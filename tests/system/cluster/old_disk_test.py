@@ -108,7 +108,7 @@ class OldCopy(cluster_testing.TestCase):
             'the rolled-back etcd is a voter again under a new member id',
         )
         continuous_pushes.check_all(self, cluster, pushers, f'after restore {turn + 1}', self.before)
-        continuous_pushes.wait_full(cluster)
+        cluster.settled()
 
     def damage(self, file, rng):
         data = bytearray(file.read_bytes())
@@ -137,7 +137,7 @@ class BriefRollback(cluster_testing.TestCase):
         client = cluster_testing.Node(cluster.urls[0], 30.0)
         image = client.push_image('old/app', 'v1')
         client.close()
-        continuous_pushes.wait_full(cluster)
+        cluster.settled()
         leader = cluster.wait_leader()
         victim = next(node for node in cluster.nodes if node is not leader)
         voter = next(m['ID'] for m in cluster.tool.voters() if m['name'] == victim.id)
@@ -155,7 +155,7 @@ class BriefRollback(cluster_testing.TestCase):
             120,
             'the rolled-back etcd is a voter again under a new member id',
         )
-        continuous_pushes.wait_full(cluster)
+        cluster.settled()
         for client in cluster.clients(30.0):
             self.assertEqual(client.tag('old/app', 'v1'), (image[0], False))
             client.close()
@@ -178,7 +178,7 @@ class RollbackOfTheQuorum(cluster_testing.TestCase):
     def lose_commits(self, reuse_term):
         cluster = self.cluster()
         kept, _ = self.push(cluster, cluster.nodes[0], 'kept')
-        continuous_pushes.wait_full(cluster)
+        cluster.settled()
         leader = cluster.wait_leader()
         restored, other = (node for node in cluster.nodes if node is not leader)
         behind, witness = (leader, other) if reuse_term else (other, leader)
@@ -212,7 +212,7 @@ class RollbackOfTheQuorum(cluster_testing.TestCase):
                 self.assertEqual(names, f'https://127.0.0.1:{witness.ports["etcd"]}')
         cluster.hansa('cluster', 'clear-alarm', behind.config)
         cluster.wait(lambda: alarms() == {''}, 30, 'one command has cleared the alarm on all nodes', pause=0.25)
-        continuous_pushes.wait_full(cluster)
+        cluster.settled()
         for client in cluster.clients(30.0):
             self.assertEqual([client.tag('old/app', tag)[0] for tag in ('kept', 'lost')], [kept, None])
             client.close()
@@ -254,7 +254,7 @@ class Clone(cluster_testing.TestCase):
                 pusher.end()
             continuous_pushes.check_all(self, cluster, pushers, f'after clone {turn + 1}')
             self.assertEqual(sum(p.refused for p in pushers), 0, 'pushes failed while the clone was running')
-            continuous_pushes.wait_full(cluster)
+            cluster.settled()
 
     def copy_of(self, node, turn):
         """Copies a running node's directory and gives the copy its own ports, like a cloned machine."""

@@ -11,7 +11,6 @@ import urllib.request
 import pytest
 
 import cluster_testing
-import continuous_pushes
 import hansa_testing
 import mirror_testing
 from browser import Browser
@@ -98,7 +97,7 @@ class ClusterPage(PageCase):
         self.browser.wait(
             f'return (() => {{{HEIGHT}}})(...arguments) > {MIN_HEIGHT}', 'total', 'sent', what='sent replicas'
         )
-        continuous_pushes.wait_full(cluster)  # all transfers have finished
+        cluster.settled()  # all transfers have finished
         # A newly opened page immediately shows the last few minutes, including the traffic of other members.
         self.browser.use(windows[two.number])
         self.browser.open(f'{two.url}/cluster')

@@ -34,7 +34,7 @@ class TwoOfFour(cluster_testing.SharedCluster):
     def setUpClass(cls):
         super().setUpClass()
         cluster = cls.cluster
-        cluster.wait_healthy(2)
+        cluster.settled(replicas=2)
         cls.proxy, client = cluster.nodes[3], cluster_testing.Node(cluster.urls[0], 60.0)
         # One wait serves all tests. Half of the blobs are stored elsewhere than on any given node.
         cls.layers = replica_testing.random_blobs(1, 40, MIB + 1)
@@ -139,7 +139,7 @@ class TwoOfFour(cluster_testing.SharedCluster):
 
     def test_scrub_misses_nothing_and_the_cluster_stays_healthy(self):
         self.cluster.hansa('scrub', self.proxy.config)
-        self.cluster.wait_healthy(2)
+        self.cluster.settled(replicas=2)
         self.assertEqual(self.cluster.total('hansa_missing_blobs'), 0)
 
     def test_backup_and_export_through_one_member_are_complete(self):
@@ -158,7 +158,7 @@ class TwoOfFour(cluster_testing.SharedCluster):
 class Changes(cluster_testing.TestCase):
     def test_number_changes_while_the_cluster_serves(self):
         cluster = self.cluster(kind=replica_testing.ReplicaCluster, own=[{}] * 3)
-        cluster.wait_healthy('all')
+        cluster.settled(replicas='all')
         first, client = cluster.nodes[0], cluster_testing.Node(cluster.urls[1], 60.0)
         for count, message in (('1', 'from 2 to 16'), ('many', 'from 2 to 16'), ('4', 'add members first')):
             self.assertIn(message, backup_testing.refusal('cluster', 'replicas', count, first.config))
@@ -187,7 +187,7 @@ class Changes(cluster_testing.TestCase):
         )
         for node in cluster.nodes:
             cluster.configure(node, {'replicas': 'all'})
-        cluster.wait_healthy('all')
+        cluster.settled(replicas='all')
         pusher.end()
         self.assertGreater(len(pusher.done), pusher.refused)  # A busy machine may delay etcd enough for a 503.
         continuous_pushes.check_all(self, cluster, [pusher], 'after the changes')
@@ -195,15 +195,15 @@ class Changes(cluster_testing.TestCase):
     def wait_while_pulling(self, cluster, digests, replicas):
         clients = cluster.clients(60.0)
 
-        def settled():
+        def is_rebalanced():
             for digest in random.sample(digests, 5):
                 random.choice(clients).blob('old', digest)
             return all(
                 sum(cluster_testing.has_blob(node, digest) for node in cluster.nodes) == replicas for digest in digests
             )
 
-        self.assertTrue(cluster_testing.tool.wait_until(settled, replica_testing.SECONDS, 0.25), cluster.log())
-        cluster.wait_healthy(replicas)
+        self.assertTrue(cluster_testing.tool.wait_until(is_rebalanced, replica_testing.SECONDS, 0.25), cluster.log())
+        cluster.settled(replicas=replicas)
 
     def test_full_member_takes_no_replicas_and_fails_no_push(self):
         cluster = self.cluster(
@@ -239,7 +239,7 @@ class Changes(cluster_testing.TestCase):
 
     def test_member_is_not_forgotten_by_accident_while_blobs_exist_only_on_members_that_are_down(self):
         cluster = self.cluster(kind=replica_testing.ReplicaCluster, own=[{}] * 5, extra={'cluster': {'replicas': 2}})
-        voters = {voter['node'] for voter in cluster.wait_healthy(2)['voters']['members']}
+        voters = {voter['node'] for voter in cluster.settled(replicas=2)['voters']['members']}
         kept, *_ = (node for node in cluster.nodes if node.id in voters)
         lost = {node.id: node for node in cluster.nodes if node.id not in voters}
         client = cluster_testing.Node(kept.url, 60.0)
@@ -259,7 +259,7 @@ class Changes(cluster_testing.TestCase):
     @pytest.mark.nightly
     def test_recovery_of_etcd_finds_the_shares_on_the_former_members(self):
         cluster = self.cluster(kind=replica_testing.ReplicaCluster, own=[{}] * 4, extra={'cluster': {'replicas': 2}})
-        cluster.wait_healthy(2)
+        cluster.settled(replicas=2)
         client = cluster_testing.Node(cluster.urls[0], 60.0)
         digests = [client.push_blob('app', blob) for blob in replica_testing.random_blobs(1, 30, 1000)]
         cluster.wait_replicas(digests, 2)

@@ -13,6 +13,7 @@ import pytest
 import cluster_testing
 import hansa_testing
 import slow_machines
+import verdicts
 
 SECONDS = 180
 NUMBERS = itertools.count()
@@ -34,10 +35,10 @@ def push_and_pull(nodes, size=1000):
         with contextlib.closing(cluster_testing.Node(source.url, SECONDS)) as client:
             digest, blobs = client.push_image('app', tag, layers=1, layer_size=size)
         with contextlib.closing(cluster_testing.Node(target.url, SECONDS)) as client:
-            assert client.tag('app', tag) == (digest, False)
+            verdicts.require_ready(client.check_tag('app', tag, digest), 'the answer is stale')
             for blob in blobs:
                 client.blob('app', blob)
-        assert 'no quorum' not in str(status(source)['degraded'])
+        verdicts.require_ready('no quorum' not in str(status(source)['degraded']), 'etcd has no quorum')
 
     with concurrent.futures.ThreadPoolExecutor() as pool:
         list(pool.map(one, nodes, nodes[1:] + nodes[:1]))
@@ -84,7 +85,7 @@ class FrozenDisksTest(cluster_testing.TestCase):
                     stack.enter_context(node.machine.frozen_disk())
                 with contextlib.suppress(OSError):  # A write makes the voters wait for their disks.
                     cluster.nodes[0].etcd_call('/v3/maintenance/alarm', {}, timeout=0.5)
-                hansa_testing.wait_for(lambda: client.tag('app', 'kept') == (digest, True), SECONDS, 'pulls are stale')
+                hansa_testing.wait_for(lambda: not client.check_tag('app', 'kept', digest), SECONDS, 'pulls are stale')
                 # The reason shows that the disks have ended the wait, and no deadline.
                 assert b'its disks do not respond' in client.expect(503, 'GET', '/v2/app/manifests/absent').body
 

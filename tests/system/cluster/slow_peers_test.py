@@ -47,10 +47,6 @@ def wait_slow(cluster, slow, resource):
             )
 
 
-def wait_healthy(cluster):
-    cluster.wait(lambda: status_of(cluster, cluster.nodes[0])['health'] == 'healthy', SECONDS, 'a healthy cluster', 0.5)
-
-
 def good_and_slow(cluster):
     """Returns the leader of etcd and a follower."""
     leader = cluster.wait_leader()
@@ -108,7 +104,7 @@ class OnDisks(cluster_testing.TestCase):
     @pytest.mark.nightly
     def test_member_with_little_cpu_gets_no_replicas_or_pulls_until_it_recovers(self):
         cluster = self.cluster(kind=RedirectingCluster)
-        wait_healthy(cluster)
+        cluster.settled()
         slow, good, other = cluster.nodes
         with client_of(good) as client:
             digests = [client.push_blob('app', os.urandom(5 * MIB)) for _ in range(3)]
@@ -135,7 +131,7 @@ class OnDisks(cluster_testing.TestCase):
                 what='the page names the cause',
                 seconds=SECONDS,
             )
-        wait_healthy(cluster)
+        cluster.settled()
         cluster.wait_leases()
         cluster.wait(lambda: slow.ports['http'] in redirect_targets(), SECONDS, 'a redirect to the member', 1)
         cluster.wait(lambda: slow.id in write_targets(cluster, good), SECONDS, 'a replica on the member')
@@ -145,13 +141,13 @@ class OnDisks(cluster_testing.TestCase):
     def test_members_with_a_thin_link_or_a_frozen_disk_are_avoided(self, stack):
         cluster = slow_machines.LinkedCluster(self, stack)
         cluster.begin()
-        wait_healthy(cluster)
+        cluster.settled()
         good, slow = good_and_slow(cluster)
         for fault, resource in ((slow.machine.thin_link, 'link'), (slow.machine.frozen_disk, 'disk_sync')):
             with fault():
                 wait_slow(cluster, slow, resource)
                 self.assert_avoided(cluster, good, slow)
-            wait_healthy(cluster)
+            cluster.settled()
 
     @pytest.mark.nightly
     def test_load_on_one_member_and_a_slow_client_mark_no_member(self):
@@ -193,7 +189,7 @@ class OnBucket(bucket_testing.TestCase):
             cluster.terminate(node.number)
             node.config.write_text(node.config.read_text().replace(self.store.url, proxy.url))
             cluster.start(node.number)
-        wait_healthy(cluster)
+        cluster.settled()
         writer = min(status_of(cluster, cluster.nodes[0])['members'], key=lambda member: member['id'])
         index = cluster.urls.index(writer['url'])
         good, proxy = cluster.nodes[index - 1], proxies[index]
@@ -210,4 +206,4 @@ class OnBucket(bucket_testing.TestCase):
             requests = proxy.record(lambda: client.push_image('app', 'v1', layers=8))
             # The node may still write an entry of its own.
             self.assertLess(len([one for one in requests if one.kind == 'PUT' and '/log/' in one.path]), 3, requests)
-        wait_healthy(cluster)
+        cluster.settled()

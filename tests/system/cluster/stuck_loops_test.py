@@ -46,4 +46,4 @@ class StuckLoops(cluster_testing.TestCase):
                     cluster.wait(lambda: dead() == [stuck.id], SECONDS, 'the member is dead', 0.2)
                     cluster.wait(lambda: len(cluster.etcd_range(b'hansa/liveness/')) == 2, SECONDS, 'an expired lease')
                     cluster.wait(lambda: 'an event loop of the member is stuck' in cluster.log(), SECONDS, 'a reason')
-                cluster.wait(lambda: status()['health'] == 'healthy', SECONDS, 'a healthy cluster', 0.2)
+                cluster.settled()

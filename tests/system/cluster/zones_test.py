@@ -21,7 +21,7 @@ class Zones(cluster_testing.TestCase):
             own=[{'node': {'zone': zone}} for zone in self.zones],
             extra={'cluster': {'replicas': 3}, 'log': {'level': 'warn'}},
         )
-        self.nodes.wait_healthy(3)
+        self.nodes.settled(replicas=3)
         self.digests = self.push_through_all()
         self.check_shares()
         self.check_join()
@@ -71,7 +71,7 @@ class Zones(cluster_testing.TestCase):
         self.zones.append('c')
         new = self.nodes.add({'node': {'zone': 'c'}})
         self.nodes.start(new.number)
-        self.nodes.wait_healthy(3)
+        self.nodes.settled(replicas=3)
         share = len(self.wait_one_replica_per_zone()[new]) * SIZE
         moved, ideal = self.nodes.total('hansa_fetched_bytes_total') - before, BLOBS * SIZE / 3
         print(f'the join moved {moved / ideal:.3f} of the ideal bytes')
@@ -90,9 +90,9 @@ class Zones(cluster_testing.TestCase):
         for node in lost:
             self.nodes.kill(node.number, etcd=True)
         clients = [cluster_testing.Node(node.url, 60.0) for node in (survivor, *others)]
-        # While etcd elects a leader, a node may answer from a view that lacks the last push.
+        # While etcd elects a leader, a node may answer from a view that lacks the last push, and says so.
         self.nodes.wait(
-            lambda: all(client.tag('app', 'last') == (image[0], False) for client in clients),
+            lambda: all(client.check_tag('app', 'last', image[0]) for client in clients),
             replica_testing.SECONDS,
             'every survivor resolves the tag',
         )

@@ -39,7 +39,7 @@ class Workload:
                 else:
                     client.expect(202, 'DELETE', f'/v2/app/manifests/{image[0]}')
                     self.deleted.append(f'v{number}')
-            except (AssertionError, *cluster_testing.NO_ANSWER):
+            except cluster_testing.TRANSIENT:
                 client.close()
 
     def run_until_cut(self, disks, kill):

@@ -23,6 +23,7 @@ import hansa_testing
 import isolation
 import store_proxy
 import store_servers
+import verdicts
 from prometheus_testing import RULES, Prometheus, require_prometheus
 
 LOADED_SECONDS, IDLE_SECONDS, SLACK, SECONDS = 15, 60, 1 if hansa_testing.FULL else 4, 120
@@ -292,7 +293,9 @@ class Table:
         def agree():
             reports = self.reports()
             unready.update(node.name for node, word in zip(self.nodes, reports[0]) if word.endswith('*'))
-            self.assertEqual(reports, self.expected(row), [member.get('faults') for member in self.nodes[-1].members()])
+            if reports != (expected := self.expected(row)):
+                faults = [member.get('faults') for member in self.nodes[-1].members()]
+                raise verdicts.NotYet(f'{reports} instead of {expected}; the faults are {faults}')
             return True
 
         self.cluster.wait(agree, seconds, f'the reports of {row.fault}', pause=0.5)

@@ -124,7 +124,7 @@ class Members(cluster_testing.TestCase):
         for digest in digests:
             small.blob('app', digest)
         filler.unlink()
-        cluster.wait(lambda: status_of(cluster.nodes[0])['health'] == 'healthy', SECONDS, 'the cluster recovers')
+        cluster.settled()
 
     @pytest.mark.slow
     def test_disks_that_are_all_slow_are_named_although_no_member_is_slower_than_the_others(self):
@@ -137,7 +137,7 @@ class Members(cluster_testing.TestCase):
         self.assertRegex(str(status['degraded']), r'has a slow disk: a sync takes \d{3} ms')
         self.assertTrue(all(member['latencies_ms']['disk_sync'] >= 350 for member in status['members']), status)
         cluster.delay_syncs(0)
-        cluster.wait(lambda: status_of(cluster.nodes[0])['health'] == 'healthy', SECONDS, 'the cluster recovers')
+        cluster.settled()
 
 
 def test_the_runbook_and_the_design_have_every_problem_and_the_program_reports_each():

@@ -19,7 +19,6 @@ import time
 import pytest
 
 import cluster_testing
-import continuous_pushes
 import hansa_testing
 import real_clients
 
@@ -154,7 +153,7 @@ class RealClients(cluster_testing.TestCase):
             with cluster.paused(*pids):
                 injected = time.monotonic()
                 workload.pull_with_every_client(entry)
-        continuous_pushes.wait_full(cluster, node=victim)
+        cluster.settled()
         return Fault(f'{what} of node {victim.number}' + ' and its etcd' * etcd, began, injected, time.monotonic())
 
     def drain(self, cluster, workload, victim, entry, rejoin):
@@ -174,7 +173,7 @@ class RealClients(cluster_testing.TestCase):
             cluster.hansa('cluster', 'undrain', victim.id, entry.config)
             cluster.start(victim.number)
             cluster.tool.wait_ready()
-            continuous_pushes.wait_full(cluster, node=entry)
+            cluster.settled()
 
     def judge(self, cluster, operations, faults):
         for kind, client in itertools.product(('pull', 'push'), real_clients.NAMES):

@@ -61,7 +61,7 @@ class Outage(cluster_testing.TestCase):
             self.check_push_refused(client, LATER_REFUSAL)
         for client in self.clients:
             # Until its read lease ends, a node's answers are still current.
-            self.running.wait(lambda c=client: c.tag('outage/app', 'v1') == (self.digest, True), 30, 'a stale answer')
+            self.running.wait(lambda c=client: not c.check_tag('outage/app', 'v1', self.digest), 30, 'a stale answer')
             self.assertEqual(client.tag('outage/app', self.digest), (self.digest, True))
             for blob in self.blobs:
                 self.assertTrue(
@@ -104,9 +104,9 @@ class Outage(cluster_testing.TestCase):
 
     def is_healthy(self, client):
         try:
-            if client.tag('outage/app', 'v1') != (self.digest, False):
+            if not client.check_tag('outage/app', 'v1', self.digest):
                 return False
             client.push_image('outage/app', f'after-{client.port}')
             return True
-        except (AssertionError, *cluster_testing.NO_ANSWER):
+        except cluster_testing.TRANSIENT:
             return False

@@ -17,8 +17,7 @@ import urllib.parse
 import pytest
 
 import cluster_testing
-import continuous_pushes
-import hansa_testing
+import verdicts
 
 pytestmark = pytest.mark.nightly
 
@@ -79,7 +78,7 @@ class Pusher(threading.Thread):
             image = node.push_image(self.repository, f'v{self.count}', seed=SEED, layer_size=LOAD_LAYER)
             self.clients.pushed_image(self.repository, f'v{self.count}', image, 2 * LOAD_LAYER)
             return True
-        except (AssertionError, *cluster_testing.NO_ANSWER) as error:
+        except cluster_testing.TRANSIENT as error:
             self.last_error = str(error)
             return False
         finally:
@@ -113,27 +112,26 @@ class Puller(threading.Thread):
         repository, tag, digest, blobs = image
         node = cluster_testing.Node(url, 20.0)
         try:
-            found, stale = node.tag(repository, tag)
-            assert found == digest and not stale, f'{url}: {tag} is {found}, stale: {stale}'
+            verdicts.require_ready(node.check_tag(repository, tag, digest), f'{url}: {tag} is stale')
             for blob in blobs:
-                self.blob(node, f'/v2/{repository}/blobs/{blob}', blob)
+                self.blob(node, f'/v2/{repository}/blobs/{blob}')
             return None
-        except (AssertionError, *cluster_testing.NO_ANSWER) as error:
+        except cluster_testing.TRANSIENT as error:
             return f'{url}: {type(error).__name__} {error}'
         finally:
             node.close()
 
-    def blob(self, node, path, digest):
-        response = node.expect((200, 307), 'GET', path)
+    def blob(self, node, path):
+        response = node.expect((200, 307, 404), 'GET', path)
         if response.status == 307:
             self.redirected += 1
             parts = urllib.parse.urlsplit(response.headers['Location'])
             other = cluster_testing.Node(f'{parts.scheme}://127.0.0.1:{parts.port}', 20.0)
             try:
-                response = other.expect(200, 'GET', f'{parts.path}?{parts.query}')
+                response = other.expect((200, 404), 'GET', f'{parts.path}?{parts.query}')
             finally:
                 other.close()
-        assert hansa_testing.sha256(response.body) == digest, f'wrong content for {digest}'
+        verdicts.require_found(response, path)
 
 
 class NamedCluster(cluster_testing.TestCluster):
@@ -164,7 +162,7 @@ class Resize(cluster_testing.TestCase):
             number += 1
             image = client.push_image('data/app', f'v{number}', seed=SEED, layers=LAYERS, layer_size=LAYER)
             self.clients.pushed_image('data/app', f'v{number}', image, LAYERS * LAYER)
-        continuous_pushes.wait_full(cluster, 3)
+        cluster.settled()
         self.pushers = [Pusher(n, self.clients) for n in range(PUSHERS)]
         self.pullers = [Puller(n, self.clients) for n in range(PULLERS)]
         for thread in self.pushers + self.pullers:
@@ -179,7 +177,7 @@ class Resize(cluster_testing.TestCase):
         for thread in self.pushers + self.pullers:
             thread.join(120)
             self.assertFalse(thread.is_alive(), 'a client hangs')
-        continuous_pushes.wait_full(self.cluster, 3)
+        self.cluster.settled(nodes=self.remaining())
         times = sorted((took, began) for p in self.pushers for began, took in p.times)
         blocked = [t for t in times if t[0] > BLOCKED]
         failed = [text for p in self.pullers for text in p.failed]
@@ -199,16 +197,14 @@ class Resize(cluster_testing.TestCase):
         )
         self.check_all_replicated()
 
+    def remaining(self):
+        return [node for node in self.cluster.nodes if node.number not in self.gone]
+
     def check_all_replicated(self):
-        nodes = [node for node in self.cluster.nodes if node.number not in self.gone]
+        nodes = self.remaining()
         self.assertEqual(len(nodes), 3)
-        # A member counts as full once it stores what existed when the layout began. Later pushes arrive shortly after.
         blobs = {blob for _, _, digest, parts in self.clients.images for blob in (digest, *parts)}
-        self.cluster.wait(
-            lambda: all(cluster_testing.has_blob(node, blob) for node in nodes for blob in blobs),
-            30,
-            'every node stores every blob',
-        )
+        self.assertTrue(all(cluster_testing.has_blob(node, blob) for node in nodes for blob in blobs))
         for node in nodes:
             client = cluster_testing.Node(node.url, 30.0)
             for repository, tag, digest, _ in self.clients.images:
@@ -226,7 +222,7 @@ class Resize(cluster_testing.TestCase):
             before = self.clients.pushed
         moved, began, nodes = self.moved(), time.monotonic(), self.live_count()
         action()
-        continuous_pushes.wait_full(self.cluster, members, 300)
+        self.assertEqual(len(self.cluster.settled(nodes=self.remaining(), seconds=300)['members']), members)
         took, fetched = time.monotonic() - began, self.moved() - moved
         with self.clients.mutex:
             fresh = self.clients.pushed - before

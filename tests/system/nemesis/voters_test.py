@@ -67,7 +67,7 @@ class EtcdRollback(cluster_testing.TestCase):
         clients = cluster.clients(30.0)
         old = {f'v{n}': clients[0].push_image('back/app', f'v{n}', seed=n)[0] for n in range(5)}
         copies = self.copy_or_restore_etcd(cluster, None)
-        cluster.wait(lambda: clients[1].tag('back/app', 'v0') == (old['v0'], False), 60, 'reads succeed again')
+        cluster.wait(lambda: clients[1].check_tag('back/app', 'v0', old['v0']), 60, 'reads succeed again')
         new = {}
 
         def move(n):
@@ -86,7 +86,7 @@ class EtcdRollback(cluster_testing.TestCase):
                 for tag in ('v1', 'v7'):
                     try:
                         digest, stale = client.tag('back/app', tag)
-                    except (AssertionError, *cluster_testing.NO_ANSWER):
+                    except cluster_testing.TRANSIENT:
                         continue
                     if not stale and digest != old.get(tag):
                         wrong.append((client.url, tag, digest))

@@ -11,6 +11,7 @@ import pytest
 
 import cluster_testing
 import recovery_testing
+import verdicts
 from recovery_testing import RECOVERY, SECONDS
 
 RECOVER = 'hansa cluster recover --discard-newer --credentials keep CONFIG'
@@ -87,7 +88,9 @@ class RestoredCluster(recovery_testing.Cluster):
         def accounted_for():
             lost = self.lost_tags()
             for tag, image in self.ledger.tags.items():
-                assert tag in lost or client.tag(recovery_testing.REPOSITORY, tag)[0] == (image and image[0]), tag
+                # The restore has lost changes on purpose, and a node may record one after it has stopped serving it.
+                known = tag in lost or client.tag(recovery_testing.REPOSITORY, tag)[0] == (image and image[0])
+                verdicts.require_ready(known, tag)
             return lost
 
         client = cluster_testing.Node(self.urls[0], 30.0)

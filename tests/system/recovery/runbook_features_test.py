@@ -20,6 +20,7 @@ import push_mirror_testing
 import recovery_testing
 import scan_testing
 import site_testing
+import verdicts
 from recovery_testing import REPOSITORY, SECONDS
 from runbook_testing import AS_ROOT, METRICS, RUNBOOK, Alerts, crash_under_load, restart
 
@@ -49,7 +50,12 @@ class Extensions(cluster_testing.SharedCluster):
         return done.stdout + done.stderr
 
     def await_output(self, command, text):
-        self.cluster.wait(lambda: self.assertIn(text, self.hansa(command)) is None, SECONDS, command, 0.5)
+        def says():
+            output = self.hansa(command)
+            verdicts.require_ready(text in output, output)
+            return True
+
+        self.cluster.wait(says, SECONDS, f'{command} says: {text}', 0.5)
 
     def test_delayed_events_arrive_and_refused_ones_are_reported(self):
         receiver = self.enterContext(event_sinks.HttpReceiver())

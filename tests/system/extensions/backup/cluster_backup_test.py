@@ -8,7 +8,6 @@ import backup_testing
 import bucket_testing
 import cache_testing
 import cluster_testing
-import continuous_pushes
 import external_etcd
 import hansa_testing
 from backup_testing import hansa, refusal
@@ -39,7 +38,7 @@ class Backup(cluster_testing.TestCase):
         new.tool.join_url = re.search(r'hansa serve --join (hansa://\S+)', output)[1]
         new.tool.up()
         backup_testing.pull_all(new.urls, images)
-        continuous_pushes.wait_full(new)  # No member of the old cluster is waited for.
+        new.settled()  # No member of the old cluster is waited for.
         new.clients(60.0)[1].push_image('team/app', 'after')
 
     def test_number_of_replicas_that_a_command_has_set_is_restored(self):

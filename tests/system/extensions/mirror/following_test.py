@@ -276,7 +276,7 @@ class MetadataOutage(mirror_testing.SharedMirror):
             with cluster.paused(*(node.etcd_pid for node in cluster.nodes)):
                 half.release.set()
                 time.sleep(8)  # The length of the outage, in which the commit of the link gives up.
-            self.mirror.wait(lambda: mirror_testing.get(self.one.url, self.manifest_path('v1')).status == 200, 'etcd')
+            cluster.settled()
             # Just after an outage, a member may not count the blob's owner as alive, and download for its own client.
             self.wait_complete('v1')
             mirror_testing.pull(self.one.url, self.repository, 'v1')

@@ -355,15 +355,7 @@ class Disks(Cluster, hansa_testing.TestCase):
             ]
 
         self.assertEqual(pulls(), [200, 200, 403])
-
-        def has_recovered():
-            """A commit may succeed while the node still takes the store for unreachable. A read barrier ends that."""
-            return (
-                namespace_testing.put_manifest(self.url, 'away/app', 'v2', ROOT).status == 201
-                and call(self.url, 'GET', f'{NAMESPACES}/away').status == 200
-            )
-
-        self.addCleanup(cluster.wait, has_recovered, 60, 'a push and a read')
+        self.addCleanup(cluster.settled)
         with cluster.paused(*(node.etcd_pid for node in cluster.nodes[1:])):
             self.assertEqual(call(self.url, 'GET', f'{NAMESPACES}/away', None, OWNER).status, 503)
             self.assertEqual(pulls(), [200, 200, 403])
