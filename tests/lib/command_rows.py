@@ -13,13 +13,22 @@ import hansa_testing
 
 PASSWORD = 'root-secret'
 ROOT = f'root:{PASSWORD}'
-# The measurements in the output of `cluster status`. Any number may change between two runs.
+# The measurements in the output of `cluster status`, as text and as JSON. Everything else must be equal in two runs.
 STATUS_VARIES = [
-    r'"jobs":\[.*?"\}\]',
-    r'"history":\{.*?"step_seconds":\d+\}',
-    r'"(downloads|latencies_ms)":\{[^}]*\}',
+    r'\d+%',
+    r'(?<=applied revision )\d+ of \d+',
+    r'(?<=; metadata )[\d.]+ \w+',
     r'(\nMEMBER +DOWNLOADS RUNNING.*\n(.+\n)+)?\nformat:',  # This table is absent from an idle node's status.
-    r'\d+(\.\d+)?( [KMGT]?i?B)?',
+]
+STATUS_MEASURES = [
+    'revision',
+    'history.members',
+    *(f'jobs.{field}' for field in ('state', 'last_result', 'last_success_age_seconds')),
+    *(f'members.{field}' for field in ('disk_available', 'requests', 'sent', 'received', 'applied', 'lag')),
+    *(f'members.{field}' for field in ('downloads', 'latencies_ms')),
+    *(f'metadata.{field}' for field in ('applied', 'target', 'db_size')),
+    'space.metadata.used',
+    'voters.members.applied',
 ]
 
 
@@ -33,6 +42,7 @@ class Row:
     stdin: str = ''
     before: typing.Callable = None  # Called with the site and the name before each run. May return more {values}.
     varies: typing.Sequence = ()  # Regular expressions for the parts of the output that differ between any two runs.
+    measures: typing.Sequence = ()  # The fields of the JSON that do so, as paths like `members.lag`.
     network_only: bool = False
 
 

@@ -23,6 +23,21 @@ def program():
     return read_commands(hansa_testing.BINARY)
 
 
+def remove_field(value, name, *rest):
+    for one in value if isinstance(value, list) else [value]:
+        if not rest:
+            one.pop(name, None)
+        elif name in one:
+            remove_field(one[name], *rest)
+
+
+def without_measures(output, paths):
+    document = json.loads(output)
+    for path in paths:
+        remove_field(document, *path.split('.'))
+    return json.dumps(document)
+
+
 def run_row(site, row, name, *options):
     """Returns the finished process, and its two outputs without what belongs to this run."""
     more = row.before(site, name) if row.before else None
@@ -30,9 +45,12 @@ def run_row(site, row, name, *options):
     done = hansa_testing.run(
         hansa_testing.BINARY, *shlex.split(row.line.format(**values)), *options, stdin=row.stdin, check=False
     )
-    text = f'{done.stdout}\nstandard error: {done.stderr}'
+    output, varies = done.stdout, row.varies
+    if row.measures and '--json' in options:
+        output, varies = without_measures(output, row.measures), ()
+    text = f'{output}\nstandard error: {done.stderr}'
     literals = sorted((re.escape(str(value)) for value in values.values()), key=len, reverse=True)
-    for pattern in (*row.varies, TIME, *literals, 'runx[a-d]'):
+    for pattern in (*varies, TIME, *literals, 'runx[a-d]'):
         text = re.sub(pattern, '*', text)
     return done, re.sub(' +', ' ', text)  # The width of a column depends on the masked values.
 

@@ -3,7 +3,7 @@
 A single node refuses the operations of a cluster. They succeed in members.py and bucket.py.
 """
 
-from command_rows import STATUS_VARIES, Row
+from command_rows import STATUS_MEASURES, STATUS_VARIES, Row
 
 
 def prepare(site):
@@ -19,8 +19,8 @@ ROWS = [
     Row('read-only on --reason moving', shows='read-only is on: moving'),
     Row('read-only status', shows='read-only is'),
     Row('read-only off', shows='read-only is off'),
-    Row('cluster status', shows='healthy: single node', varies=STATUS_VARIES),
-    Row('cluster status --jobs', shows='gc-clock', varies=[*STATUS_VARIES, r'(?m) (idle|running) .*$']),
+    Row('cluster status', shows='healthy: single node', varies=STATUS_VARIES, measures=STATUS_MEASURES),
+    Row('cluster status --jobs', shows='gc-clock', varies=[r'(?m) (idle|running) .*$'], measures=STATUS_MEASURES),
     Row('cluster raise-format', shows='already has format'),
     Row('cluster checkpoint', shows='only to nodes on a bucket', code=1),
     *(

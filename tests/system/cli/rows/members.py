@@ -8,7 +8,7 @@ import pytest
 
 import cluster_testing
 import hansa_testing
-from command_rows import STATUS_VARIES, Row, Site
+from command_rows import STATUS_MEASURES, STATUS_VARIES, Row, Site
 
 
 class TlsMember(cluster_testing.tool.Node):
@@ -58,9 +58,13 @@ class ClusterSite(Site):
         self.registry = Members(directory / 'cluster', self.registry.tls)
 
 
+def settled(site, _name):
+    site.registry.settled()
+
+
 def stoppable_member(site, _name):
     member = site.registry.nodes[2].name
-    site.registry.wait(lambda: site.hansa('cluster', 'may-stop', member), 60, 'the cluster has settled')
+    site.registry.wait(lambda: site.hansa('cluster', 'may-stop', member), 60, 'the member may stop')
     return {'member': member}
 
 
@@ -93,7 +97,7 @@ SITE = ClusterSite
 MARKS = [pytest.mark.nightly]
 ROWS = [
     Row('cluster may-stop {member}', before=stoppable_member),
-    Row('cluster status', shows='3 members', varies=STATUS_VARIES),
+    Row('cluster status', shows='3 members', varies=STATUS_VARIES, measures=STATUS_MEASURES, before=settled),
     Row('client-config podman', shows='[[registry.mirror]]'),
     Row('cluster clear-alarm', shows='cleared the alarm'),
     Row('cluster raise-format', shows='already has format'),
