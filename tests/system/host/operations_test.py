@@ -98,9 +98,7 @@ class Operations(hansa_testing.TestCase):
         serial = certificates.serial()
         certificates.cert.write_text('not a certificate')
         server.process.send_signal(signal.SIGHUP)
-        end = time.monotonic() + 20
-        while 'certificate' not in server.log().lower() and time.monotonic() < end:
-            time.sleep(0.05)
+        hansa_testing.wait_for(lambda: 'failed to reload the TLS certificate' in server.log(), 20, 'the reload fails')
         self.assertEqual(self.presented(server), serial)
 
     def test_shutdown_lets_active_requests_finish(self):
@@ -122,13 +120,13 @@ class Operations(hansa_testing.TestCase):
         answer = pull.getresponse()
         first = answer.read(1000)
         server.process.send_signal(signal.SIGTERM)
-        end = time.monotonic() + 20
-        while time.monotonic() < end:  # the listener closes first
-            try:
-                socket.create_connection(('127.0.0.1', server.port), 1).close()
-            except OSError:
-                break
-            time.sleep(0.02)
+
+        def refuses_connections():
+            with socket.socket() as probe:
+                probe.settimeout(1)
+                return probe.connect_ex(('127.0.0.1', server.port)) != 0
+
+        hansa_testing.wait_for(refuses_connections, 20, 'the listener closes')
         push.send(more[1000:])
         self.assertEqual(push.getresponse().status, 201)
         self.assertEqual(first + answer.read(), data)
