@@ -136,6 +136,7 @@ run_tests() {
     [[ ",$NIGHTLY_STAGES," == *",$stage,"* ]] || die "--nightly has no stage $stage; its stages are $NIGHTLY_STAGES"
   done
   case $tier in basic | fast) install_basic_test_tools ;; *) install_test_tools ;; esac
+  install_linters  # Their tests run them, also where the checks do not run.
   if [ $tier = nightly ]; then
     if [ -n "$pattern" ]; then : "${stages:=$NIGHTLY_STAGES_WITH_PATTERN}"; else : "${stages:=$NIGHTLY_STAGES}"; fi
     for stage in ${stages//,/ }; do run_nightly_stage "$stage" "$pattern"; done
