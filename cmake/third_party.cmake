@@ -23,6 +23,8 @@ find_package(Boost 1.81 REQUIRED CONFIG COMPONENTS url)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
+# Its -D_FILE_OFFSET_BITS changes nothing on 64 bits, but makes GCC ignore the precompiled headers.
+set_property(TARGET PkgConfig::HIREDIS PROPERTY INTERFACE_COMPILE_OPTIONS "")
 find_path(PROTOZERO_INCLUDE_DIRECTORY protozero/pbf_reader.hpp REQUIRED)
 pkg_check_modules(LDAP REQUIRED IMPORTED_TARGET ldap lber)
 pkg_check_modules(ABSL REQUIRED IMPORTED_TARGET absl_strings absl_time)

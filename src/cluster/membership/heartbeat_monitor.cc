@@ -160,8 +160,7 @@ bool HeartbeatMonitor::is_stuck() const {
 // Each ping is a separate task, so an unresponsive member does not delay the others.
 io::Task<void> HeartbeatMonitor::loop() {
   io::TaskScope scope((co_await io::current_context()).executor());
-  do {
-    if (is_stuck()) continue;
+  const auto beat = [&] {
     Report own;
     if (sample_load_) own.load = sample_load_();
     own.backlog = own_backlog();
@@ -172,6 +171,9 @@ io::Task<void> HeartbeatMonitor::loop() {
       cluster_clock_->update(members_.self(), [&members](const io::NodeId& id) { return members.find(id) != nullptr; });
     }
     for (io::NodeId& id : begin_round(members)) scope.spawn("ping", ping(std::move(id)));
+  };
+  do {
+    if (!is_stuck()) beat();
   } while (co_await io::sleep_for(heartbeat_interval));
   co_await scope.close();
 }

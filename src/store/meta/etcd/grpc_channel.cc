@@ -76,8 +76,8 @@ void encode(pb::RequestOp& out, const TxnOperation& in) {
 
 // Wraps a stub's PrepareAsync method in a lambda that shares ownership of the stub.
 #define HANSA_PREPARE(stub, method)                                                             \
-  [s = stub](grpc::ClientContext* context, const auto& request, grpc::CompletionQueue* queue) { \
-    return s->PrepareAsync##method(context, request, queue);                                    \
+  [s = stub](grpc::ClientContext* context, const auto& message, grpc::CompletionQueue* queue) { \
+    return s->PrepareAsync##method(context, message, queue);                                    \
   }
 
 class GrpcChannel final : public Channel {

@@ -162,12 +162,12 @@ io::Task<void> LatencyMonitor::watch_quorum() {
     co_await scope.join();
     if (missing == 0) {
       doubted_since.reset();
-      continue;
+    } else {
+      // A follower that has missed its leader for a moment reports none until its next fsync has ended.
+      const bool may_be_syncing = missing < majority && ports_.endpoints.latency() >= frozen_after &&
+                                  ports_.clock.monotonic() - *doubted_since < frozen_after;
+      if (!may_be_syncing) lose_quorum();
     }
-    // A follower that has missed its leader for a moment reports none until its next fsync has ended.
-    const bool may_be_syncing = missing < majority && ports_.endpoints.latency() >= frozen_after &&
-                                ports_.clock.monotonic() - *doubted_since < frozen_after;
-    if (!may_be_syncing) lose_quorum();
   } while (co_await io::sleep_for(leader_check_interval));
 }
 
