@@ -92,11 +92,11 @@ def free_ports(count):
 def command_line(pid):
     """Returns the arguments of a process, or [] if it has exited or is a zombie."""
     try:
-        state = pathlib.Path(f'/proc/{pid}/stat').read_text().rsplit(')', 1)[1].split()[0]
-        words = pathlib.Path(f'/proc/{pid}/cmdline').read_bytes().split(b'\0')
-    except OSError, IndexError:
+        with open(f'/proc/{pid}/cmdline', 'rb', buffering=0) as file:  # That of a zombie is empty.
+            words = file.read().decode(errors='replace').split('\0')
+    except OSError:
         return []
-    return [] if state in 'ZX' else [word.decode(errors='replace') for word in words if word]
+    return [word for word in words if word]
 
 
 def running_processes():
@@ -211,7 +211,7 @@ class Node:
     def etcd_pid(self):
         """The pid of the node's managed etcd, or None if it is not running."""
         for pid, words in running_processes():
-            if pathlib.Path(words[0]).name.startswith('etcd') and any(self.is_inside(word) for word in words[1:]):
+            if os.path.basename(words[0]).startswith('etcd') and any(self.is_inside(word) for word in words[1:]):
                 return pid
         return None
 
@@ -312,6 +312,20 @@ def etcd_response(connection, method, path, body):
     if response.status != 200:
         raise OSError(f'etcd returned {response.status} for {path}: {text[:300]!r}')
     return text
+
+
+def terminate(processes):
+    """Stops a list of (node, pid) together. Returns a message for each process that ignored SIGTERM and was killed."""
+    stuck = []
+    for _, pid in processes:
+        send(pid, signal.SIGCONT)
+        send(pid, signal.SIGTERM)
+    for node, pid in processes:
+        if not node.wait_end(pid, STOP_SECONDS):
+            stuck.append(f'process {pid} of node {node.number} did not exit within {STOP_SECONDS} s of SIGTERM')
+            send(pid, signal.SIGKILL)
+            node.wait_end(pid, STOP_SECONDS)
+    return stuck
 
 
 def merge(base, extra):
@@ -476,17 +490,13 @@ class Cluster:
 
     def down(self):
         """Stops the nodes, then their etcds. If a process ignores SIGTERM, kills it and raises ClusterError."""
-        stuck = []
-        for pid_of in (lambda n: n.pid, lambda n: n.etcd_pid):
-            pids = [(node, pid) for node in self.nodes if (pid := pid_of(node))]
-            for _, pid in pids:
-                send(pid, signal.SIGCONT)
-                send(pid, signal.SIGTERM)
-            for node, pid in pids:
-                if not node.wait_end(pid, STOP_SECONDS):
-                    stuck.append(f'process {pid} of node {node.number} did not exit within {STOP_SECONDS} s of SIGTERM')
-                    send(pid, signal.SIGKILL)
-                    node.wait_end(pid, STOP_SECONDS)
+        stuck = terminate([(node, pid) for node in self.nodes if (pid := node.pid)])
+        etcds = [(node, pid) for node in self.nodes if (pid := node.etcd_pid)]
+        for _, pid in etcds:
+            send(pid, signal.SIGCONT)
+        # One at a time, or the leader would try for seven seconds to hand over to a member that is stopping.
+        for etcd in etcds:
+            stuck += terminate([etcd])
         left = self.processes()
         if stuck or left:
             raise ClusterError('\n'.join(stuck + [f'{what} is still running as process {pid}' for what, pid in left]))
