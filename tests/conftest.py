@@ -9,6 +9,7 @@ import tempfile
 
 import pytest
 
+import cluster
 import cost_recording
 import hansa_testing
 
@@ -128,6 +129,8 @@ def pytest_configure(config):
     # directory.
     os.environ['SSL_CERT_FILE'] = os.devnull
     os.environ.setdefault('GOGC', '400')  # The many short-lived Go programs then spend less time on collections.
+    if not (hansa_testing.FULL or config.getoption('nightly')):
+        cluster.Node.environment = {'GOMAXPROCS': '1'}  # Its etcd wakes fewer threads, which saves a fifth of its time.
     lock = socket.socket(socket.AF_UNIX)
     config.add_cleanup(lock.close)
     number = reserve_worker_number(lock)

@@ -3,6 +3,7 @@
 
 # The Python tests mostly wait for leases and elections, so they run on more workers than there are cores.
 PYTEST_WORKERS=${HANSA_PYTEST_WORKERS:-$((JOBS * 2 + 1))}
+CTEST_JOBS=$((JOBS * 3 / 2))  # In the two tiers. Many C++ tests wait for an etcd or a timeout.
 # The C++ tests of --integration: those that need more than the distribution's packages, or root, and the long ones.
 INTEGRATION_CTESTS='/(v36|Current|CurrentEtcd|SeaweedFS|dynalite|azure|gcs)( |$)|S3Server|LogStoreOnServers|TableLogTest'
 INTEGRATION_CTESTS+='|^sim: ([0-9]|traffic)|PowerCutBetweenAnyTwo|NoBitFlip'
@@ -16,7 +17,8 @@ PYTEST_NO_TESTS=5  # The exit status of pytest when it selected no test.
 start_store_servers() {
   [ -z "${STORES_STARTED:-}" ] || return 0
   STORES_STARTED=1
-  coproc STORES { HANSA_CLIENTS=$CLIENTS exec python3 tools/store_servers.py; }
+  # The servers in Go use less CPU time with fewer threads and collections.
+  coproc STORES { GOMAXPROCS=$(((JOBS + 1) / 2)) GOGC=400 HANSA_CLIENTS=$CLIENTS exec python3 tools/store_servers.py; }
 }
 
 # Waits for the servers and exports their addresses. tools/store_servers.py names the variables.
@@ -58,7 +60,7 @@ run_pytest() {
 run_basic_tier() { # preset, options of pytest
   local preset=$1 failed=0 status=0 log=build/$1/ctest-basic.log costs=$ROOT/build/$1/costs/basic
   shift
-  run_ctest "$preset" -E "$INTEGRATION_CTESTS" --output-junit "$costs.xml" | tee "$log" || failed=1
+  run_ctest "$preset" -j "$CTEST_JOBS" -E "$INTEGRATION_CTESTS" --output-junit "$costs.xml" | tee "$log" || failed=1
   if grep -F '(Skipped)' "$log"; then failed=1; fi
   say "the C++ tests ended after $SECONDS s"
   run_pytest "$preset" -n "$PYTEST_WORKERS" --tier basic --costs="$costs.tsv" "$@" || status=1
@@ -78,14 +80,16 @@ at_lowest_priority() {
 run_integration_tier() { # preset
   local preset=$1 failed=0 status=0 log=build/$1/ctest-integration.log simulations_log=build/$1/ctest-simulations.log
   local costs=$ROOT/build/$1/costs/integration
+  need "the simulations" libtcmalloc-minimal4
   # Some tests exist only if their server is installed, and ctest may have cached its list before the installation.
   rm -f "build/$preset"/*_test_*_tests.cmake
   await_store_servers
-  run_ctest "$preset" -R "$INTEGRATION_CTESTS" -E "$VIRTUAL_TIME_CTESTS" --output-junit "$costs.xml" | tee "$log" \
-    || failed=1
+  run_ctest "$preset" -j "$CTEST_JOBS" -R "$INTEGRATION_CTESTS" -E "$VIRTUAL_TIME_CTESTS" --output-junit "$costs.xml" \
+    | tee "$log" || failed=1
   say "the C++ tests ended after $SECONDS s, except for the simulations"
-  at_lowest_priority ctest --test-dir "build/$preset" --output-on-failure -j "$JOBS" -R "$VIRTUAL_TIME_CTESTS" \
-    --no-tests=error >"$simulations_log" 2>&1 &
+  # tcmalloc saves a sixth of their time.
+  at_lowest_priority env LD_PRELOAD=libtcmalloc_minimal.so.4 ctest --test-dir "build/$preset" --output-on-failure \
+    -j "$JOBS" -R "$VIRTUAL_TIME_CTESTS" --no-tests=error >"$simulations_log" 2>&1 &
   local simulations=$!
   run_pytest "$preset" -n "$PYTEST_WORKERS" --tier integration --costs="$costs.tsv" || status=1
   wait $simulations || failed=1
