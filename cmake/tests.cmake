@@ -90,6 +90,7 @@ target_link_libraries(hansa_next PRIVATE hansa_app hansa_extensions)
 target_compile_options(hansa_next PRIVATE ${HANSA_OPTIMISE_cold})
 target_precompile_headers(hansa_next REUSE_FROM hansa_cold_headers)
 hansa_prefer_optimised_code(hansa_next)
+hansa_load_quickly(hansa_next)
 
 function(hansa_add_simulation name labels)
   # The simulator has one thread, so the thread sanitizer would only slow its seeds down.

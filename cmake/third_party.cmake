@@ -66,3 +66,11 @@ set(HANSA_THIRD_cbor.h PkgConfig::CBOR)
 set(HANSA_THIRD_zstd.h PkgConfig::ZSTD)
 set(HANSA_THIRD_nats PkgConfig::NATS)
 set(HANSA_THIRD_tao taocpp::pegtl)
+
+# The loader searches the libraries in order for each of 24,000 symbols, so those that define the most come first.
+function(hansa_load_quickly program)
+  if(NOT HANSA_SANITIZE)
+    target_link_options(${program} PRIVATE LINKER:--push-state,--no-as-needed ${HANSA_LIBRARY_grpc}
+                        ${OPENSSL_CRYPTO_LIBRARY} ${libstdcxx} ${HANSA_LIBRARY_protobuf} -lc LINKER:--pop-state)
+  endif()
+endfunction()

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Rejects every expression in which co_await meets &&, || or ?:, because GCC 16 miscompiles them (ADR 141).
+"""Rejects the forms of co_await that GCC 16 miscompiles without a warning (ADR 141).
 
-GCC evaluates operands that should be skipped, without a warning. clang-query finds the expressions in clang's syntax
-tree, so macros and line breaks hide nothing. A file is parsed again only if it or a macro has changed.
+clang-query finds them in clang's syntax tree, so macros and line breaks hide nothing. A file is parsed again only if it
+or a macro has changed.
 """
 
 import concurrent.futures
@@ -18,30 +18,40 @@ import clang_sources
 import parallel
 
 QUERY = pathlib.Path(__file__).with_name('awaits.query')
-REMEDY = 'GCC miscompiles &&, || and ?: in an expression with co_await; use separate statements'
+# The keys are the names that the query binds.
+FAULTS = {
+    'skipped': 'GCC evaluates skipped operands of &&, || and ?: in an expression with co_await; use two statements',
+    'default': 'GCC evaluates skipped operands of a default value in an expression with co_await; call a function',
+    'continue': 'with GCC, continue skips a condition of do-while that has co_await; use an if',
+    'target': 'GCC creates the temporaries on the left of = before the co_await on its right; use two statements',
+    'move': 'GCC reorders the operands of co_await, so another one may see this moved object; use two statements',
+}
 # A fatal error at the end of a unit saves the instantiation of its templates, a third of the time.
 END = 'end-of-unit'
+
+
+type Finding = tuple[pathlib.Path, int, str]
 
 
 class Unparsable(Exception):
     pass
 
 
-def query(paths: Sequence[pathlib.Path]) -> set[tuple[pathlib.Path, int]]:
-    """Returns the files and lines of the rejected expressions."""
+def query(paths: Sequence[pathlib.Path]) -> set[Finding]:
+    """Returns the file, line and fault of each rejected form."""
     with tempfile.NamedTemporaryFile('w', suffix='.cc') as unit:
         unit.write(f'{clang_sources.merged(paths)}#include "{END}"\n')
         unit.flush()
         command = ['clang-query-22', '-f', str(QUERY), unit.name, '--', *clang_sources.OPTIONS]
         result = subprocess.run(command, capture_output=True, text=True, errors='replace', check=False)
     errors = [line for line in result.stderr.splitlines() if 'error: ' in line and END not in line]
-    if errors or not re.search(r'^\d+ match(es)?\.$', result.stdout, re.MULTILINE):
+    if errors or len(re.findall(r'^\d+ match(es)?\.$', result.stdout, re.MULTILINE)) != len(FAULTS):
         raise Unparsable('\n'.join(errors) or result.stdout + result.stderr)
-    places = re.findall(r'^(.+?):(\d+):\d+: note: "skipped" binds here', result.stdout, re.MULTILINE)
-    return {(pathlib.Path(name).resolve(), int(line)) for name, line in places}
+    places = re.findall(r'^(.+?):(\d+):\d+: note: "(\w+)" binds here', result.stdout, re.MULTILINE)
+    return {(pathlib.Path(name).resolve(), int(line), kind) for name, line, kind in places if kind in FAULTS}
 
 
-def find(paths: Sequence[pathlib.Path]) -> set[tuple[pathlib.Path, int]]:
+def find(paths: Sequence[pathlib.Path]) -> set[Finding]:
     """Like query(), but divides files that cannot share a unit."""
     try:
         return query(paths)
@@ -54,7 +64,7 @@ def find(paths: Sequence[pathlib.Path]) -> set[tuple[pathlib.Path, int]]:
 def batches(paths: Sequence[pathlib.Path]) -> list[Sequence[pathlib.Path]]:
     tests = [path for path in paths if path.name.endswith('_test.cc')]
     rest = [path for path in paths if path not in tests]
-    return [batch for group in (rest, tests) for batch in itertools.batched(group, 400, strict=False)]
+    return [batch for group in (rest, tests) for batch in itertools.batched(group, 1000, strict=False)]
 
 
 def check(paths: Sequence[pathlib.Path], cache: pathlib.Path = clang_sources.CACHE) -> list[str]:
@@ -63,12 +73,13 @@ def check(paths: Sequence[pathlib.Path], cache: pathlib.Path = clang_sources.CAC
     passed = clang_sources.Passed('awaits', b'\n'.join([QUERY.read_bytes(), *macros]), cache)
     keyword = re.compile(rb'\bco_(await|yield)\b')
     hidden = any(keyword.search(macro) for macro in macros)
-    unchecked = [path for path, text in texts.items() if (hidden or keyword.search(text)) and text not in passed]
+    relevant = [path for path, text in texts.items() if hidden or path.suffix == '.h' or keyword.search(text)]
+    unchecked = [path for path in relevant if texts[path] not in passed]
     with concurrent.futures.ThreadPoolExecutor(parallel.workers()) as pool:
-        found = set[tuple[pathlib.Path, int]]().union(*pool.map(find, batches(unchecked)))
-    for path in set(unchecked) - {path for path, _ in found}:
+        found = set[Finding]().union(*pool.map(find, batches(unchecked)))
+    for path in set(unchecked) - {path for path, _, _ in found}:
         passed.add(texts[path])
-    return [f'{path}:{line}: {REMEDY}' for path, line in sorted(found)]
+    return [f'{path}:{line}: {FAULTS[kind]}' for path, line, kind in sorted(found)]
 
 
 def main() -> int:

@@ -13,6 +13,7 @@ pytestmark = [
 ]
 
 PRELUDE = """#include <coroutine>
+#include <utility>
 struct Task {
   struct promise_type {
     Task get_return_object() { return {}; }
@@ -30,14 +31,21 @@ Ready f() { ++calls; return {}; }
 void use(bool) {}
 Ready copy(const Ready&) { return {}; }
 Ready take(auto) { return {}; }
+struct Pair { Ready a, b; };
+int& slot(const Ready&) { static int value; return value; }
 #define BOTH(a, b) ((a) && (b))
 """
-# No statement may call f() if `no` is false. GCC 16.2 calls it in the first four.
+# No statement may call f() if `no` is false. GCC 16.2 calls it in the first six.
 REJECTED = [
     'while (no && co_await f()) {}',
     'if (no && co_await f() && no) {}',
     'use(no && co_await f());',
     'co_await (no ? copy(f()) : Ready());',
+    'struct S { bool b = calls > 9 && (copy(f()), true); }; co_await take(S{});',
+    'int n = 0; do { if (++n == 1) continue; f(); } while (!co_await Ready());',
+    'slot(Ready()) = co_await Ready();',
+    'Ready r; co_await take(Pair{r, copy(Ready(std::move(r)))});',
+    'Pair p; co_await take(Pair{p.a, copy(Ready(std::move(p.a)))});',
     'if (no && co_await f()) {}',
     'use(!no || co_await f());',
     'use(no and co_await f());',
@@ -59,6 +67,9 @@ ACCEPTED = [
     'co_await take([no] { return no && calls > 0; });',
     'use(no && (take([]() -> Task { co_await f(); }), true));',
     '[](bool no) -> Task { co_await Ready(); use(no && calls); }(no);',
+    'do { for (; no;) continue; } while (!co_await Ready());',
+    'Pair p; co_await take(Pair{std::move(p.a), std::move(p.b)});',
+    'bool b = no; b = co_await take(std::move(b));',
     'Ready&& moved = Ready(); co_await static_cast<Ready&&>(moved);  // no && co_await f()',
 ]
 
@@ -74,16 +85,16 @@ def program(directory, statements):
 def rejected(directory, statements):
     problems = check_awaits.check([program(directory, statements)], directory / 'cache')
     lines = [int(problem.split(':')[1]) for problem in problems]
-    return [statements[(line - PRELUDE.count('\n') - 1) // 2] for line in lines]
+    return [statements[(line - PRELUDE.count('\n') - 1) // 2] for line in sorted(set(lines))]
 
 
-def test_each_form_with_an_operand_that_may_be_skipped_is_rejected(tmp_path):
+def test_each_miscompiled_form_is_rejected(tmp_path):
     assert rejected(tmp_path, REJECTED + ACCEPTED) == REJECTED
 
 
 def test_the_compiler_gets_the_accepted_forms_right(tmp_path):
     subprocess.run(['g++', '-std=c++23', program(tmp_path, ACCEPTED), '-o', tmp_path / 'program'], check=True)
-    assert subprocess.run([tmp_path / 'program'], check=False).returncode == 0
+    assert subprocess.run([tmp_path / 'program'], check=False, timeout=60).returncode == 0
 
 
 def test_only_an_unchanged_file_that_passed_is_not_checked_again(tmp_path):

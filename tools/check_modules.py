@@ -15,7 +15,7 @@ INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 SYSTEM_HEADER = re.compile(
     r'(sys|arpa|netinet|linux|sanitizer)/|(ifaddrs|netdb|link|fcntl|unistd|signal|malloc|poll|'
     r'immintrin|nmmintrin|cpuid|pthread|sched|pwd|spawn|dirent|stdlib|string|stdio|stdint|'
-    r'errno|termios|time)\.h|absl/(strings|time)/|fmt/core\.h'
+    r'cxxabi|errno|termios|time)\.h|absl/(strings|time)/|fmt/core\.h'
 )
 SETUP = re.compile(r'extensions/\w+/setup/')
 EXTENSION = re.compile(r'extensions/(\w+)/')

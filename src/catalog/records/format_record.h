@@ -24,8 +24,8 @@ struct FormatRecord : RecordBase {
   std::string registry;  // A random id from the creation of the registry. A restored registry has its own.
 };
 
-// Fails with ErrorCode::unsupported if `format` is 0, which is a missing number, or newer than `supported`. `what` names
-// the data in the message.
+// Fails with ErrorCode::unsupported if `format` is 0, which is a missing number, or newer than `supported`. `what`
+// names the data in the message.
 Result<void> check_format(std::string_view what, std::uint64_t format, std::uint32_t supported = newest_format);
 // Checks the format of a JSON file. What is not an object passes, so that its decoder reports the damage.
 Result<void> check_format_of_file(std::string_view location, const Json& content);

@@ -75,9 +75,9 @@ void encode(pb::RequestOp& out, const TxnOperation& in) {
 }
 
 // Wraps a stub's PrepareAsync method in a lambda that shares ownership of the stub.
-#define HANSA_PREPARE(stub, method)                                                             \
-  [s = stub](grpc::ClientContext* context, const auto& message, grpc::CompletionQueue* queue) { \
-    return s->PrepareAsync##method(context, message, queue);                                    \
+#define HANSA_PREPARE(stub, method)                                                              \
+  [s = stub](grpc::ClientContext* context, const auto& outgoing, grpc::CompletionQueue* queue) { \
+    return s->PrepareAsync##method(context, outgoing, queue);                                    \
   }
 
 class GrpcChannel final : public Channel {
