@@ -30,6 +30,14 @@ def pytest_addoption(parser):
     parser.addoption('--costs', type=pathlib.Path, help="write each test's CPU time to this file")
 
 
+def pytest_ignore_collect(collection_path, config):
+    """Saves each worker of the basic tier the import of the files that have none of its tests."""
+    if config.getoption('tier') != 'basic' or not collection_path.name.endswith('_test.py'):
+        return None
+    name = str(collection_path.relative_to(config.rootpath)).removeprefix('tests/system/')
+    return None if any(line and (name.startswith(line) or line.startswith(name)) for line in BASIC) else True
+
+
 def deselect(config, items, unwanted):
     config.hook.pytest_deselected(items=[item for item in items if unwanted(item)])
     items[:] = [item for item in items if not unwanted(item)]

@@ -53,7 +53,9 @@ run_ctest() {
 run_pytest() {
   local preset=$1
   shift
-  HANSA_BINARY=$ROOT/build/$preset/hansa HANSA_CLIENTS=$CLIENTS tools/sanitized "$TEST_PYTHON" -m pytest "$@"
+  # Without bytecode files, every worker and every helper program would compile the tests and fixtures again.
+  PYTHONDONTWRITEBYTECODE='' HANSA_BINARY=$ROOT/build/$preset/hansa HANSA_CLIENTS=$CLIENTS \
+    tools/sanitized "$TEST_PYTHON" -m pytest "$@"
 }
 
 # Runs the C++ and Python tests of the basic tier, and reports the failures of both.

@@ -19,7 +19,7 @@ import push_mirror_testing
 import route_callers
 import scan_testing
 
-DOCUMENT = yaml.safe_load((hansa_testing.ROOT / 'docs/reference/openapi.yaml').read_text())
+DOCUMENT = yaml.load((hansa_testing.ROOT / 'docs/reference/openapi.yaml').read_text(), yaml.CSafeLoader)
 OPENAPI_SCHEMA = pathlib.Path('/usr/share/openapi-specification/schemas/v3.0/schema.yaml')
 # These serve the files of the web UI and the other nodes.
 NOT_FOR_CLIENTS = {
