@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <fstream>
 #include <iterator>
+#include <sstream>
 
 #include "sim/ports/testing/harnesses.h"
 
@@ -81,8 +82,9 @@ class EtcdProcessTest : public ::testing::Test {
 
   void write(const std::string& name, const std::string& text) { std::ofstream(directory_ + "/data/" + name) << text; }
   std::string read(const std::string& name) {
-    std::ifstream file(directory_ + "/data/" + name);
-    return {std::istreambuf_iterator<char>(file), {}};
+    std::ostringstream text;
+    text << std::ifstream(directory_ + "/data/" + name).rdbuf();
+    return text.str();
   }
 
   sim::RealHarness harness_;

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <cstring>
+
 #include "base/io/wait.h"
 #include "net/http/testing/certificates.h"
 #include "net/http/testing/socket_client.h"
@@ -13,8 +15,9 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t many = 64 * MiB;
 
-std::byte byte_at(std::uint64_t at) {
-  return static_cast<std::byte>((at * 2654435761U) >> 24U);
+// The loop calls no function, because tests are not optimised.
+void fill_with_pattern(std::byte* out, std::size_t size, std::uint64_t at) {
+  for (std::size_t i = 0; i < size; ++i) out[i] = static_cast<std::byte>(((at + i) * 2654435761U) >> 24U);
 }
 
 class Pattern final : public io::ByteSource {
@@ -23,7 +26,7 @@ class Pattern final : public io::ByteSource {
   io::Task<Result<std::size_t>> read(Bytes out) override {
     if (fails_ && at_ > size_ / 2) co_return make_error(ErrorCode::corrupt, "the source is corrupt");
     const std::size_t bytes = std::min<std::uint64_t>(out.size(), size_ - at_);
-    for (std::size_t i = 0; i < bytes; ++i) out[i] = byte_at(at_ + i);
+    fill_with_pattern(out.data(), bytes, at_);
     at_ += bytes;
     co_return bytes;
   }
@@ -37,12 +40,14 @@ class Pattern final : public io::ByteSource {
 // Reads `source` to the end and returns its size. Fails if a byte differs from the pattern.
 io::Task<Result<std::uint64_t>> check_pattern(io::ByteSource* source) {
   std::vector<std::byte> buffer(100'000);
+  std::vector<std::byte> expected(buffer.size());
   std::uint64_t at = 0;
   for (;;) {
     HANSA_CO_TRY(const std::size_t bytes, co_await source->read(buffer));
     if (bytes == 0) co_return at;
-    for (std::size_t i = 0; i < bytes; ++i) {
-      if (buffer[i] != byte_at(at + i)) co_return make_error(ErrorCode::corrupt, "unexpected byte");
+    fill_with_pattern(expected.data(), bytes, at);
+    if (std::memcmp(buffer.data(), expected.data(), bytes) != 0) {
+      co_return make_error(ErrorCode::corrupt, "unexpected byte");
     }
     at += bytes;
   }

@@ -331,7 +331,8 @@ TEST(Scrub, DetectsCorruptionInUnreadBlob) {
 // Otherwise hashing a large blob would delay shutdown.
 TEST(Scrub, StopsAfterCurrentPieceWhenCancelled) {
   Harness harness;
-  const std::string text = sample(200'000'000);
+  const std::string text(200'000'000, 'x');
+  const oci::Digest blob = digest_of(text);
   ASSERT_TRUE(push(harness, "blob", text));
   Result<void> done;
   io::TaskScope scope(harness.ports().executor());
@@ -339,14 +340,14 @@ TEST(Scrub, StopsAfterCurrentPieceWhenCancelled) {
     out = co_await in.maintenance().scrub(std::move(digest));
   };
   const auto before = harness.ports().sim_disk.calls(sim::Call::read);
-  scope.spawn("scrub", scrub(harness, digest_of(text), done));
+  scope.spawn("scrub", scrub(harness, blob, done));
   ASSERT_TRUE(
       harness.ports().world.run_until([&] { return harness.ports().sim_disk.calls(sim::Call::read) > before; }));
   scope.cancel();
   ASSERT_TRUE(harness.ports().world.run_until([&] { return scope.running() == 0; }));
   EXPECT_EQ(done.error().code, ErrorCode::cancelled);
   const auto first = harness.ports().sim_disk.calls(sim::Call::read) - before;
-  ASSERT_TRUE(await(harness, harness.store().scrub(digest_of(text))));
+  ASSERT_TRUE(await(harness, harness.store().scrub(blob)));
   EXPECT_GT(harness.ports().sim_disk.calls(sim::Call::read) - before - first, 2 * first);
 }
 
