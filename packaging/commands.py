@@ -1,6 +1,7 @@
 """Reads the commands of a binary from its --help, for the manual, the completions and the reference."""
 
 import dataclasses
+import functools
 import re
 
 from release import command_of, run
@@ -48,6 +49,7 @@ def parameter_of(term, description):
     return Parameter(names.split(','), value, choices, description)
 
 
+@functools.cache  # It runs the program for each command, and several packages need the result.
 def read_commands(binary, path=('hansa',), aliases=(), group=''):
     head, *paragraphs = run(*command_of(binary), *path[1:], '--help').strip().split('\n\n')
     summary, usage = head.splitlines()
@@ -57,7 +59,7 @@ def read_commands(binary, path=('hansa',), aliases=(), group=''):
         for term, description in ROW.findall(paragraphs.pop(0)):
             if heading.startswith('Commands'):
                 first, *others = term.split(', ')
-                command.commands.append(read_commands(binary, (*path, first), others, heading))
+                command.commands.append(read_commands(binary, (*path, first), tuple(others), heading))
             else:
                 (command.options if heading == 'Options' else command.arguments).append(parameter_of(term, description))
     command.details = '\n\n'.join(paragraphs).strip()
