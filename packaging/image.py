@@ -20,7 +20,7 @@ def tool(path):
     """Returns a program that ./dev has installed."""
     file = pathlib.Path(os.environ.get('HANSA_CLIENTS') or pathlib.Path.home() / '.cache/hansa/clients') / path
     if not file.is_file():
-        raise PackagingError(f'the image needs {file}; ./dev package installs it if Go and micromamba are on PATH')
+        raise PackagingError(f'the image needs {file}; ./dev package installs it if Go is on PATH')
     return file
 
 

@@ -194,7 +194,7 @@ class Server:
 
 
 class S3(Server):
-    name, program, installer, port_count = 's3', CLIENTS / 'seaweedfs/bin/weed', 'micromamba', 8
+    name, program, installer, port_count = 's3', CLIENTS / 'seaweedfs/bin/weed', 'conda-forge', 8
 
     def arguments(self):
         listeners = [

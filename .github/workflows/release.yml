@@ -42,9 +42,6 @@ jobs:
         with:
           go-version: '1.27'
           cache: false
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
       - name: Build
         run: ./dev build
       - name: Check that the tag names this version

@@ -27,7 +27,7 @@ bench() {
   if [ "${1:-}" = tls ]; then need_go "the workers of a rollout" && fleet; fi
   if [ "${1:-}" = import ]; then
     conda_program skopeo-current skopeo "$SKOPEO_PACKAGE"
-    [ -d "$CLIENTS/skopeo-current" ] || die "this benchmark needs $SKOPEO_PACKAGE; put micromamba on PATH to install it"
+    [ -d "$CLIENTS/skopeo-current" ] || die "this benchmark needs $SKOPEO_PACKAGE from conda-forge"
   fi
   if [[ ${1:-} =~ ^(s3|push-mirror|import)$ ]]; then need_go "the rows with crane" && go_programs "${GO_CLIENTS[0]}"; fi
   for ((at = 1; at < $#; at++)); do

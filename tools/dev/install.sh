@@ -97,22 +97,21 @@ distribution() {
   module_program distribution "$DISTRIBUTION_MODULE/cmd/registry" "$DISTRIBUTION_MODULE" "$DISTRIBUTION_VERSION"
 }
 
-# Installs a package of conda-forge into its own directory. Without it, the tests that need it are skipped.
+# Installs a package of conda-forge into its own directory. If that fails, CI stops, and elsewhere the
+# tests that need the package are skipped.
 conda_program() { # directory name, program, package
   local directory=$CLIENTS/$1 program=$2 package=$3
   if [ -x "$directory/bin/$program" ] && [ "$(cat "$directory.version" 2>/dev/null)" = "$package" ]; then return; fi
-  rm -rf "$directory"
-  if ! command -v micromamba >/dev/null; then
-    say "no micromamba: the tests with $1 will be skipped and counted"
+  say "installing $package"
+  rm -f "$directory.version"
+  mkdir -p "$CLIENTS"
+  if conda_install "$directory" "$package"; then
+    echo "$package" >"$directory.version"
     return
   fi
-  say "installing $package"
-  mkdir -p "$CLIENTS"
-  if micromamba create --quiet --yes --prefix "$directory" --override-channels --channel conda-forge "$package"; then
-    echo "$package" >"$directory.version"
-  else
-    say "micromamba could not install $package: the tests with $1 will be skipped and counted"
-  fi
+  rm -rf "$directory"
+  [ "${CI:-}" != true ] || die "could not install $package from conda-forge"
+  say "could not install $package from conda-forge: the tests with $1 will be skipped and counted"
 }
 
 install_seaweedfs() { conda_program seaweedfs weed "$SEAWEEDFS_PACKAGE"; }

@@ -10,9 +10,6 @@ runs:
     - uses: actions/setup-node@v4
       with:
         node-version: 26
-    - uses: mamba-org/setup-micromamba@v2
-      with:
-        init-shell: none
     - uses: actions/cache@v4
       with:
         path: |

@@ -38,7 +38,7 @@ def accepts_connections(port):
         return probe.connect_ex(('127.0.0.1', port)) == 0
 
 
-@unittest.skipUnless(OLLAMA.exists(), 'ollama was not found; ./dev test installs it if micromamba is on PATH')
+@unittest.skipUnless(OLLAMA.exists(), 'ollama was not found; ./dev test installs it')
 class Ollama(cluster_testing.TestCase):
     def start_ollama(self, **environment):
         port = hansa_testing.free_port()

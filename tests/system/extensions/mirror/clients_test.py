@@ -201,7 +201,7 @@ class Clients:
 
     def test_cosign(self):
         if not COSIGN.exists():
-            self.skipTest('cosign was not found; ./dev test installs it if micromamba is on PATH')
+            self.skipTest('cosign was not found; ./dev test installs it')
         self.run_tool(COSIGN, 'generate-key-pair')
         for upstream in self.publishers:
             verify = [COSIGN, 'verify', '--key', 'cosign.pub', '--insecure-ignore-tlog=true']
