@@ -12,6 +12,8 @@ import base64
 import datetime
 import hashlib
 import json
+import pathlib
+import tempfile
 import time
 
 from cryptography import x509
@@ -46,7 +48,12 @@ def signature(key, data):
 
 
 class Instance:
-    def __init__(self):
+    def __init__(self, timestamps=False):
+        """With `timestamps` it has a timestamp authority in place of the log, and makes only bundles."""
+        self.stamper = None
+        if timestamps:
+            root = signers.Certificate('timestamps', ca=True)
+            self.stamper = signers.Certificate('stamper', root, purpose=x509.OID_TIME_STAMPING)
         self.authority = signers.Certificate('fulcio', ca=True)
         self.log_key = ec.generate_private_key(ec.SECP256R1())
         self.log_der = self.log_key.public_key().public_bytes(
@@ -56,30 +63,54 @@ class Instance:
     def trusted_root(self):
         valid = {'start': '2020-01-01T00:00:00Z'}
         chain = [{'rawBytes': b64(self.authority.x509.public_bytes(serialization.Encoding.DER))}]
-        return json.dumps(
-            {
-                'mediaType': 'application/vnd.dev.sigstore.trustedroot+json;version=0.1',
-                'certificateAuthorities': [
-                    {'uri': 'https://fulcio.example.org', 'certChain': {'certificates': chain}, 'validFor': valid}
-                ],
-                'tlogs': [
-                    {
-                        'baseUrl': 'https://rekor.example.org',
-                        'hashAlgorithm': 'SHA2_256',
-                        'logId': {'keyId': b64(sha256(self.log_der))},
-                        'publicKey': {
-                            'rawBytes': b64(self.log_der),
-                            'keyDetails': 'PKIX_ECDSA_P256_SHA_256',
-                            'validFor': valid,
-                        },
-                    }
-                ],
-            }
-        ).encode()
+        root = {
+            'mediaType': 'application/vnd.dev.sigstore.trustedroot+json;version=0.1',
+            'certificateAuthorities': [
+                {'uri': 'https://fulcio.example.org', 'certChain': {'certificates': chain}, 'validFor': valid}
+            ],
+            'tlogs': [
+                {
+                    'baseUrl': 'https://rekor.example.org',
+                    'hashAlgorithm': 'SHA2_256',
+                    'logId': {'keyId': b64(sha256(self.log_der))},
+                    'publicKey': {
+                        'rawBytes': b64(self.log_der),
+                        'keyDetails': 'PKIX_ECDSA_P256_SHA_256',
+                        'validFor': valid,
+                    },
+                }
+            ],
+        }
+        if self.stamper:
+            del root['tlogs']
+            chain = [
+                {'rawBytes': b64(link.x509.public_bytes(serialization.Encoding.DER))} for link in self.stamper.chain
+            ]
+            root['timestampAuthorities'] = [{'certChain': {'certificates': chain}, 'validFor': valid}]
+        return json.dumps(root).encode()
+
+    def stamp(self, data):
+        """Returns the authority's response (RFC 3161), which dates the data to the present."""
+        files = {
+            'key': signers.private_pem(self.stamper.key),
+            'cert': self.stamper.pem,
+            'data': data,
+            'conf': b'[tsa]\ndefault_tsa=t\n[t]\nserial=serial\nsigner_digest=sha256\ndefault_policy=1.2.3\n'
+            b'digests=sha256\ness_cert_id_alg=sha256\n',
+        }
+        with tempfile.TemporaryDirectory() as directory:
+            for name, content in files.items():
+                pathlib.Path(directory, name).write_bytes(content)
+            for words in (
+                '-query -data data -sha256 -cert -out query',
+                '-reply -config conf -queryfile query -signer cert -inkey key -out reply',
+            ):
+                hansa_testing.run('openssl', 'ts', *words.split(), cwd=directory)
+            return pathlib.Path(directory, 'reply').read_bytes()
 
     def certify(self, identity, issuer):
         """Returns a new key, its certificate of ten minutes, and the time of signing."""
-        key, now = ec.generate_private_key(ec.SECP256R1()), int(time.time()) - SIGNING_AGE
+        key, now = ec.generate_private_key(ec.SECP256R1()), int(time.time()) - (0 if self.stamper else SIGNING_AGE)
         start = datetime.datetime.fromtimestamp(now - 1, datetime.UTC)
         name = x509.UniformResourceIdentifier(identity) if '://' in identity else x509.RFC822Name(identity)
         builder = x509.CertificateBuilder(
@@ -156,6 +187,10 @@ class Instance:
             'certificate': {'rawBytes': b64(certificate.public_bytes(serialization.Encoding.DER))},
             'tlogEntries': [entry],
         }
+        if self.stamper:
+            del material['tlogEntries']
+            stamp = {'signedTimestamp': b64(self.stamp(base64.b64decode(value)))}
+            material['timestampVerificationData'] = {'rfc3161Timestamps': [stamp]}
         return {'mediaType': BUNDLE, 'verificationMaterial': material, 'dsseEnvelope': envelope}
 
     def simple_signing(self, digest, identity, issuer=ISSUER):

@@ -16,6 +16,34 @@ import trust_testing
 RUNS = 'hansa_trust_cosign_runs_total'
 WORKFLOW = 'https://git.example.org/shop/app/.ci/release.yml@refs/tags/v1'
 
+# Each refuses the options that its version lacks. The real cosign then verifies.
+VERSIONS = {
+    '3.0': '--rekor-threshold=*|--timestamp-threshold=*',
+    '4': '--new-bundle-format*|--insecure-ignore-tlog|--use-signed-timestamps',
+}
+REFUSE_OPTIONS = """
+for word; do
+  shift
+  case $word in
+    %s) echo "Error: unknown flag: ${word%%%%=*}" >&2; exit 1 ;;
+    --rekor-threshold=0) word=--insecure-ignore-tlog ;;
+    --timestamp-threshold=1) word=--use-signed-timestamps ;;
+  esac
+  set -- "$@" "$word"
+done
+cosign "$@"
+"""
+FAULTS = {
+    'killed by signal 9': 'kill -9 $$',
+    'unknown flag': 'cosign "$@" --from-the-future',
+    'unknown command': 'cosign verify-nothing',
+    'loading trusted root': 'cosign "$@" --trusted-root=/missing',
+    'connection refused': 'echo "Error: tuf refresh failed: dial tcp: connection refused" >&2; exit 1',
+    'out of memory': 'echo "fatal error: runtime: out of memory" >&2; exit 2',
+    'shared libraries': 'echo "cosign: error while loading shared libraries" >&2; exit 127',
+    'status 1': 'exit 1',
+}
+
 
 class Keyless(hansa_testing.TestCase):
     def start(self, kind='single', program=signers.COSIGN):
@@ -41,6 +69,13 @@ class Keyless(hansa_testing.TestCase):
         (instance or self.sigstore).sign(
             tool_testing.Client(self.node.url, 'admin:secret'), 'app', digest, identity, **options
         )
+
+    def script(self, text):
+        """Makes a shell script the program cosign. In it, `cosign` is the real one."""
+        path = self.directory / 'cosign'
+        path.write_text(f'#!/bin/sh\ncosign() {{ exec {signers.COSIGN} "$@"; }}\n{text}\n')
+        path.chmod(0o755)
+        return path
 
     def pull(self, tag, node=None):
         return (node or self.node).request('GET', f'/v2/app/manifests/{tag}')
@@ -97,6 +132,55 @@ class Keyless(hansa_testing.TestCase):
         response = self.pull('v1')
         self.assertEqual(response.status, 503, response.body)
         self.assertIn('extensions.trust.cosignPath', self.registry.warnings())
+
+    def test_a_cosign_that_cannot_run_gives_no_verdict(self):
+        program = self.script('')
+        self.start(program=program)
+        self.trust('--sigstore-root', content=self.sigstore.trusted_root())
+        self.trust('--identity', 'ci@example.org', '--issuer', sigstore.ISSUER)
+        program.write_bytes(b'\x7fELF for another processor')
+        self.sign('v1', 'ci@example.org')
+        self.assertEqual(self.pull('v1').status, 503)
+        for fault, text in FAULTS.items():
+            self.script(text)
+            self.assertEqual(self.pull('v1').status, 503, fault)
+        self.script('cosign "$@"')
+        self.assertEqual(self.pull('v1').status, 200)
+
+    def test_a_malformed_bundle_is_a_bad_signature(self):
+        self.start()
+        self.trust('--sigstore-root', content=self.sigstore.trusted_root())
+        self.trust('--identity', 'ci@example.org', '--issuer', sigstore.ISSUER)
+        self.sign('type', 'ci@example.org', change=lambda bundle: bundle.update(mediaType='text/plain'))
+        self.sign('field', 'ci@example.org', change=lambda bundle: bundle['verificationMaterial'].update(more=1))
+        self.assertEqual([self.pull(tag).status for tag in ('type', 'field')], [403, 403])
+
+    def test_a_root_that_cosign_cannot_read_hides_no_other(self):
+        self.start()
+        for version in range(2, 10):  # Roots are tried in the order of their hashes.
+            root = self.sigstore.trusted_root().replace(b'version=0.1', b'version=%d.0' % version)
+            self.trust('--sigstore-root', content=root)
+        self.trust('--identity', 'ci@example.org', '--issuer', sigstore.ISSUER)
+        self.sign('v1', 'ci@example.org')
+        self.assertEqual(self.pull('v1').status, 503)
+        self.trust('--sigstore-root', content=self.sigstore.trusted_root())
+        self.assertEqual(self.pull('v1').status, 200)
+
+    def test_versions_3_and_4_get_options_that_they_know(self):
+        self.start(program=self.script(''))
+        unlogged = sigstore.Instance(timestamps=True)
+        self.trust('--identity', 'ci@example.org', '--issuer', sigstore.ISSUER)
+        for instance in (self.sigstore, unlogged):
+            self.trust('--sigstore-root', content=instance.trusted_root())
+        for version, unknown in VERSIONS.items():
+            self.script(REFUSE_OPTIONS % unknown)
+            for name, instance, status in (
+                ('logged', self.sigstore, 200),
+                ('stamped', unlogged, 200),
+                ('stranger', sigstore.Instance(timestamps=True), 403),
+            ):
+                self.sign(f'{name}-{version}', 'ci@example.org', instance)
+                self.assertEqual(self.pull(f'{name}-{version}').status, status, (name, version))
 
     @pytest.mark.slow
     def test_a_cluster_runs_cosign_once_for_a_signature(self):
