@@ -186,6 +186,7 @@ checks:
   job: true
   # A ValidatingAdmissionPolicy refuses to remove pods on disks without disk.scaleDownFrom. Creating it needs rights
   # for the whole cluster. With auto, it exists if the chart is rendered offline for Kubernetes 1.30 or later.
+  # Unless this is false, a second one keeps a rollback to a revision of chart 0.1.0 from changing the generated Secrets.
   admissionPolicy: auto
 podDisruptionBudget:
   enabled: true

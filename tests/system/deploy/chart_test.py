@@ -21,6 +21,7 @@ ROUTE_CHECK = hansa_testing.CLIENTS / 'httproute-check'
 JOBS = ('hansa-check', 'hansa-teams', 'hansa-backup', 'hansa-restore')
 TOKEN = 'administrator-token'
 START_SECONDS = 300
+ADMISSION = '/apis/admissionregistration.k8s.io/v1'
 ACCOUNT_TOKEN = '/var/run/secrets/kubernetes.io/serviceaccount/token'
 BUCKET = {'storage': {'storageDriver': {'name': 's3', 'bucket': 'images'}}}
 RESTRICTED = {'image': 'a', 'securityContext': {'allowPrivilegeEscalation': False, 'capabilities': {'drop': ['ALL']}}}
@@ -488,22 +489,37 @@ class ApiServer(hansa_testing.TestCase):
         self.helm('new', 'uninstall', 'hansa')
         self.install('new', {})
         self.assertEqual(self.generated_secrets('new'), edited)
+        self.assertEqual(json.loads(self.request(f'{ADMISSION}/validatingadmissionpolicies')[1])['items'], [])
 
     def test_a_rollback_leaves_the_secrets_of_the_first_release_alone(self):
         earlier, values = self.directory / 'earlier', {'checks': {'job': False}}
         shutil.copytree(helm_chart.CHART, earlier)
         shutil.copy(hansa_testing.ROOT / 'tests/data/chart-0.1.0/secrets.yaml', earlier / 'templates')
-        self.install('old', values, chart=earlier)
+        # Helm 3 applied on the client's side, and Helm 4 continues so for such a release.
+        self.helm('old', 'install', '--create-namespace', '--server-side=false', 'hansa', earlier, values=values)
         # `kubectl replace` drops the annotation without which Helm would delete the Secret.
         self.patch_secret('old', 'logins', {'metadata': {'annotations': {'helm.sh/resource-policy': None}}})
         self.assertIn('annotate secret hansa-logins', self.install('old', values, check=False).stderr)
         self.patch_secret('old', 'logins', {'metadata': {'annotations': {'helm.sh/resource-policy': 'keep'}}})
         edited = self.check_rollback_keeps_edits('old')
-        # The first revision has a copy of the Secrets. The documented way back does not use it.
-        self.assertNotEqual(self.helm('old', 'rollback', 'hansa', '1', check=False).returncode, 0)
-        self.assertEqual(self.generated_secrets('old'), edited)
+        probe = '/api/v1/namespaces/old/secrets/hansa-logins?dryRun=All&fieldManager=helm', {'stringData': {'a': 'b'}}
+        hansa_testing.wait_for(lambda: self.request(*probe, 'PATCH')[0] == 422, START_SECONDS, 'the policy is in force')
+        # The first revision has a copy of the Secrets. Helm applies it differently when it repeats a rollback.
+        for options in ((), (), ('--no-hooks',), ('--server-side=true', '--force-conflicts'), ('--force-replace',)):
+            refused = self.helm('old', 'rollback', 'hansa', '1', *options, check=False)
+            self.assertEqual(self.generated_secrets('old'), edited, options)
+            self.assertIn('would bring back old logins', refused.stderr)
         self.install('old', values, chart=earlier)
         self.assertEqual(self.generated_secrets('old'), edited)
+        # A copy that is still current is harmless.
+        self.helm('old', 'upgrade', 'hansa', helm_chart.CHART, values=values)
+        self.helm('old', 'rollback', 'hansa')
+        self.assertEqual(self.generated_secrets('old'), edited)
+        # Nothing but the policy keeps the old copy away.
+        self.request(f'{ADMISSION}/validatingadmissionpolicybindings/hansa.old.rollback', method='DELETE')
+        hansa_testing.wait_for(lambda: self.request(*probe, 'PATCH')[0] == 200, START_SECONDS, 'the policy has ended')
+        self.helm('old', 'rollback', 'hansa', '5')  # It repeats the first revision, which Helm has dropped by now.
+        self.assertNotEqual(self.generated_secrets('old'), edited)
 
     def generated_secrets(self, namespace):
         return [
