@@ -32,6 +32,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 START_SECONDS = 120  # for all nodes to be ready and join; allows for slow fsyncs on a busy machine
 STOP_SECONDS = 60
 MAX_POLL_PAUSE_SECONDS = 0.5
+PAUSE_PER_CPU_SECOND = 5
 VOTERS = 3
 # `up` serves search and the web interface, as `hansa serve` does without a configuration.
 WEB_UI = {'extensions': {'search': {'enable': True}, 'ui': {'enable': True}}}
@@ -108,15 +109,24 @@ def running_processes():
 def wait_until(condition, seconds, pause=0.05):
     """Polls `condition`, and returns False if it is still false after `seconds`.
 
-    The pause grows with the wait, because many conditions start a process, which takes CPU time from the servers.
+    The pause grows with the wait, and with the CPU time that the condition's processes took from the servers.
     """
     began = time.monotonic()
-    while not condition():
-        waited = time.monotonic() - began
-        if waited > seconds:
+    while True:
+        asked, before = time.monotonic(), children_seconds()
+        if condition():
+            return True
+        now = time.monotonic()
+        if now - began > seconds:
             return False
-        time.sleep(max(pause, min(waited / 10, MAX_POLL_PAUSE_SECONDS)))
-    return True
+        cost = min(children_seconds() - before, now - asked)  # Other threads may have run processes too.
+        time.sleep(max(pause, min(max((now - began) / 10, cost * PAUSE_PER_CPU_SECOND), MAX_POLL_PAUSE_SECONDS)))
+
+
+def children_seconds():
+    """Returns the CPU time of the child processes that have ended."""
+    times = os.times()
+    return times.children_user + times.children_system
 
 
 def get(url, timeout=5.0):

@@ -1,12 +1,15 @@
-"""Tests of the record of what each test costs."""
+"""Tests of the record of what each test costs, and of the cost of waiting."""
 
 import os
 import pathlib
 import subprocess
 import sys
+import time
+import types
 
 import pytest
 
+import cluster
 import cost_recording
 import costs
 
@@ -44,3 +47,18 @@ def test_the_summary_adds_up_the_tests_of_a_program(tmp_path):
     report.write_text(f'<s>{"".join(f'<testcase name="{name}" time="{time}"/>' for name, time in cases.items())}</s>')
     _, _, program, _, test = costs.summary(report, top=1)
     assert (program.split(), test.split()) == (['3.5', 'base'], ['3.0', 'catalog:', 'C.D'])
+
+
+def test_a_wait_pauses_longer_after_a_condition_that_ran_a_program(monkeypatch):
+    pauses, answers = [], iter([False, False, True])
+    commands = iter([None, [sys.executable, '-c', 'import time\nwhile time.process_time() < 0.15: pass'], None])
+
+    def condition():
+        if command := next(commands):
+            subprocess.run(command, check=True)
+        return next(answers)
+
+    clock = types.SimpleNamespace(monotonic=time.monotonic, sleep=pauses.append)
+    monkeypatch.setattr(cluster, 'time', clock)
+    assert cluster.wait_until(condition, 600)
+    assert pauses[0] < pauses[1] == cluster.MAX_POLL_PAUSE_SECONDS
