@@ -33,7 +33,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND debian_libstdcxx)
                       -isystem/usr/include/${CMAKE_LIBRARY_ARCHITECTURE}/${headers})
   add_compile_options(-fabi-version=17 -fabi-compat-version=17)  # GCC 12's. Later ones cannot mangle its std::variant.
   add_link_options(-nostdlib++)
-  string(APPEND CMAKE_CXX_STANDARD_LIBRARIES " ${libstdcxx}")
+  string(APPEND CMAKE_CXX_STANDARD_LIBRARIES " ${libstdcxx} -lm")
 endif()
 
 include(CheckLinkerFlag)
