@@ -23,6 +23,7 @@ FAULTS = {
     'skipped': 'GCC evaluates skipped operands of &&, || and ?: in an expression with co_await; use two statements',
     'default': 'GCC evaluates skipped operands of a default value in an expression with co_await; call a function',
     'continue': 'with GCC, continue skips a condition of do-while that has co_await; use an if',
+    'range': 'GCC destroys an object that it never created if the range of a for has co_await; store the range first',
     'target': 'GCC creates the temporaries on the left of = before the co_await on its right; use two statements',
     'move': 'GCC reorders the operands of co_await, so another one may see this moved object; use two statements',
 }

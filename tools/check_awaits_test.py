@@ -31,6 +31,7 @@ Ready f() { ++calls; return {}; }
 void use(bool) {}
 Ready copy(const Ready&) { return {}; }
 Ready take(auto) { return {}; }
+struct Range { int *begin() { return nullptr; } int *end() { return nullptr; } };
 struct Pair { Ready a, b; };
 int& slot(const Ready&) { static int value; return value; }
 #define BOTH(a, b) ((a) && (b))
@@ -43,6 +44,7 @@ REJECTED = [
     'co_await (no ? copy(f()) : Ready());',
     'struct S { bool b = calls > 9 && (copy(f()), true); }; co_await take(S{});',
     'int n = 0; do { if (++n == 1) continue; f(); } while (!co_await Ready());',
+    'struct R : Ready { Range await_resume() { return {}; } }; for (int n : co_await R()) use(n);',
     'slot(Ready()) = co_await Ready();',
     'Ready r; co_await take(Pair{r, copy(Ready(std::move(r)))});',
     'Pair p; co_await take(Pair{p.a, copy(Ready(std::move(p.a)))});',
@@ -70,6 +72,7 @@ ACCEPTED = [
     'do { for (; no;) continue; } while (!co_await Ready());',
     'Pair p; co_await take(Pair{std::move(p.a), std::move(p.b)});',
     'bool b = no; b = co_await take(std::move(b));',
+    'for (int n : Range()) co_await take(n);',
     'Ready&& moved = Ready(); co_await static_cast<Ready&&>(moved);  // no && co_await f()',
 ]
 

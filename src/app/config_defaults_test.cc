@@ -168,7 +168,9 @@ TEST(Defaults, ANodeOnABucketTakesReadLeasesWithoutAClusterSection) {
 
 TEST(KeyTable, AcceptedKeysSayThatTheyHaveNoEffect) {
   for (const Key* key : key_table()) {
-    if (key->state == State::accepted) EXPECT_TRUE(key->help.starts_with("No effect")) << key->path;
+    if (key->state == State::accepted) {
+      EXPECT_TRUE(key->help.starts_with("No effect")) << key->path;
+    }
   }
 }
 

@@ -329,11 +329,19 @@ TEST(KeyTable, EveryKeyHasParentAndValidDefault) {
   for (const Key* key : key_table()) EXPECT_TRUE(paths.insert(key->path).second) << key->path << " is there twice";
   for (const Key* key : key_table()) {
     const std::size_t dot = key->path.rfind('.');
-    if (dot != std::string_view::npos) EXPECT_TRUE(paths.contains(key->path.substr(0, dot))) << key->path;
+    if (dot != std::string_view::npos) {
+      EXPECT_TRUE(paths.contains(key->path.substr(0, dot))) << key->path;
+    }
     if (key->fallback.empty()) continue;
-    if (key->type == Type::boolean) EXPECT_TRUE(parse_bool(key->fallback)) << key->path;
-    if (key->type == Type::integer) EXPECT_TRUE(parse_integer(key->fallback)) << key->path;
-    if (key->type == Type::duration) EXPECT_TRUE(parse_duration(key->fallback)) << key->path;
+    if (key->type == Type::boolean) {
+      EXPECT_TRUE(parse_bool(key->fallback)) << key->path;
+    }
+    if (key->type == Type::integer) {
+      EXPECT_TRUE(parse_integer(key->fallback)) << key->path;
+    }
+    if (key->type == Type::duration) {
+      EXPECT_TRUE(parse_duration(key->fallback)) << key->path;
+    }
   }
 }
 

@@ -199,7 +199,7 @@ std::string answers(Fixture& fixture, const Model& model) {
   std::string all;
   Snapshot view = fixture.now();
   const auto yes = [&all](const auto& value) { all += value.value() ? '1' : '0'; };
-  for (const std::string& repository : Model::repositories) {
+  for (const std::string repository : Model::repositories) {
     const auto n = name(repository);
     const auto state = view.repository_state(n).value();
     if (state) {
@@ -268,7 +268,7 @@ void step(Fixture& fixture, Model& model, sim::SimRandom& random) {
 
 void compare(Fixture& fixture, const Model& model) {
   Snapshot view = fixture.now();
-  for (const std::string& repository : Model::repositories) {
+  for (const std::string repository : Model::repositories) {
     const auto n = name(repository);
     for (const std::string& id : model.all_ids()) {
       const auto d = digest(id);

@@ -389,7 +389,7 @@ TEST_P(BackupTest, LearnerWithOtherDataIsFound) {
 INSTANTIATE_TEST_SUITE_P(Etcd, BackupTest,
                          testing::Values(EtcdRelease{"v34", meta::etcd::testing::debian_etcd},
                                          EtcdRelease{"v36", meta::etcd::testing::current_etcd}),
-                         [](const auto& info) { return std::string(info.param.name); });
+                         [](const auto& release) { return std::string(release.param.name); });
 
 }  // namespace
 }  // namespace hansa::managed_etcd::backup_test

@@ -28,8 +28,12 @@ class Push {
     manifest_done_ = fixture.put(app, "v1", image(config, {layer_})).has_value();
   }
   void check(Fixture& fixture) {
-    if (layer_done_) EXPECT_EQ(fixture.pull_blob(app, digest(layer_)), layer_);
-    if (config_done_) EXPECT_EQ(fixture.pull_blob(app, digest(config)), config);
+    if (layer_done_) {
+      EXPECT_EQ(fixture.pull_blob(app, digest(layer_)), layer_);
+    }
+    if (config_done_) {
+      EXPECT_EQ(fixture.pull_blob(app, digest(config)), config);
+    }
     if (manifest_done_ || fixture.pull(app, "v1") != nothing)
       expect_whole(fixture, "v1", image(config, {layer_}), {layer_});
     const std::string pushed = fixture.push_image(app, "v1", {layer_});
@@ -100,7 +104,9 @@ class DeleteManifest {
     for (const std::string& reference : {std::string("v1"), std::string("v2"), digest(body_).text()}) {
       EXPECT_EQ(fixture.pull(app, reference), gone ? nothing : body_) << reference;
     }
-    if (!gone) EXPECT_TRUE(fixture.remove(app, digest(body_).text()));
+    if (!gone) {
+      EXPECT_TRUE(fixture.remove(app, digest(body_).text()));
+    }
     expect_whole(fixture, "v3", other_, {"two", "base"});
   }
 

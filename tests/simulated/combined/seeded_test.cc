@@ -275,7 +275,9 @@ class Scenario {
         if (fixture_.run(front.head_manifest(who, repository, wanted))) served.insert("HEAD by digest");
       }
       const bool reads_back = user == "alice" && one.repository == pushed && rule.read_back > 0s;
-      if (refused && !reads_back) EXPECT_EQ(served, std::set<std::string>()) << user << " got " << one.repository;
+      if (refused && !reads_back) {
+        EXPECT_EQ(served, std::set<std::string>()) << user << " got " << one.repository;
+      }
       if (!refused && one.repository == pushed && is_tagged(one) &&
           (!rule.require_signature || has(one, signature_tag(wanted)))) {
         EXPECT_TRUE(served.contains("GET by tag")) << user << " was refused";

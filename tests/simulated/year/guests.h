@@ -23,7 +23,9 @@ class Guests {
   void play(int day) {
     using enum namespaces::RobotEdit::Kind;
     if (day % 17 == 0) {
-      if (day > 0) ASSERT_TRUE(fixture_.run(namespaces::remove_namespace(catalog_, nullptr, {"guest", "", {}})));
+      if (day > 0) {
+        ASSERT_TRUE(fixture_.run(namespaces::remove_namespace(catalog_, nullptr, {"guest", "", {}})));
+      }
       apply({.kind = namespaces::Edit::Kind::create, .name = "guest"});
       change_robot(create);
     } else if (day % 11 == 0) {

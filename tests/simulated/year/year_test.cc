@@ -395,12 +395,18 @@ class Year : public ::testing::Test {
         ASSERT_TRUE(has_tag(one.tag) && std::ranges::all_of(one.manifests, exists)) << "in use, but gone: " << what;
         ASSERT_TRUE(std::ranges::all_of(one.shared, exists)) << "lacks a platform: " << what;
       }
-      if (std::ranges::any_of(one.attestations, exists))
+      if (std::ranges::any_of(one.attestations, exists)) {
         ASSERT_TRUE(exists(one.manifests.front())) << "an attestation outlives its index: " << what;
-      if (one.kind == Kind::build && one.pushed == day) ASSERT_TRUE(has_tag("latest")) << "not latest: " << what;
-      if (must_be_restorable(one, day))
+      }
+      if (one.kind == Kind::build && one.pushed == day) {
+        ASSERT_TRUE(has_tag("latest")) << "not latest: " << what;
+      }
+      if (must_be_restorable(one, day)) {
         ASSERT_TRUE(std::ranges::all_of(one.files, is_stored)) << "lost bytes: " << what;
-      if (must_be_gone(one, day)) ASSERT_TRUE(std::ranges::none_of(one.manifests, exists)) << "not removed: " << what;
+      }
+      if (must_be_gone(one, day)) {
+        ASSERT_TRUE(std::ranges::none_of(one.manifests, exists)) << "not removed: " << what;
+      }
     }
   }
 

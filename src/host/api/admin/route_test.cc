@@ -167,7 +167,9 @@ TEST_F(AdminRoutes, FullQueueDelaysNeitherOtherRanksNorQueries) {
   AdminLimits limits;
   std::vector<AdminLimits::Turn> turns;
   for (std::size_t i = 0; i < max_admin_requests; ++i) {
-    if (i == max_admin_requests_per_caller) EXPECT_FALSE(await(limits.take_turn("0", Rank::anonymous, true)));
+    if (i == max_admin_requests_per_caller) {
+      EXPECT_FALSE(await(limits.take_turn("0", Rank::anonymous, true)));
+    }
     turns.push_back(
         await(limits.take_turn(std::to_string(i / max_admin_requests_per_caller), Rank::anonymous, true)).value());
   }

@@ -92,7 +92,8 @@ io::Task<Result<void>> DiskSweeper::sweep_page(std::span<const oci::Digest> page
   swept_blobs_ += swept;
   if (swept == candidates.size()) co_return {};
   // The store spares a file with a recent receipt (H1).
-  for (const oci::Digest& gone : co_await deps_.blobs.absent(candidates)) std::erase(candidates, gone);
+  const std::vector<oci::Digest> absent = co_await deps_.blobs.absent(candidates);
+  for (const oci::Digest& gone : absent) std::erase(candidates, gone);
   postponed_.add(candidates);
   co_return {};
 }

@@ -159,7 +159,9 @@ TEST_P(DisputedOwner, DoesNotMakeNodesWaitForEachOther) {
     for (std::size_t gone = 0; gone <= node; ++gone) std::erase(order[node]->known, order[gone]->name);
   }
   EXPECT_LT(finish(), 1.5);
-  if (size >= min_tracked_size) EXPECT_LE(blob->origin_copies(), nodes_in_cycle);
+  if (size >= min_tracked_size) {
+    EXPECT_LE(blob->origin_copies(), nodes_in_cycle);
+  }
 }
 
 TEST_F(Rollout, NodesWithoutSpaceForwardFromTheirWindows) {
@@ -313,7 +315,9 @@ void run_seed(std::uint64_t seed) {
   }
   for (const TestBlob& blob : group.blobs) {
     // A blob without a list costs the origin little, so every node may ask for it if its owner fails.
-    if (blob.content.size() >= min_tracked_size) EXPECT_LE(blob.origin_copies(), allowed_copies) << group.nodes.size();
+    if (blob.content.size() >= min_tracked_size) {
+      EXPECT_LE(blob.origin_copies(), allowed_copies) << group.nodes.size();
+    }
   }
 }
 

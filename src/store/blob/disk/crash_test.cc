@@ -79,7 +79,9 @@ TEST(Crash, AnyCallThatFailsOnceLosesNothingAndTheNextTrySucceeds) {
       harness->ports().sim_disk.clear_faults();
       const BlobCondition now = condition_of(*harness, new_text());
       EXPECT_NE(now, BlobCondition::wrong) << "call " << nth;
-      if (acknowledged) EXPECT_EQ(now, BlobCondition::whole) << "call " << nth;
+      if (acknowledged) {
+        EXPECT_EQ(now, BlobCondition::whole) << "call " << nth;
+      }
       EXPECT_EQ(condition_of(*harness, old_text()), BlobCondition::whole) << "call " << nth;
       EXPECT_TRUE(try_push(*harness, "again")) << "call " << nth;
       power_cut(*harness);
@@ -120,7 +122,9 @@ void cut_the_power_at_any_point_of_a_push(const std::string& text) {
       power_cut(*harness);
       const BlobCondition after = condition_of(*harness, text);
       ASSERT_NE(after, BlobCondition::wrong) << "call " << nth << ", seed " << seed;
-      if (acknowledged) ASSERT_EQ(after, BlobCondition::whole) << "call " << nth << ", seed " << seed;
+      if (acknowledged) {
+        ASSERT_EQ(after, BlobCondition::whole) << "call " << nth << ", seed " << seed;
+      }
       ASSERT_EQ(condition_of(*harness, old_text()), BlobCondition::whole) << "call " << nth << ", seed " << seed;
       (after == BlobCondition::whole ? whole : absent) += 1;
       ASSERT_TRUE(try_push(*harness, "again", text)) << "call " << nth << ", seed " << seed;
@@ -217,7 +221,9 @@ TEST(Crash, AnUploadThatAKilledProcessLeftCanBeResumed) {
     ++resumed;
     // An interrupted write may have left wrong bytes. The digest check must then reject the resumed upload.
     const auto receipt = resume(*harness, "new");
-    if (!receipt) EXPECT_EQ(receipt.error().code, ErrorCode::invalid) << "call " << nth;
+    if (!receipt) {
+      EXPECT_EQ(receipt.error().code, ErrorCode::invalid) << "call " << nth;
+    }
     EXPECT_EQ(condition_of(*harness, new_text()), receipt ? BlobCondition::whole : BlobCondition::absent)
         << "call " << nth;
   }
@@ -252,7 +258,9 @@ TEST(Crash, FailedAppendLeavesContentUnchanged) {
     ASSERT_FALSE(failed);
     EXPECT_EQ(failed.error().code, ErrorCode::out_of_space);
     EXPECT_EQ(staged->size(), 70'000u);
-    if (!truncate_fails_too) EXPECT_EQ(harness->disk().info(harness->paths().staged("new"))->size, 70'000u);
+    if (!truncate_fails_too) {
+      EXPECT_EQ(harness->disk().info(harness->paths().staged("new"))->size, 70'000u);
+    }
     // Even when nothing more is appended, no byte of the failed one may end up in the blob.
     ASSERT_TRUE(await(*harness, harness->store().finish(staged, digest_of(text.substr(0, 70'000)))));
     power_cut(*harness);
