@@ -77,7 +77,8 @@ hansa_add_test_program(combined_features "${files}"
                        hansa_host_node hansa_extensions_history hansa_extensions_mirror_periodic hansa_extensions_policy)
 set(test_timeout 3600)  # The full year takes a quarter of an hour.
 hansa_add_test_program(year ${CMAKE_SOURCE_DIR}/tests/simulated/year/year_test.cc hansa_app hansa_extensions)
-file(GLOB files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/simulated/three_sites/*.cc)
+file(GLOB files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/simulated/three_sites/*.cc
+     ${CMAKE_SOURCE_DIR}/tests/simulated/cache_nodes/*.cc)
 hansa_add_test_program(sites "${files}" hansa_app hansa_extensions)
 foreach(program inprocess_test year_test sites_test host_node_test sim_test catalog_test registry_test
                 registry_maintenance_test)

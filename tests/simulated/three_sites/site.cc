@@ -111,6 +111,7 @@ class Site::Server {
   }
 
   node::Node& node() { return *node_; }
+  const http::Handler& handler() const { return network_; }
   void accept(std::shared_ptr<RunningCall> call) { requests_.spawn("request", serve(std::move(call))); }
 
  private:
@@ -153,7 +154,7 @@ Site::Site(sim::World& world, std::string name, const std::string& config, MakeC
     : world_(world),
       name_(std::move(name)),
       config_(required(config::parse("config.json", config))),
-      log_(world, trace, name_),
+      log_(world, clock_, trace, name_),
       loops_(io::asio::Simulation{executor_, std::move(make_client)}),
       backups_(std::make_unique<Backups>(world, random_)) {
   power_off();
@@ -279,6 +280,10 @@ void Site::begin(Request request) {
   const auto running = std::make_shared<RunningCall>();
   running->request = std::move(request);
   server_->accept(running);
+}
+
+http::Handler Site::handler() const {
+  return server_->handler();
 }
 
 bool Site::take_change() {

@@ -16,8 +16,8 @@
 #include "host/server/extension.h"
 #include "sim/ports/clock.h"
 #include "sim/ports/disk.h"
-#include "sim/sim_log.h"
 #include "tests/simulated/three_sites/exported_images.h"
+#include "tests/simulated/three_sites/machine_log.h"
 
 namespace hansa::three_sites {
 
@@ -53,10 +53,14 @@ class Site {
 
   const std::string& name() const { return name_; }
   bool is_running() const { return server_ != nullptr; }
+  const std::vector<std::string>& warnings() const { return log_.warnings(); }
   // Answers on this site's executor. Fails with ErrorCode::unavailable while the site is stopped.
   io::Task<Result<Reply>> receive(Request request);
 
   void begin(Request request);  // Does not wait for the answer.
+  // These two let another listener serve the site. It must end its requests before power_off().
+  io::Executor& executor() { return executor_; }
+  http::Handler handler() const;
 
   // These run the world until they have finished, and throw a Violation if they fail.
   Reply call(Request request);
@@ -97,7 +101,7 @@ class Site {
   sim::SimClock clock_{world_, name_};
   sim::SimDisk disk_{world_, name_};
   sim::SimRandom random_{world_.random(name_ + "/random")};
-  sim::SimLog log_;
+  MachineLog log_;
   io::asio::EventLoops loops_;
   const server::SystemPorts ports_{disk_, clock_, random_, loops_, log_};
   std::unique_ptr<Backups> backups_;
