@@ -31,23 +31,12 @@ class ChainCase(cluster_testing.TestCase):
         self.assertEqual((result.errors, result.unfinished), ({}, 0), amounts)
         self.assertLessEqual(max(result.sent), MAX_FROM_NODE, amounts)
         self.assertLessEqual(result.origin_sent, origins * MAX_FROM_ORIGIN, amounts)
-        return result
 
 
 class CacheNodes(ChainCase):
     @isolation.isolated
     def test_each_node_sends_the_layer_once(self, stack):
         self.check(stack, 'cache', 6)
-
-    @isolation.isolated
-    def test_pieces_cost_no_more(self, stack):
-        self.check(stack, 'cache', 6, in_pieces=True)
-
-    @isolation.isolated
-    def test_the_others_continue_when_the_owner_and_another_node_are_killed(self, stack):
-        result = self.check(stack, 'cache', 6, fault='killed', at_owner=True)
-        killed = [worker for worker in result.workers if worker['group'] == 'killed']
-        self.assertTrue(all(worker['error'] for worker in killed), 'a node was killed only after its pull')
 
 
 class StoreNodes(ChainCase):

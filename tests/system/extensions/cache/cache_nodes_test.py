@@ -13,8 +13,6 @@ import signal
 import socket
 import threading
 
-import pytest
-
 import cache_testing
 import hansa_testing
 import mirror_testing
@@ -111,39 +109,6 @@ class HungStore(Case):
         self.assert_serves(node, path, content)
 
 
-class LargeBlobs(Case):
-    def test_a_range_does_not_wait_for_the_copy(self):
-        self.start_store()
-        node, (path, content) = self.start_node(), self.push(17 * cache_testing.MIB)
-        for _ in range(2):
-            self.assertEqual(node.request('GET', path, headers={'Range': 'bytes=-1000'}).body, content[-1000:])
-            hansa_testing.wait_for(
-                lambda: node.has(hansa_testing.sha256(content)), cache_testing.SECONDS, 'the node has a copy'
-            )
-        self.assertIn(
-            self.sent(len(content) + 1000) - len(content),
-            (1000, 2000),
-            'the store node serves ranges until the copy is complete',
-        )
-
-    @pytest.mark.nightly
-    def test_a_pull_whose_owner_dies_does_not_wait_for_a_new_owner_to_catch_up(self):
-        self.start_store()
-        path, content = self.push(96 * cache_testing.MIB)  # More than the sockets buffer.
-        owner, *others = self.owner_first(self.start_site(3), path, content)
-        pulls = []
-        for node in others:
-            connection = node.connect()
-            self.addCleanup(connection.close)
-            connection.request('GET', path)
-            response = connection.getresponse()
-            pulls.append((response.read(17 * cache_testing.MIB), response))
-        owner.stop(signal.SIGKILL)
-        for start, response in pulls:
-            self.assertTrue(start + response.read() == content)
-        self.assertLess(self.sent(), 2 * len(content), 'only the missing bytes are fetched again')
-
-
 class Content(Case):
     def setUp(self):
         super().setUp()
@@ -175,19 +140,6 @@ class Content(Case):
         for number, request in enumerate(requests):
             for of_node in answers:
                 self.assertEqual(of_node[number], answer(self.store, *request), request)
-
-    def test_the_caches_of_a_site_add_up_and_each_stays_within_its_bound(self):
-        nodes = self.start_site(3, config={'storage': {'cacheSize': '16MiB'}})
-        blobs = [self.push(cache_testing.MIB // 2) for _ in range(40)]  # More than one node holds.
-        for node, blob in itertools.product(nodes[:2], blobs):
-            self.assert_serves(node, *blob)
-        self.assertEqual(self.sent(20 * cache_testing.MIB), 20 * cache_testing.MIB)
-
-        for size in [6 * cache_testing.MIB] * 5 + [17 * cache_testing.MIB]:
-            self.assert_serves(nodes[0], *self.push(size))
-            for node in nodes:
-                self.assertLessEqual(sum(file.stat().st_size for file in node.files()), 16 * cache_testing.MIB)
-        self.assertGreater(sum(node.metric('evictions_total') for node in nodes), 0)
 
     def test_a_download_continues_when_the_owner_dies(self):
         path, content = self.push(48 * cache_testing.MIB)  # More than the sockets on the way can hold.

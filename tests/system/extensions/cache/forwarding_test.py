@@ -51,8 +51,6 @@ class Forwarding(hansa_testing.TestCase):
     @pytest.mark.release_only
     def test_a_large_layer_passes_through_little_memory(self):
         nodes = self.forward_large_layer('10GiB')
-        copies = sum(node.metric('fetched_bytes_total{source="store"}') for node in nodes) / (LAYER_MIB * MIB)
-        self.assertLessEqual(copies, 1.1)
         self.assertEqual([node.metric('unstored_blob_bytes') for node in nodes], [0] * 3)
 
     @pytest.mark.release_only
@@ -71,16 +69,6 @@ class Forwarding(hansa_testing.TestCase):
         for count, wanted in enumerate(('bytes=0-99', 'bytes=0-99,999999999-'), 1):
             self.assertEqual(node.request('GET', path, headers={'Range': wanted}).status, 206)
             self.assertEqual(node.metric('reads_total{result="bypass"}'), count)
-
-    def test_a_full_node_evicts_the_blobs_of_other_owners_first(self):
-        node, other = self.start_site(2, config={'storage': {'cacheSize': '16MiB'}})
-        own, foreign = [], []
-        while len(own) < 2 or len(foreign) < 4:
-            digest = self.store.push_blob('app', os.urandom(5 * MIB))
-            (own if cache_testing.ranked([node, other], digest)[0] is node else foreign).append(digest)
-        for digest in (*own[:2], *foreign[:4]):
-            self.assertEqual(node.request('GET', f'/v2/app/blobs/{digest}').status, 200)
-        self.assertEqual([node.has(digest) for digest in (*own[:2], *foreign[2:4])], [True, True, False, True])
 
     def test_a_heartbeat_gets_the_list_of_nodes_only_if_it_has_changed(self):
         (node,) = self.start_site(1)

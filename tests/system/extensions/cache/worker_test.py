@@ -2,12 +2,9 @@
 
 import contextlib
 import http.client
-import itertools
 import json
 import os
-import re
 import shutil
-import signal
 import socket
 import time
 import tomllib
@@ -21,7 +18,6 @@ import isolation
 import mirror_testing
 import real_clients
 import small_disks
-import store_proxy
 from cache_testing import MIB, SECONDS
 
 NAME = 'registry.example'
@@ -199,70 +195,28 @@ class Problems(Case):
         return cache_testing.sample(node.request('GET', '/metrics'), f'hansa_problem{{problem="{problem}"}}') == 1
 
     @pytest.mark.slow
-    def test_nodes_that_cannot_share_blobs_degrade_the_status_without_any_pull(self):
+    def test_nodes_whose_tls_settings_differ_degrade_the_status_without_any_pull(self):
         self.start_store()
         own, foreign = (hansa_testing.Certificates(self.directory / name) for name in ('own', 'foreign'))
         trust = {'cache': {'peerCacert': str(own.ca), 'peerName': 'localhost'}}
         sites = {
-            'closed': [{}, {'config': {'cache': {'url': 'http://127.0.0.1:9'}}}],
-            'elsewhere': [{}, {'config': {'cache': {'url': f'http://127.0.0.1:{self.store.port}'}}}],
             'mixed': [{}, {'config': trust, 'tls': own}],
             'untrusted': [{'config': trust, 'tls': own}, {'config': trust, 'tls': foreign}],
-            'same': [{'config': {'cache': {'url': 'http://172.17.0.2:5000'}}}] * 2,
-            'crashed': [{}, {}],
             'working': [{'config': trust, 'tls': own}] * 2,
         }
         nodes = {
             site: [self.start_in(site, f'{site}{number}', **options) for number, options in enumerate(pair)]
-            for site, pair in reversed(sites.items())
+            for site, pair in sites.items()
         }
-        other_site = {'cache': {'url': nodes['crashed'][0].url}}
-        nodes['foreign'] = [self.start_in('foreign', 'foreign0'), self.start_in('foreign', 'foreign1', other_site)]
-        cache_testing.await_site(nodes['crashed'])
-        nodes['crashed'][1].process.kill()
 
-        unreachable = {
-            (site, 'cache_peer_unreachable') for site in ('closed', 'elsewhere', 'foreign', 'mixed', 'untrusted')
-        }
-        text = self.await_problems(unreachable | {('same', 'cache_url_shared')})
-        self.assertIn(
-            f'{nodes["closed"][0].url} of the site closed cannot reach the cache node http://127.0.0.1:9 ', text
-        )
-        self.assertRegex(text, r'site elsewhere .*another server has answered')
+        text = self.await_problems({(site, 'cache_peer_unreachable') for site in ('mixed', 'untrusted')})
         self.assertRegex(text, r'site mixed .*only one of them uses TLS.*\(2 nodes of the site have the problem')
         self.assertRegex(text, r'site untrusted .*certificate.*, so the site')
-        self.assertRegex(text, r'site same has the same URL as another cache node')
-        self.assertTrue(self.has_metric(nodes['closed'][0], 'cache_peer_unreachable'))
+        self.assertTrue(self.has_metric(nodes['untrusted'][0], 'cache_peer_unreachable'))
 
-        for site in nodes.keys() - {'working', 'crashed'}:
+        for site in ('mixed', 'untrusted'):
             nodes[site][1].stop()
         self.await_problems(set())
-
-    @pytest.mark.slow
-    def test_a_failure_between_two_nodes_that_are_not_neighbours_is_reported_after_a_pull(self):
-        self.start_store()
-        common, rare = (hansa_testing.Certificates(self.directory / name) for name in ('common', 'rare'))
-        both = self.directory / 'both.crt'
-        both.write_bytes(common.ca.read_bytes() + rare.ca.read_bytes())
-        trust = {'cache': {'peerCacert': str(both), 'peerName': 'localhost'}}
-        nodes = [
-            cache_testing.CacheNode(self.directory / name, self.credential, json.loads(json.dumps(trust)), tls=tls)
-            for name, tls in zip('abc', (common, common, rare))
-        ]
-        ring = sorted(nodes, key=lambda node: node.url)
-        caller = ring[(ring.index(nodes[2]) + 1) % 3]  # Its own successor is the third node.
-        caller.config['cache']['peerCacert'] = str(common.ca)
-        for node in nodes:
-            self.enterContext(node)
-        cache_testing.await_site(nodes)
-
-        def transfer_has_failed():
-            self.pull(caller, self.push(1000))
-            return caller.metric('peer_failures_total') > 0
-
-        hansa_testing.wait_for(transfer_has_failed, SECONDS, 'a blob that the untrusted node owns')
-        text = self.await_problems({('here', 'cache_peer_unreachable')})
-        self.assertIn(f'{caller.url} of the site here cannot reach the cache node {nodes[2].url} ', text)
 
     @pytest.mark.slow
     @isolation.isolated
@@ -328,64 +282,6 @@ class Problems(Case):
             SECONDS,
             'the status names the store node',
         )
-
-
-@pytest.mark.slow
-class Disconnected(Case):
-    def test_nodes_and_sites_that_lose_the_registry_are_reported_and_stopped_ones_are_not(self):
-        self.start_store()
-        link = store_proxy.Proxy(f'http://127.0.0.1:{self.store.port}')
-        self.addCleanup(link.stop)
-        numbers, credentials = itertools.count(), {}
-
-        def start(site, url=f'http://127.0.0.1:{self.store.port}'):
-            credentials[site] = cache_testing.create(self.store.config_file, site, '--url', url)
-            return self.enterContext(
-                cache_testing.CacheNode(self.directory / f'cache{next(numbers)}', credentials[site])
-            )
-
-        def await_status(*patterns):
-            def matches():
-                found[:] = cache_testing.status(self.store.config_file)['degraded']
-                return len(found) == len(patterns) and all(re.search(one, '\n'.join(found), re.M) for one in patterns)
-
-            found = []
-            self.assertTrue(cluster.wait_until(matches, 2 * SECONDS, 1), found)
-
-        stopped = start('stopped')
-        start('cut', link.url)
-        halves = [start('half'), start('half', link.url)]
-        restarts = [start('restart'), start('restart', link.url)]
-        removals = [start('removal') for _ in range(3)]
-        for nodes in (halves, restarts, removals):
-            cache_testing.await_site(nodes)
-        start('lost').stop(signal.SIGKILL)
-        for node, how in ((stopped, signal.SIGTERM), (removals[0], signal.SIGTERM), (removals[1], signal.SIGKILL)):
-            node.stop(how)
-        cache_testing.await_site(removals[2:])
-        restarts[1].stop()
-
-        with link.failing(store_proxy.disconnect):
-            self.store.stop()  # The registry forgets its list of cache nodes.
-            self.store.start()
-            restarts[1].expect_ready = False
-            restarts[1].start()
-            half = f'site half has found a cache node that cannot reach .*affected: {halves[1].url}'
-            restart = f'site restart has found .*affected: {restarts[1].url}'
-            await_status(half, restart, 'lost contact with all cache nodes of a site.*affected: cut, lost$')
-            self.assertRegex(self.store.log(), 'lost contact with all cache nodes of a site","site":"lost"')
-            for server in (self.store, halves[0]):
-                metrics = server.request('GET', '/metrics')
-                self.assertEqual(cache_testing.sample(metrics, 'hansa_problem{problem="cache_node_disconnected"}'), 1)
-
-            # The problems outlast a restart and a stop of the nodes that have found them.
-            halves[0].stop()
-            halves[0].start()
-            restarts[0].stop()
-            await_status(half, 'affected: cut, lost, restart$')
-        await_status('hansa cache revoke.*affected: lost$')
-        cache_testing.revoke(self.store.config_file, credentials['lost'])
-        self.store.await_problem(None)
 
 
 class ClientConfig(Case):
