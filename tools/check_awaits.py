@@ -6,7 +6,6 @@ or a macro has changed.
 """
 
 import concurrent.futures
-import itertools
 import pathlib
 import re
 import subprocess
@@ -27,6 +26,7 @@ FAULTS = {
     'target': 'GCC creates the temporaries on the left of = before the co_await on its right; use two statements',
     'move': 'GCC reorders the operands of co_await, so another one may see this moved object; use two statements',
 }
+KEYWORD = re.compile(rb'\bco_(await|yield)\b')
 # A fatal error at the end of a unit saves the instantiation of its templates, a third of the time.
 END = 'end-of-unit'
 
@@ -56,30 +56,39 @@ def find(paths: Sequence[pathlib.Path]) -> set[Finding]:
     """Like query(), but divides files that cannot share a unit."""
     try:
         return query(paths)
-    except Unparsable:
+    except Unparsable as error:
         if len(paths) == 1:
             raise
+        print(f'check_awaits.py: dividing {len(paths)} files, which takes longer, because of\n{error}', file=sys.stderr)
         return find(paths[: len(paths) // 2]) | find(paths[len(paths) // 2 :])
 
 
 def batches(paths: Sequence[pathlib.Path]) -> list[Sequence[pathlib.Path]]:
-    tests = [path for path in paths if path.name.endswith('_test.cc')]
-    rest = [path for path in paths if path not in tests]
-    return [batch for group in (rest, tests) for batch in itertools.batched(group, 1000, strict=False)]
+    """Returns two units of a similar cost: the upper layers, and the rest."""
+    upper = [path for path in paths if {'extensions', 'app', 'host'} & set(path.parts)]
+    return [batch for batch in (upper, sorted(set(paths) - set(upper))) if batch]
 
 
 def check(paths: Sequence[pathlib.Path], cache: pathlib.Path = clang_sources.CACHE) -> list[str]:
     texts = {path: path.read_bytes() for path in paths}
+    # Any header may have a default value. One without the pragma is a list of macro calls, and no unit of its own.
+    headers = {path for path, text in texts.items() if b'\n#pragma once' in b'\n' + text}
     macros = [macro for text in texts.values() for macro in re.findall(rb'^# *define(?:.*\\\n)*.*', text, re.MULTILINE)]
+    if any(KEYWORD.search(macro) for macro in macros):
+        return ['check_awaits.py: a macro contains co_await, which hides the files that need this check']
     passed = clang_sources.Passed('awaits', b'\n'.join([QUERY.read_bytes(), *macros]), cache)
-    keyword = re.compile(rb'\bco_(await|yield)\b')
-    hidden = any(keyword.search(macro) for macro in macros)
-    relevant = [path for path, text in texts.items() if hidden or path.suffix == '.h' or keyword.search(text)]
-    unchecked = [path for path in relevant if texts[path] not in passed]
+    unchecked = [
+        path for path in paths if (path in headers or KEYWORD.search(texts[path])) and texts[path] not in passed
+    ]
+
+    def check_batch(batch: Sequence[pathlib.Path]) -> set[Finding]:
+        findings = find(batch)
+        for path in set(batch) - {path for path, _, _ in findings}:
+            passed.add(texts[path])
+        return findings
+
     with concurrent.futures.ThreadPoolExecutor(parallel.workers()) as pool:
-        found = set[Finding]().union(*pool.map(find, batches(unchecked)))
-    for path in set(unchecked) - {path for path, _, _ in found}:
-        passed.add(texts[path])
+        found = set[Finding]().union(*pool.map(check_batch, batches(unchecked)))
     return [f'{path}:{line}: {FAULTS[kind]}' for path, line, kind in sorted(found)]
 
 

@@ -26,7 +26,8 @@ Result<Config> parse_upstream(const std::string& keys) {
 Sync sync_with(const std::string& keys) {
   const auto config = parse_upstream(keys);
   EXPECT_TRUE(config) << config.error().message;
-  return config ? config->extensions.get<Sync>() : Sync{.registries = {SyncRegistry{}}};
+  if (!config) return Sync{.registries = {SyncRegistry{}}};
+  return config->extensions.get<Sync>();
 }
 
 TEST(SyncConfig, ReadsTheKeysOfAnUpstream) {

@@ -12,7 +12,7 @@
 namespace hansa::io::scope_test {
 namespace {
 
-class ScopeTest : public testing::Test {
+class ScopeTest : public ::testing::Test {
  protected:
   sim::World world;
   sim::SimExecutor executor{world, "node"};

@@ -14,7 +14,7 @@
 namespace hansa::io::task_test {
 namespace {
 
-class TaskTest : public testing::Test {
+class TaskTest : public ::testing::Test {
  protected:
   sim::World world;
   sim::SimExecutor executor{world, "node"};

@@ -17,7 +17,7 @@
 namespace hansa::io::wait_test {
 namespace {
 
-class WaitTest : public testing::Test {
+class WaitTest : public ::testing::Test {
  protected:
   sim::World world{{.max_blocking_delay = 3ms}};
   sim::SimExecutor executor{world, "node"};
