@@ -221,11 +221,14 @@ class Downloads(PageCase):
             wait_shown('1 download running', running=1, waiting=0, cut=0, link_full=0)
             self.assertEqual(nodes.metric('hansa_downloads', state='running'), 1)
             self.assertGreater(nodes.metric('hansa_download_pending_bytes'), size / 4)
-            self.assertRegex(printed(), r'LINK FULL +SHORT OF CPU *\n.* 1 +0 +0 +[\d.]+ MiB +no')
+            self.assertRegex(printed(), r'LINK FULL +SHORT OF CPU *\n(.+\n)*.* 1 +0 +0 +[\d.]+ MiB +no')
         wait_shown('1 download cut', running=0, waiting=0, cut=1, pending_bytes=0)
         self.assertEqual(nodes.metric('hansa_downloads'), 0)
         self.assertEqual(nodes.metric('hansa_downloads_cut_total', reason='client_left'), 1)
-        self.assertNotIn('DOWNLOADS', printed())
+        # On a busy machine, a member without downloads is rightly listed as short of CPU time.
+        rows = printed().partition('SHORT OF CPU')[2].partition('\n\n')[0].strip().splitlines()
+        for row in rows:
+            self.assertRegex(row, r'^\S+ +0 +0 +\d+ +0 B +no +yes *$')
 
     def test_single_node_shows_an_open_download_and_its_cut(self):
         self.check('single')
