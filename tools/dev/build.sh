@@ -24,7 +24,7 @@ configure() {
   need_build_tools
   case $1 in
     asan | tsan | fuzz) need "the sanitizers" clang-22 "${SANITIZER_PACKAGES[@]}" ;;
-    clang) need "the build with clang" clang-22 ;;
+    clang | release | dev) need "the build $1" clang-22 ;;
     arm64) need "arm64" clang-22 && need_arm64 ;;
   esac
   # A changed preset may name another compiler, which needs a new configuration.
@@ -90,6 +90,7 @@ thin_out_progress() {
 setup() {
   need_build_tools
   need_node
+  need "the release" clang-22
   need "the checks" "${CHECK_PACKAGES[@]}"
 }
 
