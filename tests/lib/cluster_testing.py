@@ -298,8 +298,11 @@ class TestCluster:
             nonlocal goal
             statuses[:] = map(status_of, nodes)
             newest, status = max(zip(nodes, statuses), key=lambda pair: pair[1]['revision'])
+            latest = settling.goal_of(newest, status)
             if not goal or status['revision'] < goal.view:  # A restore lowers the revision.
-                goal = settling.goal_of(newest, status)
+                goal = latest
+            elif latest.watermark > goal.watermark:
+                goal = goal._replace(idle=False)
             reason = settling.obstacle(statuses, goal, replicas)
             verdicts.require_ready(not reason, reason)
             return True

@@ -12,6 +12,7 @@ class Goal(typing.NamedTuple):
 
     view: int
     watermark: int
+    idle: bool = True  # While pushes continue, a member may always have some of their blobs to fetch.
 
 
 def goal_of(node, status):
@@ -50,6 +51,8 @@ def obstacles_at_node(status, statuses, goal, replicas):
         for name, member in members.items():
             if reason := missing_replicas(member, goal.watermark):
                 yield f'{name} {reason}'
+            elif goal.idle and member['repair']['pending']:
+                yield f'{name} has {member["repair"]["pending"]} blobs to fetch'
 
 
 def missing_replicas(member, revision):
@@ -59,4 +62,4 @@ def missing_replicas(member, revision):
         return 'is not in the layout'
     if not watermark or not watermark['full'] or watermark['exceptions'] or watermark['revision'] < revision:
         return f'lacks replicas up to revision {revision}: {watermark}'
-    return f'has {member["repair"]["pending"]} blobs to fetch' if member['repair']['pending'] else None
+    return None
