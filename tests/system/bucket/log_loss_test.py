@@ -93,10 +93,14 @@ class LogInBucket(bucket_testing.TestCase):
         def loses_its_end():
             """If the node appends an entry meanwhile, the log has an end again, and the node repairs it."""
             self.delete(self.items('entry') + self.items('trim'))
-            return (
-                'hansa metadata restore-log latest'
-                in bucket_testing.hansa(self.first, 'cluster', 'checkpoint', check=False).stderr
-            )
+            done = bucket_testing.hansa(self.first, 'cluster', 'checkpoint', check=False)
+            if done.returncode == 0:  # The end of a repaired log is in its checkpoint, so begin with a new registry.
+                self.first.stop()
+                del self.store
+                self.setUp()
+                return False
+            self.assertIn('hansa metadata restore-log latest', done.stderr)
+            return True
 
         hansa_testing.wait_for(loses_its_end, 120, 'a read-only node')
         self.assertIn('has saved its view', json.dumps(status_of(self.first)))
