@@ -2,10 +2,10 @@
 # Builds, packages and runs Hansa.
 
 # What build/quick costs with an empty compiler cache, on a busy machine. README.md gives the same times.
-QUICK_PRODUCT_CPU_MINUTES=20
-QUICK_TESTS_CPU_MINUTES=14
+QUICK_PRODUCT_CPU_MINUTES=30
+QUICK_TESTS_CPU_MINUTES=30
 # The largest compilation unit takes this long, however many cores there are.
-QUICK_MIN_MINUTES=3
+QUICK_MIN_MINUTES=4
 
 # Runs a script of ui/package.json.
 ui_script() {
