@@ -29,7 +29,7 @@ DISTRIBUTION_VERSION=v3.2.0
 SKOPEO_PACKAGE='skopeo=1.22.0'  # From conda-forge, for a benchmark. Debian 12's opens a connection for each request.
 BUILDKIT_MODULE=github.com/moby/buildkit
 BUILDKIT_VERSION=v0.35.2
-OLLAMA_PACKAGE='ollama=0.24.0=cpu*'  # From conda-forge. The builds for GPUs are far larger.
+OLLAMA_PACKAGE='ollama ==0.24.0 cpu*'  # From conda-forge. The builds for GPUs are far larger.
 COSIGN_PACKAGE='cosign=3.0.4'        # From conda-forge.
 APPTAINER_PACKAGE='apptainer=1.4.5'  # From conda-forge.
 # From PyPI. Their dependencies conflict, so each gets its own environment.
