@@ -20,6 +20,7 @@ else()
                       -Wno-free-nonheap-object -Wno-restrict)
   add_compile_options(-Wno-subobject-linkage)  # It takes each source of a merged unit for a header.
   add_compile_options(-fpch-preprocess)  # ccache needs it with precompiled headers.
+  add_compile_options(--param=ggc-min-heapsize=1048576)  # In KiB. Collecting garbage earlier takes 8 % of the time.
 endif()
 
 # GCC 16 brings a newer libstdc++ than Debian has. A program that needs it runs neither from a package nor for a user

@@ -2,13 +2,12 @@
 set(HANSA_BASE_HEADERS <algorithm> <atomic> <chrono> <condition_variable> <coroutine> <deque> <expected> <filesystem>
     <functional> <list> <map> <memory> <mutex> <optional> <ranges> <set> <span> <string> <thread> <unordered_map>
     <variant> <vector> <fmt/core.h> <nlohmann/json.hpp>
-    src/base/json.h src/base/log.h src/base/io/scope.h src/base/io/wait.h src/base/oci/manifest.h)
+    <base/json.h> <base/log.h> <base/io/scope.h> <base/io/wait.h> <base/oci/manifest.h>)
 
 # Adds a target that only holds a precompiled header, for other targets to name in REUSE_FROM.
 function(hansa_add_precompiled_header target)
   file(CONFIGURE OUTPUT ${target}.cc CONTENT "")
   add_library(${target} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/${target}.cc)
-  list(TRANSFORM ARGN PREPEND ${CMAKE_SOURCE_DIR}/ REGEX "^src/")
   target_precompile_headers(${target} PRIVATE ${ARGN})
   target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
   target_link_libraries(${target} PRIVATE fmt::fmt nlohmann_json::nlohmann_json)

@@ -4,18 +4,18 @@
 find_package(GTest REQUIRED)
 include(GoogleTest)
 
-# Test code runs once, so optimising it costs more than it saves. The libraries under test follow the preset.
+# Test code runs once, so it gets the level that compiles fastest. The libraries under test follow the preset.
 add_library(hansa_testing INTERFACE)
-target_compile_options(hansa_testing INTERFACE -O0)
+target_compile_options(hansa_testing INTERFACE $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
 # ctest starts a process for each test, and loading unused libraries would take longer than most tests.
 target_link_options(hansa_testing INTERFACE LINKER:--as-needed)
 target_link_libraries(hansa_testing INTERFACE GTest::gtest_main GTest::gmock)
-hansa_add_precompiled_header(hansa_test_headers ${HANSA_BASE_HEADERS} src/catalog/catalog.h src/registry/auth/access.h
+hansa_add_precompiled_header(hansa_test_headers ${HANSA_BASE_HEADERS} <catalog/catalog.h> <registry/auth/access.h>
                              <gmock/gmock.h> <gtest/gtest.h> <fstream> <future>)
 target_link_libraries(hansa_test_headers PRIVATE hansa_testing)
 # The tests that run whole nodes would each spend a third of their compile time on the headers of a node.
 hansa_add_precompiled_header(hansa_node_test_headers ${HANSA_BASE_HEADERS} <gmock/gmock.h> <gtest/gtest.h> <fstream>
-                             <future> src/host/node/testing/fixture.h)
+                             <future> <host/node/testing/fixture.h>)
 target_include_directories(hansa_node_test_headers PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(hansa_node_test_headers PRIVATE hansa_testing)
 

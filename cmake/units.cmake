@@ -3,7 +3,8 @@
 # Most compile time goes into templates that every unit instantiates and optimises again, so a few large units build
 # much faster than many small ones. A file-local name must therefore be unique within its C++ namespace.
 #
-# A unit has one of three levels, and each preset sets the compiler option of each level.
+# A unit has one of three levels, and each preset sets the compiler option of each level. GCC is as quick with -Og as
+# with -O0, because it then has far fewer functions to emit.
 set(HANSA_OPTIMISE_hot "" CACHE STRING "the option for the code in which requests spend their time")
 set(HANSA_OPTIMISE_warm "" CACHE STRING "the option for the other code that pushes and pulls run")
 set(HANSA_OPTIMISE_cold "" CACHE STRING "the option for all other code")
