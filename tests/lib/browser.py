@@ -14,6 +14,8 @@ import hansa_testing
 START_SECONDS = 30
 WAIT_SECONDS = 30
 DIRECTORIES = '/usr/bin:/usr/lib/chromium'  # where Debian installs the programs
+# The same engine without a browser's window. Its script in /usr/bin forks, so the driver could not end the browser.
+HEADLESS_SHELL = '/usr/lib/chromium/chromium-headless-shell'
 
 
 class Browser:
@@ -21,7 +23,8 @@ class Browser:
 
     def __init__(self):
         path = f'{os.environ.get("PATH", "")}:{DIRECTORIES}'
-        self.driver, self.chromium = shutil.which('chromedriver', path=path), shutil.which('chromium', path=path)
+        self.driver = shutil.which('chromedriver', path=path)
+        self.chromium = shutil.which(HEADLESS_SHELL) or shutil.which('chromium', path=path)
         if not self.driver or not self.chromium:
             hansa_testing.missing_tool('chromium is not installed; apt-get install chromium chromium-driver')
         self.process, self.session, self.directory = None, None, pathlib.Path(tempfile.mkdtemp(prefix='hansa-browser-'))
@@ -42,13 +45,13 @@ class Browser:
             )
         wait_for(self.ready, START_SECONDS, self.log)
         # The sandbox does not work as root, and only test pages are opened. Containers have little shared memory.
+        # The driver makes the profile in TMPDIR. With --user-data-dir, the headless shell would open no page.
         arguments = [
             '--headless=new',
             '--no-sandbox',
             '--disable-dev-shm-usage',
             '--disable-gpu',
             '--no-first-run',
-            f'--user-data-dir={self.directory / "profile"}',
             '--window-size=1280,1400',
         ]
         options = {'binary': self.chromium, 'args': arguments}
