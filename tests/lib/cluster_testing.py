@@ -13,13 +13,13 @@ import random
 import re
 import shutil
 import signal
-import sqlite3
 import tempfile
 import urllib.parse
 
 import admin_socket
 import cluster as tool
 import hansa_testing
+import live_database
 import packed_values
 import proxies
 import settling
@@ -434,15 +434,8 @@ class TestCluster:
     # --- views ---
 
     def view_rows(self, number):
-        """Returns the persistent records in a node's view as {key: (value, create, mod, version)}.
-
-        Reads a copy of the database file so that the node is not disturbed.
-        """
-        node = self.tool.node(str(number))
-        with tempfile.TemporaryDirectory(prefix='hansa-view-') as directory:
-            for file in node.data.glob('view.db*'):
-                shutil.copy(file, directory)
-            return read_view(pathlib.Path(directory) / 'view.db')
+        """Returns the persistent records in a node's view as {key: (value, create, mod, version)}."""
+        return read_view(self.tool.node(str(number)).data / 'view.db')
 
 
 class DisposableCluster(TestCluster):
@@ -509,8 +502,7 @@ def has_blob(node, digest):
 
 
 def read_view(file):
-    with contextlib.closing(sqlite3.connect(file)) as database:
-        rows = database.execute('SELECT k, v, c, m, n FROM kv').fetchall()
+    rows = live_database.query(file, 'SELECT k, v, c, m, n FROM kv')
     as_bytes = lambda x: x.encode() if isinstance(x, str) else bytes(x)  # noqa: E731
     return {as_bytes(k): (as_bytes(v), c, m, n) for k, v, c, m, n in rows if is_persistent(as_bytes(k))}
 

@@ -1,9 +1,9 @@
 """Decides from the status of each node whether a cluster has settled. TestCluster.settled() waits for that."""
 
-import contextlib
 import sqlite3
 import typing
 
+import live_database
 import verdicts
 
 
@@ -18,10 +18,10 @@ class Goal(typing.NamedTuple):
 def goal_of(node, status):
     if 'layout' not in status:  # Nodes on a bucket have no replicas.
         return Goal(status['revision'], 0)
+    sql = "SELECT max(c) FROM kv WHERE k GLOB 'link/*' OR k GLOB 'manifest/*'"
     try:
-        with contextlib.closing(sqlite3.connect(f'file:{node.data}/view.db?mode=ro', uri=True)) as view:
-            (newest,) = view.execute("SELECT max(c) FROM kv WHERE k GLOB 'link/*' OR k GLOB 'manifest/*'").fetchone()
-    except sqlite3.OperationalError as error:
+        ((newest,),) = live_database.query(node.data / 'view.db', sql)
+    except (FileNotFoundError, sqlite3.OperationalError) as error:  # The node is replacing its view.
         raise verdicts.NotYet(f'cannot read the view of node {node.number}: {error}') from None
     return Goal(status['revision'], newest or 0)
 
