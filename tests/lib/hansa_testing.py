@@ -26,6 +26,7 @@ import unittest
 import uuid
 
 import cluster
+import digests
 import verdicts
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -76,7 +77,7 @@ def missing_tool(message):
 
 
 def sha256(data):
-    return 'sha256:' + hashlib.sha256(data).hexdigest()
+    return 'sha256:' + digests.hex_of('sha256', data)
 
 
 def run(*command, env=None, cwd=None, check=True, stdin=None):

@@ -9,8 +9,9 @@
 The HTTP clients of the fixtures pass each response to read_body(), so a test need not remember to verify a download.
 """
 
-import hashlib
 import re
+
+import digests
 
 CONTENT_PATH = re.compile(r'/v2/(?:[^/_][^/]*/)+(blobs|manifests)/([^/]+)$')
 DIGEST = re.compile(r'(sha256|sha512):([0-9a-f]+)')
@@ -58,7 +59,7 @@ def read_body(response, method, target):
     if content and (method, response.status) == ('GET', 200):
         announced = response.headers.get('Docker-Content-Digest', '')
         if digest := DIGEST.fullmatch(content[2]) or DIGEST.fullmatch(announced):
-            found = hashlib.new(digest[1], body).hexdigest()
+            found = digests.hex_of(digest[1], body)
             require_intact(found == digest[2], f'GET {target}: wrong bytes; {len(body)} bytes have the hash {found}')
     return body
 

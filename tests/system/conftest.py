@@ -2,7 +2,10 @@
 
 import pytest
 
+import digests
 import verdicts
+
+digests.max_bytes = 96 * 1024 * 1024
 
 
 @pytest.hookimpl(wrapper=True)

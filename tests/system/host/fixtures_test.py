@@ -1,6 +1,7 @@
 """Tests that the fixtures wait out a refusal, and never wrong bytes or a lost write."""
 
 import contextlib
+import hashlib
 import http.server
 import pathlib
 import subprocess
@@ -10,6 +11,7 @@ import threading
 import pytest
 
 import cluster_testing
+import digests
 import hansa_testing
 import mirror_testing
 import openid_provider
@@ -135,3 +137,11 @@ def test_wrong_data_fails_a_test_that_swallows_it(tmp_path):
     )
     done = subprocess.run([sys.executable, '-m', 'pytest', '-q'], cwd=tmp_path, capture_output=True, text=True)
     assert '1 failed, 1 passed' in done.stdout and 'a flipped bit' in done.stdout, done.stdout + done.stderr
+
+
+def test_a_remembered_digest_is_only_that_of_equal_bytes():
+    start = bytes(digests.MIN_BYTES)
+    for data in (start + b'a', start + b'a', start + b'b', start + b'a'):
+        for algorithm in ('sha256', 'sha512'):
+            assert digests.hex_of(algorithm, data) == hashlib.new(algorithm, data).hexdigest()
+    assert digests.remembered
