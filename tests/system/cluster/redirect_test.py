@@ -220,61 +220,6 @@ class Redirects(cluster_testing.TestCase):
             for file in files:
                 self.assertEqual(hansa_testing.sha256(file.read_bytes()).split(':')[1], hexadecimal)
 
-    def test_ticket_grants_access_to_one_private_blob_only(self):
-        hansa_testing.htpasswd(self.directory / 'htpasswd', {USER: PASSWORD})
-        every = {'users': [USER], 'actions': ['read', 'create', 'update', 'delete']}
-        cluster = self.cluster(
-            kind=NamedCluster,
-            extra={
-                'http': {
-                    'auth': {'htpasswd': {'path': str(self.directory / 'htpasswd')}},
-                    'accessControl': {
-                        'repositories': {'team/**': {'policies': [every]}, 'open': {'anonymousPolicy': ['read']}}
-                    },
-                }
-            },
-        )
-        first, second = cluster.push('team/secret', [2 * MIB] * 2, credentials())
-        cluster.push('team/other', [2 * MIB], credentials())
-        entry = cluster_testing.Node(cluster.urls[0], 30.0)
-        by_name = {
-            f'http://localhost:{node.ports["http"]}': cluster_testing.Node(node.url, 30.0) for node in cluster.nodes
-        }
-
-        locations = []
-
-        def is_redirected():
-            response = entry.request('GET', f'/v2/team/secret/blobs/{hansa_testing.sha256(first)}', None, credentials())
-            locations.append(response.headers.get('Location'))
-            return response.status == 307
-
-        hansa_testing.wait_for(is_redirected, 60, 'a request is redirected')
-        name, prefix, path = locations[-1].partition('/v2/')
-        node, path = by_name[name], prefix + path
-        self.assertEqual(node.expect(200, 'GET', path).body, first)
-        self.assertEqual(node.expect(200, 'GET', path, None, {'Authorization': 'Bearer nonsense'}).body, first)
-        part = node.expect(206, 'GET', path, None, {'Range': 'bytes=10-19'})
-        self.assertEqual(part.body, first[10:20])
-        # A ticket is invalid for another digest, repository or method. A 403 has no challenge, because a password would
-        # not help.
-        for wrong in (
-            path.replace(hansa_testing.sha256(first), hansa_testing.sha256(second)),
-            path.replace('team/secret', 'team/other'),
-            path[:-1] + ('0' if path[-1] != '0' else '1'),
-        ):
-            self.assertNotIn('WWW-Authenticate', node.expect(403, 'GET', wrong).headers)
-        node.expect(401, 'GET', path.split('?')[0])
-        node.expect(401, 'DELETE', path)
-        node.expect(401, 'GET', f'/v2/team/secret/manifests/v1?{path.split("?")[1]}')
-        # A ticket replaces credentials, but does not give access to a deleted blob.
-        manifest = entry.expect(
-            200, 'GET', '/v2/team/secret/manifests/v1', None, {'Accept': hansa_testing.OCI_MANIFEST, **credentials()}
-        )
-        digest = manifest.headers['Docker-Content-Digest']
-        entry.expect(202, 'DELETE', f'/v2/team/secret/manifests/{digest}', None, credentials())
-        entry.expect(202, 'DELETE', f'/v2/team/secret/blobs/{hansa_testing.sha256(first)}', None, credentials())
-        node.expect(404, 'GET', path)
-
 
 class Recorder(threading.Thread):
     """A proxy in front of a node's HTTP port that records the request heads."""
@@ -401,6 +346,49 @@ class Private(cluster_testing.SharedCluster):
                 {'Content-Type': hansa_testing.OCI_MANIFEST, **bob},
             )
             node.expect(404, 'GET', f'/v2/bobs/app/blobs/{digest}', None, bob)
+
+    def test_ticket_grants_access_to_one_private_blob_only(self):
+        cluster = self.cluster
+        first, second = cluster.push('team/ticket', [2 * MIB] * 2, credentials())
+        cluster.push('team/other', [2 * MIB], credentials())
+        entry = cluster_testing.Node(cluster.urls[0], 30.0)
+        by_name = {
+            f'http://localhost:{node.recorder_port}': cluster_testing.Node(node.url, 30.0) for node in cluster.nodes
+        }
+
+        locations = []
+
+        def is_redirected():
+            response = entry.request('GET', f'/v2/team/ticket/blobs/{hansa_testing.sha256(first)}', None, credentials())
+            locations.append(response.headers.get('Location'))
+            return response.status == 307
+
+        hansa_testing.wait_for(is_redirected, 60, 'a request is redirected')
+        name, prefix, path = locations[-1].partition('/v2/')
+        node, path = by_name[name], prefix + path
+        self.assertEqual(node.expect(200, 'GET', path).body, first)
+        self.assertEqual(node.expect(200, 'GET', path, None, {'Authorization': 'Bearer nonsense'}).body, first)
+        part = node.expect(206, 'GET', path, None, {'Range': 'bytes=10-19'})
+        self.assertEqual(part.body, first[10:20])
+        # A ticket is invalid for another digest, repository or method. A 403 has no challenge, because a password would
+        # not help.
+        for wrong in (
+            path.replace(hansa_testing.sha256(first), hansa_testing.sha256(second)),
+            path.replace('team/ticket', 'team/other'),
+            path[:-1] + ('0' if path[-1] != '0' else '1'),
+        ):
+            self.assertNotIn('WWW-Authenticate', node.expect(403, 'GET', wrong).headers)
+        node.expect(401, 'GET', path.split('?')[0])
+        node.expect(401, 'DELETE', path)
+        node.expect(401, 'GET', f'/v2/team/ticket/manifests/v1?{path.split("?")[1]}')
+        # A ticket replaces credentials, but does not give access to a deleted blob.
+        manifest = entry.expect(
+            200, 'GET', '/v2/team/ticket/manifests/v1', None, {'Accept': hansa_testing.OCI_MANIFEST, **credentials()}
+        )
+        digest = manifest.headers['Docker-Content-Digest']
+        entry.expect(202, 'DELETE', f'/v2/team/ticket/manifests/{digest}', None, credentials())
+        entry.expect(202, 'DELETE', f'/v2/team/ticket/blobs/{hansa_testing.sha256(first)}', None, credentials())
+        node.expect(404, 'GET', path)
 
     def test_token_from_one_member_is_accepted_by_all(self):
         """Behind a load balancer, each of Docker's requests can reach a different member."""
