@@ -1,9 +1,12 @@
 """Fixtures for tests of push mirrors. A `site` is an hansa_testing.Server or a cluster_testing.Node."""
 
 import base64
+import contextlib
 import json
 import os
+import pathlib
 
+import admin_socket
 import hansa_testing
 import mirror_testing
 import policy_testing
@@ -129,16 +132,32 @@ def command(config_file, *words, code=0):
     return done.stdout + done.stderr
 
 
+def mirror_in(document, name):
+    return next(mirror for mirror in json.loads(document)['mirrors'] if name in (None, mirror['name']))
+
+
 def status(config_file, name=None):
-    mirrors = json.loads(command(config_file, 'status', '--json', code=None))['mirrors']
-    return next(mirror for mirror in mirrors if name in (None, mirror['name']))
+    return mirror_in(command(config_file, 'status', '--json', code=None), name)
+
+
+def poll_status(config_file, name):
+    """Like status(), but asks the admin socket if it can. The command finds that of a node on a bucket, and explains
+    an error."""
+    root = json.loads(pathlib.Path(config_file).read_text())['storage']['rootDirectory']
+    with contextlib.suppress(OSError):
+        response = admin_socket.request(root, 'GET', '/v2/_hansa/admin/push-mirrors')
+        if response.status == 200:
+            return mirror_in(response.body, name)
+    return status(config_file, name)
 
 
 def wait_status(config_file, condition, name=None):
     """Returns the first status for which `condition` is true."""
     last = {}
     try:
-        hansa_testing.wait_for(lambda: last.update(status(config_file, name)) or condition(last), SECONDS, 'a status')
+        hansa_testing.wait_for(
+            lambda: last.update(poll_status(config_file, name)) or condition(last), SECONDS, 'a status'
+        )
     except AssertionError as error:
         raise AssertionError(f'{error}; the last one is {last}') from None
     return last

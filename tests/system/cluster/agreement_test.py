@@ -1,7 +1,6 @@
 """Tests members whose configuration files differ from those of the others."""
 
 import copy
-import json
 
 import cluster_testing
 import hansa_testing
@@ -48,7 +47,7 @@ class Members(cluster_testing.TestCase):
         self.until(says_so, f'the member {reason}')
 
     def status(self):
-        return json.loads(self.members.hansa('cluster', 'status', '--json', self.first.config, check=False).stdout)
+        return cluster_testing.status_of(self.first)
 
     def until_drift(self, *keys):
         self.until(lambda: [one['rule'] for one in self.status()['drift']] == sorted(keys), f'the status names {keys}')

@@ -46,8 +46,7 @@ class OneWrongClock(cluster_testing.TestCase):
         self.assertEqual(pushed.status, 201)
 
     def clock_problems(self, node):
-        status = json.loads(self.nodes.hansa('cluster', 'status', '--json', node.config, check=False).stdout)
-        return [line for line in status['degraded'] if 'clock' in line]
+        return [line for line in cluster_testing.status_of(node)['degraded'] if 'clock' in line]
 
     def set_clock(self, seconds):
         self.clock.set(f'{seconds:+}')

@@ -68,6 +68,7 @@ class RollingRestart(cluster_testing.SharedCluster):
             seen.append(
                 (cluster_testing.tool.get(node.url + '/readyz')[0], cluster_testing.tool.get(node.url + '/v2/')[0])
             )
+            time.sleep(0.01)
         self.assertTrue(node.wait_end(pid, 30))
         self.cluster.start(3)
         self.assertGreater(seen.count((503, 200)), 10, f'statuses of (/readyz, /v2/) after SIGTERM: {set(seen)}')

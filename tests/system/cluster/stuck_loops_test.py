@@ -2,7 +2,6 @@
 
 import contextlib
 import ctypes
-import json
 import os
 import pathlib
 
@@ -34,11 +33,8 @@ class StuckLoops(cluster_testing.TestCase):
         cluster = self.cluster()
         observer, _, stuck = cluster.nodes
 
-        def status():
-            return json.loads(cluster.hansa('cluster', 'status', '--json', observer.config, check=False).stdout)
-
         def dead():
-            return [member['id'] for member in status()['members'] if not member['alive']]
+            return [member['id'] for member in cluster_testing.status_of(observer)['members'] if not member['alive']]
 
         for prefix in ('loop-', 'loop-0'):
             with self.subTest(prefix):
