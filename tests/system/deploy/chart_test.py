@@ -491,19 +491,59 @@ class ApiServer(hansa_testing.TestCase):
         self.assertEqual(self.generated_secrets('new'), edited)
         self.assertEqual(json.loads(self.request(f'{ADMISSION}/validatingadmissionpolicies')[1])['items'], [])
 
-    def test_a_rollback_leaves_the_secrets_of_the_first_release_alone(self):
-        earlier, values = self.directory / 'earlier', {'checks': {'job': False}}
-        shutil.copytree(helm_chart.CHART, earlier)
+    def install_first_release(self, namespace, values):
+        """Returns the chart."""
+        earlier = self.directory / f'earlier-{namespace}'
+        shutil.copytree(helm_chart.CHART, earlier, ignore=shutil.ignore_patterns('rollbackpolicy.yaml'))
         shutil.copy(hansa_testing.ROOT / 'tests/data/chart-0.1.0/secrets.yaml', earlier / 'templates')
         # Helm 3 applied on the client's side, and Helm 4 continues so for such a release.
-        self.helm('old', 'install', '--create-namespace', '--server-side=false', 'hansa', earlier, values=values)
+        self.helm(namespace, 'install', '--create-namespace', '--server-side=false', 'hansa', earlier, values=values)
+        return earlier
+
+    def await_policy(self, namespace, in_force):
+        path = f'/api/v1/namespaces/{namespace}/secrets/hansa-logins?dryRun=All&fieldManager=helm'
+        hansa_testing.wait_for(
+            lambda: self.request(path, {'stringData': {'a': 'b'}}, 'PATCH')[0] == (422 if in_force else 200),
+            START_SECONDS,
+            'the policy is in force' if in_force else 'the policy has ended',
+        )
+
+    def test_no_upgrade_of_the_first_release_leaves_its_old_logins_unguarded(self):
+        values = {'checks': {'job': False}}
+        self.install_first_release('old', values)
+        edited = self.edit_secrets('old', 'joiner')
+        # No API server that old is available, so a copy of the chart is told the version.
+        outdated = shutil.copytree(helm_chart.CHART, self.directory / 'outdated')
+        policy = outdated / 'templates/rollbackpolicy.yaml'
+        policy.write_text(policy.read_text().replace('.Capabilities.KubeVersion.Version', '"v1.29.15-eks-1"'))
+        refused = self.install('old', values, check=False, chart=outdated)
+        self.assertIn('-n old delete secret -l owner=helm,name=hansa,status!=deployed', refused.stderr)
+        self.install('old', {'checks': {'job': False, 'admissionPolicy': False}}, chart=outdated)
+
+        self.install('old', values)  # It skips the hooks.
+        self.await_policy('old', in_force=True)
+        for _ in range(2):
+            self.helm('old', 'rollback', 'hansa', '1', check=False)
+            self.assertEqual(self.generated_secrets('old'), edited)
+
+        logins = '/api/v1/namespaces/old/secrets/hansa-logins'
+        self.request(logins, method='DELETE')
+        refused = self.helm('old', 'rollback', 'hansa', '1', check=False)
+        self.assertIn('would bring back old logins', refused.stderr)
+        self.assertEqual(self.request(logins)[0], 404)
+        self.helm('old', 'upgrade', 'hansa', helm_chart.CHART, values=values)
+        self.assertIn('admin-password', self.generated_secrets('old')[1])
+        self.await_policy('old', in_force=True)
+
+    def test_a_rollback_leaves_the_secrets_of_the_first_release_alone(self):
+        values = {'checks': {'job': False}}
+        earlier = self.install_first_release('old', values)
         # `kubectl replace` drops the annotation without which Helm would delete the Secret.
         self.patch_secret('old', 'logins', {'metadata': {'annotations': {'helm.sh/resource-policy': None}}})
         self.assertIn('annotate secret hansa-logins', self.install('old', values, check=False).stderr)
         self.patch_secret('old', 'logins', {'metadata': {'annotations': {'helm.sh/resource-policy': 'keep'}}})
         edited = self.check_rollback_keeps_edits('old')
-        probe = '/api/v1/namespaces/old/secrets/hansa-logins?dryRun=All&fieldManager=helm', {'stringData': {'a': 'b'}}
-        hansa_testing.wait_for(lambda: self.request(*probe, 'PATCH')[0] == 422, START_SECONDS, 'the policy is in force')
+        self.await_policy('old', in_force=True)
         # The first revision has a copy of the Secrets. Helm applies it differently when it repeats a rollback.
         for options in ((), (), ('--no-hooks',), ('--server-side=true', '--force-conflicts'), ('--force-replace',)):
             refused = self.helm('old', 'rollback', 'hansa', '1', *options, check=False)
@@ -516,8 +556,8 @@ class ApiServer(hansa_testing.TestCase):
         self.helm('old', 'rollback', 'hansa')
         self.assertEqual(self.generated_secrets('old'), edited)
         # Nothing but the policy keeps the old copy away.
-        self.request(f'{ADMISSION}/validatingadmissionpolicybindings/hansa.old.rollback', method='DELETE')
-        hansa_testing.wait_for(lambda: self.request(*probe, 'PATCH')[0] == 200, START_SECONDS, 'the policy has ended')
+        self.request(f'{ADMISSION}/validatingadmissionpolicybindings', method='DELETE')
+        self.await_policy('old', in_force=False)
         self.helm('old', 'rollback', 'hansa', '5')  # It repeats the first revision, which Helm has dropped by now.
         self.assertNotEqual(self.generated_secrets('old'), edited)
 
