@@ -2,7 +2,9 @@ cmake_minimum_required(VERSION 4.4)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/base/version.h)
 file(STRINGS src/base/version.h version REGEX "program_version = ")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" version "${version}")
-set(CMAKE_CXX_FLAGS_INIT --sysroot=/)  # conda-forge's GCC would otherwise not see Debian's libraries.
+# conda-forge's GCC would otherwise not see Debian's libraries. ccache would rewrite a plain "/" as a relative path,
+# which differs between clones.
+set(CMAKE_CXX_FLAGS_INIT --sysroot=/.)
 set(CMAKE_BUILD_TYPE Release CACHE STRING "the kind of build")
 project(hansa VERSION ${version} LANGUAGES CXX)
 

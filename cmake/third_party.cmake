@@ -37,8 +37,7 @@ pkg_check_modules(CRYPT REQUIRED IMPORTED_TARGET libcrypt)
 
 add_library(hansa_boost INTERFACE)
 target_link_libraries(hansa_boost INTERFACE Boost::headers Boost::url Threads::Threads)
-target_compile_definitions(hansa_boost INTERFACE BOOST_ASIO_NO_DEPRECATED BOOST_ASIO_DISABLE_VISIBILITY
-                           BOOST_BEAST_USE_STD_STRING_VIEW)
+target_compile_definitions(hansa_boost INTERFACE BOOST_ASIO_NO_DEPRECATED BOOST_ASIO_DISABLE_VISIBILITY)
 add_library(hansa_protozero INTERFACE)
 target_include_directories(hansa_protozero SYSTEM INTERFACE ${PROTOZERO_INCLUDE_DIRECTORY})
 add_library(hansa_openssl INTERFACE)
