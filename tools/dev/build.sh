@@ -2,8 +2,8 @@
 # Builds, packages and runs Hansa.
 
 # What build/quick costs with an empty compiler cache, on a busy machine. README.md gives the same times.
-QUICK_PRODUCT_CPU_MINUTES=30
-QUICK_TESTS_CPU_MINUTES=30
+QUICK_PRODUCT_CPU_MINUTES=25
+QUICK_TESTS_CPU_MINUTES=25
 # The largest compilation unit takes this long, however many cores there are.
 QUICK_MIN_MINUTES=4
 
