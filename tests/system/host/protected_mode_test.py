@@ -109,7 +109,8 @@ class OtherMachines(Case):
         logins = {'http': {'auth': {'htpasswd': {'path': str(users)}}}}
         policy_testing.reload(server, logins, 'failed to reload the authentication settings')
         self.assert_refused(send(server, 'POST', UPLOADS, STRANGER))
-        hansa_testing.htpasswd(users, {'ann': 'word'})
+        hansa_testing.htpasswd(self.directory / 'next', {'ann': 'word'})
+        (self.directory / 'next').replace(users)  # A file that is still empty would make the node ready too.
         hansa_testing.wait_for(lambda: server.request('GET', '/readyz').status == 200, 60, 'the node is ready')
         self.assertEqual(send(server, 'POST', UPLOADS, STRANGER).status, 401)
         self.assertEqual(send(server, 'POST', UPLOADS, STRANGER, cache_testing.basic('ann:word')).status, 202)

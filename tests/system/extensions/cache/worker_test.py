@@ -179,15 +179,17 @@ class Problems(Case):
         credential = cache_testing.create(self.store.config_file, site, '--url', f'http://127.0.0.1:{self.store.port}')
         return self.enterContext(cache_testing.CacheNode(self.directory / name, credential, config, **options))
 
-    def await_problems(self, expected):
-        """Waits until the sites have exactly these problems, and returns the sentences of the status."""
+    def await_problems(self, expected, min_nodes=0):
+        """Waits until the sites have exactly these problems on `min_nodes` or more. Returns the status's sentences."""
         status = {}
 
-        def found():
+        def are_reported():
             status.update(cache_testing.status(self.store.config_file))
-            return {(node['site'], name) for node in status['cache_nodes'] for name in node.get('problems', ())}
+            affected = [node for node in status['cache_nodes'] if node.get('problems')]
+            found = {(node['site'], name) for node in affected for name in node['problems']}
+            return found == expected and len(affected) >= min_nodes
 
-        self.assertTrue(cluster.wait_until(lambda: found() == expected, 2 * SECONDS, 1), status)
+        self.assertTrue(cluster.wait_until(are_reported, 2 * SECONDS, 1), status)
         self.assertEqual(status['health'], 'degraded' if expected else 'healthy')
         return '\n'.join(status['degraded'])
 
@@ -209,7 +211,8 @@ class Problems(Case):
             for site, pair in sites.items()
         }
 
-        text = self.await_problems({(site, 'cache_peer_unreachable') for site in ('mixed', 'untrusted')})
+        # Each node probes and reports at its own times.
+        text = self.await_problems({(site, 'cache_peer_unreachable') for site in ('mixed', 'untrusted')}, min_nodes=3)
         self.assertRegex(text, r'site mixed .*only one of them uses TLS.*\(2 nodes of the site have the problem')
         self.assertRegex(text, r'site untrusted .*certificate.*, so the site')
         self.assertTrue(self.has_metric(nodes['untrusted'][0], 'cache_peer_unreachable'))
