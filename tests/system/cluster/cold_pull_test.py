@@ -146,7 +146,8 @@ class ColdPull(cluster_testing.SharedCluster):
         return before
 
     def watermarks_are_full(self):
-        return all(m['watermark'] and m['watermark']['full'] and m['alive'] for m in self.source_node.members())
+        members = cluster_testing.status_of(self.source_node)['members']
+        return all(m['watermark'] and m['watermark']['full'] and m['alive'] for m in members)
 
     def test_many_pulls_make_one_fetch_with_bounded_memory(self):
         digest = self.push('cold/many', 1, SIZE)

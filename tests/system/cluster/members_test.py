@@ -55,13 +55,16 @@ class ThreeMembers(cluster_testing.SharedCluster):
 
     def test_status_lists_the_members(self):
         for node in self.cluster.nodes:
-            self.cluster.wait(lambda n=node: self.cluster.tool.sees_all(n), 30, 'the node sees all members')
+
+            def sees_all(node=node):
+                members = continuous_pushes.status(self.cluster, node)['members']
+                self.assertEqual(sorted(m['id'] for m in members), sorted(n.id for n in self.cluster.nodes))
+                return all(m['alive'] and m['state'] == 'active' and m['in_layout'] for m in members)
+
+            self.cluster.wait(sees_all, 30, 'the node sees all members')
             text = self.cluster.hansa('cluster', 'status', node.config, check=False).stdout
             for other in self.cluster.nodes:
                 self.assertIn(other.id, text)
-            status = continuous_pushes.status(self.cluster, node)
-            self.assertEqual(sorted(m['id'] for m in status['members']), sorted(n.id for n in self.cluster.nodes))
-            self.assertTrue(all(m['alive'] and m['state'] == 'active' and m['in_layout'] for m in status['members']))
 
     def test_members_report_the_same_cluster_and_a_differing_setting_as_drift(self):
         seen = [continuous_pushes.status(self.cluster, n) for n in self.cluster.nodes]
@@ -116,7 +119,7 @@ class Leaving(cluster_testing.TestCase):
         digest, blobs = cluster_testing.Node(three.url).push_image('leave/app', 'v1')
         cluster.hansa('cluster', 'drain', three.name, one.config)
         cluster.wait(
-            lambda: all(m['id'] != three.id or m['state'] == 'gone' for m in one.members()),
+            lambda: all(m['id'] != three.id or m['state'] == 'gone' for m in cluster_testing.status_of(one)['members']),
             90,
             'the drained member is gone',
         )
@@ -125,7 +128,7 @@ class Leaving(cluster_testing.TestCase):
             30,
             'the drained member fails its readiness check',
         )
-        cluster.hansa('cluster', 'may-stop', three.name, one.config)
+        cluster.wait(lambda: cluster.hansa('cluster', 'may-stop', three.name, one.config), 60, 'the member may stop')
         cluster.kill(3, etcd=bool(three.etcd_pid))
         reader = cluster_testing.Node(two.url, 30.0)
         self.assertEqual(reader.tag('leave/app', 'v1'), (digest, False))

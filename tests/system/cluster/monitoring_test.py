@@ -90,14 +90,13 @@ class Monitoring(cluster_testing.SharedCluster):
         return [line['message'] for line in lines if line['member'] == member.name]
 
     def test_healthy_status_names_the_leader_and_is_not_logged(self):
-        self.cluster.wait(
-            lambda: self.command('status').stdout.startswith(
-                f'healthy: 3 of 3 members are alive; the etcd leader is {self.cluster.etcd_leader().name}\n'
-            ),
-            SECONDS,
-            'the status names the leader',
-            pause=0.25,
-        )
+        def names_the_leader():
+            leader = self.cluster.etcd_leader()
+            return leader and self.command('status').stdout.startswith(
+                f'healthy: 3 of 3 members are alive; the etcd leader is {leader.name}\n'
+            )
+
+        self.cluster.wait(names_the_leader, SECONDS, 'the status names the leader', pause=0.25)
         self.wait_status(HEALTHY, 'healthy')
         self.assertNotIn('cluster status', self.one.log.read_text())
         self.wait_metrics(
@@ -111,8 +110,15 @@ class Monitoring(cluster_testing.SharedCluster):
         )
 
     def test_counters_and_only_counters_end_in_total(self):
-        text = cluster_testing.tool.get(self.one.url + '/metrics')[1].decode()
-        types = dict(re.findall(r'^# TYPE (\S+) (\S+)$', text, re.MULTILINE))
+        types = {}
+
+        def has_every_gauge():  # Some appear only after the first probe or job.
+            text = cluster_testing.tool.get(self.one.url + '/metrics')[1].decode()
+            types.update(re.findall(r'^# TYPE (\S+) (\S+)$', text, re.MULTILINE))
+            verdicts.require_ready(GAUGES <= set(types), f'missing: {GAUGES - set(types)}')
+            return True
+
+        self.cluster.wait(has_every_gauge, SECONDS, 'every gauge is exported', pause=0.2)
         self.assertEqual({name for name in types if types[name] == 'gauge'}, GAUGES)
         reference = (hansa_testing.ROOT / 'docs/reference/metrics.md').read_text()
         for name, kind in types.items():
@@ -166,7 +172,7 @@ class Monitoring(cluster_testing.SharedCluster):
             self.assertRegex(text, rf'{self.three.name} +{self.three.id} +active +no +yes +unknown +unknown')
             self.assertIn('see `hansa space`', text)
             self.assertNotIn('to free the space', text)
-            member = next(m for m in self.one.members() if m['id'] == self.three.id)
+            member = next(m for m in cluster_testing.status_of(self.one)['members'] if m['id'] == self.three.id)
             self.assertFalse(member['watermark']['full'])
             self.cluster.wait(
                 lambda: self.events_of(self.three)[earlier:] == ['a member is not responding'],

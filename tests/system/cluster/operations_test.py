@@ -242,7 +242,7 @@ class Drain(cluster_testing.TestCase):
             return cluster.hansa('cluster', verb, two.id, one.config, check=False)
 
         def member(node):
-            return next(m for m in one.members() if m['id'] == node.id)
+            return next(m for m in cluster_testing.status_of(one)['members'] if m['id'] == node.id)
 
         cluster.kill(3)
         cluster.wait(lambda: not member(three)['alive'], 30, 'the third member is reported as down')
@@ -303,7 +303,8 @@ class AllMachinesLost(cluster_testing.TestCase):
         again.wait(
             lambda: any(m['alive'] for m in again.nodes[0].members()), 30, 'a ready node also registers as alive'
         )
-        self.assertEqual([m['id'] for m in again.nodes[0].members() if m['alive']], [again.nodes[0].id])
+        members = cluster_testing.status_of(again.nodes[0])['members']
+        self.assertEqual([m['id'] for m in members if m['alive']], [again.nodes[0].id])
         client = again.clients(30.0)[0]
         self.assertEqual(json.loads(client.expect(200, 'GET', '/v2/lost/app/tags/list').body)['tags'], ['v1'])
         self.assertEqual(client.tag('lost/gone', 'v1'), (None, False))
@@ -311,7 +312,7 @@ class AllMachinesLost(cluster_testing.TestCase):
             client.expect(503, 'GET', f'/v2/lost/app/{path}')
         # The former members count until they are forgotten, because their disks may come back.
         first = again.nodes[0]
-        for lost in [m['id'] for m in first.members() if m['id'] != first.id]:
+        for lost in [m['id'] for m in members if m['id'] != first.id]:
             again.hansa('cluster', 'forget', '--discard-blobs', lost, first.config)
         again.wait(lambda: client.push_image('lost/app', 'v1', seed=4)[0] == digest, 60, 'a push to the only member')
         self.assertEqual(client.tag('lost/app', 'v1'), (digest, False))

@@ -16,6 +16,10 @@ STOP_DELAY = 2  # seconds
 REPOSITORY = 'drain/app'
 
 
+def member_ids(node):
+    return [member['id'] for member in cluster_testing.status_of(node)['members']]
+
+
 class Upload:
     """An upload that a client sends without Content-Range, as crane does, and that fails on any unexpected status."""
 
@@ -70,7 +74,7 @@ class PlannedChanges(cluster_testing.TestCase):
             60,
             'the replacement is a voter',
         )
-        self.assertIn(lost, [m['id'] for m in one.members()], 'only the operator may forget a member')
+        self.assertIn(lost, member_ids(one), 'only the operator may forget a member')
         self.assertIn('hansa cluster forget', node.log.read_text())
         client = cluster_testing.Node(node.url, 30.0)
         self.assertEqual(client.tag('replace/app', 'v1'), (digest, False))
@@ -108,7 +112,7 @@ class PlannedChanges(cluster_testing.TestCase):
                     lambda: cluster_testing.tool.get(node.url + '/readyz')[0] == 503, 30, 'the node reports not ready'
                 )
                 during = Upload(node)
-                cluster.wait(lambda: node.id not in [m['id'] for m in one.members()], 90, 'the node has left')
+                cluster.wait(lambda: node.id not in member_ids(one), 90, 'the node has left')
                 stayed = time.monotonic() - began
                 after = Upload(node)
                 cluster.wait(lambda: len(cluster.tool.voters()) == 2, 60, 'the voter is removed')

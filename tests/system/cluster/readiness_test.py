@@ -63,7 +63,7 @@ class FirstReadiness(cluster_testing.TestCase):
         cluster.wait_ready(SECONDS)
         self.assertEqual(len(cluster.tool.voters()), 3)
         one, _, three = cluster.nodes
-        self.assertEqual([member['in_layout'] for member in three.members()], [True] * 3)
+        self.assertEqual([member['in_layout'] for member in cluster_testing.status_of(three)['members']], [True] * 3)
         cluster.wait(lambda: cluster.hansa('cluster', 'status', one.config).stdout, SECONDS, 'the cluster is healthy')
 
         cluster_testing.tool.send(three.etcd_pid, signal.SIGKILL)
@@ -77,12 +77,16 @@ class FirstReadiness(cluster_testing.TestCase):
         set_config(three, {'cluster': {'metadata': {'managed': {'binary': '/bin/false'}}}})
         cluster.start(3, wait=False)
         wait_unready(cluster, three, 'has an etcd voter that does not vote')
-        self.assertEqual(cluster_testing.tool.get(three.url + '/v2/')[0], 200)
-        self.assertIn('lose its quorum', cluster.hansa('cluster', 'may-stop', one.config, check=False).stdout)
+        self.assertEqual(cluster_testing.tool.get(three.url + '/v2/', SECONDS)[0], 200)
+        cluster.wait(
+            lambda: 'lose its quorum' in cluster.hansa('cluster', 'may-stop', one.config, check=False).stdout,
+            SECONDS,
+            'the first node knows that its voter is needed',
+        )
         cluster.kill(3)
         three.write_config()
         cluster.start(3)
-        self.assertNotEqual(cluster.etcd_status(three).get('leader', '0'), '0')
+        self.assertNotEqual(three.etcd_call('/v3/maintenance/status', {}, SECONDS).get('leader', '0'), '0')
 
     @pytest.mark.nightly
     def test_former_member_is_ready_without_a_quorum_once_its_etcd_runs(self):

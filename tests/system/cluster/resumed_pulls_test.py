@@ -64,7 +64,7 @@ class RollingRestart(cluster_testing.TestCase):
         cluster.network.shape(net_cluster.CLIENT, 'client', RESTART_RATE)
         pulls, seconds = [], rollout_testing.WAIT_SECONDS
         for node in cluster.nodes:
-            cluster.wait(lambda: all(member['may_stop'] for member in node.members()), seconds, 'all may stop')
+            cluster.wait(lambda: {member['may_stop'] for member in node.members()} == {True}, seconds, 'all may stop')
             pulls.append(pool.submit(hansa_testing.run, *clients.ctr(), *fetch, check=False))
             cluster.wait(lambda: is_sending_layer(node) or pulls[-1].done(), seconds, f'{node.name} sends a layer')
             restart(cluster, node)

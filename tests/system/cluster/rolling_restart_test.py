@@ -7,8 +7,10 @@ HANSA_RESTARTS: minimum number of node restarts per test (default 3; 12 with HAN
 
 import contextlib
 import http.client
+import json
 import os
 import random
+import signal
 import threading
 import time
 
@@ -60,18 +62,28 @@ class Restarts(threading.Thread):
 class RollingRestart(cluster_testing.SharedCluster):
     options = {'extra': hansa_testing.opened(STOP_DELAY)}
 
+    def restart_with_delay(self, node, delay):
+        if pid := node.pid:
+            cluster_testing.tool.send(pid, signal.SIGINT)  # It skips the delay, or ends it.
+            self.assertTrue(node.wait_end(pid, 60))
+        config = json.loads(node.config.read_text())
+        config['cluster']['stopDelay'] = delay
+        node.config.write_text(json.dumps(config))
+        self.cluster.start(node.number)
+
     def test_readyz_fails_while_requests_are_still_answered(self):
-        node, seen = self.cluster.nodes[2], []
-        pid = node.pid
-        cluster_testing.tool.send(pid, 15)
-        while cluster_testing.tool.command_line(pid) and (not seen or seen[-1][0]):
-            seen.append(
-                (cluster_testing.tool.get(node.url + '/readyz')[0], cluster_testing.tool.get(node.url + '/v2/')[0])
-            )
-            time.sleep(0.01)
-        self.assertTrue(node.wait_end(pid, 30))
-        self.cluster.start(3)
-        self.assertGreater(seen.count((503, 200)), 10, f'statuses of (/readyz, /v2/) after SIGTERM: {set(seen)}')
+        node = self.cluster.nodes[2]
+
+        def status(path):
+            return cluster_testing.tool.get(node.url + path, 60)[0]
+
+        self.addCleanup(self.restart_with_delay, node, STOP_DELAY['cluster']['stopDelay'])
+        self.restart_with_delay(node, '4m')  # longer than any stall of the test
+        # A node that sees no other member stops at once.
+        self.cluster.wait(lambda: self.cluster.tool.sees_all(node), 60, 'the node sees the others')
+        cluster_testing.tool.send(node.pid, signal.SIGTERM)
+        self.cluster.wait(lambda: status('/readyz') == 503, 60, 'the node is not ready')
+        self.assertEqual([(status('/readyz'), status('/v2/')) for _ in range(11)], [(503, 200)] * 11)
 
     def begin_upload(self, balancer, data):
         """Sends the first half of a monolithic upload, and returns the connection once node 3 is receiving it."""

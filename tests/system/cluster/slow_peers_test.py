@@ -78,7 +78,7 @@ class OnDisks(cluster_testing.TestCase):
         good, slow = good_and_slow(cluster)
         with slow.machine.slow_disk(0.5):
             wait_slow(cluster, slow, 'disk_sync')
-            self.assertEqual(status_of(cluster, good)['health'], 'degraded')
+            cluster.wait(lambda: status_of(cluster, good)['health'] == 'degraded', SECONDS, 'a degraded cluster', 0.5)
             self.assertRegex(
                 cluster.hansa('cluster', 'status', good.config, check=False).stdout,
                 rf'member {slow.name}.* is slow: a sync of its disk takes \d+ ms',
@@ -97,9 +97,13 @@ class OnDisks(cluster_testing.TestCase):
                 return cluster.hansa('cluster', 'may-stop', node.id, good.config, check=False)
 
             cluster.wait(lambda: may_stop(slow).returncode == 0, SECONDS, 'the slow member may stop', 0.5)
+
+            def may_stop_with_a_warning():
+                answer = may_stop(good).stdout
+                return answer.startswith('yes, but') and f'every push has to wait for member {slow.name}' in answer
+
             # A distant member is slow for ever, so a refusal would block every rolling upgrade.
-            cluster.wait(lambda: may_stop(good).stdout.startswith('yes, but'), SECONDS, 'a good member may stop', 0.5)
-            self.assertIn(f'every push has to wait for member {slow.name}', may_stop(good).stdout)
+            cluster.wait(may_stop_with_a_warning, SECONDS, 'a good member may stop', 0.5)
 
     @pytest.mark.nightly
     def test_member_with_little_cpu_gets_no_replicas_or_pulls_until_it_recovers(self):
