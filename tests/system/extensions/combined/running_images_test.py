@@ -83,6 +83,18 @@ def await_collection(client, repository):
     await_removal(client, repository, control)
 
 
+def await_committed_pulls(*clients):
+    """Waits for two rounds of commit-pulls on each node, because the first may have begun before the last pull."""
+    rounds = {client: set() for client in clients}
+
+    def have_ended():
+        for client, seen in rounds.items():
+            seen.add(client.metrics().get('hansa_job_last_success_timestamp_seconds{name="commit-pulls"}'))
+        return all(len(seen) > 2 for seen in rounds.values())
+
+    hansa_testing.wait_for(have_ended, SECONDS, 'the nodes have committed their pulls')
+
+
 class Case(hansa_testing.TestCase):
     kind = 'single'
 
@@ -106,7 +118,7 @@ class AnyDeployment:
         pull(third, 'app', index, headers=CONTAINERD)
         unused = push(first, 'app', 'unused')
         first.tag('app', 'unused')
-        await_collection(first, 'app')  # Meanwhile the members record their pulls.
+        await_committed_pulls(second, third)
         for tag in ('latest', 'multi', 'unused'):
             push(first, 'app', tag, size=1)
         await_removal(first, 'app', unused)
@@ -181,14 +193,17 @@ class OneNode(AnyDeployment, Case):
     def test_the_pull_survives_a_crash_and_a_restart(self):
         client, *_ = self.start()
         server, images = self.registry.server, []
-        for number, how in enumerate((signal.SIGKILL, signal.SIGTERM)):
-            images.append(push(client, 'app', f'v{number}'))
+
+        def journals_a_pull():
+            """A commit may empty the journal before it is read, so each attempt pulls a new image."""
+            images.append(push(client, 'app', f'v{len(images)}'))
             pull(client, 'app', images[-1])
-            hansa_testing.wait_for(
-                lambda: any(images[-1]['digest'] in file.read_text() for file in server.root.rglob('_pulled.*')),
-                SECONDS,
-                'the journal has the pull',
+            return cluster_testing.tool.wait_until(
+                lambda: any(images[-1]['digest'] in file.read_text() for file in server.root.rglob('_pulled.*')), 5
             )
+
+        for how in (signal.SIGKILL, signal.SIGTERM):
+            hansa_testing.wait_for(journals_a_pull, SECONDS, 'the journal has the pull')
             client.close()
             server.stop(how)
             server.start()
@@ -230,7 +245,15 @@ class OneNode(AnyDeployment, Case):
             self.assertNotIn('of a quota', self.hansa('cluster', 'status'))
             pull(client, 'team/app', push(client, 'team/app', 'latest', size=3 * LAYER))
         push(client, 'tools', 'v1', size=9 * LAYER)
-        status = self.hansa('cluster', 'status')
+        status = ''
+
+        def warns():
+            """A busy node omits the warnings about quotas."""
+            nonlocal status
+            status = self.hansa('cluster', 'status')
+            return 'of a quota' in status
+
+        hansa_testing.wait_for(warns, SECONDS, 'the status warns')
         self.assertIn('warning: 1 namespace uses at least 80% of a quota; see `hansa space`', status)
         self.assertIn('warning: 1 repository uses at least 80% of a quota; see `hansa space`', status)
         self.assertEqual(json.loads(self.hansa('cluster', 'status', '--json'))['health'], 'healthy')

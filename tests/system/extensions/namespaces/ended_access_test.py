@@ -61,6 +61,8 @@ class OneNode(Case, hansa_testing.TestCase):
         following.write_text(file.read_text().replace('bob:', 'bob:!') + changed)
         following.replace(file)
         hansa_testing.wait_for(lambda: status(namespace_testing.password_of('bob')) == 401, 60, 'the lock is in force')
+        # The removal would replace a new password that is still pending.
+        hansa_testing.wait_for(lambda: 'gave an imported user the new' in self.node.log(), 60, 'the password is stored')
         hansa_testing.htpasswd(following, {'dan': 'dan-secret'})
         following.replace(file)
         hansa_testing.wait_for(lambda: status(namespace_testing.password_of('dan')) == 200, 60, 'the lines are removed')

@@ -1,6 +1,7 @@
 """Keyless signatures, which the real cosign verifies against a private Sigstore, and signatures under a cosign CA."""
 
 import contextlib
+import itertools
 import json
 
 import pytest
@@ -45,6 +46,11 @@ FAULTS = {
 }
 
 
+def id_of(root):
+    """Returns the hash in whose order the registry tries its roots."""
+    return hansa_testing.sha256(json.dumps(json.loads(root), sort_keys=True, separators=(',', ':')).encode())
+
+
 class Keyless(hansa_testing.TestCase):
     def start(self, kind='single', program=signers.COSIGN):
         if not signers.COSIGN.exists():
@@ -79,6 +85,17 @@ class Keyless(hansa_testing.TestCase):
 
     def pull(self, tag, node=None):
         return (node or self.node).request('GET', f'/v2/app/manifests/{tag}')
+
+    def verdict(self, tag):
+        """Returns the first status other than 503, which a pull gets if cosign is too slow."""
+        statuses = []
+
+        def is_final():
+            statuses.append(self.pull(tag).status)
+            return statuses[-1] != 503
+
+        self.registry.wait(is_final, f'a verdict on {tag}')
+        return statuses[-1]
 
     def test_a_signature_needs_a_trusted_root_and_a_trusted_identity(self):
         self.start()
@@ -145,7 +162,7 @@ class Keyless(hansa_testing.TestCase):
             self.script(text)
             self.assertEqual(self.pull('v1').status, 503, fault)
         self.script('cosign "$@"')
-        self.assertEqual(self.pull('v1').status, 200)
+        self.assertEqual(self.verdict('v1'), 200)
 
     def test_a_malformed_bundle_is_a_bad_signature(self):
         self.start()
@@ -153,18 +170,18 @@ class Keyless(hansa_testing.TestCase):
         self.trust('--identity', 'ci@example.org', '--issuer', sigstore.ISSUER)
         self.sign('type', 'ci@example.org', change=lambda bundle: bundle.update(mediaType='text/plain'))
         self.sign('field', 'ci@example.org', change=lambda bundle: bundle['verificationMaterial'].update(more=1))
-        self.assertEqual([self.pull(tag).status for tag in ('type', 'field')], [403, 403])
+        self.assertEqual([self.verdict(tag) for tag in ('type', 'field')], [403, 403])
 
     def test_a_root_that_cosign_cannot_read_hides_no_other(self):
         self.start()
-        for version in range(2, 10):  # Roots are tried in the order of their hashes.
-            root = self.sigstore.trusted_root().replace(b'version=0.1', b'version=%d.0' % version)
-            self.trust('--sigstore-root', content=root)
+        good = self.sigstore.trusted_root()
+        unreadable = (good.replace(b'version=0.1', b'version=%d.0' % version) for version in itertools.count(2))
+        self.trust('--sigstore-root', content=next(root for root in unreadable if id_of(root) < id_of(good)))
         self.trust('--identity', 'ci@example.org', '--issuer', sigstore.ISSUER)
         self.sign('v1', 'ci@example.org')
         self.assertEqual(self.pull('v1').status, 503)
-        self.trust('--sigstore-root', content=self.sigstore.trusted_root())
-        self.assertEqual(self.pull('v1').status, 200)
+        self.trust('--sigstore-root', content=good)
+        self.assertEqual(self.verdict('v1'), 200)
 
     def test_versions_3_and_4_get_options_that_they_know(self):
         self.start(program=self.script(''))
@@ -180,7 +197,7 @@ class Keyless(hansa_testing.TestCase):
                 ('stranger', sigstore.Instance(timestamps=True), 403),
             ):
                 self.sign(f'{name}-{version}', 'ci@example.org', instance)
-                self.assertEqual(self.pull(f'{name}-{version}').status, status, (name, version))
+                self.assertEqual(self.verdict(f'{name}-{version}'), status, (name, version))
 
     @pytest.mark.slow
     def test_a_cluster_runs_cosign_once_for_a_signature(self):
