@@ -1,6 +1,7 @@
 """conda_install.py DIRECTORY PACKAGE...: installs packages of conda-forge. It runs on the distribution's Python."""
 
 import asyncio
+import os
 import sys
 
 import rattler
@@ -12,3 +13,4 @@ async def install(directory, *packages):
 
 
 asyncio.run(install(*sys.argv[1:]))
+os._exit(0)  # A thread of rattler may abort the process during Python's shutdown (pyo3-async-runtimes, issue 40).
