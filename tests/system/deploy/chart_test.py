@@ -6,6 +6,7 @@ import shutil
 import ssl
 import subprocess
 import urllib.error
+import urllib.parse
 import urllib.request
 
 import pytest
@@ -501,14 +502,41 @@ class ApiServer(hansa_testing.TestCase):
         return earlier
 
     def await_policy(self, namespace, in_force):
-        path = f'/api/v1/namespaces/{namespace}/secrets/hansa-logins?dryRun=All&fieldManager=helm'
+        """Admission comes before the check whether the Secret exists."""
+        path = f'/api/v1/namespaces/{namespace}/secrets?dryRun=All&fieldManager=helm'
         hansa_testing.wait_for(
-            lambda: self.request(path, {'stringData': {'a': 'b'}}, 'PATCH')[0] == (422 if in_force else 200),
+            lambda: (
+                self.request(path, {'metadata': {'name': 'hansa-logins'}})[0] in ({422} if in_force else {201, 409})
+            ),
             START_SECONDS,
             'the policy is in force' if in_force else 'the policy has ended',
         )
 
-    def test_no_upgrade_of_the_first_release_leaves_its_old_logins_unguarded(self):
+    def test_the_first_release_is_guarded_even_if_its_generated_secrets_are_gone(self):
+        values = {'checks': {'job': False}}
+        own = {'clusterSecret': {'existingSecret': 'own-cluster'}, 'logins': {'existingSecret': 'own-logins'}}
+        self.install_first_release('old', values)
+        secrets = '/api/v1/namespaces/old/secrets'
+        for name in ('cluster', 'logins'):
+            self.assertEqual(self.request(f'{secrets}/hansa-{name}', method='DELETE')[0], 200)
+        self.install('old', values | own)
+        self.assertEqual(len(json.loads(self.request(f'{ADMISSION}/validatingadmissionpolicies')[1])['items']), 1)
+        self.await_policy('old', in_force=True)
+        refused = self.helm('old', 'rollback', 'hansa', '1', check=False)
+        self.assertIn('would bring back old logins', refused.stderr)
+        self.assertEqual(self.request(f'{secrets}/hansa-logins')[0], 404)
+
+    def test_the_first_release_is_guarded_when_an_installation_continues_its_history(self):
+        values = {'checks': {'job': False}}
+        self.install_first_release('old', values)
+        edited = self.edit_secrets('old', 'joiner')
+        self.helm('old', 'uninstall', '--keep-history', 'hansa')
+        self.helm('old', 'install', '--replace', 'hansa', helm_chart.CHART, values=values)
+        self.await_policy('old', in_force=True)
+        self.helm('old', 'rollback', 'hansa', '1', check=False)
+        self.assertEqual(self.generated_secrets('old'), edited)
+
+    def test_the_remedy_of_old_clusters_leaves_no_revision_with_a_copy(self):
         values = {'checks': {'job': False}}
         self.install_first_release('old', values)
         edited = self.edit_secrets('old', 'joiner')
@@ -517,9 +545,19 @@ class ApiServer(hansa_testing.TestCase):
         policy = outdated / 'templates/rollbackpolicy.yaml'
         policy.write_text(policy.read_text().replace('.Capabilities.KubeVersion.Version', '"v1.29.15-eks-1"'))
         refused = self.install('old', values, check=False, chart=outdated)
-        self.assertIn('-n old delete secret -l owner=helm,name=hansa,status!=deployed', refused.stderr)
+        selector = refused.stderr.split('kubectl -n old delete secret -l ')[1].split()[0]
         self.install('old', {'checks': {'job': False, 'admissionPolicy': False}}, chart=outdated)
+        self.request(f'/api/v1/namespaces/old/secrets?labelSelector={urllib.parse.quote(selector)}', method='DELETE')
+        history = json.loads(self.helm('old', 'history', 'hansa', '--output=json').stdout)
+        self.assertEqual([revision['revision'] for revision in history], [2])
+        self.assertNotIn('kind: Secret', self.helm('old', 'get', 'manifest', 'hansa').stdout)
+        self.assertEqual(self.generated_secrets('old'), edited)
 
+    def test_no_upgrade_of_the_first_release_leaves_its_old_logins_unguarded(self):
+        values = {'checks': {'job': False}}
+        self.install_first_release('old', values)
+        edited = self.edit_secrets('old', 'joiner')
+        self.install('old', {'checks': {'job': False, 'admissionPolicy': False}})
         self.install('old', values)  # It skips the hooks.
         self.await_policy('old', in_force=True)
         for _ in range(2):
