@@ -345,8 +345,15 @@ class TestCluster:
         return None
 
     def wait_leader(self, seconds=30):
-        self.wait(lambda: self.etcd_leader() is not None, seconds, 'etcd has a leader')
-        return self.etcd_leader()
+        leader = None
+
+        def has_leader():
+            nonlocal leader
+            leader = self.etcd_leader()
+            return leader is not None
+
+        self.wait(has_leader, seconds, 'etcd has a leader')
+        return leader
 
     def etcd_any(self, path, request):
         """Sends a request to each etcd member in turn and returns the first response."""

@@ -76,7 +76,8 @@ class Members(cluster_testing.TestCase):
         namespace_testing.push(url, 'other/app')
         node = self.join(LOGINS)
         self.until_drift('extensions.trust.cosign')
-        self.assertEqual(self.status()['health'], 'degraded')
+        # The cluster is down until the new member can store replicas.
+        self.until(lambda: self.status()['health'] == 'degraded', 'the cluster is degraded')
         self.until(node.is_ready, 'the member is ready while no rule needs signatures')
 
         path = f'{namespace_testing.NAMESPACES}/prod'
