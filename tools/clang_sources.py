@@ -17,7 +17,6 @@ OPTIONS = [
     f'-I{ROOT}',
     f'-isystem{ROOT}/build/quick/generated',
     '-DBOOST_ASIO_NO_DEPRECATED',
-    '-DBOOST_BEAST_USE_STD_STRING_VIEW',
     '-DHANSA_MUTANTS',
     '-DHANSA_SOURCE_DIRECTORY=""',
 ]
