@@ -8,7 +8,7 @@ function(hansa_fuzz_object source out)
   if(NOT TARGET ${target})
     add_library(${target} OBJECT ${source})
     target_link_libraries(${target} PUBLIC hansa_base hansa_boost OpenSSL::Crypto simdjson::simdjson PkgConfig::YAML
-                          nlohmann_json::nlohmann_json PkgConfig::RE2 PkgConfig::CRYPT PkgConfig::CBOR)
+                          nlohmann_json::nlohmann_json ${RE2_LIBRARY} PkgConfig::CRYPT PkgConfig::CBOR)
     # The linker drops code that a fuzz target never calls, so the dependencies of that code need not be listed.
     target_compile_options(${target} PRIVATE -ffunction-sections -fdata-sections)
     target_precompile_headers(${target} REUSE_FROM hansa_hot_headers)
