@@ -5,7 +5,7 @@ FROM $BASE
 COPY dev /setup/dev
 COPY tools/dev /setup/tools/dev
 RUN /setup/dev setup && git config --system --add safe.directory '*'
-# The registry's image contains etcd, which is built with Go.
+# The registry's image contains etcd, trivy and cosign, which are built with Go.
 RUN bash -c '. /setup/dev help >/dev/null && conda_install /opt/go "$GO_PACKAGE" \
   && /opt/go/bin/go env -w "GOTOOLCHAIN=$GO_TOOLCHAIN"' && rm -r /setup
 WORKDIR /hansa

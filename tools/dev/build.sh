@@ -135,10 +135,7 @@ package() {
     preset=arm64
     need_arm64
   elif [[ " $* " == *" image "* || ! " $* " =~ \ (deb|tarball)\  ]]; then
-    need_go "the programs in the image"
-    etcd_clients
-    conda_program trivy trivy "$TRIVY_PACKAGE"
-    conda_program cosign cosign "$COSIGN_PACKAGE"
+    image_programs
   fi
   if [[ " $* " != *" --binary"[\ =]* ]]; then build $preset hansa; fi
   HANSA_CLIENTS=$CLIENTS python3 packaging/build.py "$@"

@@ -114,6 +114,25 @@ conda_program() { # directory name, program, package
   say "could not install $package from conda-forge: the tests with $1 will be skipped and counted"
 }
 
+has_checker() { [ -x "$CLIENTS/$1/bin/$1" ] && [ "$(cat "$CLIENTS/$1.version" 2>/dev/null)" = "$2" ]; }
+
+# Builds trivy or cosign as a static program, in the place of conda-forge's package.
+build_checker() { # name, package@version, the assignment that tells the program its version
+  if has_checker "$1" "$2"; then return; fi
+  say "building $2"
+  CGO_ENABLED=0 GOBIN=$CLIENTS/$1.new/bin go_compile install -ldflags "-s -w -X $3" "$2" || die "go install $2 failed"
+  rm -rf "${CLIENTS:?}/$1" "$CLIENTS/$1.version"
+  mv "$CLIENTS/$1.new" "$CLIENTS/$1"
+  echo "$2" >"$CLIENTS/$1.version"
+}
+
+image_programs() {
+  need_go "the programs in the image"
+  etcd_clients
+  build_checker trivy "$TRIVY_MODULE" "github.com/aquasecurity/trivy/pkg/version/app.ver=${TRIVY_MODULE#*@v}"
+  build_checker cosign "$COSIGN_MODULE" "sigs.k8s.io/release-utils/version.gitVersion=${COSIGN_MODULE#*@}"
+}
+
 install_seaweedfs() { conda_program seaweedfs weed "$SEAWEEDFS_PACKAGE"; }
 
 # Installs the npm packages that tests/tools/NAME/package-lock.json pins.
@@ -162,10 +181,10 @@ install_test_tools() {
   install_basic_test_tools
   need "the integration tests" "${TEST_PACKAGES[@]}"
   conda_program ollama ollama "$OLLAMA_PACKAGE"
-  conda_program cosign cosign "$COSIGN_PACKAGE"
+  has_checker cosign "$COSIGN_MODULE" || conda_program cosign cosign "$COSIGN_PACKAGE"
   conda_program kubernetes kube-apiserver "$KUBERNETES_PACKAGE"
   conda_program compose docker-compose "$COMPOSE_PACKAGE"
-  conda_program trivy trivy "$TRIVY_PACKAGE"
+  has_checker trivy "$TRIVY_MODULE" || conda_program trivy trivy "$TRIVY_PACKAGE"
   conda_program actionlint actionlint "$ACTIONLINT_PACKAGE"
   install_seaweedfs
   install_npm_packages graphql-js "the reference implementation of GraphQL"

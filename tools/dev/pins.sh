@@ -30,7 +30,6 @@ SKOPEO_PACKAGE='skopeo=1.22.0'  # From conda-forge, for a benchmark. Debian 12's
 BUILDKIT_MODULE=github.com/moby/buildkit
 BUILDKIT_VERSION=v0.35.2
 OLLAMA_PACKAGE='ollama ==0.24.0 cpu*'  # From conda-forge. The builds for GPUs are far larger.
-COSIGN_PACKAGE='cosign=3.0.4'        # From conda-forge.
 APPTAINER_PACKAGE='apptainer=1.4.5'  # From conda-forge.
 # From PyPI. Their dependencies conflict, so each gets its own environment.
 PYTHON_CLIENTS=(oras==0.2.43 oci-modelcar==1.3.0 modelpack-client==0.1.0 olot==1.2.1 conda-oci-mirror==0.3.0 crpy==0.4.0
@@ -39,7 +38,6 @@ PYTHON_CLIENTS=(oras==0.2.43 oci-modelcar==1.3.0 modelpack-client==0.1.0 olot==1
 NODE_CLIENTS=(@sigstore/oci@0.7.2 @azure/container-registry@1.1.2)  # From npm.
 RENOVATE_PACKAGE='renovate@44.121.2'  # From npm.
 RENOVATE_NODE_PACKAGE='nodejs=24'     # From conda-forge. Renovate requires this release.
-TRIVY_PACKAGE='trivy=0.70.0'        # From conda-forge.
 KUBERNETES_PACKAGE='kubernetes-server=1.34.3'  # From conda-forge.
 KUBECTL_PACKAGE='kubernetes-client=1.34.3'     # From conda-forge.
 COREDNS_PACKAGE='coredns=1.8.4'                # From conda-forge.
@@ -51,6 +49,9 @@ TRAEFIK_PACKAGE='traefik=3.7.1'       # From conda-forge.
 ACTIONLINT_PACKAGE='actionlint=1.7.12'  # From conda-forge.
 FAKE_GCS_MODULE=github.com/fsouza/fake-gcs-server@v1.56.1
 VERSITYGW_MODULE=github.com/versity/versitygw/cmd/versitygw@v1.12.0  # A second S3 server, for the tests on Kubernetes.
+# The image's trivy and cosign. The integration tier takes conda-forge's older builds, unless these are built already.
+TRIVY_MODULE=github.com/aquasecurity/trivy/cmd/trivy@v0.76.1 TRIVY_PACKAGE='trivy=0.70.0'
+COSIGN_MODULE=github.com/sigstore/cosign/v3/cmd/cosign@v3.1.7 COSIGN_PACKAGE='cosign=3.0.4'
 # Debian's etcd is 3.4, so the tests also run on a current version. Each entry is program=package.
 # The image stays on 3.6, because a cluster of the first release (3.6.9) needs a later 3.6 before it may run 3.7.
 ETCD_VERSION=v3.6.18

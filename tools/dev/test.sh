@@ -174,7 +174,7 @@ run_nightly_stage() { # stage, pattern
       ;;
     full)
       need "the real image" "${IMAGE_PACKAGES[@]}"
-      if go_is_new_enough; then zot && distribution && etcd_releases; fi
+      if go_is_new_enough; then zot && distribution && etcd_releases && image_programs; fi
       need "the power cuts" xfsprogs e2fsprogs
       install_rare_clients
       install_proxies
