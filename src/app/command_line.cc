@@ -14,6 +14,7 @@
 
 #include "app/application.h"
 #include "app/core_commands.h"
+#include "app/core_operations.h"
 #include "app/help.h"
 #include "app/verify_services.h"
 #include "base/io/asio/event_loops.h"
@@ -205,8 +206,18 @@ Result<void> verify(Call& call) {
                     fmt::format("{} of {} checks of the services failed", services.failures, services.checks.size()));
 }
 
-Result<void> print_schema(Call&) {
-  std::fputs(config::print_json_schema().c_str(), stdout);
+Json openapi_document() {
+  api::OpenApi document;
+  add_core_operations(document);
+  for (const server::ExtensionType* type : server::extension_types()) {
+    if (type->add_operations != nullptr) type->add_operations(document);
+  }
+  return document.document();
+}
+
+Result<void> print_schema(Call& call) {
+  const std::string text = call.has("--openapi") ? format_json_file(openapi_document()) : config::print_json_schema();
+  std::fputs(text.c_str(), stdout);
   return {};
 }
 
@@ -237,7 +248,9 @@ void add_all_commands(Commands& commands) {
             flag("--connect", "Also test the configured buckets, table, upstreams and push targets"), json})
       .details(verify_help)
       .standalone(verify);
-  commands.add(Topic::server, "schema", "Print the JSON schema of the configuration")
+  commands
+      .add(Topic::server, "schema", "Print the JSON schema of the configuration",
+           {flag("--openapi", "Print the OpenAPI description of the admin API instead")})
       .details(schema_help)
       .standalone(print_schema);
   add_healthcheck_command(commands);

@@ -1,21 +1,19 @@
 // An answer of the admin API is one struct in the namespace hansa::answers, in a header whose name ends in "answers.h".
-// The route writes it with json_of(), and the command reads it with read_answer(). Only its list of fields
-// (base/json_fields.h) spells the JSON names:
+// Only its list of fields (base/json_fields.h) spells the JSON names. The OpenAPI file has a schema of the same name.
 //
-//   // Operations: getThing, renameThing.
 //   struct Thing {
+//     static constexpr const char* about = "A thing.";  // Optional.
 //     std::string name = {};
 //     std::optional<std::uint64_t> age_seconds = {};
 //     std::optional<std::string> owner = {};
 //   };
 //   void for_fields(Is<Thing> auto& self, auto field) {
-//     field("name", self.name);               // `required` in the schema.
-//     field("ageSeconds", self.age_seconds);  // `required` and `nullable`.
-//     field.sparse("owner", self.owner);      // Not `required`.
+//     field("name", self.name);                                           // `required` in the schema.
+//     field("ageSeconds", self.age_seconds);                              // `required` and `nullable`.
+//     field.sparse("owner", self.owner, {"Only administrators see it."});  // Not `required`.
 //   }
 //
-// docs/reference/openapi.yaml says what the fields mean. `./dev check` compares each struct, and those within it, with
-// the schema of the same name and with the responses of the operations in its comment. All functions are pure.
+// All functions are pure.
 #pragma once
 
 #include <type_traits>

@@ -5,6 +5,7 @@
 //     field("size", link.size);
 //     field.required("d", link.digest);  // Must be present, whatever the Strictness.
 //     field.sparse("gone", link.gone);   // Is not written if it is empty, 0 or false, and may always be absent.
+//     field("kind", link.kind, {.about = "Its use.", .choices = "a b"});  // Rules for the admin API.
 //   }
 //
 // A field may be a bool, a number, an enum (any number of its underlying type), a string, a Json value, a type with
@@ -20,6 +21,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/field_rules.h"
 #include "base/json.h"
 #include "base/result.h"
 
@@ -43,22 +45,43 @@ enum class FieldPresence : std::uint8_t {
   omitted
 };  // `omitted` is sparse and at its default.
 
-// The `field` argument of a list. Calls `visit(name, member, presence)`.
+constexpr bool is_sparse(FieldPresence presence) {
+  return presence == FieldPresence::sparse || presence == FieldPresence::omitted;
+}
+
+template <class T>
+concept OptionalField = requires(T value) { value.has_value(); };
+template <class T>
+concept ParsedField = !std::same_as<T, Json> && requires(T value) { T::parse(value.text()); };
+
+// The `field` argument of a list. Calls `visit(name, member, presence)`, with the rules too if it takes them.
 template <bool Reads, class Visit>
 struct FieldVisitor {
   static constexpr bool reads = Reads;
   Visit visit;
 
-  void operator()(const char* name, auto& member) { visit(name, member, FieldPresence::ordinary); }
-  void required(const char* name, auto& member) { visit(name, member, FieldPresence::required); }
-  void sparse(const char* name, auto& member, const auto& usual) {
-    visit(name, member, member == usual ? FieldPresence::omitted : FieldPresence::sparse);
+  void operator()(const char* name, auto& member, const FieldRules& rules = no_field_rules) {
+    pass(name, member, FieldPresence::ordinary, rules);
   }
-  void sparse(const char* name, auto& member) {
+  void required(const char* name, auto& member) { pass(name, member, FieldPresence::required, no_field_rules); }
+  void sparse(const char* name, auto& member, const auto& usual, const FieldRules& rules = no_field_rules)
+    requires(!Is<std::remove_reference_t<decltype(usual)>, FieldRules>)
+  {
+    pass(name, member, member == usual ? FieldPresence::omitted : FieldPresence::sparse, rules);
+  }
+  void sparse(const char* name, auto& member, const FieldRules& rules = no_field_rules) {
     if constexpr (requires { member.empty(); }) {
-      visit(name, member, member.empty() ? FieldPresence::omitted : FieldPresence::sparse);
+      pass(name, member, member.empty() ? FieldPresence::omitted : FieldPresence::sparse, rules);
     } else {
-      visit(name, member, member ? FieldPresence::sparse : FieldPresence::omitted);
+      pass(name, member, member ? FieldPresence::sparse : FieldPresence::omitted, rules);
+    }
+  }
+
+  [[gnu::always_inline]] void pass(const char* name, auto& member, FieldPresence presence, const FieldRules& rules) {
+    if constexpr (requires { visit(name, member, presence, rules); }) {
+      visit(name, member, presence, rules);
+    } else {
+      visit(name, member, presence);
     }
   }
 };

@@ -9,10 +9,6 @@
 
 namespace hansa {
 
-Error field_error(ErrorCode code, const std::string& field, const std::string& problem) {
-  return make_error(code, Subject::request, field + ": " + problem).with_details({{"field", field}});
-}
-
 RequestFields::RequestFields(const Json& object, std::string path) : object_(&object), path_(std::move(path)) {}
 
 RequestFields RequestFields::of_query(const Json& object) {

@@ -17,14 +17,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/json_fields.h"
+#include "base/request.h"
 
 namespace hansa {
-
-inline constexpr std::size_t max_field_bytes = 1024;  // The default limit of RequestFields::text() and word().
-
-// Returns the error "FIELD: PROBLEM". Its detail "field" lets a form mark the input.
-Error field_error(ErrorCode code, const std::string& field, const std::string& problem);
 
 class RequestFields {
  public:

@@ -27,7 +27,6 @@ check() {
   jobs+=($!)
   python3 tools/check_modules.py || failed=1
   python3 tools/check_awaits.py || failed=1
-  "$TEST_PYTHON" tools/check_answers.py || failed=1
   run_ruff format --quiet --diff || failed=1
   run_ruff check --quiet || failed=1
   ui_script check || failed=1

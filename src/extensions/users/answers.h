@@ -9,6 +9,7 @@
 namespace hansa::answers {
 
 struct User {
+  static constexpr const char* about = "A local user.";
   std::string name = {};
   std::string id = {};
   std::vector<std::string> groups = {};
@@ -22,29 +23,28 @@ struct User {
 };
 void for_fields(Is<User> auto& self, auto field) {
   field("name", self.name);
-  field("id", self.id);
+  field("id", self.id, {"A later user of the same name has another."});
   field("groups", self.groups);
   field("admin", self.admin);
   field("disabled", self.disabled);
-  field("suspended", self.suspended);
-  field("inHtpasswd", self.in_htpasswd);
-  field("createdAt", self.created_at);
-  field("passwordSetAt", self.password_set_at);
-  field("version", self.version);
+  field("suspended", self.suspended, {"A restore has disabled the user."});
+  field("inHtpasswd", self.in_htpasswd, {"The htpasswd file of this node has the name, and decides about its logins."});
+  field("createdAt", self.created_at, {.format = FieldFormat::time});
+  field("passwordSetAt", self.password_set_at, {.format = FieldFormat::time});
+  field("version", self.version, {"Changes with every edit."});
 }
 
-// Operations: listUsers.
 struct UserPage {
   std::vector<User> users = {};
   std::string next = {};
 };
 void for_fields(Is<UserPage> auto& self, auto field) {
   field("users", self.users);
-  field.sparse("next", self.next);
+  field.sparse("next", self.next, {"Present if there is another page."});
 }
 
-// Operations: importUsers.
 struct ImportedUsers {
+  static constexpr const char* about = "The names of the file.";
   std::vector<std::string> created = {};
   std::vector<std::string> updated = {};
   std::vector<std::string> locked = {};
@@ -52,9 +52,9 @@ struct ImportedUsers {
 };
 void for_fields(Is<ImportedUsers> auto& self, auto field) {
   field("created", self.created);
-  field("updated", self.updated);
-  field("locked", self.locked);
-  field("existing", self.existing);
+  field("updated", self.updated, {"Their imported hashes were replaced."});
+  field("locked", self.locked, {"Local users of these names are disabled."});
+  field("existing", self.existing, {"These users were not changed."});
 }
 
 }  // namespace hansa::answers

@@ -135,12 +135,12 @@ void Management::record(std::string_view action, const accounts::Actor& actor, s
                        .detail = std::move(detail)});
 }
 
-io::Task<Result<Json>> Management::list(PageQuery query) {
-  auto read = [&](catalog::Snapshot& view) -> Result<Json> {
+io::Task<Result<answers::UserPage>> Management::list(requests::UserPage query) {
+  auto read = [&](catalog::Snapshot& view) -> Result<answers::UserPage> {
     HANSA_TRY(auto page,
-              view.range(key_of(query.prefix), query.after.empty() ? "" : key_of(query.after), query.limit + 1));
+              view.range(key_of(query.prefix), query.last.empty() ? "" : key_of(query.last), query.size + 1));
     answers::UserPage listed;
-    if (page.size() > query.limit) {
+    if (page.size() > query.size) {
       page.pop_back();
       listed.next = page.back().key.substr(user_prefix.size());
     }
@@ -148,17 +148,17 @@ io::Task<Result<Json>> Management::list(PageQuery query) {
       HANSA_TRY(const User user, catalog::decode<User>(stored.value));
       listed.users.push_back(describe(user));
     }
-    return json_of(listed);
+    return listed;
   };
   co_return co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read));
 }
 
-io::Task<Result<Json>> Management::get(std::string name) {
+io::Task<Result<answers::User>> Management::get(std::string name) {
   auto read = [&](catalog::Snapshot& view) { return catalog::find_record<User>(view, key_of(name)); };
   HANSA_CO_TRY(const auto user,
                co_await ports_.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(read)));
   if (!user) co_return no_such_user(name);
-  co_return json_of(describe(*user));
+  co_return describe(*user);
 }
 
 io::Task<Result<Edit>> Management::prepare(std::string name, Change change, const accounts::Actor& actor) {
@@ -169,13 +169,13 @@ io::Task<Result<Edit>> Management::prepare(std::string name, Change change, cons
   co_return edit;
 }
 
-io::Task<Result<Json>> Management::create(NewUser user, accounts::Actor actor) {
-  if (ports_.sources().file_has_line(user.name)) {
+io::Task<Result<answers::User>> Management::create(std::string name, Change values, accounts::Actor actor) {
+  if (ports_.sources().file_has_line(name)) {
     co_return field_error(ErrorCode::exists, "name",
-                          "\"" + user.name + "\" is in the htpasswd file; import the file, or choose another name");
+                          "\"" + name + "\" is in the htpasswd file; import the file, or choose another name");
   }
   HANSA_CO_RETURN_IF_ERROR(check_may_set_password(ports_.catalog, actor));
-  HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(user.name), std::move(user.values), actor));
+  HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(name), std::move(values), actor));
   const api::UserSources sources = ports_.sources();
   User created;
   catalog::Planner planner = [&](const catalog::Planning& now) {
@@ -184,7 +184,7 @@ io::Task<Result<Json>> Management::create(NewUser user, accounts::Actor actor) {
   };
   HANSA_CO_RETURN_IF_ERROR(co_await submit_to_end(ports_.catalog, std::move(planner)));
   record("user_created", actor, created.name, summary_of(edit.change));
-  co_return json_of(describe(created));
+  co_return describe(created);
 }
 
 io::Task<Result<User>> Management::apply(const Edit& edit, const accounts::Actor& actor) {
@@ -201,7 +201,7 @@ io::Task<Result<User>> Management::apply(const Edit& edit, const accounts::Actor
   co_return changed;
 }
 
-io::Task<Result<Json>> Management::update(std::string name, Change change, accounts::Actor actor) {
+io::Task<Result<answers::User>> Management::update(std::string name, Change change, accounts::Actor actor) {
   const auto no_effect = [](const char* field) {
     return field_error(ErrorCode::wrong_state, field,
                        "would have no effect while the htpasswd file has this name; remove it there first");
@@ -215,7 +215,7 @@ io::Task<Result<Json>> Management::update(std::string name, Change change, accou
   if (change.password) HANSA_CO_RETURN_IF_ERROR(check_may_set_password(ports_.catalog, actor));
   HANSA_CO_TRY(const Edit edit, co_await prepare(std::move(name), std::move(change), actor));
   HANSA_CO_TRY(const User changed, co_await apply(edit, actor));
-  co_return json_of(describe(changed));
+  co_return describe(changed);
 }
 
 io::Task<Result<User>> Management::change_own_password(auth::Login login, Change change, accounts::Actor actor) {
@@ -225,7 +225,7 @@ io::Task<Result<User>> Management::change_own_password(auth::Login login, Change
   co_return co_await apply(edit, actor);
 }
 
-io::Task<Result<Json>> Management::remove(std::string name, std::string version, accounts::Actor actor) {
+io::Task<Result<answers::User>> Management::remove(std::string name, std::string version, accounts::Actor actor) {
   const Edit edit{.name = std::move(name), .change = {.version = std::move(version)}};
   User removed;
   const api::UserSources sources = ports_.sources();
@@ -235,7 +235,7 @@ io::Task<Result<Json>> Management::remove(std::string name, std::string version,
   HANSA_CO_RETURN_IF_ERROR(co_await submit_to_end(ports_.catalog, std::move(planner)));
   record("user_deleted", actor, edit.name, "");
   co_await remove_ended_keys(edit.name, actor);
-  co_return json_of(describe(removed));
+  co_return describe(removed);
 }
 
 // Removes the API keys that a new password or a deletion has ended. A failure is only logged, because logins already
@@ -279,7 +279,7 @@ io::Task<Result<void>> Management::follow_file(const PasswordHashes& hashes) {
   co_return outcome;
 }
 
-io::Task<Result<Json>> Management::import_hashes(PasswordHashes hashes, accounts::Actor actor) {
+io::Task<Result<answers::ImportedUsers>> Management::import_hashes(PasswordHashes hashes, accounts::Actor actor) {
   HANSA_CO_RETURN_IF_ERROR(check_may_set_password(ports_.catalog, actor));
   const api::UserSources sources = ports_.sources();
   auto read = [&](catalog::Snapshot& view) { return work_of_import(view, hashes, sources); };
@@ -304,7 +304,7 @@ io::Task<Result<Json>> Management::import_hashes(PasswordHashes hashes, accounts
     for (const Edit& edit : batch) record("user_created", actor, edit.name, "imported");
     if ((co_await io::current_context()).cancelled()) co_return cancelled;
   }
-  co_return json_of(work.names);
+  co_return work.names;
 }
 
 }  // namespace hansa::users

@@ -1,5 +1,5 @@
 // Management carries out the requests about local users, and records each change in the audit log and the activity log.
-// The caller has checked the permission. Results have the JSON form of docs/reference/openapi.yaml.
+// The caller has checked the permission.
 //
 // The methods fail like the parsers (requests.h), the planners (plans.h) and catalog::Catalog.
 //
@@ -10,7 +10,6 @@
 #include <functional>
 #include <string>
 
-#include "base/json.h"
 #include "base/log.h"
 #include "base/resource_budget.h"
 #include "extensions/accounts/management.h"
@@ -19,7 +18,6 @@
 
 namespace hansa::users {
 
-inline constexpr std::size_t default_page_size = 100;
 inline constexpr std::size_t max_concurrent_hashes = 32;  // Of new passwords. One caller may use a quarter.
 
 struct Ports {
@@ -31,31 +29,25 @@ struct Ports {
   std::function<api::UserSources()> sources;  // Those of the configuration that is in force.
 };
 
-struct PageQuery {
-  std::string prefix = {};  // Of the names.
-  std::string after = {};   // The name after which the page starts.
-  std::size_t limit = default_page_size;
-};
-
 class Management {
  public:
   explicit Management(Ports ports) : ports_(std::move(ports)) {}
 
-  // Returns {"users": [...]} in the order of names, with "next" if there is another page.
-  io::Task<Result<Json>> list(PageQuery query);
-  io::Task<Result<Json>> get(std::string name);
+  // Returns the users in the order of their names.
+  io::Task<Result<answers::UserPage>> list(requests::UserPage query);
+  io::Task<Result<answers::User>> get(std::string name);
 
-  io::Task<Result<Json>> create(NewUser user, accounts::Actor actor);
-  io::Task<Result<Json>> update(std::string name, Change change, accounts::Actor actor);
+  io::Task<Result<answers::User>> create(std::string name, Change values, accounts::Actor actor);
+  io::Task<Result<answers::User>> update(std::string name, Change change, accounts::Actor actor);
   // Changes the password of the user who has just proven the current one with `login`. Returns the new user record.
   io::Task<Result<User>> change_own_password(auth::Login login, Change change, accounts::Actor actor);
   // Deletes the user with all sessions and API keys, and returns the user. Unless `version` is empty, the user must
   // still have it.
-  io::Task<Result<Json>> remove(std::string name, std::string version, accounts::Actor actor);
+  io::Task<Result<answers::User>> remove(std::string name, std::string version, accounts::Actor actor);
   // Creates the users that do not exist, replaces the hashes that are still those of an earlier import, and disables
   // the users whom the file locks. If a new name belongs to another source, it changes nothing.
   // It needs a commit for every few users. After an outage or a concurrent change, a repetition adds the rest.
-  io::Task<Result<Json>> import_hashes(PasswordHashes hashes, accounts::Actor actor);
+  io::Task<Result<answers::ImportedUsers>> import_hashes(PasswordHashes hashes, accounts::Actor actor);
   // Applies edit_for_line() to each existing user that `hashes` names. It creates no user.
   io::Task<Result<void>> follow_file(const PasswordHashes& hashes);
 

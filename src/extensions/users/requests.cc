@@ -27,40 +27,22 @@ std::string name_rule() {
                      max_name_bytes);
 }
 
-std::optional<std::string> read_password(RequestFields& body) {
-  auto password = body.optional<std::string>("password");
-  if (!password) return password;
-  if (password->size() < min_password_bytes || password->size() > max_password_bytes) {
-    body.refuse("password", fmt::format("must have {} to {} bytes", min_password_bytes, max_password_bytes));
-  }
-  if (std::ranges::any_of(*password, is_control)) body.refuse("password", "must have no control characters");
-  if (accounts::is_api_key(*password)) body.refuse("password", "must not have the form of an API key");
-  return password;
+Result<void> check_password(const std::string& password) {
+  if (std::ranges::any_of(password, is_control)) return invalid_field("password", "must have no control characters");
+  if (accounts::is_api_key(password)) return invalid_field("password", "must not have the form of an API key");
+  return {};
 }
 
-std::optional<std::vector<std::string>> read_groups(RequestFields& body) {
-  auto groups = body.optional<std::vector<std::string>>("groups");
-  if (!groups) return groups;
-  std::ranges::sort(*groups);
-  groups->erase(std::ranges::unique(*groups).begin(), groups->end());
-  if (groups->size() > max_groups) body.refuse("groups", fmt::format("may have at most {} names", max_groups));
-  for (const std::string& group : *groups) {
-    if (group.empty() || group.size() > max_name_bytes || std::ranges::any_of(group, is_control)) {
-      body.refuse("groups", fmt::format("a name must have 1 to {} bytes and no control characters", max_name_bytes));
-    }
-    // The reserved group is refused in upper and lower case, because access rules ignore the case of groups.
-    if (strings::equal_ignoring_case(group, administrators_group)) {
-      body.refuse("groups", std::string(administrators_group) + " is reserved; set admin instead");
-    }
+Result<void> check_group(const std::string& group) {
+  if (group.empty() || group.size() > max_name_bytes || std::ranges::any_of(group, is_control)) {
+    return invalid_field("groups",
+                         fmt::format("a name must have 1 to {} bytes and no control characters", max_name_bytes));
   }
-  return groups;
-}
-
-Change read_values(RequestFields& body) {
-  return {.password = read_password(body),
-          .groups = read_groups(body),
-          .admin = body.optional<bool>("admin"),
-          .disabled = body.optional<bool>("disabled")};
+  // The reserved group is refused in upper and lower case, because access rules ignore the case of groups.
+  if (strings::equal_ignoring_case(group, administrators_group)) {
+    return invalid_field("groups", std::string(administrators_group) + " is reserved; set admin instead");
+  }
+  return {};
 }
 
 Result<std::string> hash_to_import(const FileLine& line) {
@@ -93,38 +75,24 @@ bool is_user_name(std::string_view name) {
          std::ranges::all_of(name, is_allowed);
 }
 
-Result<NewUser> parse_new_user(RequestFields& body) {
-  NewUser user{.name = body.required<std::string>("name"), .values = read_values(body)};
-  if (!is_user_name(user.name)) body.refuse("name", name_rule());
-  body.require("password");
-  HANSA_RETURN_IF_ERROR(body.finish());
-  return user;
+Result<void> check_user_name(std::string_view name) {
+  if (!is_user_name(name)) return invalid_field("name", name_rule());
+  return {};
 }
 
-Result<Change> parse_change(RequestFields& body) {
-  Change change = read_values(body);
-  change.keep_api_keys = body.flag("keepApiKeys");
-  if (body.has("keepApiKeys") && !change.password) body.refuse("keepApiKeys", "needs a password");
-  change.version = body.word("version");
-  // A new list of groups needs the version, because it would otherwise undo an edit that the caller has not seen.
-  if (change.groups && change.version.empty()) body.refuse("version", "is needed to replace the groups");
-  HANSA_RETURN_IF_ERROR(body.finish());
+Result<Change> checked(Change change) {
+  if (change.password) HANSA_RETURN_IF_ERROR(check_password(*change.password));
+  if (change.keep_api_keys && !change.password) return invalid_field("keepApiKeys", "needs a password");
+  if (!change.groups) return change;
+  std::ranges::sort(*change.groups);
+  change.groups->erase(std::ranges::unique(*change.groups).begin(), change.groups->end());
+  for (const std::string& group : *change.groups) HANSA_RETURN_IF_ERROR(check_group(group));
   return change;
 }
 
-Result<OwnPasswordChange> parse_own_password_change(RequestFields& body) {
-  OwnPasswordChange request{.current_password = body.required<std::string>("currentPassword"),
-                            .change = {.password = read_password(body), .keep_api_keys = body.flag("keepApiKeys")}};
-  body.require("password");
-  HANSA_RETURN_IF_ERROR(body.finish());
-  return request;
-}
-
-Result<PasswordHashes> parse_import(RequestFields& body) {
-  const auto text = body.required<std::string>("htpasswd");
-  HANSA_RETURN_IF_ERROR(body.finish());
+Result<PasswordHashes> parse_import(std::string_view htpasswd) {
   PasswordHashes hashes;
-  for (const FileLine& line : lines_of_file(text)) {
+  for (const FileLine& line : lines_of_file(htpasswd)) {
     HANSA_TRY(hashes[std::string(line.name)], hash_to_import(line));  // The last line of a name wins, as in a login.
   }
   if (hashes.empty()) return field_error(ErrorCode::invalid, "htpasswd", "has no users");

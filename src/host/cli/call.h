@@ -64,6 +64,13 @@ class Call {
   // Returns an object with the given options that have an Option::field(). A flag is true, a size is a number of bytes,
   // a time is RFC 3339 text, a duration is text such as "36h", a repeated option is a list, and or_word() is null.
   Json fields() const;
+  // Returns a request with the values of fields(). REQUIRES: it has a member for each.
+  template <class Struct>
+  Result<Struct> request() const {
+    Struct filled;
+    HANSA_RETURN_IF_ERROR(decode_request(fields(), filled, {.checks_only_types = true}));
+    return filled;
+  }
   bool json() const { return has("--json"); }
   // Fails if the image in the argument `name` begins with HOST:PORT/. A host without a port only gets a note, because
   // "docker.io/library/alpine" is also a valid repository.
@@ -104,6 +111,27 @@ class Call {
   }
   // Prints the result of collect() as a table, or as {name: [...]}.
   Result<void> list(Request request, FieldName name, const Columns& columns);
+
+  // Returns the answer of an operation, which --json does not print.
+  template <class Operation>
+  Result<typename Operation::Answer> ask(const Operation& operation, const typename Operation::Request& fields = {}) {
+    return get<typename Operation::Answer>(request_for(operation, fields));
+  }
+  // Sends an operation, and prints its answer like print(). `for_people` is a line, or a function of the answer's struct.
+  template <class Operation, class ForPeople>
+  Result<void> perform(const Operation& operation, const typename Operation::Request& fields, ForPeople for_people) {
+    if constexpr (std::convertible_to<ForPeople, std::string>) {
+      return show(request_for(operation, fields), std::string(for_people));
+    } else {
+      return show(request_for(operation, fields), printer_of<typename Operation::Answer>(for_people));
+    }
+  }
+  // The same with the fields of request().
+  template <class Operation>
+  Result<void> perform(const Operation& operation, auto for_people) {
+    HANSA_TRY(const auto filled, request<typename Operation::Request>());
+    return perform(operation, filled, for_people);
+  }
 
  private:
   Json json_value(const Option& option) const;

@@ -139,6 +139,18 @@ io::HttpExchange exchange_of(const Request& request, const std::string& url) {
 
 }  // namespace
 
+Request request_with(const api::OperationInfo& operation, Json fields) {
+  Request request{.method = std::string(http::to_string(operation.method)), .path = operation.path};
+  for (const std::string& name : api::parameters_of(operation.path)) {
+    const std::string value = json_string(fields, name);
+    if (name == "name") request.path = strings::replace_all(request.path, "{name}", value);  // An oci::RepositoryName.
+    if (name != "name") request.names.push_back(value);
+    fields.erase(name);
+  }
+  (operation.has_json_body() ? request.body : request.query) = std::move(fields);
+  return request;
+}
+
 bool is_not_running(const Error& error) {
   return error.details && *error.details == not_running_detail();
 }

@@ -18,6 +18,7 @@
 #include "base/io/asio/event_loops.h"
 #include "base/io/http_client.h"
 #include "base/json.h"
+#include "host/api/admin/operation.h"
 
 namespace hansa::cli {
 
@@ -35,6 +36,13 @@ struct Request {
   std::string cursor = "last";
   std::optional<io::Duration> idle_timeout = std::nullopt;  // The longest wait for a byte, instead of a day.
 };
+
+// Returns the request that sends `fields` to an operation, each in its place.
+Request request_with(const api::OperationInfo& operation, Json fields);
+template <class Operation>
+Request request_for(const Operation& operation, const typename Operation::Request& fields = {}) {
+  return request_with(operation, json_of(fields));
+}
 
 // Returns whether Client::on_socket() found no server. The code of that error is not_found.
 bool is_not_running(const Error& error);

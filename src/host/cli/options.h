@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/answer.h"
 #include "base/io/clock.h"
 
 namespace hansa::cli {
@@ -60,6 +61,11 @@ struct Option {
   Option excludes(std::string other) &&;
   // Makes the value a member of Call::fields().
   Option field(std::string member) &&;
+  // Makes the value a member of Call::request(), such as &requests::NewUser::admin.
+  template <class Member, class Struct>
+  Option field(Member Struct::* member) && {
+    return std::move(*this).field(hansa::json_name(member));
+  }
   Option from_environment(std::string environment_variable) &&;
 };
 

@@ -20,6 +20,10 @@
 #include "registry/auth/audit.h"
 #include "registry/auth/settings.h"
 
+namespace hansa::api {
+class OpenApi;
+}
+
 namespace hansa::cli {
 class Commands;
 }
@@ -97,6 +101,7 @@ struct ExtensionType {
   // For `hansa verify --connect`.
   void (*check_services)(const config::Config& config, ServiceChecks& checks) = nullptr;
   void (*add_commands)(cli::Commands& commands) = nullptr;
+  void (*add_operations)(api::OpenApi& api) = nullptr;  // Those that clients may use.
 };
 
 template <class T>

@@ -4,7 +4,8 @@
 #include <utility>
 
 #include "base/crypto/base64.h"
-#include "host/api/admin/route.h"
+#include "extensions/users/operations.h"
+#include "host/api/admin/serve.h"
 #include "host/api/api.h"
 #include "registry/auth/stored_users.h"
 
@@ -26,48 +27,34 @@ Result<void> check_may_change(const auth::Admission& caller) {
                     "only an administrator with a password, a session or an API key without scopes may change users");
 }
 
-Result<std::string> name_in_path(const api::AdminCall& call) {
-  if (!is_user_name(call.parameter)) return no_such_user(call.parameter);
-  return call.parameter;
+api::Reply<answers::User> get_user(Management& management, api::AdminCall&, requests::OneUser request) {
+  if (!is_user_name(request.user)) co_return no_such_user(request.user);
+  co_return co_await management.get(std::move(request.user));
 }
 
-api::JsonAnswer list_users(Management& management, api::AdminCall& call) {
-  PageQuery query{.prefix = call.query.word("prefix"),
-                  .after = call.query.word("last"),
-                  .limit = call.query.page_size(default_page_size, accounts::max_page_size)};
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  co_return co_await management.list(std::move(query));
+api::Reply<answers::User> create_user(Management& management, api::AdminCall& call, requests::NewUser user) {
+  HANSA_CO_RETURN_IF_ERROR(check_user_name(user.name));
+  const Change sent{.password = user.password, .groups = user.groups, .admin = user.admin, .disabled = user.disabled};
+  HANSA_CO_TRY(Change values, checked(sent));
+  co_return co_await management.create(std::move(user.name), std::move(values), actor_of(call));
 }
 
-api::JsonAnswer get_user(Management& management, api::AdminCall& call) {
-  HANSA_CO_TRY(std::string name, name_in_path(call));
-  co_return co_await management.get(std::move(name));
+api::Reply<answers::User> update_user(Management& management, api::AdminCall& call, requests::UserChange request) {
+  if (!is_user_name(request.user)) co_return no_such_user(request.user);
+  HANSA_CO_TRY(Change change, checked(std::move(request.change)));
+  // A new list of groups needs the version, because it would otherwise undo an edit that the caller has not seen.
+  if (change.groups && change.version.empty()) co_return invalid_field("version", "is needed to replace the groups");
+  co_return co_await management.update(std::move(request.user), std::move(change), actor_of(call));
 }
 
-api::JsonAnswer create_user(Management& management, api::AdminCall& call) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
-  HANSA_CO_TRY(NewUser user, parse_new_user(call.body));
-  co_return co_await management.create(std::move(user), actor_of(call));
+api::Reply<answers::User> delete_user(Management& management, api::AdminCall& call, requests::UserDeletion request) {
+  if (!is_user_name(request.user)) co_return no_such_user(request.user);
+  co_return co_await management.remove(std::move(request.user), std::move(request.version), actor_of(call));
 }
 
-api::JsonAnswer update_user(Management& management, api::AdminCall& call) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
-  HANSA_CO_TRY(std::string name, name_in_path(call));
-  HANSA_CO_TRY(Change change, parse_change(call.body));
-  co_return co_await management.update(std::move(name), std::move(change), actor_of(call));
-}
-
-api::JsonAnswer delete_user(Management& management, api::AdminCall& call) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
-  HANSA_CO_TRY(std::string name, name_in_path(call));
-  std::string version = call.query.word("version");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  co_return co_await management.remove(std::move(name), std::move(version), actor_of(call));
-}
-
-api::JsonAnswer import_users(Management& management, api::AdminCall& call) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_change(call.caller));
-  HANSA_CO_TRY(PasswordHashes hashes, parse_import(call.body));
+api::Reply<answers::ImportedUsers> import_users(Management& management, api::AdminCall& call,
+                                                requests::UserImport request) {
+  HANSA_CO_TRY(PasswordHashes hashes, parse_import(request.htpasswd));
   co_return co_await management.import_hashes(std::move(hashes), actor_of(call));
 }
 
@@ -82,15 +69,18 @@ io::Task<Result<auth::Login>> prove_password(api::AdminCall& call, const std::st
   co_return field_error(ErrorCode::denied, "currentPassword", "is wrong");
 }
 
-api::JsonAnswer change_password(Management& management, api::BrowserSessions& browsers, api::AdminCall& call) {
-  if (call.caller.login.origin != accounts::local_origin) {
-    co_return make_error(ErrorCode::invalid, Subject::request,
-                         "you are not a local user; change your password where your account is kept");
-  }
-  HANSA_CO_TRY(OwnPasswordChange request, parse_own_password_change(call.body));
+Result<void> check_is_local_user(const api::AdminCall& call) {
+  if (call.caller.login.origin == accounts::local_origin) return {};
+  return make_error(ErrorCode::invalid, Subject::request,
+                    "you are not a local user; change your password where your account is kept");
+}
+
+api::Reply<api::Nothing> change_password(Management& management, api::BrowserSessions& browsers, api::AdminCall& call,
+                                         requests::OwnPassword request) {
+  HANSA_CO_TRY(Change change, checked({.password = request.password, .keep_api_keys = request.keep_api_keys}));
   HANSA_CO_TRY(auth::Login login, co_await prove_password(call, request.current_password));
   HANSA_CO_TRY(const User user,
-               co_await management.change_own_password(std::move(login), std::move(request.change), actor_of(call)));
+               co_await management.change_own_password(std::move(login), std::move(change), actor_of(call)));
   if (call.access.identity().method == auth::Method::session) {
     // The browser gets a new session, because the change has ended all sessions, including this one. If none can be
     // started, the user logs in again.
@@ -101,43 +91,33 @@ api::JsonAnswer change_password(Management& management, api::BrowserSessions& br
     auto cookies = co_await browsers.start(call.credentials, std::move(renewed));
     call.caller.set_cookies = cookies ? *std::move(cookies) : browsers.removal(call.credentials);
   }
-  co_return Json::object();
-}
-
-api::JsonAnswer refuse_without_local_users(api::AdminCall&) {
-  co_return make_error(ErrorCode::not_found, Subject::request,
-                       "this server has no local users; set http.auth.localUsers and restart it");
+  co_return api::Nothing{};
 }
 
 }  // namespace
 
 std::vector<api::Route> routes(Management& management, api::BrowserSessions& browsers, bool enabled) {
-  using http::Method;
-  using Handler = api::JsonAnswer (*)(Management&, api::AdminCall&);
-  std::vector<api::Route> all;
-  const auto add = [&](Method method, const char* pattern, catalog::Modes modes, Handler handler, int status = 200) {
-    const api::AdminRoute route{.method = method,
-                                .pattern = pattern,
-                                .need = api::Need::admin,
-                                .modes = modes,
-                                .status = status,
-                                .body_limit = max_request_bytes};
-    all.push_back(enabled ? api::json_route(route, std::bind_front(handler, std::ref(management)))
-                          : api::json_route(route, refuse_without_local_users));
+  const auto may_read = [enabled](const api::AdminCall&) -> Result<void> {
+    if (enabled) return {};
+    return make_error(ErrorCode::not_found, Subject::request,
+                      "this server has no local users; set http.auth.localUsers and restart it");
   };
-  add(Method::get, users_path, catalog::modes::all, list_users);
-  add(Method::post, users_path, catalog::modes::primary, create_user, 201);
-  add(Method::get, user_path, catalog::modes::all, get_user);
-  add(Method::patch, user_path, catalog::modes::primary, update_user);
-  add(Method::del, user_path, catalog::modes::primary, delete_user);
-  add(Method::post, imports_path, catalog::modes::writable, import_users);
-  all.push_back(api::json_route({.method = Method::put,
-                                 .pattern = own_password_path,
-                                 .need = api::Need::user,
-                                 .modes = catalog::modes::primary,
-                                 .own_account = true},
-                                std::bind_front(change_password, std::ref(management), std::ref(browsers))));
-  return all;
+  const auto may_change = [may_read](const api::AdminCall& call) -> Result<void> {
+    HANSA_RETURN_IF_ERROR(may_read(call));
+    return check_may_change(call.caller);
+  };
+  const auto with = [&management](auto handler) { return std::bind_front(handler, std::ref(management)); };
+  const auto list_users = [&management](api::AdminCall&, requests::UserPage page) {
+    return management.list(std::move(page));
+  };
+  return {api::serve(operations::list_users, list_users, may_read),
+          api::serve(operations::create_user, with(create_user), may_change),
+          api::serve(operations::get_user, with(get_user), may_read),
+          api::serve(operations::change_user, with(update_user), may_change),
+          api::serve(operations::delete_user, with(delete_user), may_change),
+          api::serve(operations::import_users, with(import_users), may_change),
+          api::serve(operations::change_own_password,
+                     std::bind_front(change_password, std::ref(management), std::ref(browsers)), check_is_local_user)};
 }
 
 }  // namespace hansa::users

@@ -9,7 +9,9 @@
 #include "extensions/users/api/routes.h"
 #include "extensions/users/file_follower.h"
 #include "extensions/users/login.h"
+#include "extensions/users/operations.h"
 #include "extensions/users/setup/commands.h"
+#include "host/api/admin/openapi.h"
 #include "host/config/feature.h"
 #include "host/server/data_directory.h"
 #include "host/server/extension.h"
@@ -107,9 +109,16 @@ class LocalUsers final : public Extension {
   std::optional<io::TaskScope> scope_;
 };
 
+void add_users_operations(api::OpenApi& document) {
+  using namespace operations;
+  document.add(list_users, create_user, get_user, change_user, delete_user, import_users, change_own_password);
+}
+
 }  // namespace
 
-extern const ExtensionType users_extension{
-    .feature = &config::users_feature, .make = make_extension<LocalUsers>, .add_commands = cli::add_users_command};
+extern const ExtensionType users_extension{.feature = &config::users_feature,
+                                           .make = make_extension<LocalUsers>,
+                                           .add_commands = cli::add_users_command,
+                                           .add_operations = add_users_operations};
 
 }  // namespace hansa::server

@@ -17,7 +17,6 @@ namespace hansa::api {
 namespace {
 
 using AdminResponse = io::Task<Result<http::Response>>;
-using AdminHandler = std::function<AdminResponse(AdminCall&)>;
 
 Result<Json> parse_admin_query(const http::Query& query, bool omit_empty) {
   Json object = Json::object();
@@ -56,6 +55,16 @@ AdminLimits::Rank rank_of_caller(const Call& call) {
   return call.access.identity().anonymous() ? AdminLimits::Rank::anonymous : AdminLimits::Rank::user;
 }
 
+// Counts from the end, because {name} matches any number of segments.
+Json path_parameters(std::string_view pattern, const Call& call) {
+  Json values = Json::object();
+  for (const std::string& name : parameters_of(pattern)) {
+    const auto from_end = std::ranges::count(pattern.substr(pattern.find("{" + name + "}")), '/');
+    values[name] = name == "name" ? std::string(call.repository.text()) : call.request.segments.rbegin()[from_end];
+  }
+  return values;
+}
+
 // The arguments before `call` live in the route table.
 AdminResponse serve_admin_route(const AdminRoute& options, const Route& route, const AdminHandler& handler,
                                 Call& call) {
@@ -79,7 +88,17 @@ AdminResponse serve_admin_route(const AdminRoute& options, const Route& route, c
   }
   HANSA_CO_TRY(const Json query, parse_admin_query(call.request.query, !has_body));
   HANSA_CO_TRY(const Json body, parse_admin_body(options.raw_body ? std::string_view() : text));
-  AdminCall admin{call, options.pattern, RequestFields::of_query(query), RequestFields(body), text};
+  const Json from_url = path_parameters(options.pattern, call);
+  const Decoding decoding{
+      .is_query = !options.has_json_body, .ignores_unknown = options.ignores_unknown, .from_url = &from_url};
+  AdminCall admin{call,
+                  options.pattern,
+                  RequestFields::of_query(query),
+                  RequestFields(body),
+                  text,
+                  options.has_json_body ? body : query,
+                  decoding,
+                  options.status};
   AdminResponse answer = options.first_loop ? on_first_loop(handler, admin) : handler(admin);
   if (is_change) answer = auth::audited_change(std::move(answer));
   Result<http::Response> response = co_await std::move(answer);
@@ -137,6 +156,31 @@ Route response_route(AdminRoute route, AdminHandler handler) {
                .own_account = route.own_account};
   served.handler = std::bind_front(serve_admin_route, std::move(route), served, std::move(handler));
   return served;
+}
+
+http::Response AdminCall::response_with(const Json& answer) const {
+  http::Response response = json_response(format_json(answer));
+  response.status = status;
+  return response;
+}
+
+Result<http::Response> long_response(const Call& call, LongOperation operation) {
+  return stream_response(call, std::move(operation));
+}
+
+Route admin_route(const OperationInfo& operation, std::function<Result<void>(AdminCall&)> guard, AdminHandler handler) {
+  const auto guarded = [operation, guard, handler](AdminCall& call) -> AdminResponse {
+    if (guard) HANSA_CO_RETURN_IF_ERROR(guard(call));
+    if (!operation.ignores_unknown) {
+      HANSA_CO_RETURN_IF_ERROR(operation.has_json_body() ? call.query.finish() : call.body.finish());
+    }
+    co_return co_await handler(call);
+  };
+  return response_route(
+      {operation.method, operation.path, operation.need, operation.modes, operation.status, operation.body_limit,
+       operation.input == Input::raw_body, operation.read_only, operation.first_loop, operation.own_account,
+       operation.logged, operation.takes_turn, operation.has_json_body(), operation.ignores_unknown},
+      guarded);
 }
 
 Route json_route(AdminRoute route, std::function<JsonAnswer(AdminCall&)> handler) {

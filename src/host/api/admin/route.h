@@ -24,6 +24,7 @@
 #include <string_view>
 
 #include "base/request_fields.h"
+#include "host/api/admin/operation.h"
 #include "host/api/admin/progress.h"
 #include "host/api/route.h"
 #include "registry/auth/audit.h"
@@ -45,6 +46,8 @@ struct AdminRoute {
   bool own_account = false;  // For Need::user: the route acts on the caller's account, which the local operator lacks.
   bool logged = true;        // Requests appear in the access log.
   bool takes_turn = true;    // False only if the handler waits for another server, and limits those waits itself.
+  bool has_json_body = false;
+  bool ignores_unknown = false;
 };
 
 // The arguments of a handler, which are valid until it returns. `caller.privileges.local` marks the local operator.
@@ -54,6 +57,11 @@ struct AdminCall : Call {
   RequestFields query;
   RequestFields body;     // A JSON object. An empty body counts as {}.
   std::string_view text;  // The body as it was sent.
+  const Json& fields;     // The query or the body, whichever the operation takes.
+  Decoding decoding;      // For `fields`.
+  int status = 200;       // Of a success.
+
+  http::Response response_with(const Json& answer) const;
 
   // Returns the decoded value of a parameter of the pattern other than {name}: path("robot") for ".../{robot}".
   std::string path(std::string_view name) const;
@@ -62,6 +70,12 @@ struct AdminCall : Call {
   // Records an event of this caller in the audit log. See auth::AuditEvent for the arguments.
   void audit(std::string_view action, std::string object, std::string detail = {}) const;
 };
+
+using AdminHandler = std::function<io::Task<Result<http::Response>>(AdminCall&)>;
+
+// These two serve host/api/admin/serve.h. `guard` may be null.
+Route admin_route(const OperationInfo& operation, std::function<Result<void>(AdminCall&)> guard, AdminHandler handler);
+Result<http::Response> long_response(const Call& call, LongOperation operation);
 
 using JsonAnswer = io::Task<Result<Json>>;
 
