@@ -33,10 +33,13 @@ class CephModel(store_models.S3):
 
     def __init__(self):
         self.unversioned, self.current = {}, {}
+        self.denies_versions = False
         super().__init__()
 
     def ask(self, call, handler):
         if 'versionId' in handler.query:
+            if self.denies_versions:
+                return store_models.xml_error(403, 'AccessDenied', '')
             if handler.query['versionId'] == 'null' and call.key in self.unversioned:
                 return store_models.Answer(200, {}, self.unversioned[call.key])
             return store_models.xml_error(404, 'NoSuchKey', '')
@@ -107,7 +110,8 @@ class Scenarios:
         for node in nodes:
             self.assertLessEqual(acknowledged | {str(one.port) for one in nodes}, tags_of(node))
 
-    def test_tag_survives_a_late_write_of_its_entry_and_the_loss_of_its_node(self):
+    def replace_an_acknowledged_entry(self):
+        """Returns the node whose late write has replaced the entry of the tag `acknowledged`. The other is dead."""
         proxy, held = self.proxy(), threading.Event()
         first, second = self.pair(proxy.url)
 
@@ -123,6 +127,10 @@ class Scenarios:
                 first.stop(signal.SIGKILL)
                 self.store.set_versioning(True)
             self.assertEqual(late.result().status, 503)
+        return second
+
+    def test_tag_survives_a_late_write_of_its_entry_and_the_loss_of_its_node(self):
+        second = self.replace_an_acknowledged_entry()
         self.assertEqual(tags_of(second), {'before', 'acknowledged'})
         second.stop(signal.SIGKILL)
         self.store.set_versioning(False)
@@ -152,6 +160,16 @@ class OnTheModel(Scenarios, bucket_testing.TestCase):
     @functools.cached_property
     def store(self):
         return self.enterContext(CephModel())
+
+    def test_node_that_may_not_read_versions_names_the_permission_and_loses_nothing(self):
+        self.store.denies_versions = True
+        second = self.replace_an_acknowledged_entry()
+        self.store.set_versioning(False)
+        second.await_problem('s3:GetObjectVersion')
+        self.assertEqual(put_tag(second, 'refused').status, 503)
+        self.store.denies_versions = False
+        hansa_testing.wait_for(lambda: put_tag(second, 'after').status == 201, SECONDS, 'a push')
+        self.assertLessEqual({'before', 'acknowledged', 'after'}, tags_of(second))
 
 
 class OnCeph(Scenarios, ceph.TestCase):

@@ -72,6 +72,7 @@ void Guard::conclude(const Finding& finding) {
     problems::note_success(ports_.log, problems::named("conditions_ignored"));
     return health_.set_flaw("");
   }
+  has_failed_ = true;
   if (options_.sole_writer) {
     return ports_.log.warn("writing to a store that is unsafe for several nodes", {{"error", explain_flaw(finding)}});
   }
@@ -151,6 +152,24 @@ bool Guard::is_unapplied(std::uint64_t entry) const {
   return !health_.summary().loading && entry > health_.status().entry;
 }
 
+// Fails if the entry may have replaced an acknowledged one, and nothing else would show that.
+io::Task<Result<void>> Guard::check_without_original(std::uint64_t number) {
+  // A restore is the operator's way out, and a node that has applied the original reports a fork.
+  if (options_.sole_writer || (!health_.summary().loading && !is_unapplied(number))) co_return {};
+  CommitLog& log = ports_.commit_log;
+  const io::Duration limit = options_.timings.read_timeout;
+  // The next entry has the hash of the original.
+  HANSA_CO_TRY(const auto next, co_await io::with_deadline(limit, log.get({Series::entry, number + 1})));
+  if (next) co_return {};
+  // Two versions in a row were written while the store kept the condition, before its versioning was suspended.
+  HANSA_CO_TRY(const auto previous, co_await io::with_deadline(limit, log.get_versioned({Series::entry, number - 1})));
+  if (previous.versioned && !has_failed_) co_return {};
+  co_return make_error(ErrorCode::unavailable,
+                       "the last entry of " + log.location() +
+                           " may have replaced an acknowledged one when versioning was switched on, and the store "
+                           "refuses to show the earlier version; grant this node s3:GetObjectVersion");
+}
+
 io::Task<Result<std::optional<std::string>>> Guard::confirm_entry(std::uint64_t number, VersionedItem item) {
   const auto is_certain = [&] { return !item.value || (!item.versioned && number != own_entry_) || trusts_versions(); };
   if (is_certain()) co_return std::move(item.value);
@@ -167,7 +186,12 @@ io::Task<Result<std::optional<std::string>>> Guard::confirm_entry(std::uint64_t 
   }
   if (is_certain()) co_return std::move(item.value);
   if (item.versioned) {
-    HANSA_CO_TRY(auto original, co_await io::with_deadline(limit, log.recover(name, *item.value)));
+    auto recovered = co_await io::with_deadline(limit, log.recover(name, *item.value));
+    if (!recovered && recovered.error().code == ErrorCode::denied) {
+      HANSA_CO_RETURN_IF_ERROR(co_await check_without_original(number));
+      recovered = std::nullopt;
+    }
+    HANSA_CO_TRY(auto original, std::move(recovered));
     if (original && original != item.value) {
       ports_.log.warn("recovered an entry of the commit log that the store had replaced", {{"path", to_string(name)}});
     }

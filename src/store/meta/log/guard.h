@@ -50,6 +50,7 @@ class Guard {
   void conclude(const Finding& finding);
   io::Task<void> spot_check();
   io::Task<Result<bool>> accepts_existing_item();
+  io::Task<Result<void>> check_without_original(std::uint64_t number);
   bool trusts_versions() const { return verdict_ && verdict_->versioned && !has_flaw() && !has_changed_; }
   bool is_unapplied(std::uint64_t entry) const;
 
@@ -65,6 +66,7 @@ class Guard {
   std::optional<Finding> verdict_;  // Of the last test that reached one.
   io::MonotonicTime checked_at_;    // When the last test or spot check began.
   bool has_passed_ = false;         // At some time in this process.
+  bool has_failed_ = false;         // Likewise.
   bool has_changed_ = false;        // An answer has shown a change, and no test has reached a verdict since.
   bool has_written_ = false;        // Since `checked_at_`.
   std::uint64_t own_entry_ = 0;     // The entry whose create showed the change, until a test passes.

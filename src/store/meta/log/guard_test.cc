@@ -95,6 +95,37 @@ TEST_F(ChangingStore, NewNodeRecoversAnEntryWhoseReplacerHasCrashed) {
   EXPECT_EQ(c.get("acknowledged").value, "x");
 }
 
+TEST_F(ChangingStore, NodesWaitForThePermissionToRecoverAReplacedEntry) {
+  a.put("acknowledged", "x");
+  const ItemName last{Series::entry, a.store->status().entry};
+  a.items.outage = ErrorCode::unavailable;
+  a.stop();
+  set_ceph_versioning(true);
+  bucket.denies_versions = true;
+  ASSERT_TRUE(b.run(b.items.real.create(last, io::share_bytes("other"))));
+  EXPECT_FALSE(is_acknowledged(try_put(b, "k")));
+  set_ceph_versioning(false);
+  world.run_for(70s);
+  EXPECT_FALSE(is_acknowledged(try_put(b, "k")));
+  c.options.joins_later = true;
+  const auto started = c.start();
+  ASSERT_FALSE(started);
+  EXPECT_THAT(started.error().message, HasSubstr("s3:GetObjectVersion"));
+  bucket.denies_versions = false;
+  world.run_for(70s);
+  EXPECT_EQ(b.get("acknowledged").value, "x");
+}
+
+TEST_F(ChangingStore, SuspendedVersioningOfASoundStoreNeedsNoPermissionForVersions) {
+  bucket.versioning = bucket.denies_versions = true;
+  a.put("k", "1");
+  a.put("k", "2");
+  bucket.versioning = false;
+  start_reader();
+  EXPECT_EQ(c.get("k").value, "2");
+  b.put("k", "3");
+}
+
 TEST_F(ChangingStore, WriteDuringABriefSwitchReplacesNothing) {
   b.get("k");
   a.put("acknowledged", "x");

@@ -93,11 +93,11 @@ class S3Store final : public ObjectStore {
   io::Task<Result<ObjectBody>> get_unversioned(std::string key) override {
     auto answer = named("read", key, co_await send(object_request("GET", key, {{"versionId", "null"}})));
     if (answer) co_return object_body(*std::move(answer), std::nullopt);
-    // Servers answer 403, 404, 405 or 501, depending on the permissions and on what became of the object.
+    // Servers answer 404, 405 or 501, depending on what became of the object.
     Error error = std::move(answer).error();
     const ErrorCode code = error.code;
-    const bool may_pass = io::is_transient(code) || code == ErrorCode::cancelled || code == ErrorCode::unauthenticated;
-    if (!may_pass) error.code = ErrorCode::not_found;
+    const bool is_refusal = code == ErrorCode::denied || code == ErrorCode::unauthenticated;
+    if (!is_refusal && !io::is_transient(code) && code != ErrorCode::cancelled) error.code = ErrorCode::not_found;
     co_return error;
   }
 

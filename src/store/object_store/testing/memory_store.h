@@ -32,6 +32,7 @@ class MemoryStore final : public ObjectStore {
   bool public_read = false;
   bool versioning = false;
   bool ignores_conditions = false;  // create() replaces an existing object.
+  bool denies_versions = false;     // get_unversioned() lacks its permission.
   bool equal_parts = false;         // All parts but the last must have one size.
 
   std::size_t open_uploads() const { return uploads_.size(); }
@@ -56,6 +57,7 @@ class MemoryStore final : public ObjectStore {
   }
   io::Task<Result<ObjectBody>> get_unversioned(std::string key) override {
     return run<ObjectBody>("get", key, [this, key]() -> Result<ObjectBody> {
+      if (denies_versions) return make_error(ErrorCode::denied, "AccessDenied");
       if (!replaced_.contains(key)) return missing(key);
       const io::SharedBytes bytes = replaced_.at(key);
       return ObjectBody{.object_size = bytes->size(), .bytes = std::make_shared<io::BufferedSource>(bytes)};
