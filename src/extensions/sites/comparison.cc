@@ -11,7 +11,6 @@
 #include "base/strings.h"
 #include "extensions/history/requests.h"
 #include "extensions/namespaces/readers.h"
-#include "extensions/sites/answers.h"
 #include "extensions/sites/purged_copies.h"
 #include "extensions/sites/state/grants.h"
 

@@ -20,7 +20,6 @@
 
 namespace hansa::sites {
 
-inline constexpr const char* sites_path = "/v2/_hansa/sites";
 inline constexpr const char* exchange_path = "/v2/_hansa/sites/exchange";
 inline constexpr const char* blob_path = "/v2/_hansa/sites/blob";
 inline constexpr const char* credential_prefix = "Bearer hss_";  // Of the Authorization field.

@@ -88,17 +88,12 @@ io::Task<Result<void>> take_over(Site& site, const Link& primary, const Json& re
 
 }  // namespace
 
-io::Task<Result<Json>> status_answer(Site& site) {
-  HANSA_CO_TRY(const answers::SiteStatus status, co_await site.status());
-  co_return json_of(status);
-}
-
-io::Task<Result<Json>> await_copies(Site& site, io::Duration timeout, api::Progress& progress) {
+io::Task<Result<answers::SiteStatus>> await_copies(Site& site, io::Duration timeout, api::Progress& progress) {
   HANSA_CO_RETURN_IF_ERROR(co_await catch_up(site, timeout, progress));
-  co_return co_await status_answer(site);
+  co_return co_await site.status();
 }
 
-io::Task<Result<Json>> compare_sites(Site& site, api::Progress& progress) {
+io::Task<Result<answers::SiteComparison>> compare_sites(Site& site, api::Progress& progress) {
   HANSA_CO_RETURN_IF_ERROR(co_await site.status());  // Another site may have been promoted.
   HANSA_CO_TRY(const Pairing own, co_await current_pairing(site));
   HANSA_CO_TRY(auto links, site.links().all());
@@ -125,10 +120,10 @@ io::Task<Result<Json>> compare_sites(Site& site, api::Progress& progress) {
     if (const Result<void> compared = co_await compare(link); !compared)
       errors.push_back(fmt::format("failed to compare with {}: {}", link.site.name, compared.error().message));
   }
-  co_return json_of(answers::SiteComparison{.equal = count == 0 && errors.empty(), .count = count, .errors = errors});
+  co_return answers::SiteComparison{.equal = count == 0 && errors.empty(), .count = count, .errors = errors};
 }
 
-io::Task<Result<Json>> switch_roles(Site& site, DifferentSettings settings, api::Progress& progress) {
+io::Task<Result<answers::SiteStatus>> switch_roles(Site& site, DifferentSettings settings, api::Progress& progress) {
   const Ports& ports = site.ports();
   // The exchange of states completes an earlier switch whose last answer was lost.
   HANSA_CO_RETURN_IF_ERROR(co_await site.status());
@@ -137,7 +132,7 @@ io::Task<Result<Json>> switch_roles(Site& site, DifferentSettings settings, api:
   if (own.self.role == Role::primary) {
     HANSA_CO_RETURN_IF_ERROR(co_await answer_switch(ports, own.self.switch_to, "resume", own.self.switch_id));
     ports.catalog.mode().set_confirmed(true);  // The operator says that no other site was promoted.
-    co_return co_await status_answer(site);
+    co_return co_await site.status();
   }
   const std::string& name = own.self.term.primary;
   const auto state = co_await site.ask(name);
@@ -156,7 +151,7 @@ io::Task<Result<Json>> switch_roles(Site& site, DifferentSettings settings, api:
   HANSA_CO_TRY(const Link primary, site.links().to(name));
   const Json request = {{"id", ports.random.hex(random_id_bytes)}};
   const Result<void> taken = co_await take_over(site, primary, request, progress);
-  if (taken) co_return co_await status_answer(site);
+  if (taken) co_return co_await site.status();
   const auto resumed = co_await io::uncancelled(primary.call("resume", request));
   co_return refusal(fmt::format("the switch failed: {}; {}", taken.error().message,
                                 resumed
@@ -182,7 +177,7 @@ io::Task<Result<void>> answer_switch(const Ports& ports, std::string standby, st
   });
 }
 
-io::Task<Result<Json>> promote_by_force(Site& site, api::Progress& progress) {
+io::Task<Result<answers::SiteStatus>> promote_by_force(Site& site, api::Progress& progress) {
   const Ports& ports = site.ports();
   progress.update(json_of(answers::SiteProgress{.text = "asking the other sites for the epoch"}));
   HANSA_CO_TRY(const answers::SiteStatus before, co_await site.status());
@@ -211,7 +206,7 @@ io::Task<Result<Json>> promote_by_force(Site& site, api::Progress& progress) {
   HANSA_CO_TRY(const SiteState state, site.state());
   if (!state.cache_problem.empty()) warning += ". Also, " + state.cache_problem;
   status.warning = std::move(warning);
-  co_return json_of(status);
+  co_return status;
 }
 
 io::Task<Result<void>> allow_caches(const Ports& ports) {
@@ -223,7 +218,7 @@ io::Task<Result<void>> allow_caches(const Ports& ports) {
   });
 }
 
-io::Task<Result<Json>> rejoin_sites(Site& site, std::string exported, api::Progress& progress) {
+io::Task<Result<answers::SiteStatus>> rejoin_sites(Site& site, std::string exported, api::Progress& progress) {
   HANSA_CO_TRY(const Pairing before, co_await current_pairing(site));
   if (before.self.role != Role::fenced) co_return refusal("this site is not fenced; see `hansa sites status`");
   if (before.primary() == nullptr || !before.self.unpaired_by.empty())
@@ -237,7 +232,7 @@ io::Task<Result<Json>> rejoin_sites(Site& site, std::string exported, api::Progr
     return {};
   };
   HANSA_CO_RETURN_IF_ERROR(co_await change_pairing(site.ports().catalog, adopt));
-  co_return co_await status_answer(site);
+  co_return co_await site.status();
 }
 
 }  // namespace hansa::sites

@@ -1,5 +1,5 @@
 // Site is what one node knows of its own role and of the other sites. It exchanges states with them, and runs the
-// follower at a standby. docs/reference/openapi.yaml describes the status.
+// follower at a standby.
 //
 // Thread safety: use it on one executor, except where a method says otherwise. The tasks fail like Link and Catalog.
 #pragma once

@@ -1,4 +1,4 @@
-// The routes of paired sites. docs/reference/openapi.yaml describes them. The arguments must outlive the routes.
+// The routes of paired sites, which api/operations.h declares. The arguments must outlive the routes.
 #pragma once
 
 #include <vector>

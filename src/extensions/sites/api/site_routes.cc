@@ -2,11 +2,12 @@
 #include <functional>
 #include <utility>
 
+#include "extensions/sites/api/operations.h"
 #include "extensions/sites/api/routes.h"
 #include "extensions/sites/copy/source.h"
 #include "extensions/sites/membership.h"
 #include "extensions/sites/operations.h"
-#include "host/api/admin/route.h"
+#include "host/api/admin/serve.h"
 #include "registry/hooks.h"
 
 namespace hansa::sites {
@@ -42,7 +43,7 @@ io::Task<Result<http::Response>> serve_if_known(Site& site, const api::RouteHand
 }
 
 // Answers an unpaired site only with a notice of its removal, and ignores the state that such a site sends.
-api::JsonAnswer answer_state(Site& site, std::string authorization, const Json& request) {
+api::Reply<Json> answer_state(Site& site, std::string authorization, const Json& request) {
   catalog::Catalog& catalog = site.ports().catalog;
   HANSA_CO_TRY(SiteState other, parse_message<SiteState>(request));
   const auto is_paired = [&] {
@@ -61,8 +62,8 @@ api::JsonAnswer answer_state(Site& site, std::string authorization, const Json& 
   co_return json_of(own);
 }
 
-api::JsonAnswer post_exchange(Site& site, PullExchange& pulls, api::AdminCall& call) {
-  const Json& request = call.body.json();
+api::Reply<Json> post_exchange(Site& site, PullExchange& pulls, api::AdminCall& call) {
+  const Json& request = call.fields;
   const std::string verb = json_string(request, "verb");
   const std::string authorization(authorization_of(call.request));
   if (verb == "state") co_return co_await answer_state(site, authorization, request);
@@ -89,14 +90,17 @@ api::JsonAnswer post_exchange(Site& site, PullExchange& pulls, api::AdminCall& c
   co_return json_of(own);
 }
 
+// An invited or unpaired site passes serve_if_known(), but gets no blob.
+Result<void> require_paired_site(Site& site, const api::AdminCall& call) {
+  if (site.links().sender_of(authorization_of(call.request)).empty()) return unknown_site();
+  return {};
+}
+
 // The transfer does not count as a pull, and no policy for pulls applies to it.
-io::Task<Result<http::Response>> get_blob(Site& site, api::AdminCall& call) {
+api::Reply<http::Response> get_blob(Site& site, api::AdminCall& call, const requests::SiteBlob& request) {
   HANSA_CO_RETURN_IF_ERROR(co_await site.ports().catalog.barrier());
-  if (site.links().sender_of(authorization_of(call.request)).empty()) co_return unknown_site();
-  const auto name = call.query.required<oci::RepositoryName>("repository");
-  const auto digest = call.query.required<oci::Digest>("digest");
-  const auto offset = call.query.required<std::uint64_t>("offset");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  HANSA_CO_RETURN_IF_ERROR(require_paired_site(site, call));
+  const auto& [name, digest, offset] = request;
   HANSA_CO_TRY(const auto present, site.ports().catalog.read(&catalog::Snapshot::blob, name, digest));
   if (!present) co_return make_error(ErrorCode::not_found, Subject::blob, "the other site lacks " + digest.text());
   HANSA_CO_TRY(const auto reader, co_await site.ports().plane.open(name, digest));
@@ -110,20 +114,13 @@ io::Task<Result<http::Response>> get_blob(Site& site, api::AdminCall& call) {
 
 }  // namespace
 
-// Requests of paired sites bypass the admin API's queue and the rate limit, so that neither can delay a revocation.
+// Requests of paired sites bypass the rate limit, so that it cannot delay a revocation.
 void add_site_routes(Site& site, PullExchange& pulls, std::vector<api::Route>& routes) {
-  const api::AdminRoute exchange{.method = http::Method::post,
-                                 .pattern = exchange_path,
-                                 .need = api::Need::nothing,
-                                 .modes = catalog::modes::all,
-                                 .body_limit = max_request_bytes,
-                                 .read_only = true,
-                                 .first_loop = true,
-                                 .takes_turn = false};
-  const api::AdminRoute blobs{
-      .pattern = blob_path, .need = api::Need::nothing, .modes = catalog::modes::all, .takes_turn = false};
-  for (api::Route route : {api::json_route(exchange, std::bind_front(post_exchange, std::ref(site), std::ref(pulls))),
-                           api::response_route(blobs, std::bind_front(get_blob, std::ref(site)))}) {
+  const api::Route exchange =
+      api::serve(operations::exchange_with_site, std::bind_front(post_exchange, std::ref(site), std::ref(pulls)));
+  const api::Route blobs = api::serve(operations::send_blob_to_site, std::bind_front(get_blob, std::ref(site)),
+                                      std::bind_front(require_paired_site, std::ref(site)));
+  for (api::Route route : {exchange, blobs}) {
     route.handler = std::bind_front(serve_if_known, std::ref(site), route.handler);
     route.is_exempt = [&site](const http::Request& request) {
       return !site.links().sender_of(authorization_of(request)).empty();

@@ -9,7 +9,7 @@
 #include "base/strings.h"
 #include "base/user_text.h"
 #include "extensions/backup/setup/backup_parts.h"
-#include "extensions/sites/answers.h"
+#include "extensions/sites/api/operations.h"
 #include "extensions/sites/setup/commands.h"
 #include "extensions/sites/unsent_export.h"
 #include "host/api/external_url.h"
@@ -32,12 +32,6 @@ changes. Standbys are experimental. See docs/how-to/recover-from-the-loss-of-a-s
   hansa sites invite west --name east --url https://east.example.com east.json
   hansa sites join INVITATION --url https://west.example.com west.json
   hansa sites promote west.json)";
-
-Request sites_request(const char* operation, Json body = nullptr) {
-  return {.method = body.is_null() ? "GET" : "POST",
-          .path = std::string(sites::sites_path) + operation,
-          .body = std::move(body)};
-}
 
 void print_site_role(const answers::SiteStatus& status) {
   const std::string& role = status.role;
@@ -65,21 +59,21 @@ void print_sites_status(const answers::SiteStatus& status) {
 }
 
 Result<void> show_sites_status(Call& call) {
-  HANSA_TRY(const Json status, call.send(sites_request("")));
+  HANSA_TRY(const Json status, call.send(request_for(operations::site_status)));
   call.print(status, printer_of<answers::SiteStatus>(print_sites_status));
   if (!read_answer<answers::SiteStatus>(status).healthy) call.set_exit_code(command_failed);
   return {};
 }
 
 // Shows the progress, and adds the items to the result as "differences".
-Result<Json> run_site_operation(Call& call, const char* operation, Json body) {
+Result<Json> run_site_operation(Call& call, const Request& request) {
   ProgressBar bar;
   Json items = Json::array();
   const auto on_line = [&](const Json& line) {
     if (line.contains("item")) items.push_back(line["item"]);
     if (line.contains("progress")) bar.show(0, read_answer<answers::SiteProgress>(line["progress"]).text);
   };
-  HANSA_TRY(Json result, call.stream(sites_request(operation, std::move(body)), on_line));
+  HANSA_TRY(Json result, call.stream(request, on_line));
   if (result.contains(json_name(&answers::SiteComparison::equal))) result["differences"] = std::move(items);
   return result;
 }
@@ -97,17 +91,15 @@ void print_sites_comparison(const Json& comparison) {
 }
 
 Result<void> compare_the_sites(Call& call) {
-  HANSA_TRY(const Json comparison, run_site_operation(call, "/compare", Json::object()));
+  HANSA_TRY(const Json comparison, run_site_operation(call, request_for(operations::compare_sites)));
   call.print(comparison, print_sites_comparison);
   if (!read_answer<answers::SiteComparison>(comparison).equal) call.set_exit_code(command_failed);
   return {};
 }
 
-Result<Json> fields_with_authorities(Call& call) {
-  Json fields = call.fields();
-  if (!call.has("--ca")) return fields;
-  HANSA_TRY(fields["authorities"], read_user_text(call.text("--ca"), pki::max_small_file));
-  return fields;
+Result<std::string> read_site_authorities(const Call& call) {
+  if (!call.has("--ca")) return std::string();
+  return read_user_text(call.text("--ca"), pki::max_small_file);
 }
 
 // A client at an unlisted name is sent to the first listed URL for its token. That URL may lead to another site, whose
@@ -127,22 +119,24 @@ void warn_about_unlisted_url(const Call& call) {
 }
 
 Result<void> invite_a_site(Call& call) {
-  HANSA_TRY(Json fields, fields_with_authorities(call));
+  HANSA_TRY(auto request, call.request<requests::SiteInvitation>());
+  HANSA_TRY(request.authorities, read_site_authorities(call));
   const auto print = [&](const answers::SiteInvitation& answer) {
     print_note("Within an hour, pass this secret to `hansa sites join` at " + call.text("SITE") + ":");
     print_line(answer.invitation);
   };
-  HANSA_RETURN_IF_ERROR(call.show<answers::SiteInvitation>(sites_request("/invite", std::move(fields)), print));
+  HANSA_RETURN_IF_ERROR(call.perform(operations::invite_site, request, print));
   warn_about_unlisted_url(call);
   return {};
 }
 
 Result<void> join_the_sites(Call& call) {
-  HANSA_TRY(Json fields, fields_with_authorities(call));
-  if (call.text("INVITATION") == "-") {
-    HANSA_TRY(fields["invitation"], read_password("Invitation"));
+  HANSA_TRY(auto request, call.request<requests::SiteJoin>());
+  HANSA_TRY(request.authorities, read_site_authorities(call));
+  if (request.invitation == "-") {
+    HANSA_TRY(request.invitation, read_password("Invitation"));
   }
-  HANSA_RETURN_IF_ERROR(call.show<answers::SiteStatus>(sites_request("/join", std::move(fields)), print_site_role));
+  HANSA_RETURN_IF_ERROR(call.perform(operations::join_sites, request, print_site_role));
   warn_about_unlisted_url(call);
   return {};
 }
@@ -150,14 +144,15 @@ Result<void> join_the_sites(Call& call) {
 Result<void> wait_for_sites(Call& call) {
   const auto timeout =
       std::chrono::ceil<std::chrono::seconds>(call.duration("--timeout").value_or(default_sites_timeout));
-  HANSA_TRY(const Json status, run_site_operation(call, "/wait", {{"timeoutSeconds", timeout.count()}}));
+  const requests::SiteWait request{static_cast<std::uint64_t>(timeout.count())};
+  HANSA_TRY(const Json status, run_site_operation(call, request_for(operations::wait_for_sites, request)));
   call.print(status, "all earlier changes have arrived");
   return {};
 }
 
 Result<void> promote_the_site(Call& call) {
-  const Json request = {{"force", call.has("--force")}, {"allowDifferentSettings", call.has(different_settings_flag)}};
-  HANSA_TRY(const Json status, run_site_operation(call, "/promote", request));
+  HANSA_TRY(const auto request, call.request<requests::SitePromotion>());
+  HANSA_TRY(const Json status, run_site_operation(call, request_for(operations::promote_site, request)));
   call.print(status, printer_of<answers::SiteStatus>(print_site_role));
   return {};
 }
@@ -173,11 +168,11 @@ Result<void> check_settings_for_rejoin(const Call& call, const std::vector<sites
 }
 
 Result<std::vector<sites::Difference>> unsent_differences(Call& call) {
-  HANSA_TRY(const auto status, call.get<answers::SiteStatus>(sites_request("")));
+  HANSA_TRY(const auto status, call.ask(operations::site_status));
   if (status.role != "fenced") return sites::refusal("this site is not fenced; see `hansa sites status`");
   const std::string& primary = status.primary;
   if (primary.empty() || primary == status.name) return sites::refusal(strings::join(status.problems, "; "));
-  HANSA_TRY(const Json comparison, run_site_operation(call, "/compare", Json::object()));
+  HANSA_TRY(const Json comparison, run_site_operation(call, request_for(operations::compare_sites)));
   HANSA_TRY(const auto result, checked_answer<answers::SiteComparison>(comparison));
   if (!result.errors.empty()) return sites::refusal(result.errors.front());
   std::vector<sites::Difference> differences;
@@ -237,7 +232,8 @@ Result<void> rejoin_the_sites(OfflineReport& out) {
                     "directory if they lack the secret, and otherwise purge their digests at the primary",
                     layouts, sites::unsent_changes_file));
   }
-  HANSA_TRY(const Json status, run_site_operation(out.call, "/rejoin", {{"exported", exported.fingerprint}}));
+  HANSA_TRY(const Json status,
+            run_site_operation(out.call, request_for(operations::rejoin_sites, {exported.fingerprint})));
   out.add("this site is becoming a copy of " + read_answer<answers::SiteStatus>(status).primary +
           "; see `hansa sites wait`");
   return {};
@@ -249,24 +245,24 @@ void add_sites_command(Commands& commands) {
   Command& command = commands.add(Topic::replication, "sites", "Keep a standby at another site, and switch to it");
   command.details(sites_help);
   const char* const reason = "a paired site receives the hashes of all passwords";
-  const Option url =
-      text_option("--url", "URL", "Where the other sites reach this one, also after a fail-over").field("url");
+  const Option url = text_option("--url", "URL", "Where the other sites reach this one, also after a fail-over");
   const Option authority = text_option("--ca", "FILE", "The authority of this site's certificate, unless it is public");
   const Option settings =
-      flag(different_settings_flag, "Continue although the sites' settings for access or retention differ")
-          .field("allowDifferentSettings");
+      flag(different_settings_flag, "Continue although the sites' settings for access or retention differ");
   command.verb("invite", "Print the invitation with which another site becomes a standby of this one")
-      .with({argument("SITE", "Name of the other site").field("site"),
-             text_option("--name", "NAME", "Name of this site").field("name"), url, authority})
+      .with({argument("SITE", "Name of the other site").field(&requests::SiteInvitation::site),
+             text_option("--name", "NAME", "Name of this site").field(&requests::SiteInvitation::name),
+             Option(url).field(&requests::SiteInvitation::url), authority})
       .details(
           "Only the first invitation needs --name and --url. Invite an emptied or restored site again by its name.")
       .local(reason, invite_a_site);
   command.verb("join", "Make this site a standby")
-      .with({argument("INVITATION", "The output of `hansa sites invite`, or - for standard input").field("invitation"),
-             Option(url).required(), authority,
+      .with({argument("INVITATION", "The output of `hansa sites invite`, or - for standard input")
+                 .field(&requests::SiteJoin::invitation),
+             Option(url).required().field(&requests::SiteJoin::url), authority,
              flag("--replace", "Join although this site has content, and fence it until `hansa sites rejoin`")
-                 .field("replace"),
-             settings})
+                 .field(&requests::SiteJoin::replace),
+             Option(settings).field(&requests::SiteJoin::allow_different_settings)})
       .local(reason, join_the_sites);
   command.verb("status", "Show the role, the age of the copy and the problems, and exit with 1 if there is one")
       .anywhere(show_sites_status);
@@ -276,8 +272,9 @@ void add_sites_command(Commands& commands) {
       .with({duration_option("--timeout", "The longest time to wait (default: 10m)")})
       .anywhere(wait_for_sites);
   command.verb("promote", "Make this site the primary")
-      .with({flag("--force", "Do not wait for the primary, and accept the loss of its last pushes and revocations"),
-             settings})
+      .with({flag("--force", "Do not wait for the primary, and accept the loss of its last pushes and revocations")
+                 .field(&requests::SitePromotion::force),
+             Option(settings).field(&requests::SitePromotion::allow_different_settings)})
       .details(
           "Without --force, no change is lost. At the primary, the command cancels an interrupted switch,\n"
           "and lets push mirrors send although no standby has answered since the start.\n"
@@ -292,16 +289,15 @@ void add_sites_command(Commands& commands) {
           "First import the lost primary's images, or create its namespaces again. Otherwise an upstream\n"
           "may serve a stranger's image under a name that only the lost primary had.")
       .anywhere([](Call& call) {
-        return call.show(sites_request("/allow-caches", Json::object()), "on-demand rules may create new caches");
+        return call.perform(operations::allow_caches_at_sites, "on-demand rules may create new caches");
       });
   command.verb("unpair", "Remove and fence another site, or leave with the name of this one")
-      .with({argument("SITE", "Name of the site").field("site"),
+      .with({argument("SITE", "Name of the site").field(&requests::SiteUnpairing::site),
              flag("--force", "Leave even if this site, or one that it has unpaired, may then admit revoked users")
-                 .field("force")})
+                 .field(&requests::SiteUnpairing::force)})
       .details("A site that leaves keeps its copy, and can change it from then on.")
-      .local("it lets a standby take changes", [](Call& call) {
-        return call.show(sites_request("/unpair", call.fields()), "unpaired " + call.text("SITE"));
-      });
+      .local("it lets a standby take changes",
+             [](Call& call) { return call.perform(operations::unpair_site, "unpaired " + call.text("SITE")); });
 }
 
 }  // namespace hansa::cli

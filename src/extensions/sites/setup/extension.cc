@@ -8,10 +8,12 @@
 #include "base/io/problems.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/mirror/mirror.h"
+#include "extensions/sites/api/operations.h"
 #include "extensions/sites/api/routes.h"
 #include "extensions/sites/setup/commands.h"
 #include "extensions/sites/setup/compared_settings.h"
 #include "extensions/sites/state/guard.h"
+#include "host/api/admin/openapi.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
 #include "net/http/curl/client.h"
@@ -157,10 +159,17 @@ class SitesExtension final : public Extension {
   io::TaskScope tasks_{host_.loops.executor(0)};
 };
 
+void add_sites_operations(api::OpenApi& document) {
+  using namespace operations;
+  document.add(site_status, compare_sites, wait_for_sites, invite_site, join_sites, allow_caches_at_sites, unpair_site,
+               promote_site, rejoin_sites);
+}
+
 }  // namespace
 
 extern const ExtensionType sites_extension{.configure_node = configure_sites_node,
                                            .make = make_extension<SitesExtension>,
-                                           .add_commands = cli::add_sites_command};
+                                           .add_commands = cli::add_sites_command,
+                                           .add_operations = add_sites_operations};
 
 }  // namespace hansa::server
