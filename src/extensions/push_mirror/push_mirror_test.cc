@@ -405,8 +405,8 @@ TEST_F(PushMirrorBacklog, AStatusDoesNotReportACheckAsDoneThatEndedDuringTheCall
   };
   std::vector<bool> checking;
   const auto ask = [&]() -> io::Task<void> {
-    const Json status = (co_await report_status(mirrors)).value();
-    checking.push_back(status.at("mirrors").at(0).value("checking", false));
+    const answers::PushMirrorList status = (co_await report_status(mirrors)).value();
+    checking.push_back(status.mirrors.at(0).checking);
   };
 
   increment(&RuleRecord::checks_requested);

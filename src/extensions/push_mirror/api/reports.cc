@@ -5,10 +5,8 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "base/json_fields.h"
 #include "base/oci/attachment.h"
 #include "catalog/jobs/parallel.h"
-#include "extensions/push_mirror/api/answers.h"
 #include "extensions/push_mirror/state/commits.h"
 #include "extensions/push_mirror/transfer/loss_finder.h"
 #include "extensions/push_mirror/transfer/outcomes.h"
@@ -166,7 +164,7 @@ io::Task<Result<std::set<ItemId>>> items_at_either_site(const Rule& rule, const 
 
 }  // namespace
 
-io::Task<Result<Json>> report_status(const Mirrors& mirrors, std::string name_space) {
+io::Task<Result<answers::PushMirrorList>> report_status(const Mirrors& mirrors, std::string name_space) {
   std::vector<answers::PushMirror> all;
   for (const auto& mirror : mirrors.all()) {
     HANSA_CO_TRY(const auto before, read_rule_record(mirror->rule));
@@ -181,10 +179,10 @@ io::Task<Result<Json>> report_status(const Mirrors& mirrors, std::string name_sp
     }
     all.push_back(std::move(one));
   }
-  co_return json_of(answers::PushMirrorList{.mirrors = std::move(all)});
+  co_return answers::PushMirrorList{.mirrors = std::move(all)};
 }
 
-io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, ItemValue expected) {
+io::Task<Result<answers::ArrivalList>> report_arrival(const Mirrors& mirrors, ItemId image, ItemValue expected) {
   std::vector<answers::Arrival> all;
   const Mirrors::List list = mirrors.all();
   if (!list.empty()) HANSA_CO_RETURN_IF_ERROR(co_await list.front()->rule.ports.catalog.barrier());
@@ -208,10 +206,10 @@ io::Task<Result<Json>> report_arrival(const Mirrors& mirrors, ItemId image, Item
     all.push_back({.name = mirror->rule.settings.name, .state = std::string(state)});
     if (is_away) all.back().away = true;
   }
-  co_return json_of(answers::ArrivalList{.mirrors = std::move(all)});
+  co_return answers::ArrivalList{.mirrors = std::move(all)};
 }
 
-io::Task<Result<Json>> report_repositories(const Rule& rule) {
+io::Task<Result<answers::PushMirrorComparison>> report_repositories(const Rule& rule) {
   HANSA_CO_RETURN_IF_ERROR(co_await rule.ports.catalog.barrier());
   HANSA_CO_TRY(std::set<oci::RepositoryName> names, co_await list_repositories(rule));
   const auto listed = co_await rule.target->reads().list_repositories({});
@@ -221,11 +219,12 @@ io::Task<Result<Json>> report_repositories(const Rule& rule) {
   }
   std::vector<std::string> texts;
   for (const oci::RepositoryName& name : names) texts.push_back(name.text());
-  co_return json_of(answers::PushMirrorComparison{.repositories = std::move(texts),
-                                                  .catalog_error = listed ? "" : listed.error().message});
+  co_return answers::PushMirrorComparison{.repositories = std::move(texts),
+                                          .catalog_error = listed ? "" : listed.error().message};
 }
 
-io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName repository, std::string after) {
+io::Task<Result<answers::PushMirrorComparison>> report_differences(const Rule& rule, oci::RepositoryName repository,
+                                                                   std::string after) {
   HANSA_CO_TRY(std::set<ItemId> ids, co_await items_at_either_site(rule, repository));
   const std::size_t page_size = std::max(items_per_comparison, ids.size() / pages_per_comparison);
   if (!after.empty()) {
@@ -272,8 +271,8 @@ io::Task<Result<Json>> report_differences(const Rule& rule, oci::RepositoryName 
   }
   std::vector<answers::PushMirrorItem> list;
   for (auto& [id, difference] : differences) list.push_back(std::move(difference));
-  co_return json_of(answers::PushMirrorComparison{
-      .equal = equal, .omitted = describe_omitted(omitted), .differences = std::move(list), .next = next});
+  co_return answers::PushMirrorComparison{
+      .equal = equal, .omitted = describe_omitted(omitted), .differences = std::move(list), .next = next};
 }
 
 }  // namespace hansa::push_mirror

@@ -10,11 +10,11 @@
 #include "base/io/wait.h"
 #include "base/size_text.h"
 #include "catalog/query/history.h"
-#include "extensions/push_mirror/api/answers.h"
+#include "extensions/push_mirror/api/operations.h"
 #include "extensions/push_mirror/api/reports.h"
 #include "extensions/push_mirror/state/commits.h"
 #include "extensions/push_mirror/state/item_reader.h"
-#include "host/api/admin/route.h"
+#include "host/api/admin/serve.h"
 
 namespace hansa::push_mirror {
 namespace {
@@ -28,17 +28,10 @@ struct RoutePorts {
   Logger& log;
 };
 
-// Returns the mirror that the body names. Call it after all other fields were read, because it finishes the request.
-Result<std::shared_ptr<PushMirror>> requested_mirror(RoutePorts ports, api::AdminCall& call) {
-  const auto name = call.body.required<std::string>("mirror");
-  HANSA_RETURN_IF_ERROR(call.finish());
-  return ports.mirrors.find(name);
-}
-
 // Records a decision before it is carried out. It can take many commits, so one that fails may have had an effect.
-void audit_decision(RoutePorts ports, const api::AdminCall& call, std::string_view action) {
-  const std::string request = format_json(call.body.json());
-  call.audit(action, json_string(call.body.json(), "mirror"), request);
+void audit_decision(RoutePorts ports, const api::AdminCall& call, std::string_view action, const std::string& mirror) {
+  const std::string request = format_json(call.fields);
+  call.audit(action, mirror, request);
   ports.log.info("began to change a push mirror",
                  {{"action", action}, {"request", request}, {"user", call.access.identity().user}});
 }
@@ -48,13 +41,13 @@ io::Task<Result<RuleRecord>> request_check(const Rule& rule) {
   return edit_rule(rule, [](RuleRecord& record) { ++record.checks_requested; });
 }
 
-api::JsonAnswer get_status(RoutePorts ports, api::AdminCall& /*call*/) {
+api::Reply<answers::PushMirrorList> get_status(RoutePorts ports, api::AdminCall& /*call*/) {
   return report_status(ports.mirrors);
 }
 
-api::JsonAnswer get_namespace_status(RoutePorts ports, api::AdminCall& call) {
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  const std::string name = call.path("namespace");
+api::Reply<answers::PushMirrorList> get_namespace_status(RoutePorts ports, api::AdminCall& call,
+                                                         const requests::PushMirrorNamespace& request) {
+  const std::string& name = request.name_space;
   const auth::Role role = call.access.policy()->role_in(call.access.identity(), name);
   if (call.caller.privileges.admin || role == auth::Role::owner) co_return co_await report_status(ports.mirrors, name);
   if (role == auth::Role::none)
@@ -62,21 +55,18 @@ api::JsonAnswer get_namespace_status(RoutePorts ports, api::AdminCall& call) {
   co_return make_error(ErrorCode::denied, Subject::request, "only an owner of " + name + " may see its replication");
 }
 
-// This route is limited by PushMirror::confirmations and takes no turn of the admin API. It waits for the target, so
-// the pipelines that poll during a target's outage would otherwise use up the turns of all users.
-api::JsonAnswer get_arrival(RoutePorts ports, api::AdminCall& call) {
-  const auto expected = call.query.text("digest");
-  // A script with an unset variable must not be told that its image has arrived.
-  if (call.request.query.get("digest") == "") call.query.refuse("digest", "must not be empty");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  ImageName image{call.repository};
-  if (expected) {
-    HANSA_CO_TRY(image.digest, oci::ShortDigest::parse(*expected));
+api::Reply<answers::ArrivalList> get_arrival(RoutePorts ports, api::AdminCall& call,
+                                             const requests::PushMirrorArrival& request) {
+  // A script with an unset variable must not be told that its image has arrived. A GET drops empty parameters.
+  if (call.request.query.get("digest") == "") co_return invalid_field("digest", "must not be empty");
+  ImageName image{request.repository};
+  if (!request.digest.empty()) {
+    HANSA_CO_TRY(image.digest, oci::ShortDigest::parse(request.digest));
   }
-  if (call.parameter.contains(':')) {
-    HANSA_CO_TRY(image.digest, oci::ShortDigest::parse(call.parameter));
+  if (request.reference.contains(':')) {
+    HANSA_CO_TRY(image.digest, oci::ShortDigest::parse(request.reference));
   } else {
-    HANSA_CO_TRY(image.tag, oci::Tag::parse(call.parameter));
+    HANSA_CO_TRY(image.tag, oci::Tag::parse(request.reference));
   }
   ItemValue digest = image.digest ? ItemValue(image.digest->first()) : std::nullopt;
   if (image.digest && !image.digest->is_whole()) {
@@ -89,23 +79,25 @@ api::JsonAnswer get_arrival(RoutePorts ports, api::AdminCall& call) {
   co_return co_await report_arrival(ports.mirrors, std::move(id), digest);
 }
 
-api::JsonAnswer post_compare(RoutePorts ports, api::AdminCall& call) {
-  const auto repository = call.body.optional<oci::RepositoryName>("repository");
-  const std::string last = call.body.text("last").value_or("");
-  if (!last.empty() && !oci::parse_reference(last)) call.body.refuse("last", "must be the \"next\" of an answer");
-  HANSA_CO_TRY(const auto mirror, requested_mirror(ports, call));
+api::Reply<answers::PushMirrorComparison> post_compare(RoutePorts ports, api::AdminCall& /*call*/,
+                                                       const requests::PushMirrorComparison& request) {
+  const auto& repository = request.repository;
+  if (!request.last.empty() && !oci::parse_reference(request.last))
+    co_return invalid_field("last", "must be the \"next\" of an answer");
+  HANSA_CO_TRY(const auto mirror, ports.mirrors.find(request.mirror));
   if (!repository) co_return co_await report_repositories(mirror->rule);
-  auto differences = co_await report_differences(mirror->rule, *repository, last);
+  auto differences = co_await report_differences(mirror->rule, *repository, request.last);
   if (differences || differences.error().code == ErrorCode::cancelled) co_return differences;
   // Every other error becomes 503, because the client would take the target's 401 or 404 for this registry's.
   co_return make_error(ErrorCode::unavailable,
                        "failed to compare " + repository->text() + ": " + differences.error().message);
 }
 
-api::JsonAnswer post_check(RoutePorts ports, api::AdminCall& call) {
-  HANSA_CO_TRY(const auto mirror, requested_mirror(ports, call));
+api::Reply<api::Nothing> post_check(RoutePorts ports, api::AdminCall& /*call*/,
+                                    const requests::OnePushMirror& request) {
+  HANSA_CO_TRY(const auto mirror, ports.mirrors.find(request.mirror));
   HANSA_CO_RETURN_IF_ERROR(co_await request_check(mirror->rule));
-  co_return Json::object();
+  co_return api::Nothing{};
 }
 
 // A short digest is looked up in the backlog and not in the repository, because the referrer may have been deleted.
@@ -149,12 +141,11 @@ io::Task<Result<std::size_t>> await_replacements(PushMirror& mirror, std::set<It
   }
 }
 
-api::JsonAnswer post_resolve(RoutePorts ports, api::AdminCall& call) {
-  const std::string keep = call.body.word("keep");
-  if (keep != "source" && keep != "target") call.body.refuse("keep", "must be source or target");
-  const std::string image = call.body.text("image").value_or("");
-  if (image.empty() != call.body.flag("all")) call.body.refuse("image", "name one image, or all conflicts");
-  HANSA_CO_TRY(const auto mirror, requested_mirror(ports, call));
+api::Reply<answers::ResolvedConflicts> post_resolve(RoutePorts ports, api::AdminCall& call,
+                                                    const requests::PushMirrorResolution& request) {
+  const std::string& image = request.image;
+  if (image.empty() != request.all) co_return invalid_field("image", "name one image, or all conflicts");
+  HANSA_CO_TRY(const auto mirror, ports.mirrors.find(request.mirror));
   HANSA_CO_RETURN_IF_ERROR(co_await mirror->backlog.catch_up());
   std::vector<ItemId> ids;
   if (image.empty()) {
@@ -163,52 +154,49 @@ api::JsonAnswer post_resolve(RoutePorts ports, api::AdminCall& call) {
     HANSA_CO_TRY(ItemId id, item_named(mirror->backlog, image));
     ids.push_back(std::move(id));
   }
-  audit_decision(ports, call, "push_mirror_conflicts_decided");
-  const auto decision = keep == "source" ? keep_source : keep_target;
+  audit_decision(ports, call, "push_mirror_conflicts_decided", request.mirror);
+  const auto decision = request.keep == "source" ? keep_source : keep_target;
   HANSA_CO_TRY(const auto count, co_await edit_items(mirror->rule, ids, decision));
   if (count == 0 && !image.empty()) {
     co_return make_error(ErrorCode::wrong_state, Subject::request, image + " has no conflict; see the status");
   }
   if (count > 0) HANSA_CO_RETURN_IF_ERROR(co_await request_check(mirror->rule));
-  if (keep == "target") co_return json_of(answers::ResolvedConflicts{.count = count, .pending = 0});
+  if (request.keep == "target") co_return answers::ResolvedConflicts{.count = count, .pending = 0};
   HANSA_CO_TRY(const std::size_t pending, co_await await_replacements(*mirror, {ids.begin(), ids.end()}));
-  co_return json_of(answers::ResolvedConflicts{.count = count, .pending = pending});
+  co_return answers::ResolvedConflicts{.count = count, .pending = pending};
 }
 
-api::JsonAnswer post_confirm_deletes(RoutePorts ports, api::AdminCall& call) {
-  const bool keeps = call.body.flag("keepTarget");
-  const std::uint64_t confirmed = call.body.optional<std::uint64_t>("count").value_or(0);
-  HANSA_CO_TRY(const auto mirror, requested_mirror(ports, call));
+api::Reply<answers::DecidedDeletes> post_confirm_deletes(RoutePorts ports, api::AdminCall& call,
+                                                         const requests::PushMirrorDeletes& request) {
+  HANSA_CO_TRY(const auto mirror, ports.mirrors.find(request.mirror));
   HANSA_CO_RETURN_IF_ERROR(co_await mirror->backlog.catch_up());
   const std::vector<ItemId> ids = mirror->backlog.find(is_held);
   // The caller must name the exact number, so that it does not confirm deletes that came after it read the status.
-  if (!keeps && ids.size() != confirmed) {
+  if (!request.keep_target && ids.size() != request.count.value_or(0)) {
     co_return make_error(ErrorCode::wrong_state, Subject::request,
                          fmt::format("{2} waiting for {1}; see the status, then confirm them with "
                                      "--count {0}, or drop them with --keep-target",
                                      ids.size(), mirror->rule.settings.connection.urls.front(),
                                      format_count(ids.size(), "delete is", "deletes are")));
   }
-  audit_decision(ports, call, "push_mirror_deletes_decided");
-  const auto decision = keeps ? keep_target : allow_deletion;
+  audit_decision(ports, call, "push_mirror_deletes_decided", request.mirror);
+  const auto decision = request.keep_target ? keep_target : allow_deletion;
   HANSA_CO_TRY(const auto count, co_await edit_items(mirror->rule, ids, decision));
   HANSA_CO_RETURN_IF_ERROR(co_await edit_rule(mirror->rule, [](RuleRecord& record) {
     record.holds_deletes = false;
     record.recent_deletes = 0;
   }));
-  co_return json_of(answers::DecidedDeletes{.count = count});
+  co_return answers::DecidedDeletes{.count = count};
 }
 
 // The rule need not be configured any more, because a reset is the way to delete the records of a removed rule.
-api::JsonAnswer post_reset(RoutePorts ports, api::AdminCall& call) {
-  const std::string name = call.body.word("mirror");
-  if (name.contains('/')) call.body.refuse("mirror", "must not contain a slash");
-  const auto mirror = requested_mirror(ports, call);
-  if (!mirror && mirror.error().code != ErrorCode::not_found) co_return mirror.error();
-  audit_decision(ports, call, "push_mirror_reset");
-  HANSA_CO_TRY(const bool had_records, co_await end_epoch(ports.catalog, name, !mirror));
+api::Reply<api::Nothing> post_reset(RoutePorts ports, api::AdminCall& call, const requests::PushMirrorReset& request) {
+  if (request.mirror.contains('/')) co_return invalid_field("mirror", "must not contain a slash");
+  const auto mirror = ports.mirrors.find(request.mirror);
+  audit_decision(ports, call, "push_mirror_reset", request.mirror);
+  HANSA_CO_TRY(const bool had_records, co_await end_epoch(ports.catalog, request.mirror, !mirror));
   if (!mirror && !had_records) co_return mirror.error();
-  co_return Json::object();
+  co_return api::Nothing{};
 }
 
 }  // namespace
@@ -232,31 +220,17 @@ Result<ImageName> parse_image_name(std::string_view text) {
 
 std::vector<api::Route> routes(const Mirrors& mirrors, catalog::Catalog& catalog, Logger& log) {
   const RoutePorts ports{mirrors, catalog, log};
-  using Handler = api::JsonAnswer (*)(RoutePorts, api::AdminCall&);
-  const auto post = [ports](const char* path, catalog::Modes modes, Handler handler, bool read_only = false) {
-    return api::json_route({.method = http::Method::post,
-                            .pattern = path,
-                            .need = api::Need::admin,
-                            .modes = modes,
-                            .read_only = read_only},
-                           std::bind_front(handler, ports));
+  const auto route = [ports](const auto& operation, auto handler) {
+    return api::serve(operation, std::bind_front(handler, ports));
   };
-  return {api::json_route({.pattern = admin_path, .need = api::Need::admin, .modes = catalog::modes::all},
-                          std::bind_front(get_status, ports)),
-          api::json_route({.pattern = "/v2/_hansa/namespaces/{namespace}/push-mirrors",
-                           .need = api::Need::identity,
-                           .modes = catalog::modes::serving},
-                          std::bind_front(get_namespace_status, ports)),
-          post("/v2/_hansa/admin/push-mirrors/compare", catalog::modes::all, post_compare, /*read_only=*/true),
-          post("/v2/_hansa/admin/push-mirrors/check", catalog::modes::primary, post_check),
-          post("/v2/_hansa/admin/push-mirrors/resolve", catalog::modes::primary, post_resolve),
-          post("/v2/_hansa/admin/push-mirrors/confirm-deletes", catalog::modes::primary, post_confirm_deletes),
-          post("/v2/_hansa/admin/push-mirrors/reset", catalog::modes::primary, post_reset),
-          api::json_route({.pattern = "/v2/{name}/_hansa/push-mirrors/{reference}",
-                           .need = api::Need::read,
-                           .modes = catalog::modes::serving,
-                           .takes_turn = false},
-                          std::bind_front(get_arrival, ports))};
+  return {route(operations::push_mirror_status, get_status),
+          route(operations::namespace_push_mirror_status, get_namespace_status),
+          route(operations::compare_push_mirror, post_compare),
+          route(operations::check_push_mirror, post_check),
+          route(operations::resolve_push_mirror_conflicts, post_resolve),
+          route(operations::confirm_push_mirror_deletes, post_confirm_deletes),
+          route(operations::reset_push_mirror, post_reset),
+          route(operations::push_mirror_arrival, get_arrival)};
 }
 
 }  // namespace hansa::push_mirror

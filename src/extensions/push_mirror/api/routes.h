@@ -1,4 +1,4 @@
-// The HTTP routes of push mirrors. docs/reference/openapi.yaml has their shapes.
+// The HTTP routes of push mirrors, which api/operations.h declares.
 #pragma once
 
 #include <optional>
@@ -10,8 +10,6 @@
 #include "host/api/route.h"
 
 namespace hansa::push_mirror {
-
-inline constexpr const char* admin_path = "/v2/_hansa/admin/push-mirrors";
 
 // An image as a user names it. It has a tag, a digest, or both.
 struct ImageName {

@@ -7,8 +7,7 @@
 
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
-#include "extensions/push_mirror/api/answers.h"
-#include "extensions/push_mirror/api/reports.h"
+#include "extensions/push_mirror/api/operations.h"
 #include "extensions/push_mirror/api/routes.h"
 #include "extensions/push_mirror/setup/commands.h"
 #include "host/cli/commands.h"
@@ -36,13 +35,9 @@ void pause_between_polls(io::asio::EventLoops& loops) {
   static_cast<void>(server::wait_for_result(loops.executor(0), io::sleep_for(push_mirror_poll)));
 }
 
-Request push_mirror_request(const Call& call, const std::string& operation) {
-  return {.method = "POST", .path = push_mirror::admin_path + ("/" + operation), .body = call.fields()};
-}
-
 Request replication_status_request(const std::string& name_space) {
-  if (name_space.empty()) return {.path = push_mirror::admin_path};
-  return {.path = "/v2/_hansa/namespaces/{namespace}/push-mirrors", .names = {name_space}};
+  if (name_space.empty()) return request_for(operations::push_mirror_status);
+  return request_for(operations::namespace_push_mirror_status, {name_space});
 }
 
 std::string digest_or_absence(const std::optional<oci::Digest>& digest) {
@@ -184,9 +179,9 @@ Result<std::string> awaited_mirrors(const Json& arrival, const std::string& imag
 Result<void> wait_for_arrival(Call& call) {
   const std::string image = call.text("IMAGE");
   HANSA_TRY(const auto name, push_mirror::parse_image_name(image));
-  const std::string reference = name.tag ? name.tag->text() : name.digest->text();
-  Request request{.path = "/v2/" + name.repository.text() + "/_hansa/push-mirrors/" + reference};
-  if (name.tag && name.digest) request.query["digest"] = name.digest->text();
+  requests::PushMirrorArrival wanted{name.repository, name.tag ? name.tag->text() : name.digest->text()};
+  if (name.tag && name.digest) wanted.digest = name.digest->text();
+  const Request request = request_for(operations::push_mirror_arrival, wanted);
   const io::Duration timeout = call.duration("--timeout").value_or(default_arrival_timeout);
   const auto clock = io::asio::real_clock();
   io::asio::EventLoops loops{1};
@@ -217,8 +212,8 @@ void print_site_differences(const answers::PushMirrorComparison& sums) {
 }
 
 Result<void> compare_with_push_mirror(Call& call) {
-  Request request = push_mirror_request(call, "compare");
-  HANSA_TRY(const auto listing, call.get<answers::PushMirrorComparison>(request));
+  HANSA_TRY(auto request, call.request<requests::PushMirrorComparison>());
+  HANSA_TRY(const auto listing, call.ask(operations::compare_push_mirror, request));
   const std::vector<std::string> repositories = listing.repositories.value_or(std::vector<std::string>());
   std::uint64_t equal = 0;
   answers::PushMirrorOmitted omitted;
@@ -227,17 +222,18 @@ Result<void> compare_with_push_mirror(Call& call) {
   ProgressBar bar;
   for (std::size_t i = 0; i < repositories.size(); ++i) {
     bar.show(static_cast<double>(i) / static_cast<double>(repositories.size()), repositories[i]);
-    request.body["repository"] = repositories[i];
-    HANSA_RETURN_IF_ERROR(call.for_each_page(request, [&](const Json& page) {
-      const auto part = read_answer<answers::PushMirrorComparison>(page);
-      equal += part.equal.value_or(0);
-      if (part.omitted) {
-        omitted.cached += part.omitted->cached;
-        omitted.filtered += part.omitted->filtered;
-      }
-      for (const Json& difference : json_member(page, list)) differences.push_back(difference);
-      return true;
-    }));
+    HANSA_TRY(request.repository, oci::RepositoryName::parse(repositories[i]));
+    HANSA_RETURN_IF_ERROR(
+        call.for_each_page(request_for(operations::compare_push_mirror, request), [&](const Json& page) {
+          const auto part = read_answer<answers::PushMirrorComparison>(page);
+          equal += part.equal.value_or(0);
+          if (part.omitted) {
+            omitted.cached += part.omitted->cached;
+            omitted.filtered += part.omitted->filtered;
+          }
+          for (const Json& difference : json_member(page, list)) differences.push_back(difference);
+          return true;
+        }));
   }
   bar.clear();
   if (const std::string error = listing.catalog_error.value_or(""); !error.empty()) {
@@ -251,30 +247,27 @@ Result<void> compare_with_push_mirror(Call& call) {
 }
 
 Result<void> check_push_mirror(Call& call) {
-  HANSA_RETURN_IF_ERROR(call.send(push_mirror_request(call, "check")));
+  HANSA_RETURN_IF_ERROR(call.ask(operations::check_push_mirror, {call.text("MIRROR")}));
   return show_push_mirrors(call, true, "", max_outage_of_check);
 }
 
 Result<void> resolve_push_mirror_conflicts(Call& call) {
-  return call.show<answers::ResolvedConflicts>(
-      push_mirror_request(call, "resolve"), [](const answers::ResolvedConflicts& answer) {
-        print_line("resolved " + format_count(answer.count, "conflict", "conflicts"));
-        if (const std::uint64_t pending = answer.pending; pending > 0)
-          print_line(
-              fmt::format("{} still on the way to the target; see `hansa push-mirrors status --watch`", pending));
-      });
+  return call.perform(operations::resolve_push_mirror_conflicts, [](const answers::ResolvedConflicts& answer) {
+    print_line("resolved " + format_count(answer.count, "conflict", "conflicts"));
+    if (const std::uint64_t pending = answer.pending; pending > 0)
+      print_line(fmt::format("{} still on the way to the target; see `hansa push-mirrors status --watch`", pending));
+  });
 }
 
 Result<void> confirm_push_mirror_deletes(Call& call) {
   const char* const verb = call.has("--keep-target") ? "dropped " : "confirmed ";
-  return call.show<answers::DecidedDeletes>(push_mirror_request(call, "confirm-deletes"),
-                                            [verb](const answers::DecidedDeletes& answer) {
-                                              print_line(verb + format_count(answer.count, "delete", "deletes"));
-                                            });
+  return call.perform(operations::confirm_push_mirror_deletes, [verb](const answers::DecidedDeletes& answer) {
+    print_line(verb + format_count(answer.count, "delete", "deletes"));
+  });
 }
 
 Result<void> reset_push_mirror(Call& call) {
-  return call.show(push_mirror_request(call, "reset"), "forgot what " + call.text("MIRROR") + " has");
+  return call.perform(operations::reset_push_mirror, "forgot what " + call.text("MIRROR") + " has");
 }
 
 }  // namespace
@@ -282,7 +275,7 @@ Result<void> reset_push_mirror(Call& call) {
 void add_push_mirrors_command(Commands& commands) {
   Command& command = commands.add(Topic::replication, "push-mirrors", "Manage the replication to other registries");
   command.details(push_mirrors_help);
-  const Option rule = argument("MIRROR", "Name of the rule").field("mirror");
+  const Option rule = argument("MIRROR", "Name of the rule").field(&requests::OnePushMirror::mirror);
   command.verb("status", "Show the lag, the backlog, the conflicts and the errors")
       .with({flag("--watch", "Wait until nothing is pending"),
              text_option("--namespace", "NAME", "Show only this namespace, as its owners may")})
@@ -307,15 +300,18 @@ void add_push_mirrors_command(Commands& commands) {
   const Option keep = text_option("--keep", "SITE", "source overwrites the target; target skips this site's value")
                           .required()
                           .choices({"source", "target"})
-                          .field("keep");
+                          .field(&requests::PushMirrorResolution::keep);
   command.verb("resolve", "Resolve a conflict", {rule, keep})
-      .exactly_one_of({text_option("--image", "IMAGE", "The image, as the status names it").field("image"),
-                       flag("--all", "Every conflict of the rule").field("all")})
+      .exactly_one_of({text_option("--image", "IMAGE", "The image, as the status names it")
+                           .field(&requests::PushMirrorResolution::image),
+                       flag("--all", "Every conflict of the rule").field(&requests::PushMirrorResolution::all)})
       .details("--image with --keep target also gives up a copy or a delete that keeps failing.")
       .anywhere(resolve_push_mirror_conflicts);
   command.verb("confirm-deletes", "Confirm or discard the deletes that were held back", {rule})
-      .with({number_option("--count", "Their number, to confirm them").field("count"),
-             flag("--keep-target", "Leave the tags at the target").excludes("--count").field("keepTarget")})
+      .with({number_option("--count", "Their number, to confirm them").field(&requests::PushMirrorDeletes::count),
+             flag("--keep-target", "Leave the tags at the target")
+                 .excludes("--count")
+                 .field(&requests::PushMirrorDeletes::keep_target)})
       .anywhere(confirm_push_mirror_deletes);
   command.verb("reset", "Discard the state of the replication, for example for a rebuilt target", {rule})
       .details("Missing images are then copied, and each differing tag is a conflict.")

@@ -12,11 +12,13 @@
 #include "extensions/mirror/mirror.h"
 #include "extensions/mirror/periodic/periodic.h"
 #include "extensions/mirror/setup/registry_checks.h"
+#include "extensions/push_mirror/api/operations.h"
 #include "extensions/push_mirror/api/routes.h"
 #include "extensions/push_mirror/purge_relay.h"
 #include "extensions/push_mirror/setup/commands.h"
 #include "extensions/push_mirror/setup/config.h"
 #include "extensions/push_mirror/write_guard.h"
+#include "host/api/admin/openapi.h"
 #include "host/server/extension.h"
 #include "host/server/system_ports.h"
 #include "net/http/curl/client.h"
@@ -184,12 +186,19 @@ void declare_push_mirror_keys(const config::Config& config, Agreement& keys) {
               "username", "audience", "subjectTokenType", "requestedTokenType"});
 }
 
+void add_push_mirror_operations(api::OpenApi& document) {
+  using namespace operations;
+  document.add(push_mirror_status, namespace_push_mirror_status, compare_push_mirror, check_push_mirror,
+               resolve_push_mirror_conflicts, confirm_push_mirror_deletes, reset_push_mirror, push_mirror_arrival);
+}
+
 }  // namespace
 
 extern const ExtensionType push_mirror_extension{.feature = &config::push_mirror_feature,
                                                  .make = make_extension<PushMirrorExtension>,
                                                  .declare_keys = declare_push_mirror_keys,
                                                  .check_services = check_push_targets,
-                                                 .add_commands = cli::add_push_mirrors_command};
+                                                 .add_commands = cli::add_push_mirrors_command,
+                                                 .add_operations = add_push_mirror_operations};
 
 }  // namespace hansa::server
