@@ -80,9 +80,9 @@ io::Task<Result<void>> restore_on(node::Node& node, history::RestoreRequest requ
   const history::Caller caller{.access = auth::local_operator().access, .admin = true};
   history::Restorer restorer({node.catalog(), node.components().plane, node.registry(), node.components().hooks},
                              manager_of(node), caller, request);
-  HANSA_CO_TRY(const Json answer, co_await restorer.run());
-  for (const Json& item : json_member(answer, "items")) {
-    if (item.contains("reason")) co_return make_error(ErrorCode::unavailable, json_string(item, "reason"));
+  HANSA_CO_TRY(const answers::RestorePage answer, co_await restorer.run());
+  for (const answers::RestoreItem& item : answer.items) {
+    if (!item.reason.empty()) co_return make_error(ErrorCode::unavailable, item.reason);
   }
   co_return {};
 }

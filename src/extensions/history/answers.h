@@ -25,8 +25,8 @@ void for_fields(Is<TagChange> auto& self, auto field) {
   field("from", self.from);
   field("to", self.to);
   field("deletesManifest", self.deletes_manifest);
-  field("kept", self.kept);
-  field("subject", self.subject);
+  field("kept", self.kept, {"The entry keeps the image `from`."});
+  field("subject", self.subject, {"The image to which it is attached."});
 }
 
 struct ActivityEntry {
@@ -43,15 +43,17 @@ struct ActivityEntry {
 };
 void for_fields(Is<ActivityEntry> auto& self, auto field) {
   field("id", self.id);
-  field("time", self.time);
-  field("action", self.action);
-  field("user", self.user);
-  field("method", self.method);
-  field("credential", self.credential);
-  field("scope", self.scope);
-  field("object", self.object);
+  field("time", self.time, {.format = FieldFormat::time});
+  field("action", self.action, {"For tags, push, delete, restore, retention, gc_undo, mirror, eviction or import."});
+  field("user", self.user, {"Empty for an anonymous caller and for the registry itself."});
+  field("method", self.method, {"How the user logged in, or command_line."});
+  field("credential", self.credential,
+        {"The id of the key or session. Only that user, owners and administrators see it."});
+  field("scope", self.scope, {"A repository, a namespace, or empty for the registry."});
+  field("object", self.object, {"What an administrative entry concerns."});
   field("detail", self.detail);
-  field("changes", self.changes);
+  field("changes", self.changes,
+        {"Empty in an administrative entry. A change without tags attaches, deletes or brings back a manifest."});
 }
 
 struct RepositoryHistory {
@@ -65,16 +67,16 @@ void for_fields(Is<RepositoryHistory> auto& self, auto field) {
   field("mayPurge", self.may_purge);
 }
 
-// Operations: listActivity.
 struct ActivityPage {
+  static constexpr const char* about = "A page of entries.";
   std::vector<ActivityEntry> entries = {};
   std::optional<std::string> next = {};
   std::optional<RepositoryHistory> repository = {};
 };
 void for_fields(Is<ActivityPage> auto& self, auto field) {
   field("entries", self.entries);
-  field.sparse("next", self.next);
-  field.sparse("repository", self.repository);
+  field.sparse("next", self.next, {"Present if there may be another page."});
+  field.sparse("repository", self.repository, {"Present if the query names a repository."});
 }
 
 struct UntaggedImage {
@@ -93,23 +95,25 @@ void for_fields(Is<UntaggedImage> auto& self, auto field) {
   field("digest", self.digest);
   field("mediaType", self.media_type);
   field("artifactType", self.artifact_type);
-  field("pushedAt", self.pushed_at);
+  field("pushedAt", self.pushed_at, {.format = FieldFormat::time});
   field("pushedBy", self.pushed_by);
-  field("lastTag", self.last_tag);
+  field("lastTag", self.last_tag, {"Known only for a kept image."});
   field("pullable", self.pullable);
   field("kept", self.kept);
-  field.sparse("size", self.size);
-  field.sparse("lastPulledAt", self.last_pulled_at);
+  field.sparse("size", self.size,
+               {"In bytes with its platforms. Absent if it is unknown or the image has too many parts."});
+  field.sparse("lastPulledAt", self.last_pulled_at,
+               {"Absent if this site has recorded no pull of this digest.", FieldFormat::time});
 }
 
-// Operations: listUntagged.
 struct UntaggedPage {
+  static constexpr const char* about = "A page of images, the newest first.";
   std::vector<UntaggedImage> images = {};
   std::string next = {};
 };
 void for_fields(Is<UntaggedPage> auto& self, auto field) {
   field("images", self.images);
-  field.sparse("next", self.next);
+  field.sparse("next", self.next, {"Present if there may be another page."});
 }
 
 struct RestoredAttachment {
@@ -139,15 +143,18 @@ void for_fields(Is<RestoreItem> auto& self, auto field) {
   field("tag", self.tag);
   field("from", self.from);
   field("to", self.to);
-  field("outcome", self.outcome);
-  field.sparse("reason", self.reason);
-  field.sparse("warning", self.warning);
-  field.sparse("attachments", self.attachments);
+  field("outcome", self.outcome, {.choices = "restored removed newer failed"});
+  field.sparse("reason", self.reason,
+               {"Why it failed, what a restored index lacks, or why a pull rule refuses a restored tag."});
+  field.sparse("warning", self.warning, {"The rules in force would remove it again."});
+  field.sparse("attachments", self.attachments,
+               {"Up to 100 referrers that return with it, or that had been deleted before and do not."});
   field.sparse("moreAttachments", self.more_attachments);
 }
 
-// Operations: restoreTags.
 struct RestorePage {
+  static constexpr const char* about =
+      "The tags and images that differed. An item that failed does not stop the others. A page may be empty.";
   bool dry_run = false;
   std::vector<RestoreItem> items = {};
   std::string incomplete_until = {};
@@ -156,7 +163,8 @@ struct RestorePage {
 void for_fields(Is<RestorePage> auto& self, auto field) {
   field("dryRun", self.dry_run);
   field("items", self.items);
-  field.sparse("incompleteUntil", self.incomplete_until);
+  field.sparse("incompleteUntil", self.incomplete_until,
+               {"The time from which the history is complete, if that is after `to`.", FieldFormat::time});
   field.sparse("next", self.next);
 }
 
@@ -171,12 +179,13 @@ void for_fields(Is<RemainingImage> auto& self, auto field) {
   field("repository", self.repository);
   field("digest", self.digest);
   field("tags", self.tags);
-  field("pullable", self.pullable);
-  field("shares", self.shares);
+  field("pullable", self.pullable, {"If it is false, the history keeps the image."});
+  field("shares", self.shares, {"The digest of the shared part."});
 }
 
-// Operations: purge.
 struct Purge {
+  static constexpr const char* about =
+      "What was purged, and where it may still be. Backups and exports since its push have it too.";
   bool dry_run = false;
   std::uint64_t purged_manifests = 0;
   std::uint64_t purged_bytes = 0;
@@ -194,19 +203,20 @@ struct Purge {
 };
 void for_fields(Is<Purge> auto& self, auto field) {
   field("dryRun", self.dry_run);
-  field("purgedManifests", self.purged_manifests);
-  field("purgedBytes", self.purged_bytes);
-  field("protectedChanges", self.protected_changes);
+  field("purgedManifests", self.purged_manifests, {"Those that are no longer kept. 0 means that nothing was."});
+  field("purgedBytes", self.purged_bytes, {"The most that this frees. Images that can still be pulled do not count."});
+  field("protectedChanges", self.protected_changes, {"Those whose content stays because of the minimum time."});
   field("manifests", self.manifests);
-  field("parts", self.parts);
-  field("blobs", self.blobs);
-  field("images", self.images);
+  field("parts", self.parts, {"Their children and attachments that go too."});
+  field("blobs", self.blobs, {"Pullable until they are deleted or collected."});
+  field("images", self.images, {"Those that have the digest or a part of it. The rarest parts come first."});
   field("truncated", self.truncated);
-  field("hiddenImages", self.hidden_images);
-  field("caches", self.caches);
-  field("targets", self.targets);
-  field.sparse("sentToTargets", self.sent_to_targets);
-  field.sparse("upstreams", self.upstreams);
+  field("hiddenImages", self.hidden_images, {"There are more in repositories that the caller cannot see."});
+  field("caches", self.caches, {"The sites with cache nodes."});
+  field("targets", self.targets, {"The registries that get copies."});
+  field.sparse("sentToTargets", self.sent_to_targets,
+               {"A push mirror deletes the image at its target once it is gone here."});
+  field.sparse("upstreams", self.upstreams, {"The repositories from which polling rules copy."});
 }
 
 }  // namespace hansa::answers

@@ -5,10 +5,8 @@
 #include <set>
 #include <utility>
 
-#include "base/json_fields.h"
 #include "base/oci/image_walk.h"
 #include "catalog/query/pulls.h"
-#include "extensions/history/answers.h"
 
 namespace hansa::history {
 namespace {
@@ -155,7 +153,7 @@ Result<std::vector<std::int64_t>> last_pulls_of(catalog::Snapshot& view, const o
   return times;
 }
 
-Result<Json> untagged_page(catalog::Snapshot& view, const UntaggedQuery& query) {
+Result<answers::UntaggedPage> untagged_page(catalog::Snapshot& view, const UntaggedQuery& query) {
   const auto list = [&](std::size_t limit) {
     return catalog::History(view).untagged(query.repository, query.before, limit, max_rows_per_page);
   };
@@ -176,31 +174,33 @@ Result<Json> untagged_page(catalog::Snapshot& view, const UntaggedQuery& query) 
     page.images.push_back(std::move(image));
   }
   if (found.next) page.next = std::to_string(*found.next);
-  return json_of(page);
+  return page;
 }
 
 }  // namespace
 
-io::Task<Result<Json>> list_activity(const Manager& manager, const Caller& caller, ActivityQuery query) {
+io::Task<Result<answers::ActivityPage>> list_activity(const Manager& manager, const Caller& caller,
+                                                      ActivityQuery query) {
   std::optional<oci::RepositoryName> repository;
   if (!query.filter.repository.empty()) {
     HANSA_CO_TRY(repository, oci::RepositoryName::parse(query.filter.repository));
     HANSA_CO_RETURN_IF_ERROR(require_history(caller, *repository));
   }
-  auto read = [&](catalog::Snapshot& view) -> Result<Json> {
+  auto read = [&](catalog::Snapshot& view) -> Result<answers::ActivityPage> {
     HANSA_TRY(auto page, activity_page(manager, view, caller, query));
-    if (!repository) return json_of(page);
+    if (!repository) return page;
     HANSA_TRY(const io::Duration kept_for, manager.keep_time(view, *repository));
     HANSA_TRY(const bool may_purge, manages(manager, view, caller, repository->text()));
     page.repository = {.keep_content_seconds = std::chrono::ceil<std::chrono::seconds>(kept_for).count(),
                        .may_restore = caller.access.may_push(*repository),
                        .may_purge = may_purge};
-    return json_of(page);
+    return page;
   };
   co_return co_await manager.catalog().read(catalog::Freshness::current, io::Pool::query, std::move(read));
 }
 
-io::Task<Result<Json>> list_untagged(const Manager& manager, const Caller& caller, UntaggedQuery query) {
+io::Task<Result<answers::UntaggedPage>> list_untagged(const Manager& manager, const Caller& caller,
+                                                      UntaggedQuery query) {
   HANSA_CO_RETURN_IF_ERROR(require_history(caller, query.repository));
   auto read = [&query](catalog::Snapshot& view) { return untagged_page(view, query); };
   co_return co_await manager.catalog().read(catalog::Freshness::current, io::Pool::query, std::move(read));

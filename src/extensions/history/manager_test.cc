@@ -283,27 +283,26 @@ TEST_F(HistoryLimitsTest, ShortDigestMustMatchOneDigestOfItsRepository) {
   must([&](const catalog::Planning& planning) { return plan_delete_manifest(planning, name("web/a"), wanted.last()); });
   const Caller reader{.access = auth::Access({}, auth::allow_everything())};
   const auto listed = sim::run(world, executor, list_activity(*manager_, reader, {{.digest = wanted.text()}}));
-  const std::string entries = format_json(listed.value());  // The log only filters, so it lists both.
+  const std::string entries = encode_fields(listed.value());  // The log only filters, so it lists both.
   EXPECT_TRUE(entries.contains(digest("image").text()) && entries.contains(wanted.last().text())) << entries;
 }
 
 TEST(HistoryRequests, MistakeNeverWidensARestoreOrAPurge) {
-  const auto accepts = [](auto parse, const std::string& members) {
+  const auto accepts = [](auto request, const std::string& members) {
     const Json body = parse_json(R"({"repository": "a")" + members + "}");
-    RequestFields fields(body);
-    return parse(fields).has_value();
+    return decode_request(body, request).has_value() && checked(request).has_value();
   };
   const std::string to = R"(, "to": "2026-01-31T14:30:00Z")";
-  EXPECT_TRUE(accepts(parse_restore_request, to));
-  EXPECT_TRUE(accepts(parse_purge_request, R"(, "all": true)"));
+  EXPECT_TRUE(accepts(requests::HistoryRestore{}, to));
+  EXPECT_TRUE(accepts(requests::HistoryPurge{}, R"(, "all": true)"));
   for (const std::string mistake :
        {R"(, "dryrun": true)", R"(, "dryRun": "true")", R"(, "tag": "")", R"(, "digest": null)",
         R"(, "digest": "sha256:0123456789ab")", R"(, "namespace": "a")"}) {
-    EXPECT_FALSE(accepts(parse_restore_request, to + mistake)) << mistake;
-    EXPECT_FALSE(accepts(parse_purge_request, R"(, "all": true)" + mistake)) << mistake;
+    EXPECT_FALSE(accepts(requests::HistoryRestore{}, to + mistake)) << mistake;
+    EXPECT_FALSE(accepts(requests::HistoryPurge{}, R"(, "all": true)" + mistake)) << mistake;
   }
-  EXPECT_FALSE(accepts(parse_restore_request, ""));
-  EXPECT_FALSE(accepts(parse_purge_request, ""));
+  EXPECT_FALSE(accepts(requests::HistoryRestore{}, ""));
+  EXPECT_FALSE(accepts(requests::HistoryPurge{}, ""));
 }
 
 TEST(HistoryRefusal, HitsTheLargestRepositoryAtTheLimitAndAllAtTheHardBound) {

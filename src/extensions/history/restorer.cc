@@ -111,7 +111,7 @@ Result<catalog::Plan> plan_newer_removal(const catalog::Planning& planning, cons
 
 }  // namespace
 
-io::Task<Result<Json>> Restorer::run() {
+io::Task<Result<answers::RestorePage>> Restorer::run() {
   if (request_.repository) HANSA_CO_RETURN_IF_ERROR(require_history(caller_, *request_.repository));
   std::string reference = request_.tag ? request_.tag->text() : request_.digest ? request_.digest->text() : "";
   HANSA_CO_TRY(const auth::Access who, co_await access_for("PUT", std::move(reference)));
@@ -140,7 +140,7 @@ io::Task<Result<Json>> Restorer::run() {
   std::uint64_t previewed_bytes = request_.previewed_bytes;
   for (const auto& [name, content] : previewed_) previewed_bytes += bytes_beyond(content, {});
   if (!page.next.empty()) answer.next = request_.dry_run ? fmt::format("{} {}", previewed_bytes, page.next) : page.next;
-  co_return json_of(answer);
+  co_return answer;
 }
 
 io::Task<Result<std::vector<answers::RestoreItem>>> Restorer::take_steps(const RestoreSteps& page) {

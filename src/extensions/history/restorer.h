@@ -31,10 +31,10 @@ class Restorer {
   Restorer(Ports ports, const Manager& manager, const Caller& caller, const RestoreRequest& request)
       : ports_(ports), manager_(manager), caller_(caller), request_(request) {}
 
-  // Takes the next steps, and returns their outcomes in the JSON form of docs/reference/openapi.yaml. A step that fails
-  // does not fail the request. A tag that a client changes meanwhile is not overwritten. A dry run asks the same rules,
-  // each time about today's tags. Fails like require_history(), registry::require_push() and restore_steps().
-  io::Task<Result<Json>> run();
+  // Takes the next steps, and returns their outcomes. A step that fails does not fail the request. A tag that a client
+  // changes meanwhile is not overwritten. A dry run asks the same rules, each time about today's tags. Fails like
+  // require_history(), registry::require_push() and restore_steps().
+  io::Task<Result<answers::RestorePage>> run();
 
  private:
   io::Task<Result<std::vector<answers::RestoreItem>>> take_steps(const RestoreSteps& page);

@@ -309,8 +309,8 @@ class Year : public ::testing::Test {
                                  request);
       const auto page = fixture_.run(restorer.run());
       ASSERT_TRUE(page) << page.error().message;
-      for (const Json& item : json_member(*page, "items")) EXPECT_EQ(json_string(item, "outcome"), "restored") << item;
-      request.after = json_string(*page, "next");
+      for (const answers::RestoreItem& item : page->items) EXPECT_EQ(item.outcome, "restored") << encode_fields(item);
+      request.after = page->next;
     } while (!request.after.empty());
   }
 

@@ -8,8 +8,7 @@
 
 #include "base/oci/short_digest.h"
 #include "base/strings.h"
-#include "extensions/history/answers.h"
-#include "extensions/history/api/routes.h"
+#include "extensions/history/api/operations.h"
 #include "extensions/history/setup/commands.h"
 #include "host/cli/commands.h"
 
@@ -32,18 +31,23 @@ constexpr const char* history_restore_help =
 constexpr const char* history_purge_help =
     "The command says how much it purged, and where the content may still be. It exits with 1 if nothing was kept.";
 
-// Turns the options and NAME[:TAG][@DIGEST] into the body of a restore or a purge.
-Json history_body(const Call& call) {
-  Json fields = call.fields();
+// Turns the options and NAME[:TAG][@DIGEST] into a restore or a purge. A purge refuses a tag as an unknown field.
+template <class Struct>
+Result<Struct> history_request(const Call& call) {
+  HANSA_RETURN_IF_ERROR(call.check_no_host("NAME"));
+  Json parts = Json::object();
   std::string name = call.text("NAME");
-  for (const auto& [separator, field] : {std::pair('@', "digest"), std::pair(':', "tag")}) {
+  for (const auto& [separator, field] :
+       {std::pair('@', json_name(&Struct::short_digest)), std::pair(':', json_name(&requests::HistoryRestore::tag))}) {
     const std::size_t at = name.find(separator);
     if (at == std::string::npos) continue;
-    fields[field] = name.substr(at + 1);
+    parts[field] = name.substr(at + 1);
     name.resize(at);
   }
-  fields[call.has("--namespace") ? "namespace" : "repository"] = name;
-  return fields;
+  parts[call.has("--namespace") ? json_name(&Struct::whole_namespace) : json_name(&Struct::repository)] = name;
+  HANSA_TRY(Struct request, call.request<Struct>());
+  HANSA_RETURN_IF_ERROR(decode_request(parts, request, {.checks_only_types = true}));
+  return request;
 }
 
 std::string short_digest(const std::optional<oci::Digest>& digest) {
@@ -84,16 +88,18 @@ void print_untagged(const answers::UntaggedPage& answer) {
                                        {"KEPT", &answers::UntaggedImage::kept}});
 }
 
-Result<void> show_history_list(Call& call, const char* path, FieldName list, const Printer& for_people) {
-  const std::uint64_t limit = call.number("--limit").value_or(history::default_page_size);
+template <class Operation>
+Result<void> show_history_list(Call& call, const Operation& operation, FieldName list, auto for_people) {
+  HANSA_TRY(const auto query, call.request<typename Operation::Request>());
+  const std::uint64_t limit = call.number("--limit").value_or(requests::Page::usual_size);
   Json all = Json::array();
-  HANSA_RETURN_IF_ERROR(call.for_each_page({.path = path, .query = call.fields()}, [&](const Json& page) {
+  HANSA_RETURN_IF_ERROR(call.for_each_page(request_for(operation, query), [&](const Json& page) {
     for (const Json& item : json_member(page, list.text)) {
       if (item.is_object() && all.size() < limit) all.push_back(item);
     }
     return all.size() < limit;
   }));
-  call.print({{list.text, all}}, for_people);
+  call.print({{list.text, all}}, printer_of<typename Operation::Answer>(for_people));
   if (all.size() == limit) print_note(fmt::format("Only the first {} are listed; raise --limit for more.", limit));
   return {};
 }
@@ -113,13 +119,12 @@ void print_restore_item(const answers::RestoreItem& item) {
 }
 
 Result<void> run_history_restore(Call& call) {
-  HANSA_RETURN_IF_ERROR(call.check_no_host("NAME"));
+  HANSA_TRY(const auto request, history_request<requests::HistoryRestore>(call));
   std::map<std::string, std::uint64_t> counts;
   const char* const items = json_name(&answers::RestorePage::items);
   const char* const incomplete_until = json_name(&answers::RestorePage::incomplete_until);
   Json all = {{items, Json::array()}};
-  const Request request{.method = "POST", .path = history::restores_path, .body = history_body(call)};
-  HANSA_RETURN_IF_ERROR(call.for_each_page(request, [&](const Json& page) {
+  HANSA_RETURN_IF_ERROR(call.for_each_page(request_for(operations::restore_tags, request), [&](const Json& page) {
     if (page.contains(incomplete_until)) all[incomplete_until] = json_string(page, incomplete_until);
     for (const Json& listed : json_member(page, items)) {
       const auto item = read_answer<answers::RestoreItem>(listed);
@@ -203,17 +208,18 @@ void print_remaining_steps(const answers::Purge& answer, const std::string& repo
 }
 
 Result<void> run_history_purge(Call& call) {
-  HANSA_RETURN_IF_ERROR(call.check_no_host("NAME"));
-  const Json body = history_body(call);
-  HANSA_TRY(const Json document, call.send({.method = "POST", .path = history::purges_path, .body = body}));
+  HANSA_TRY(const auto request, history_request<requests::HistoryPurge>(call));
+  const bool has_digest = request.short_digest.has_value();
+  const std::string repository = request.repository ? request.repository->text() : "";
+  HANSA_TRY(const Json document, call.send(request_for(operations::purge_history, request)));
   HANSA_TRY(const auto answer, checked_answer<answers::Purge>(document));
   const bool purged = answer.purged_manifests > 0;
-  const bool is_unknown = body.contains("digest") && answer.manifests.empty();
+  const bool is_unknown = has_digest && answer.manifests.empty();
   const bool is_in_use = std::ranges::any_of(answer.images, [&](const answers::RemainingImage& image) {
-    return image.pullable && image.repository == json_string(body, "repository") &&
+    return image.pullable && image.repository == repository &&
            std::ranges::count(answer.manifests, image.digest, &oci::Digest::text) > 0;
   });
-  const bool is_refused_from_upstreams = body.contains("digest") && !answer.upstreams.empty() && !is_in_use;
+  const bool is_refused_from_upstreams = has_digest && !answer.upstreams.empty() && !is_in_use;
   call.print(document, [&](const Json&) {
     if (purged) print_purged(answer);
     if (is_unknown) print_line("this registry has no image with that digest; after the purge, an import leaves it out");
@@ -225,13 +231,13 @@ Result<void> run_history_purge(Call& call) {
           "if the digest is that of a layer, the targets keep its images; find them with `hansa push-mirrors "
           "compare`, and purge their digests");
     }
-    if (purged || body.contains("digest")) print_remaining_copies(answer);
-    print_remaining_steps(answer, json_string(body, "repository"));
+    if (purged || has_digest) print_remaining_copies(answer);
+    print_remaining_steps(answer, repository);
   });
   const bool is_pullable = std::ranges::any_of(answer.images, &answers::RemainingImage::pullable);
   if (purged || is_unknown || is_refused_from_upstreams || (answer.sent_to_targets && !is_pullable)) return {};
   std::string advice = "`hansa space` shows how the space is used";
-  if (body.contains("digest")) {
+  if (has_digest) {
     advice = "if the image still has a tag, delete it and purge again";
   } else if (!call.has("--namespace")) {
     advice =
@@ -246,40 +252,46 @@ Result<void> run_history_purge(Call& call) {
 void add_history_command(Commands& commands) {
   Command& command = commands.add(Topic::images, "history", "Show the history of changes, and restore or purge images");
   command.details(history_help);
-  const Option limit = number_option("--limit", "The maximum number of entries (default: 100)").range(1).field("n");
-  const Option dry_run = flag("--dry-run", "Change nothing").field("dryRun");
+  const Option limit =
+      number_option("--limit", "The maximum number of entries (default: 100)").range(1).field(&requests::Page::size);
+  const Option dry_run = flag("--dry-run", "Change nothing");
+  using Log = requests::ActivityPage;
+  using Restore = requests::HistoryRestore;
+  using Purge = requests::HistoryPurge;
   command.verb("log", "List the activity log, the newest entries first")
-      .with({text_option("--repository", "NAME", "Only the entries of this repository").field("repository"),
-             text_option("--namespace", "NAME", "Only the entries of this namespace").field("namespace"),
-             text_option("--user", "NAME", "Only the entries of this user").field("user"),
-             text_option("--action", "ACTION", "Only the entries with this action, such as delete").field("action"),
-             text_option("--tag", "TAG", "Only the changes of this tag").field("tag"),
-             text_option("--digest", "DIGEST", "Only the changes from or to this digest").field("digest"),
-             past_time_option("--since", "The earliest time").field("since"),
-             past_time_option("--until", "The latest time; a date means its start").field("until"), limit})
+      .with({text_option("--repository", "NAME", "Only the entries of this repository").field(&Log::repository),
+             text_option("--namespace", "NAME", "Only the entries of this namespace").field(&Log::name_space),
+             text_option("--user", "NAME", "Only the entries of this user").field(&Log::user),
+             text_option("--action", "ACTION", "Only the entries with this action, such as delete").field(&Log::action),
+             text_option("--tag", "TAG", "Only the changes of this tag").field(&Log::tag),
+             text_option("--digest", "DIGEST", "Only the changes from or to this digest").field(&Log::digest),
+             past_time_option("--since", "The earliest time").field(&Log::since),
+             past_time_option("--until", "The latest time; a date means its start").field(&Log::until), limit})
       .anywhere([](Call& call) {
-        return show_history_list(call, history::activity_path, &answers::ActivityPage::entries,
-                                 printer_of<answers::ActivityPage>(print_activity));
+        return show_history_list(call, operations::list_activity, &answers::ActivityPage::entries, print_activity);
       });
-  command.verb("untagged", "List the images without a tag", {argument("NAME", "Repository").field("repository"), limit})
+  command
+      .verb("untagged", "List the images without a tag",
+            {argument("NAME", "Repository").field(&requests::UntaggedPage::repository), limit})
       .anywhere([](Call& call) {
-        return show_history_list(call, history::untagged_path, &answers::UntaggedPage::images,
-                                 printer_of<answers::UntaggedPage>(print_untagged));
+        return show_history_list(call, operations::list_untagged, &answers::UntaggedPage::images, print_untagged);
       });
   command.verb("restore", "Restore a tag or an image, or all tags as they were at a time")
       .with({argument("NAME", "REPOSITORY[:TAG][@DIGEST], or a namespace"),
-             past_time_option("--to", "The time to go back to").field("to"),
+             past_time_option("--to", "The time to go back to").field(&Restore::to),
              flag("--namespace", "Include all repositories below NAME"),
-             flag("--remove-newer", "Delete the tags and attachments that did not exist then").field("removeNewer"),
+             flag("--remove-newer", "Delete the tags and attachments that did not exist then")
+                 .field(&Restore::remove_newer),
              flag("--allow-incomplete", "Continue even if the history since that time is incomplete")
-                 .field("allowIncomplete"),
-             dry_run})
+                 .field(&Restore::allow_incomplete),
+             Option(dry_run).field(&Restore::dry_run)})
       .details(history_restore_help)
       .anywhere(run_history_restore);
   command.verb("purge", "Remove an image, or all images with a layer, from the history")
       .with({argument("NAME", "REPOSITORY[@DIGEST], or a namespace"),
              flag("--namespace", "Everything that the history of the namespace NAME keeps"),
-             flag("--all", "Everything that the history of the repository NAME keeps").field("all"), dry_run})
+             flag("--all", "Everything that the history of the repository NAME keeps").field(&Purge::all),
+             Option(dry_run).field(&Purge::dry_run)})
       .details(history_purge_help)
       .anywhere(run_history_purge);
 }

@@ -8,9 +8,11 @@
 
 #include "base/io/wait.h"
 #include "catalog/jobs/runner.h"
+#include "extensions/history/api/operations.h"
 #include "extensions/history/api/routes.h"
 #include "extensions/history/settings.h"
 #include "extensions/history/setup/commands.h"
+#include "host/api/admin/openapi.h"
 #include "host/config/feature.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
@@ -115,12 +117,18 @@ void declare_history_keys(const config::Config& config, Agreement& keys) {
   keys.shared("extensions.history", {"keepContentFor"});  // The rule above does not tell 0s from the default.
 }
 
+void add_history_operations(api::OpenApi& document) {
+  document.add(operations::list_activity, operations::list_untagged, operations::restore_tags,
+               operations::purge_history);
+}
+
 }  // namespace
 
 extern const ExtensionType history_extension{.feature = &config::history_feature,
                                              .configure_node = configure_history_node,
                                              .make = make_extension<HistoryExtension>,
                                              .declare_keys = declare_history_keys,
-                                             .add_commands = cli::add_history_command};
+                                             .add_commands = cli::add_history_command,
+                                             .add_operations = add_history_operations};
 
 }  // namespace hansa::server
