@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/io/byte_source.h"
-#include "base/request_fields.h"
+#include "base/request.h"
 #include "catalog/plan/plan_namespace.h"
 #include "catalog/query/usage.h"
 #include "extensions/images/pulled_image.h"

@@ -21,7 +21,7 @@ inline constexpr std::size_t max_previewed_names = 20;
 inline constexpr std::size_t max_records_per_step = 1000;
 inline constexpr io::Duration max_step_time = std::chrono::seconds(2);
 
-// What one call has deleted, or would delete. `deleteImages` in docs/reference/openapi.yaml describes the fields.
+// What one call has deleted, or would delete. answers::Deletion describes the fields.
 struct Deleted {
   std::uint64_t repositories = 0;
   std::uint64_t manifests = 0;

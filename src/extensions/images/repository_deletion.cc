@@ -6,7 +6,7 @@
 
 #include "base/oci/attachment.h"
 #include "base/oci/image_walk.h"
-#include "base/request_fields.h"
+#include "base/request.h"
 #include "base/strings.h"
 #include "catalog/drop_cache.h"
 #include "catalog/plan/plan_namespace.h"

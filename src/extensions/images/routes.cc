@@ -6,16 +6,16 @@
 
 #include "base/io/wait.h"
 #include "base/natural_order.h"
-#include "base/oci/short_digest.h"
 #include "base/strings.h"
 #include "catalog/query/history.h"
 #include "catalog/query/repository_kind.h"
 #include "extensions/images/copy.h"
 #include "extensions/images/deletion.h"
 #include "extensions/images/guessed_order.h"
+#include "extensions/images/operations.h"
 #include "extensions/namespaces/caller.h"
 #include "extensions/namespaces/plans.h"
-#include "host/api/admin/route.h"
+#include "host/api/admin/serve.h"
 #include "host/api/admin/step_access.h"
 #include "host/api/api.h"
 #include "registry/permissions.h"
@@ -27,24 +27,15 @@ Agent agent_of(const Ports& ports, const api::Call& call) {
   return {ports.catalog, call.services.registry, ports.hooks, api::StepAccess(call), ports.history};
 }
 
-api::JsonAnswer post_copy(Ports ports, api::AdminCall& call) {
-  const auto source = call.body.required<oci::RepositoryName>("repository");
-  const auto reference = call.body.required<std::string>("reference");
-  CopyRequest request{.source = source,
-                      .reference = {},
-                      .target = call.body.optional<oci::RepositoryName>("toRepository").value_or(source),
-                      .tag = call.body.optional<oci::Tag>("tag"),
-                      .replace = call.body.flag("replace"),
-                      .skip_refused = call.body.flag("skipRefused"),
-                      .dry_run = call.body.flag("dryRun")};
-  if (request.target == source) call.body.require("tag");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+api::Reply<answers::ImageCopy> post_copy(Ports ports, api::AdminCall& call, requests::ImageCopy request) {
+  request.target = request.to_repository.value_or(request.source);
+  if (request.target == request.source && !request.tag) co_return invalid_field("tag", "is required");
   const Agent agent = agent_of(ports, call);
-  HANSA_CO_TRY(request.reference, co_await whole_reference(agent, source, reference));
+  HANSA_CO_TRY(request.reference, co_await whole_reference(agent, request.source, request.short_reference));
   HANSA_CO_TRY(auto answer, co_await copy_image(agent, request));
   if (!request.dry_run)
-    call.audit("image_copied", request.target.text(), "from " + source.text() + "@" + answer.digest);
-  co_return json_of(answer);
+    call.audit("image_copied", request.target.text(), "from " + request.source.text() + "@" + answer.digest);
+  co_return answer;
 }
 
 // Fails unless the caller can delete the namespace once it is empty, so that no image goes in vain.
@@ -86,34 +77,39 @@ Result<bool> fills_history(catalog::Snapshot& view, const Ports& ports, const oc
   return state && kept + state->manifests + state->tags >= ports.history->settings().max_kept_changes;
 }
 
-api::JsonAnswer post_deletion(Ports ports, api::AdminCall& call) {
-  // A field of another kind of deletion is not read, so finish() refuses it.
-  RequestFields& body = call.body;
-  RepositoryDeletion request{.name = {}, .is_namespace = body.has("namespace"), .dry_run = body.flag("dryRun")};
-  request.name = body.required<oci::RepositoryName>(request.is_namespace ? "namespace" : "repository");
-  const bool is_image = !request.is_namespace && (body.has("digest") || body.has("tag"));
-  std::string reference;
-  if (is_image) {
-    reference =
-        body.has("digest") ? body.required<oci::ShortDigest>("digest").text() : body.required<oci::Tag>("tag").text();
-  } else {
-    request.last = body.word("last");
+// Refuses a field of another kind of deletion, so that a mistake never deletes more than its sender meant.
+Result<void> check_one_kind_of_deletion(const requests::ContentDeletion& sent) {
+  if (sent.name_space) {
+    const char* const other = sent.digest ? "digest" : sent.repository ? "repository" : sent.tag ? "tag" : nullptr;
+    if (other != nullptr) return invalid_field(other, "cannot be combined with a namespace");
   }
-  const bool untagged = is_image && body.flag("untagged");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  const bool is_image = sent.digest || sent.tag;
+  if (is_image && !sent.last.empty()) return invalid_field("last", "cannot be combined with a digest or a tag");
+  if (sent.digest && sent.tag) return invalid_field("tag", "cannot be combined with a digest");
+  if (!is_image && sent.untagged.has_value()) return invalid_field("untagged", "needs a digest or a tag");
+  if (!sent.name_space && !sent.repository) return invalid_field("repository", "is required");
+  return {};
+}
+
+api::Reply<answers::Deletion> post_deletion(Ports ports, api::AdminCall& call, requests::ContentDeletion sent) {
+  HANSA_CO_RETURN_IF_ERROR(check_one_kind_of_deletion(sent));
+  const RepositoryDeletion request{.name = sent.name_space ? *sent.name_space : *sent.repository,
+                                   .is_namespace = sent.name_space.has_value(),
+                                   .dry_run = sent.dry_run,
+                                   .last = sent.last};
   const Agent agent = agent_of(ports, call);
   HANSA_CO_TRY(const bool was_cache, ports.catalog.read(catalog::is_cache, request.name));
-  if (is_image) {
+  if (sent.digest || sent.tag) {
+    const std::string reference = sent.digest ? sent.digest->text() : sent.tag->text();
     HANSA_CO_TRY(const oci::Reference whole, co_await whole_reference(agent, request.name, reference));
-    const ImageDeletion image{request.name, whole, untagged, request.dry_run};
+    const ImageDeletion image{request.name, whole, sent.untagged.value_or(false), request.dry_run};
     HANSA_CO_TRY(const Deleted deleted, co_await delete_image(agent, image));
-    HANSA_CO_TRY(const auto answer, describe_deleted(ports, request, deleted, was_cache));
-    co_return json_of(answer);
+    co_return describe_deleted(ports, request, deleted, was_cache);
   }
   if (request.is_namespace) HANSA_CO_RETURN_IF_ERROR(co_await check_namespace(ports, call, request.name.text()));
   HANSA_CO_TRY(const Deleted deleted, co_await delete_repositories(agent, request));
   HANSA_CO_TRY(auto answer, describe_deleted(ports, request, deleted, was_cache));
-  if (request.is_namespace || answer.keep_content_seconds == 0) co_return json_of(answer);
+  if (request.is_namespace || answer.keep_content_seconds == 0) co_return answer;
   HANSA_CO_TRY(const bool fills, ports.catalog.read(fills_history, ports, request.name));
   if (fills) {
     answer.warning =
@@ -121,13 +117,11 @@ api::JsonAnswer post_deletion(Ports ports, api::AdminCall& call) {
         "administrator runs `hansa history purge " +
         request.name.text() + " --all`";
   }
-  co_return json_of(answer);
+  co_return answer;
 }
 
-api::JsonAnswer post_push_order(Ports ports, api::AdminCall& call) {
-  const auto name = call.body.required<oci::RepositoryName>("repository");
-  const std::string code = call.body.word("confirm");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+api::Reply<answers::PushOrder> post_push_order(Ports ports, api::AdminCall& call, requests::PushOrderReview request) {
+  const oci::RepositoryName& name = request.repository;
   HANSA_CO_RETURN_IF_ERROR(registry::require(call.access, auth::Action::read, name));
   const namespaces::Caller caller(call.caller, call.credentials);
   if (caller.role_in(auth::namespace_of(name)) != auth::Role::owner || !caller.may_change()) {
@@ -135,9 +129,9 @@ api::JsonAnswer post_push_order(Ports ports, api::AdminCall& call) {
                          "only an owner of the namespace or an administrator may review the order of pushes, with a "
                          "login or a key without scopes");
   }
-  HANSA_CO_TRY(auto answer, co_await review_guessed_order(ports.catalog, ports.maintenance, name, code));
-  if (!code.empty()) call.audit("push_order_confirmed", name.text());
-  co_return json_of(answer);
+  HANSA_CO_TRY(auto answer, co_await review_guessed_order(ports.catalog, ports.maintenance, name, request.confirm));
+  if (!request.confirm.empty()) call.audit("push_order_confirmed", name.text());
+  co_return answer;
 }
 
 Result<answers::DescribedTags> describe_tags(const Ports& ports, catalog::Snapshot& view,
@@ -174,61 +168,57 @@ io::Task<Result<void>> check_pulls(policy::PullPolicy& pulls, registry::Manifest
   co_return {};
 }
 
-api::JsonAnswer get_tags(Ports ports, api::AdminCall& call) {
-  const auto name = call.query.required<oci::RepositoryName>("repository");
-  const auto digest = call.query.optional<oci::Digest>("digest");
-  const std::string names = call.query.optional<std::string>("names").value_or("");
-  const bool checks_pulls = call.query.flag("checkPulls");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+api::Reply<answers::DescribedTags> get_tags(Ports ports, api::AdminCall& call, requests::TagDescriptions request) {
+  const oci::RepositoryName& name = request.repository;
   HANSA_CO_RETURN_IF_ERROR(registry::require(call.access, auth::Action::read, name));
   const auto describe = [&](catalog::Snapshot& view) -> Result<answers::DescribedTags> {
     std::vector<oci::Tag> tags;
-    if (digest) {
-      HANSA_TRY(tags, view.tags_of(name, *digest, max_described_tags + 1));
+    if (request.digest) {
+      HANSA_TRY(tags, view.tags_of(name, *request.digest, max_described_tags + 1));
       return describe_tags(ports, view, name, std::move(tags));
     }
-    for (const std::string_view text : strings::split(names, ',')) {
+    for (const std::string_view text : strings::split(request.names, ',')) {
       if (auto tag = oci::Tag::parse(text); tag && tags.size() <= max_described_tags) tags.push_back(*std::move(tag));
     }
     return describe_tags(ports, view, name, std::move(tags));
   };
   HANSA_CO_TRY(auto answer, co_await ports.catalog.read(catalog::Freshness::current, io::Pool::query, describe));
-  if (!checks_pulls || !ports.pulls.applies_to(name)) co_return json_of(answer);
+  if (!request.check_pulls || !ports.pulls.applies_to(name)) co_return answer;
   for (answers::DescribedTag& tag : answer.tags) tag.unchecked = true;
   const registry::ManifestRead read{.who = call.access, .repository = name, .digest = {}};
   const auto checked = co_await io::with_deadline(max_pull_check_time, check_pulls(ports.pulls, read, answer.tags));
   if (!checked && checked.error().code != ErrorCode::timeout) co_return checked.error();
-  co_return json_of(answer);
+  co_return answer;
 }
 
-using ImageHandler = api::JsonAnswer (*)(Ports, api::AdminCall&);
+template <class Request, class Answer>
+using ImageHandler = api::Reply<Answer> (*)(Ports, api::AdminCall&, Request);
 
-api::JsonAnswer in_own_queue(std::shared_ptr<api::AdminLimits> queue, ImageHandler handler, Ports ports,
-                             api::AdminCall& call) {
+template <class Request, class Answer>
+api::Reply<Answer> in_own_queue(std::shared_ptr<api::AdminLimits> queue, ImageHandler<Request, Answer> handler,
+                                Ports ports, api::AdminCall& call, Request request) {
   using Rank = api::AdminLimits::Rank;
-  if (call.caller.privileges.local) co_return co_await handler(ports, call);
+  if (call.caller.privileges.local) co_return co_await handler(ports, call, std::move(request));
   const std::string& user = call.access.identity().user;
   const Rank rank = call.caller.privileges.admin ? Rank::admin : user.empty() ? Rank::anonymous : Rank::user;
   HANSA_CO_TRY(const auto turn, co_await queue->take_turn(call.credentials.client + " " + user, rank, true));
-  co_return co_await handler(ports, call);
+  co_return co_await handler(ports, call, std::move(request));
+}
+
+template <class Request, class Answer>
+api::Route serve_in_own_queue(const api::Operation<Request, Answer>& operation, ImageHandler<Request, Answer> handler,
+                              Ports ports) {
+  return api::serve(
+      operation, std::bind_front(in_own_queue<Request, Answer>, std::make_shared<api::AdminLimits>(), handler, ports));
 }
 
 }  // namespace
 
-// The handlers check the rights, because those depend on the repositories that a request names.
 std::vector<api::Route> routes(Ports ports) {
-  // These can take minutes, and must not delay other changes, such as the removal of a member.
-  const auto slow = [&ports](const char* path, ImageHandler handler) {
-    return api::json_route({.method = http::Method::post,
-                            .pattern = path,
-                            .need = api::Need::identity,
-                            .modes = catalog::modes::writable,
-                            .takes_turn = false},
-                           std::bind_front(in_own_queue, std::make_shared<api::AdminLimits>(), handler, ports));
-  };
-  return {slow(copies_path, post_copy), slow(deletions_path, post_deletion), slow(push_order_path, post_push_order),
-          api::json_route({.pattern = tags_path, .need = api::Need::identity, .modes = catalog::modes::serving},
-                          std::bind_front(get_tags, ports))};
+  return {serve_in_own_queue(operations::copy_image, post_copy, ports),
+          serve_in_own_queue(operations::delete_images, post_deletion, ports),
+          serve_in_own_queue(operations::review_push_order, post_push_order, ports),
+          api::serve(operations::describe_tags, std::bind_front(get_tags, ports))};
 }
 
 }  // namespace hansa::images

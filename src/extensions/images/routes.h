@@ -1,4 +1,4 @@
-// The HTTP routes that tag, promote and delete images. docs/reference/openapi.yaml has their shapes.
+// The HTTP routes that tag, promote and delete images.
 #pragma once
 
 #include <vector>
@@ -10,11 +10,6 @@
 #include "registry/maintenance/options.h"
 
 namespace hansa::images {
-
-inline constexpr const char* copies_path = "/v2/_hansa/copies";
-inline constexpr const char* deletions_path = "/v2/_hansa/deletions";
-inline constexpr const char* push_order_path = "/v2/_hansa/push-order";
-inline constexpr const char* tags_path = "/v2/_hansa/tags";
 
 inline constexpr std::size_t max_described_tags = 100;
 inline constexpr io::Duration max_pull_check_time = std::chrono::seconds(5);  // For all tags of a request.

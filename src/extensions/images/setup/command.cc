@@ -9,9 +9,8 @@
 #include "base/io/http_retry.h"
 #include "base/io/wait.h"
 #include "base/size_text.h"
-#include "extensions/images/answers.h"
 #include "extensions/images/deletion.h"
-#include "extensions/images/routes.h"
+#include "extensions/images/operations.h"
 #include "extensions/images/setup/commands.h"
 #include "host/cli/progress_bar.h"
 #include "host/server/main_thread.h"
@@ -64,28 +63,38 @@ void print_image_copy(const answers::ImageCopy& copy, bool promotes) {
   }
 }
 
+// Sets a member of `request` to a part of an argument. Fails like the server if that is not a valid name.
+template <class Struct>
+Result<void> set_image_field(Struct& request, FieldName field, const std::string& text) {
+  return decode_request(Json{{field.text, text}}, request, {.checks_only_types = true});
+}
+
 Result<void> copy_named_image(bool promotes, Call& call) {
+  using Copy = requests::ImageCopy;
   HANSA_TRY(const NamedImage image, named_image(call));
-  Json body = call.fields();
-  body["repository"] = image.repository;
-  body["reference"] = image.reference;
+  if (promotes) HANSA_RETURN_IF_ERROR(call.check_no_host("TARGET"));
+  HANSA_TRY(Copy request, call.request<Copy>());
+  HANSA_RETURN_IF_ERROR(set_image_field(request, &Copy::source, image.repository));
+  request.short_reference = image.reference;
   if (promotes) {
-    HANSA_RETURN_IF_ERROR(call.check_no_host("TARGET"));
     const std::string target = call.text("TARGET");
-    body["toRepository"] = target.substr(0, target.find(':'));
-    if (!image.is_digest) body["tag"] = image.reference;
-    if (target.contains(':')) body["tag"] = target.substr(target.find(':') + 1);
+    const std::size_t colon = target.find(':');
+    HANSA_RETURN_IF_ERROR(set_image_field(request, &Copy::to_repository, target.substr(0, colon)));
+    if (colon != std::string::npos) {
+      HANSA_RETURN_IF_ERROR(set_image_field(request, &Copy::tag, target.substr(colon + 1)));
+    } else if (!image.is_digest) {
+      HANSA_RETURN_IF_ERROR(set_image_field(request, &Copy::tag, image.reference));
+    }
   }
-  return call.show<answers::ImageCopy>(
-      {.method = "POST", .path = images::copies_path, .body = std::move(body)},
-      [promotes](const answers::ImageCopy& copy) { print_image_copy(copy, promotes); });
+  return call.perform(operations::copy_image, request,
+                      [promotes](const answers::ImageCopy& copy) { print_image_copy(copy, promotes); });
 }
 
 // A deletion that has begun outlasts a restart or an election. Its cursor makes it safe to repeat a step.
-Result<answers::Deletion> send_deletion_step(Call& call, const Json& body, ProgressBar& bar) {
+Result<answers::Deletion> send_deletion_step(Call& call, const requests::ContentDeletion& request, ProgressBar& bar) {
   for (int retries = 0;; ++retries) {
-    auto step = call.get<answers::Deletion>({.method = "POST", .path = images::deletions_path, .body = body});
-    if (step || !body.contains("last") || retries == max_deletion_step_retries) return step;
+    auto step = call.ask(operations::delete_images, request);
+    if (step || request.last.empty() || retries == max_deletion_step_retries) return step;
     if (!io::is_transient(step.error().code) && !is_starting(step.error())) return step;
     bar.clear();
     if (retries == 0) print_note("hansa: warning: " + step.error().message + "; trying again");
@@ -95,11 +104,11 @@ Result<answers::Deletion> send_deletion_step(Call& call, const Json& body, Progr
 }
 
 // `expected` is the number of manifests in the preview, or 0 for the preview itself.
-Result<answers::Deletion> sum_of_deletion_steps(Call& call, Json body, std::uint64_t expected) {
+Result<answers::Deletion> sum_of_deletion_steps(Call& call, requests::ContentDeletion request, std::uint64_t expected) {
   answers::Deletion sums;
   ProgressBar bar;
   while (true) {
-    HANSA_TRY(const answers::Deletion step, send_deletion_step(call, body, bar));
+    HANSA_TRY(const answers::Deletion step, send_deletion_step(call, request, bar));
     sums.repositories += step.repositories;
     sums.manifests += step.manifests;
     sums.tags += step.tags;
@@ -111,7 +120,7 @@ Result<answers::Deletion> sum_of_deletion_steps(Call& call, Json body, std::uint
       if (sums.names.size() < images::max_previewed_names) sums.names.push_back(name);
     }
     if (step.next.empty()) return sums;
-    body["last"] = step.next;
+    request.last = step.next;
     const std::uint64_t done = sums.manifests;
     if (expected == 0) {
       bar.show(0, "checked " + format_count(done, "manifest", "manifests"));
@@ -125,9 +134,9 @@ Result<answers::Deletion> sum_of_deletion_steps(Call& call, Json body, std::uint
 }
 
 // Previews the deletion that `what` names and, with --confirm, carries it out. Returns the sums of all its steps.
-Result<answers::Deletion> run_deletion(Call& call, const Json& what) {
-  Json dry_run = what;
-  dry_run["dryRun"] = true;
+Result<answers::Deletion> run_deletion(Call& call, const requests::ContentDeletion& what) {
+  requests::ContentDeletion dry_run = what;
+  dry_run.dry_run = true;
   HANSA_TRY(answers::Deletion preview, sum_of_deletion_steps(call, std::move(dry_run), 0));
   if (!call.has("--confirm")) return preview;
   auto sums = sum_of_deletion_steps(call, what, preview.manifests);
@@ -158,15 +167,27 @@ void print_deletion(const answers::Deletion& sums) {
   if (dry_run) print_line("Nothing was deleted; add --confirm to delete.");
 }
 
-Result<void> show_deletion(Call& call, const Json& what) {
+Result<void> show_deletion(Call& call, const requests::ContentDeletion& what) {
   HANSA_TRY(const answers::Deletion sums, run_deletion(call, what));
   call.print(json_of(sums), printer_of<answers::Deletion>(print_deletion));
   return {};
 }
 
+Result<void> delete_named_image(Call& call) {
+  using Deletion = requests::ContentDeletion;
+  HANSA_TRY(const NamedImage image, named_image(call));
+  Deletion what;
+  HANSA_RETURN_IF_ERROR(set_image_field(what, &Deletion::repository, image.repository));
+  const FieldName reference = image.is_digest ? FieldName(&Deletion::digest) : FieldName(&Deletion::tag);
+  HANSA_RETURN_IF_ERROR(set_image_field(what, reference, image.reference));
+  return show_deletion(call, what);
+}
+
 Result<void> delete_with_repositories(const Handler& delete_empty, Call& call) {
   if (!call.has("--with-repositories")) return delete_empty(call);
-  HANSA_TRY(answers::Deletion sums, run_deletion(call, {{"namespace", call.text("NAME")}}));
+  requests::ContentDeletion what;
+  HANSA_RETURN_IF_ERROR(set_image_field(what, &requests::ContentDeletion::name_space, call.text("NAME")));
+  HANSA_TRY(answers::Deletion sums, run_deletion(call, what));
   if (call.has("--purge")) sums.keep_content_seconds = 0;
   if (!call.has("--confirm") || !call.json()) call.print(json_of(sums), printer_of<answers::Deletion>(print_deletion));
   return call.has("--confirm") ? delete_empty(call) : Result<void>();
@@ -201,12 +222,12 @@ void print_guessed_order(const answers::PushOrder& preview) {
 
 void add_order_verb(Command& repositories) {
   repositories.verb("order", "Preview and confirm retention for tags whose order of pushes is a guess")
-      .with({argument("REPOSITORY", "Full name of the repository").field("repository"),
-             text_option("--confirm", "CODE", "Accept the order of the preview with this code").field("confirm")})
+      .with({argument("REPOSITORY", "Full name of the repository").field(&requests::PushOrderReview::repository),
+             text_option("--confirm", "CODE", "Accept the order of the preview with this code")
+                 .field(&requests::PushOrderReview::confirm)})
       .anywhere([](Call& call) -> Result<void> {
         HANSA_RETURN_IF_ERROR(call.check_no_host("REPOSITORY"));
-        return call.show<answers::PushOrder>({.method = "POST", .path = images::push_order_path, .body = call.fields()},
-                                             print_guessed_order);
+        return call.perform(operations::review_push_order, print_guessed_order);
       });
 }
 
@@ -223,29 +244,29 @@ void add_images_commands(Commands& commands) {
   extend_namespaces_delete(commands);
   const Option image = argument("IMAGE", "REPOSITORY:TAG or REPOSITORY@DIGEST");
   const Option confirm = flag("--confirm", "Delete; without it, only show a preview");
-  const Options copying = {flag("--replace", "Move the tag if it points to another image").field("replace"),
-                           flag("--dry-run", "Change nothing").field("dryRun")};
+  const Options copying = {
+      flag("--replace", "Move the tag if it points to another image").field(&requests::ImageCopy::replace),
+      flag("--dry-run", "Change nothing").field(&requests::ImageCopy::dry_run)};
   Command& command = commands.add(Topic::images, "images", "Tag, promote and delete images").details(images_help);
-  command.verb("tag", "Add a tag to an image", {image, argument("TAG", "The new tag").field("tag")})
+  command.verb("tag", "Add a tag to an image", {image, argument("TAG", "The new tag").field(&requests::ImageCopy::tag)})
       .with(copying)
       .anywhere(std::bind_front(copy_named_image, false));
   command.verb("promote", "Copy an image with its platforms and attachments to another repository")
       .with({image, argument("TARGET", "REPOSITORY, or REPOSITORY:TAG for another tag")})
-      .with({flag("--skip-refused", "Omit the attachments that a rule refuses").field("skipRefused")})
+      .with({flag("--skip-refused", "Omit the attachments that a rule refuses")
+                 .field(&requests::ImageCopy::skip_refused)})
       .with(copying)
       .anywhere(std::bind_front(copy_named_image, true));
   command.verb("delete", "Delete an image with its tags, platforms and attachments", {image, confirm})
-      .anywhere([](Call& call) -> Result<void> {
-        HANSA_TRY(const NamedImage named, named_image(call));
-        return show_deletion(call,
-                             {{"repository", named.repository}, {named.is_digest ? "digest" : "tag", named.reference}});
-      });
+      .anywhere(delete_named_image);
   commands.add(Topic::images, "repositories", "Manage repositories")
       .verb("delete", "Delete a repository with all its images and its description")
-      .with({argument("REPOSITORY", "Full name of the repository").field("repository"), confirm})
+      .with({argument("REPOSITORY", "Full name of the repository").field(&requests::ContentDeletion::repository),
+             confirm})
       .anywhere([](Call& call) -> Result<void> {
         HANSA_RETURN_IF_ERROR(call.check_no_host("REPOSITORY"));
-        return show_deletion(call, call.fields());
+        HANSA_TRY(const auto what, call.request<requests::ContentDeletion>());
+        return show_deletion(call, what);
       });
   add_order_verb(commands.find("repositories"));
 }

@@ -5,8 +5,10 @@
 
 #include "extensions/images/deleted_children.h"
 #include "extensions/images/index_depth.h"
+#include "extensions/images/operations.h"
 #include "extensions/images/routes.h"
 #include "extensions/images/setup/commands.h"
+#include "host/api/admin/openapi.h"
 #include "registry/maintenance/retention/retention_waits.h"
 
 namespace hansa::server {
@@ -41,9 +43,15 @@ class ImagesExtension final : public Extension {
   images::IndexDepth index_depth_;
 };
 
+void add_images_operations(api::OpenApi& document) {
+  document.add(operations::describe_tags, operations::copy_image, operations::review_push_order,
+               operations::delete_images);
+}
+
 }  // namespace
 
 extern const ExtensionType images_extension{.make = make_extension<ImagesExtension>,
-                                            .add_commands = cli::add_images_commands};
+                                            .add_commands = cli::add_images_commands,
+                                            .add_operations = add_images_operations};
 
 }  // namespace hansa::server
