@@ -30,7 +30,6 @@ void for_fields(Is<PrimarySite> auto& self, auto field) {
   field("url", self.url);
 }
 
-// Operations: describeCaller.
 struct Caller {
   std::string user = {};
   std::vector<std::string> groups = {};
@@ -41,13 +40,14 @@ struct Caller {
   std::optional<PrimarySite> primary = {};
 };
 void for_fields(Is<Caller> auto& self, auto field) {
-  field("user", self.user);
+  field("user", self.user, {"Empty for an anonymous caller."});
   field("groups", self.groups);
-  field("method", self.method);
+  field("method", self.method,
+        {.choices = "anonymous htpasswd local robot ldap api_key session bearer workload certificate"});
   field("privileges", self.privileges);
-  field.sparse("localUser", self.local_user);
-  field.sparse("readOnly", self.read_only);
-  field.sparse("primary", self.primary);
+  field.sparse("localUser", self.local_user, {"Present with http.auth.localUsers."});
+  field.sparse("readOnly", self.read_only, {"The reason. Present while the registry is read-only."});
+  field.sparse("primary", self.primary, {"The site that takes changes, if that is another one. It needs a login."});
 }
 
 struct CollectionCycle {

@@ -1,15 +1,14 @@
 #include "extensions/ui/caller.h"
 
-#include "base/json.h"
 #include "extensions/sites/pairing/pairing.h"
-#include "extensions/ui/answers.h"
-#include "host/api/admin/route.h"
+#include "extensions/ui/operations.h"
+#include "host/api/admin/serve.h"
 #include "registry/auth/audit.h"
 
 namespace hansa::api::ui {
 namespace {
 
-JsonAnswer describe_caller(catalog::Catalog& catalog, bool local_users, Call& call) {
+Reply<answers::Caller> describe_caller(catalog::Catalog& catalog, bool local_users, Call& call) {
   const auth::Identity& identity = call.access.identity();
   const auth::Privileges& may = call.caller.privileges;
   answers::Caller body{.user = identity.user,
@@ -18,19 +17,18 @@ JsonAnswer describe_caller(catalog::Catalog& catalog, bool local_users, Call& ca
                        .privileges = {.account = may.account, .status = may.status, .admin = may.admin}};
   if (local_users) body.local_user = call.caller.login.origin == "local";
   if (const auto mode = catalog.mode().current(); mode && mode->read_only) body.read_only = mode->read_only_reason;
-  if (identity.user.empty()) co_return json_of(body);
+  if (identity.user.empty()) co_return body;
   HANSA_CO_TRY(const auto pairing, catalog.read(sites::read_pairing));
   if (const sites::Member* primary = pairing ? pairing->primary() : nullptr) {
     body.primary = {.name = primary->name, .url = primary->url};
   }
-  co_return json_of(body);
+  co_return body;
 }
 
 }  // namespace
 
 Route caller_route(catalog::Catalog& catalog, bool local_users) {
-  return json_route({.pattern = "/v2/_hansa/me", .need = Need::identity, .modes = catalog::modes::all},
-                    std::bind_front(describe_caller, std::ref(catalog), local_users));
+  return serve(operations::describe_caller, std::bind_front(describe_caller, std::ref(catalog), local_users));
 }
 
 }  // namespace hansa::api::ui

@@ -1,12 +1,12 @@
 // Serves the web UI, and the status of garbage collection for it.
 
 #include "host/server/extension.h"
-#include "base/json.h"
-#include "extensions/ui/answers.h"
 #include "extensions/ui/caller.h"
+#include "extensions/ui/operations.h"
 #include "extensions/ui/pages.h"
 #include "extensions/ui/setup/config.h"
-#include "host/api/admin/route.h"
+#include "host/api/admin/openapi.h"
+#include "host/api/admin/serve.h"
 #include "host/api/operations.h"
 #include "host/api/route.h"
 #include "host/config/config.h"
@@ -21,7 +21,8 @@ answers::CollectionCycle describe_cycle(const maintenance::CycleReport& cycle, b
           .error = with_error || cycle.error.empty() ? cycle.error : "the log of the node has the reason"};
 }
 
-api::JsonAnswer collection_status(api::Call& call, node::Node& node, const config::Storage& storage) {
+api::Reply<answers::CollectionStatus> collection_status(api::Call& call, node::Node& node,
+                                                        const config::Storage& storage) {
   const node::Status status = node.status();
   const auto& cycle = status.last_collection;
   const answers::CollectionStatus body{
@@ -37,7 +38,7 @@ api::JsonAnswer collection_status(api::Call& call, node::Node& node, const confi
       .scrub = {.verified_bytes = status.scrubbed_bytes,
                 .corrupt_blobs = status.corrupt_blobs,
                 .missing_blobs = status.missing_blobs}};
-  co_return json_of(body);
+  co_return body;
 }
 
 class WebUi final : public Extension {
@@ -51,8 +52,7 @@ class WebUi final : public Extension {
     const auto collection = [this, storage = config.storage](api::Call& call) {
       return collection_status(call, node_, storage);
     };
-    endpoints.routes.push_back(api::json_route(
-        {.pattern = "/v2/_hansa/gc", .need = api::Need::status, .modes = catalog::modes::serving}, collection));
+    endpoints.routes.push_back(api::serve(operations::collection_status, collection));
     return {};
   }
 
@@ -65,9 +65,15 @@ void declare_ui_keys(const config::Config& config, Agreement& keys) {
   keys.rule("extensions.ui", is_served ? "true" : "").covers("extensions", {"ui", "ui.enable"});
 }
 
+void add_ui_operations(api::OpenApi& document) {
+  document.add(operations::describe_caller, operations::collection_status);
+}
+
 }  // namespace
 
-extern const ExtensionType ui_extension{
-    .feature = &config::ui_feature, .make = make_extension<WebUi>, .declare_keys = declare_ui_keys};
+extern const ExtensionType ui_extension{.feature = &config::ui_feature,
+                                        .make = make_extension<WebUi>,
+                                        .declare_keys = declare_ui_keys,
+                                        .add_operations = add_ui_operations};
 
 }  // namespace hansa::server
