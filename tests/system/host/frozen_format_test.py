@@ -28,6 +28,13 @@ import stored_formats
 import zot_databases
 
 SAMPLES = hansa_testing.ROOT / 'tests/data/format-1'
+# names.txt lists each field with its C++ struct, whose name is not part of any format.
+FORMER_STRUCT_NAMES = {
+    'KindChangeTotals': 'ChangeTotals',
+    'KindExplanation': 'Explanation',
+    'SyncRound': 'RoundSummary',
+    'Upstream': 'UpstreamStatus',
+}
 SETTINGS = {'storage': {'gc': False}, 'http': {'auth': {'localUsers': True, 'apikey': True}}}
 # Nothing listens on the port of the upstream.
 UPSTREAM = {'urls': ['http://127.0.0.1:1'], 'onDemand': True, 'maxRetries': 0, 'content': [{'prefix': 'hub/**'}]}
@@ -252,7 +259,8 @@ class OneNode(FrozenFormat):
                 for kind, body in re.findall(
                     r'(?s)void for_fields\([\w:]*Is<([\w:]+)>(.*?)(?:\{\}|\n\})\n', source.read_text()
                 ):
-                    names.update(f'field {kind} {name}' for name in re.findall(r'\bfield(?:\.\w+)?\("(.+?)"', body))
+                    struct = FORMER_STRUCT_NAMES.get(kind, kind)
+                    names.update(f'field {struct} {name}' for name in re.findall(r'\bfield(?:\.\w+)?\("(.+?)"', body))
         frozen = sample('names.txt', ''.join(f'{name}\n' for name in sorted(names)).encode).decode().splitlines()
         self.assertEqual(set(frozen) - names, set())
 

@@ -30,9 +30,9 @@ std::string reason_for_kind(const Resolution& resolution, const catalog::NameSta
   return "a first push makes it hosted, but a first pull can make it a cache; a namespace prevents that";
 }
 
-RuleVerdict judge_rule(const std::shared_ptr<const Upstream>& rule, const oci::RepositoryName& name,
-                       const Resolution& resolution, const catalog::Mode& mode) {
-  RuleVerdict verdict;
+answers::RuleVerdict judge_rule(const std::shared_ptr<const Upstream>& rule, const oci::RepositoryName& name,
+                                const Resolution& resolution, const catalog::Mode& mode) {
+  answers::RuleVerdict verdict;
   verdict.upstream = rule->client->name();
   const auto match = std::ranges::find(resolution.rules, rule, &RuleMatch::upstream);
   if (match == resolution.rules.end()) {
@@ -70,17 +70,17 @@ Result<std::string> problem_of_cache(catalog::Snapshot& view, const Upstreams& u
   return "it has tags from " + page.front().tags.front().stored.record.upstream + ", which is no longer asked";
 }
 
-Result<CacheSummary> summarize_cache(catalog::Snapshot& view, const Upstreams& upstreams,
-                                     const oci::RepositoryName& name) {
+Result<answers::CacheSummary> summarize_cache(catalog::Snapshot& view, const Upstreams& upstreams,
+                                              const oci::RepositoryName& name) {
   HANSA_TRY(const catalog::NameState state, catalog::name_state(view, name));
   HANSA_TRY(const auto content, view.repository_state(name));
   HANSA_TRY(const catalog::Space space, catalog::Usage(view).space_in(name));
   HANSA_TRY(std::string problem, problem_of_cache(view, upstreams, name, state));
-  return CacheSummary{.name = name.text(),
-                      .cache_of = state.upstream,
-                      .tags = content ? content->tags : 0,
-                      .bytes = space.mirrored,
-                      .problem = std::move(problem)};
+  return answers::CacheSummary{.name = name.text(),
+                               .cache_of = state.upstream,
+                               .tags = content ? content->tags : 0,
+                               .bytes = space.mirrored,
+                               .problem = std::move(problem)};
 }
 
 Result<std::vector<std::string>> namespace_names(catalog::Snapshot& view) {
@@ -135,15 +135,15 @@ std::string list_names(std::vector<std::string> names) {
   return fmt::format("{} and {} more", strings::join(names, ", "), more);
 }
 
-Explanation explain_name(const Upstreams& upstreams, const oci::RepositoryName& name, const catalog::NameState& state,
-                         const catalog::Mode& mode) {
+answers::KindExplanation explain_name(const Upstreams& upstreams, const oci::RepositoryName& name,
+                                      const catalog::NameState& state, const catalog::Mode& mode) {
   const Resolution resolution = resolve_name(upstreams, name, state, mode);
-  Explanation explanation{.name = name.text(),
-                          .kind = kind_text(resolution.kind),
-                          .stored = state.kind.has_value(),
-                          .cache_of = state.upstream,
-                          .reason = reason_for_kind(resolution, state),
-                          .rules = {}};
+  answers::KindExplanation explanation{.name = name.text(),
+                                       .kind = kind_text(resolution.kind),
+                                       .stored = state.kind.has_value(),
+                                       .cache_of = state.upstream,
+                                       .reason = reason_for_kind(resolution, state),
+                                       .rules = {}};
   if (resolution.kind == RepositoryKind::cache && resolution.kind_from) {
     explanation.cache_of = resolution.kind_from->client->name();
   }
@@ -154,9 +154,9 @@ Explanation explain_name(const Upstreams& upstreams, const oci::RepositoryName& 
   return explanation;
 }
 
-Result<CachePage> list_caches(catalog::Snapshot& view, const Upstreams& upstreams, const std::string& after) {
+Result<answers::CachePage> list_caches(catalog::Snapshot& view, const Upstreams& upstreams, const std::string& after) {
   HANSA_TRY(const auto kinds, catalog::list_kinds(view, "", after, max_kinds_per_page));
-  CachePage page;
+  answers::CachePage page;
   if (kinds.size() == max_kinds_per_page) page.next = kinds.back().name.text();
   for (const auto& [name, kind] : kinds) {
     if (kind != RepositoryKind::cache) continue;
@@ -164,7 +164,7 @@ Result<CachePage> list_caches(catalog::Snapshot& view, const Upstreams& upstream
       page.next = page.caches.back().name;
       break;
     }
-    HANSA_TRY(CacheSummary cache, summarize_cache(view, upstreams, name));
+    HANSA_TRY(answers::CacheSummary cache, summarize_cache(view, upstreams, name));
     page.caches.push_back(std::move(cache));
   }
   return page;

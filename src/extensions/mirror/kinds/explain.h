@@ -9,7 +9,7 @@
 
 #include "catalog/catalog.h"
 #include "catalog/mode.h"
-#include "extensions/mirror/kinds/reports.h"
+#include "extensions/mirror/kinds/answers.h"
 #include "extensions/mirror/name_resolution.h"
 
 namespace hansa::mirror::kinds {
@@ -21,11 +21,11 @@ inline constexpr std::size_t max_kinds_per_page = 1000;  // Including the hosted
 // Returns a text such as "a, b, c and 5 more".
 std::string list_names(std::vector<std::string> names);
 
-Explanation explain_name(const Upstreams& upstreams, const oci::RepositoryName& name, const catalog::NameState& state,
-                         const catalog::Mode& mode);
+answers::KindExplanation explain_name(const Upstreams& upstreams, const oci::RepositoryName& name,
+                                      const catalog::NameState& state, const catalog::Mode& mode);
 
 // Lists the caches whose names follow `after`, including empty ones.
-Result<CachePage> list_caches(catalog::Snapshot& view, const Upstreams& upstreams, const std::string& after);
+Result<answers::CachePage> list_caches(catalog::Snapshot& view, const Upstreams& upstreams, const std::string& after);
 
 // Returns sentences that say which names the on-demand rules leave out. Each has a remedy. A polling rule reports its
 // own in periodic::Tally::skips.

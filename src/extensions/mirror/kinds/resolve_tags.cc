@@ -54,15 +54,15 @@ io::Task<Result<void>> commit_origins(catalog::Catalog& catalog, const oci::Repo
 
 }  // namespace
 
-io::Task<Result<ChangeTotals>> resolve_tags(catalog::Catalog& catalog, const Upstreams& upstreams,
-                                            const ResolveRequest& request,
-                                            std::function<void(const std::string&)> report) {
+io::Task<Result<answers::KindChangeTotals>> resolve_tags(catalog::Catalog& catalog, const Upstreams& upstreams,
+                                                         const ResolveRequest& request,
+                                                         std::function<void(const std::string&)> report) {
   HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   const io::TaskContext& context = co_await io::current_context();
   const auto one_name = oci::RepositoryName::parse(request.repositories.text());
   StaleTagScan scan(upstreams, one_name ? std::optional(*one_name) : std::nullopt);
   const auto next_page = [&scan](catalog::Snapshot& view) { return scan.next(view); };
-  ChangeTotals totals{.dry_run = !request.confirmed};
+  answers::KindChangeTotals totals{.dry_run = !request.confirmed};
   while (!scan.done()) {
     if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "cancelled");
     HANSA_CO_TRY(const auto page, co_await catalog.read(catalog::Freshness::local, io::Pool::query, next_page));

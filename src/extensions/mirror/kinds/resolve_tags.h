@@ -11,7 +11,7 @@
 
 #include "base/oci/glob.h"
 #include "catalog/catalog.h"
-#include "extensions/mirror/kinds/reports.h"
+#include "extensions/mirror/kinds/answers.h"
 #include "extensions/mirror/settings.h"
 
 namespace hansa::mirror::kinds {
@@ -32,8 +32,8 @@ struct ResolveRequest {
 
 // Calls `report`, which may be null, with a line for each tag that has changed, would change or was refused. The totals
 // count tags. Fails like the catalog.
-io::Task<Result<ChangeTotals>> resolve_tags(catalog::Catalog& catalog, const Upstreams& upstreams,
-                                            const ResolveRequest& request,
-                                            std::function<void(const std::string&)> report);
+io::Task<Result<answers::KindChangeTotals>> resolve_tags(catalog::Catalog& catalog, const Upstreams& upstreams,
+                                                         const ResolveRequest& request,
+                                                         std::function<void(const std::string&)> report);
 
 }  // namespace hansa::mirror::kinds

@@ -148,11 +148,12 @@ class KindChanger {
 };
 
 // Returns nullopt if the repository needs no change.
-io::Task<Result<std::optional<KindChange>>> set_one_kind(catalog::Catalog& catalog, const Upstreams& upstreams,
-                                                         const KindRequest& request, const oci::RepositoryName& name) {
+io::Task<Result<std::optional<answers::KindChange>>> set_one_kind(catalog::Catalog& catalog, const Upstreams& upstreams,
+                                                                  const KindRequest& request,
+                                                                  const oci::RepositoryName& name) {
   HANSA_CO_TRY(const catalog::NameState state, catalog.read(catalog::name_state, name));
   if (!state.kind && request.pattern.text() != name.text()) co_return std::nullopt;
-  KindChange change{
+  answers::KindChange change{
       .name = name.text(), .from = kind_text(state.kind), .to = kind_text(request.kind), .losses = {}, .refusal = {}};
   const Result<KindDecision> decision = decide_change(upstreams, request, name, state);
   if (!decision) {
@@ -180,8 +181,9 @@ io::Task<Result<std::optional<KindChange>>> set_one_kind(catalog::Catalog& catal
 
 }  // namespace
 
-io::Task<Result<ChangeTotals>> set_kinds(catalog::Catalog& catalog, const Upstreams& upstreams,
-                                         const KindRequest& request, std::function<void(const KindChange&)> report) {
+io::Task<Result<answers::KindChangeTotals>> set_kinds(catalog::Catalog& catalog, const Upstreams& upstreams,
+                                                      const KindRequest& request,
+                                                      std::function<void(const answers::KindChange&)> report) {
   HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   const io::TaskContext& context = co_await io::current_context();
   const bool is_one_name = oci::RepositoryName::parse(request.pattern.text()).has_value();
@@ -190,7 +192,7 @@ io::Task<Result<ChangeTotals>> set_kinds(catalog::Catalog& catalog, const Upstre
     if (is_one_name) return std::vector{request.pattern.text()};
     return names_after(view, after);
   };
-  ChangeTotals totals{.dry_run = !request.confirmed};
+  answers::KindChangeTotals totals{.dry_run = !request.confirmed};
   while (true) {
     HANSA_CO_TRY(const auto page, co_await catalog.read(catalog::Freshness::local, io::Pool::query, next_page));
     for (const std::string& text : page) {

@@ -11,7 +11,7 @@
 
 #include "base/oci/glob.h"
 #include "catalog/catalog.h"
-#include "extensions/mirror/kinds/reports.h"
+#include "extensions/mirror/kinds/answers.h"
 #include "extensions/mirror/name_resolution.h"
 
 namespace hansa::mirror::kinds {
@@ -31,7 +31,8 @@ struct KindRequest {
 
 // Calls `report` for each repository that has changed, would change or was refused. Fails like the catalog.
 // REQUIRES: `drop` is not combined with RepositoryKind::cache.
-io::Task<Result<ChangeTotals>> set_kinds(catalog::Catalog& catalog, const Upstreams& upstreams,
-                                         const KindRequest& request, std::function<void(const KindChange&)> report);
+io::Task<Result<answers::KindChangeTotals>> set_kinds(catalog::Catalog& catalog, const Upstreams& upstreams,
+                                                      const KindRequest& request,
+                                                      std::function<void(const answers::KindChange&)> report);
 
 }  // namespace hansa::mirror::kinds

@@ -156,14 +156,14 @@ class PeriodicService final : public Periodic {
     return run_target(ports_, counters_, std::move(target), std::move(observer));
   }
 
-  io::Task<Result<std::vector<UpstreamStatus>>> status() override {
-    std::vector<UpstreamStatus> all;
+  io::Task<Result<std::vector<answers::Upstream>>> status() override {
+    std::vector<answers::Upstream> all;
     const std::shared_ptr<const Upstreams> upstreams = ports_.upstreams();
     if (!upstreams || upstreams->empty()) co_return all;
     HANSA_CO_RETURN_IF_ERROR(co_await ports_.catalog.barrier());
     HANSA_CO_TRY(const Inventories inventories, co_await take_inventory(ports_.catalog, *upstreams));
     for (const auto& upstream : *upstreams) {
-      HANSA_CO_TRY(UpstreamStatus one, round_status(*upstream));
+      HANSA_CO_TRY(answers::Upstream one, round_status(*upstream));
       one.usage = inventories.at(one.name).plan.usage;
       all.push_back(std::move(one));
     }
@@ -178,8 +178,8 @@ class PeriodicService final : public Periodic {
     std::unique_ptr<io::TaskScope> scope;
   };
 
-  Result<UpstreamStatus> round_status(const Upstream& upstream) {
-    UpstreamStatus status;
+  Result<answers::Upstream> round_status(const Upstream& upstream) {
+    answers::Upstream status;
     status.name = upstream.client->name();
     status.pauses = upstream.client->pauses();
     status.on_demand = upstream.settings.on_demand;
@@ -194,7 +194,7 @@ class PeriodicService final : public Periodic {
     HANSA_TRY(const RoundRecord record, ports_.catalog.read(read_round, round_key(upstream)));
     status.last = record.last;
     if (is_due(record, interval, io::unix_ms(ports_.clock.wall()))) {
-      status.running = record.running.value_or(RoundSummary{});
+      status.running = record.running.value_or(answers::SyncRound{});
     } else {
       status.next_ms = record.last->finished_ms + io::milliseconds_in(round_delay(record, interval));
     }

@@ -21,7 +21,7 @@
 #include "base/log.h"
 #include "catalog/catalog.h"
 #include "extensions/mirror/copier.h"
-#include "extensions/mirror/periodic/report.h"
+#include "extensions/mirror/periodic/answers.h"
 #include "extensions/mirror/settings.h"
 #include "net/upstream/client.h"
 #include "registry/maintenance/options.h"
@@ -98,7 +98,7 @@ class Periodic {
   virtual io::Task<Result<Tally>> run(std::string target, RunObserver observer) = 0;
 
   // Returns the state of the whole cluster, in the order of the configuration. Scans the mirrored manifests.
-  virtual io::Task<Result<std::vector<UpstreamStatus>>> status() = 0;
+  virtual io::Task<Result<std::vector<answers::Upstream>>> status() = 0;
 
   virtual std::map<std::string, Counters> counters() const = 0;  // By upstream::Client::name(). Does no I/O.
 };

@@ -43,7 +43,7 @@ class PeriodicMirror : public testing::OnEachPlane {
     scopes.pop_back();
     services.pop_back();
   }
-  UpstreamStatus status() { return run(services[0]->status()).value().at(0); }
+  answers::Upstream status() { return run(services[0]->status()).value().at(0); }
   Tally finished_round() {
     for (int i = 0; i < 60 && !status().last; ++i) world().run_for(1s);
     return status().last.value().tally;

@@ -12,7 +12,6 @@
 #include "base/size_text.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/records/key_names.h"
-#include "extensions/mirror/periodic/report_json.h"
 
 namespace hansa::mirror::periodic {
 
@@ -114,7 +113,7 @@ bool is_due(const RoundRecord& record, io::Duration interval, std::int64_t now_m
 
 std::optional<RoundRecord> merge_report(RoundRecord record, const RoundReport& report, std::int64_t now_ms) {
   if (report.number && *report.number != record.number) return std::nullopt;
-  RoundSummary round{.started_ms = report.started_ms, .finished_ms = now_ms, .tally = report.common};
+  answers::SyncRound round{.started_ms = report.started_ms, .finished_ms = now_ms, .tally = report.common};
   const Shards before = record.done;
   for (const auto& [shard, tally] : report.shards) {
     if (record.done[shard]) continue;

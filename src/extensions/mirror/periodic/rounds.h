@@ -15,7 +15,7 @@
 #include "base/io/clock.h"
 #include "base/oci/name.h"
 #include "catalog/plan/plan.h"
-#include "extensions/mirror/periodic/report.h"
+#include "extensions/mirror/periodic/answers.h"
 #include "extensions/mirror/settings.h"
 
 namespace hansa::mirror::periodic {
@@ -30,10 +30,10 @@ inline constexpr io::Duration first_retry_delay = std::chrono::seconds(30);
 inline constexpr std::uint64_t retries_before_problem = 3;
 
 struct RoundRecord {
-  std::uint64_t number = 0;             // Of the running or next round.
-  Shards done;                          // Of the running round.
-  std::optional<RoundSummary> running;  // Set by the first report of a round.
-  std::optional<RoundSummary> last;
+  std::uint64_t number = 0;                   // Of the running or next round.
+  Shards done;                                // Of the running round.
+  std::optional<answers::SyncRound> running;  // Set by the first report of a round.
+  std::optional<answers::SyncRound> last;
   std::uint64_t retries = 0;    // Consecutive rounds, up to `last`, that had a temporary failure.
   std::int64_t expires_ms = 0;  // After this time, a report for another upstream may delete this record.
   // The part of `done` that Tally::used_entries covers. A node of format 1 drops both when it reports.

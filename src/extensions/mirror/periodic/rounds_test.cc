@@ -12,7 +12,6 @@
 
 #include "catalog/testing/fixture.h"
 #include "extensions/mirror/periodic/periodic.h"
-#include "extensions/mirror/periodic/report_json.h"
 #include "extensions/mirror/periodic/round_worker.h"
 #include "extensions/mirror/testing/memory_upstream.h"
 
@@ -74,9 +73,9 @@ class Rounds : public ::testing::Test {
     sim::run(f.world, f.executor, members.at(id)->scope.close());
     members.erase(id);
   }
-  UpstreamStatus status(const std::string& id = "a") {
+  answers::Upstream status(const std::string& id = "a") {
     const auto all = sim::run(f.world, f.executor, members.at(id)->periodic->status());
-    UpstreamStatus first;
+    answers::Upstream first;
     EXPECT_TRUE(read_json(json_of(all.value().at(0)), first, Strictness::complete));
     return first;
   }
@@ -308,7 +307,7 @@ TEST_F(Rounds, TemporaryFailuresAreAProblemOnlyIfTheyRecur) {
 }
 
 TEST(MergeReport, JudgesNoEntryAfterTheReportOfAnOlderNode) {
-  RoundRecord record{.done = Shards(1), .running = RoundSummary{}, .last = std::nullopt};
+  RoundRecord record{.done = Shards(1), .running = answers::SyncRound{}, .last = std::nullopt};
   RoundReport report{.number = 0, .if_idle = {{0, Tally{.failed = 1, .errors = {}, .skips = {}}}}};
   for (std::size_t shard = 1; shard < shard_count; ++shard) report.shards[shard] = {};
   EXPECT_EQ(merge_report(record, report, 0).value().last.value().tally.failed, 0U);

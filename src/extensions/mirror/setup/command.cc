@@ -8,10 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "extensions/mirror/periodic/report_json.h"
-#include "extensions/mirror/setup/answers.h"
 #include "extensions/mirror/setup/commands.h"
 #include "extensions/mirror/setup/config.h"
+#include "extensions/mirror/setup/operations.h"
 #include "extensions/mirror/setup/sync_output.h"
 #include "host/cli/progress_bar.h"
 
@@ -58,12 +57,13 @@ Result<Report> read_sync_report(const Json& json) {
 
 // Returns the counts of the run. With --json, the lines of the tags go to standard error.
 Result<Json> follow_sync(Call& call) {
+  HANSA_TRY(const auto request, call.request<requests::SyncRun>());
   ProgressBar bar;
   mirror::periodic::RunProgress now{};
   const auto clock = io::asio::real_clock();
   io::MonotonicTime printed_at = clock->monotonic();
   const auto print = [&call](std::string_view text) { call.json() ? print_note(text) : print_line(text); };
-  return call.stream({.method = "POST", .path = api::sync_path, .body = call.fields()}, [&](const Json& line) {
+  return call.stream(request_for(operations::run_sync, request), [&](const Json& line) {
     if (line.contains("progress")) {
       const auto state = read_answer<answers::SyncProgress>(line["progress"]);
       now = {.fraction = static_cast<double>(state.permille) / 1000,
@@ -93,8 +93,8 @@ Result<void> run_sync(Call& call) {
 }
 
 Result<void> show_sync_status(Call& call) {
-  HANSA_TRY(const Json answer, call.send({.path = api::upstreams_path}));
-  HANSA_TRY(const auto status, read_sync_report<mirror::periodic::SyncStatus>(answer));
+  HANSA_TRY(const Json answer, call.send(request_for(operations::mirror_status)));
+  HANSA_TRY(const auto status, read_sync_report<answers::SyncStatus>(answer));
   Lines lines = format_sync_status(status.upstreams, std::int64_t{std::time(nullptr)} * 1000);
   for (const std::string& skip : status.skips) lines.insert(lines.end(), {"", skip});
   call.print(answer, lines);
@@ -103,35 +103,37 @@ Result<void> show_sync_status(Call& call) {
 
 Result<void> explain_kind(Call& call) {
   HANSA_RETURN_IF_ERROR(call.check_no_host("REPOSITORY"));
-  HANSA_TRY(const Json answer, call.send({.path = api::kinds_path, .query = call.fields()}));
-  HANSA_TRY(const auto explanation, read_sync_report<mirror::kinds::Explanation>(answer));
+  HANSA_TRY(const auto request, call.request<requests::KindExplanation>());
+  HANSA_TRY(const Json answer, call.send(request_for(operations::explain_repository_kind, request)));
+  HANSA_TRY(const auto explanation, read_sync_report<answers::KindExplanation>(answer));
   call.print(answer, format_explanation(explanation));
   return {};
 }
 
 Result<void> show_caches(Call& call) {
-  return call.list({.path = api::caches_path}, &mirror::kinds::CachePage::caches,
-                   {{"NAME", &mirror::kinds::CacheSummary::name},
-                    {"CACHE OF", &mirror::kinds::CacheSummary::cache_of},
-                    {"TAGS", &mirror::kinds::CacheSummary::tags},
-                    {"SIZE", &mirror::kinds::CacheSummary::bytes, size_cell},
-                    {"PROBLEM", &mirror::kinds::CacheSummary::problem}});
+  return call.list(request_for(operations::list_caches), &answers::CachePage::caches,
+                   {{"NAME", &answers::CacheSummary::name},
+                    {"CACHE OF", &answers::CacheSummary::cache_of},
+                    {"TAGS", &answers::CacheSummary::tags},
+                    {"SIZE", &answers::CacheSummary::bytes, size_cell},
+                    {"PROBLEM", &answers::CacheSummary::problem}});
 }
 
 Result<void> set_kind(Call& call) {
-  std::vector<mirror::kinds::KindChange> changes;
+  HANSA_TRY(const auto request, call.request<requests::KindChanges>());
+  std::vector<answers::KindChange> changes;
   const auto on_line = [&](const Json& line) {
     if (const auto omitted = json_number(line, "omitted"); omitted != 0) {
       print_note(format_count(omitted, "repository is", "repositories are") +
                  " not shown, because the output was read too slowly");
     }
-    auto change = read_sync_report<mirror::kinds::KindChange>(json_member(line, "item"));
+    auto change = read_sync_report<answers::KindChange>(json_member(line, "item"));
     if (!change) return;
     if (!call.json()) print_line(format_kind_change(*change));
     changes.push_back(*std::move(change));
   };
-  HANSA_TRY(Json answer, call.stream({.method = "POST", .path = api::kinds_path, .body = call.fields()}, on_line));
-  HANSA_TRY(const auto totals, read_sync_report<mirror::kinds::ChangeTotals>(answer));
+  HANSA_TRY(Json answer, call.stream(request_for(operations::set_repository_kinds, request), on_line));
+  HANSA_TRY(const auto totals, read_sync_report<answers::KindChangeTotals>(answer));
   answer["repositories"] = json_of(changes);
   call.print(answer, format_kind_totals(totals));
   if (totals.refused > 0) call.set_exit_code(command_failed);
@@ -139,15 +141,15 @@ Result<void> set_kind(Call& call) {
 }
 
 Result<void> resolve_stale_tags(Call& call) {
+  HANSA_TRY(const auto request, call.request<requests::StaleTagResolution>());
   const auto on_line = [&call](const Json& line) {
     if (const auto omitted = json_number(line, "omitted"); omitted != 0) {
       print_note(format_count(omitted, "tag is", "tags are") + " not shown, because the output was read too slowly");
     }
     if (const auto item = find_json_string(line, "item")) call.json() ? print_note(*item) : print_line(*item);
   };
-  HANSA_TRY(const Json answer,
-            call.stream({.method = "POST", .path = api::stale_tags_path, .body = call.fields()}, on_line));
-  HANSA_TRY(const auto totals, read_sync_report<mirror::kinds::ChangeTotals>(answer));
+  HANSA_TRY(const Json answer, call.stream(request_for(operations::resolve_stale_tags, request), on_line));
+  HANSA_TRY(const auto totals, read_sync_report<answers::KindChangeTotals>(answer));
   call.print(answer, format_tag_totals(totals));
   if (totals.refused > 0) call.set_exit_code(command_failed);
   return {};
@@ -170,27 +172,31 @@ Result<void> serve_as_mirror(ServePlan& plan) {
 }  // namespace
 
 void add_sync_command(Commands& commands) {
+  using Changes = requests::KindChanges;
+  using Resolution = requests::StaleTagResolution;
   Command& command = commands.add(Topic::replication, "sync", "Show or run the sync from upstream registries");
   command.verb("status", "Show the last round and the size of each upstream").anywhere(show_sync_status);
   command.verb("run", "Sync now, and wait for the end")
-      .with({argument("TARGET", "Upstream, REPOSITORY or REPOSITORY:TAG").optional().field("target")})
+      .with({argument("TARGET", "Upstream, REPOSITORY or REPOSITORY:TAG").optional().field(&requests::SyncRun::target)})
       .details(sync_run_help)
       .anywhere(run_sync);
   command.verb("explain", "Show whether a name is hosted or a cache, and which upstreams are asked")
-      .with({argument("REPOSITORY", "Any repository name, which need not exist").field("repository")})
+      .with({argument("REPOSITORY", "Any repository name, which need not exist")
+                 .field(&requests::KindExplanation::repository)})
       .anywhere(explain_kind);
   command.verb("caches", "List the repositories that are caches").anywhere(show_caches);
   command.verb("set-kind", "Make repositories hosted or caches, or free their names")
-      .with({argument("PATTERN", "A repository, or a pattern such as 'hub/**'").field("pattern"),
-             argument("KIND", "hosted, cache or free").field("kind"),
-             flag("--drop", "Discard the content of the caches").field("drop"),
-             flag("--confirm", "Make the change, instead of listing the possible losses").field("confirm")})
+      .with({argument("PATTERN", "A repository, or a pattern such as 'hub/**'").field(&Changes::pattern),
+             argument("KIND", "hosted, cache or free").field(&Changes::kind),
+             flag("--drop", "Discard the content of the caches").field(&Changes::drop),
+             flag("--confirm", "Make the change, instead of listing the possible losses").field(&Changes::confirm)})
       .details(set_kind_help)
       .anywhere(set_kind);
   command.verb("resolve", "Resume updates of stale tags, or keep them unchanged")
-      .with({argument("PATTERN", "REPOSITORY or REPOSITORY:TAG, which may both be patterns").field("pattern"),
-             argument("CHOICE", "upstream or keep").field("choice"),
-             flag("--confirm", "Make the change, instead of listing the tags").field("confirm")})
+      .with(
+          {argument("PATTERN", "REPOSITORY or REPOSITORY:TAG, which may both be patterns").field(&Resolution::pattern),
+           argument("CHOICE", "upstream or keep").field(&Resolution::choice),
+           flag("--confirm", "Make the change, instead of listing the tags").field(&Resolution::confirm)})
       .details(resolve_help)
       .anywhere(resolve_stale_tags);
   commands.find("serve").with(

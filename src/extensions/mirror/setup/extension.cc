@@ -23,16 +23,16 @@
 #include "extensions/mirror/kinds/stale_tags.h"
 #include "extensions/mirror/mirror.h"
 #include "extensions/mirror/periodic/periodic.h"
-#include "extensions/mirror/periodic/report_json.h"
 #include "extensions/mirror/periodic/rounds.h"
 #include "extensions/mirror/settings.h"
 #include "extensions/mirror/setup/agreement.h"
-#include "extensions/mirror/setup/answers.h"
 #include "extensions/mirror/setup/commands.h"
 #include "extensions/mirror/setup/config.h"
 #include "extensions/mirror/setup/kind_routes.h"
+#include "extensions/mirror/setup/operations.h"
 #include "extensions/mirror/setup/registry_checks.h"
-#include "host/api/admin/route.h"
+#include "host/api/admin/openapi.h"
+#include "host/api/admin/serve.h"
 #include "host/api/operations.h"
 #include "host/config/config.h"
 #include "host/server/extension.h"
@@ -194,7 +194,8 @@ std::map<std::string, Mirroring::Requests> Mirroring::requests() const {
   return all;
 }
 
-api::JsonAnswer sync_now(mirror::periodic::Periodic& periodic, std::string target, api::Progress& progress) {
+api::Reply<mirror::periodic::Tally> sync_now(mirror::periodic::Periodic& periodic, std::string target,
+                                             api::Progress& progress) {
   mirror::periodic::RunObserver observer;
   observer.on_progress = [&progress](const mirror::periodic::RunProgress& now) {
     progress.update(json_of(answers::SyncProgress{.permille = static_cast<unsigned>(now.fraction * 1000),
@@ -204,21 +205,20 @@ api::JsonAnswer sync_now(mirror::periodic::Periodic& periodic, std::string targe
   };
   observer.on_event = [&progress](const std::string& line) { progress.add(line); };
   observer.on_progress({});
-  HANSA_CO_TRY(const auto tally, co_await periodic.run(std::move(target), std::move(observer)));
-  co_return json_of(tally);
+  co_return co_await periodic.run(std::move(target), std::move(observer));
 }
 
-Result<api::LongOperation> prepare_sync(mirror::periodic::Periodic& periodic, api::AdminCall& call) {
-  std::string target = call.body.word("target");
-  HANSA_RETURN_IF_ERROR(call.finish());
-  call.audit("sync_requested", target.empty() ? "*" : target);
-  return api::LongOperation(std::bind_front(sync_now, std::ref(periodic), std::move(target)));
+Result<api::LongWork<mirror::periodic::Tally>> prepare_sync(mirror::periodic::Periodic& periodic, api::AdminCall& call,
+                                                            requests::SyncRun request) {
+  call.audit("sync_requested", request.target.empty() ? "*" : request.target);
+  return api::LongWork<mirror::periodic::Tally>(
+      std::bind_front(sync_now, std::ref(periodic), std::move(request.target)));
 }
 
-api::JsonAnswer mirror_status(catalog::Catalog& catalog, const mirror::Mirror& mirror,
-                              mirror::periodic::Periodic& periodic, mirror::kinds::StaleTagReport& stale_tags,
-                              api::AdminCall& call) {
-  mirror::periodic::SyncStatus status;
+api::Reply<answers::SyncStatus> mirror_status(catalog::Catalog& catalog, const mirror::Mirror& mirror,
+                                              mirror::periodic::Periodic& periodic,
+                                              mirror::kinds::StaleTagReport& stale_tags, api::AdminCall& call) {
+  answers::SyncStatus status;
   HANSA_CO_TRY(status.upstreams, co_await periodic.status());
   if (api::may_see_errors(call)) {
     const auto rules = mirror.upstreams();
@@ -226,7 +226,7 @@ api::JsonAnswer mirror_status(catalog::Catalog& catalog, const mirror::Mirror& m
     HANSA_CO_TRY(const auto stale, co_await stale_tags.read(catalog, rules));
     status.skips.insert(status.skips.end(), stale.lines.begin(), stale.lines.end());
     for (std::string& failure : mirror.failures()) status.skips.push_back(std::move(failure));
-    co_return json_of(status);
+    co_return status;
   }
   for (auto& upstream : status.upstreams) {
     for (auto* round : {&upstream.last, &upstream.running}) {
@@ -235,7 +235,7 @@ api::JsonAnswer mirror_status(catalog::Catalog& catalog, const mirror::Mirror& m
       (*round)->tally.skips.clear();
     }
   }
-  co_return json_of(status);
+  co_return status;
 }
 
 struct UpstreamNumbers {
@@ -421,14 +421,13 @@ Result<void> MirrorExtension::start(const config::Config& /*config*/, Endpoints&
   endpoints.registry = &part_.mirror->registry();
   inner_status_ = std::exchange(endpoints.status, [this] { return cluster_status(); });
   endpoints.routes.push_back(
-      api::json_route({http::Method::get, api::upstreams_path, api::Need::status, catalog::modes::serving},
-                      std::bind_front(mirror_status, std::ref(host_.node.catalog()), std::cref(*part_.mirror),
-                                      std::ref(*part_.periodic), std::ref(stale_tags_))));
+      api::serve(operations::mirror_status,
+                 std::bind_front(mirror_status, std::ref(host_.node.catalog()), std::cref(*part_.mirror),
+                                 std::ref(*part_.periodic), std::ref(stale_tags_))));
   mirror::kinds::add_kind_routes(endpoints.routes, host_.node.catalog(), *part_.mirror,
                                  host_.node.components().maintenance);
   endpoints.routes.push_back(
-      api::stream_route({http::Method::post, api::sync_path, api::Need::full_admin, catalog::modes::writable},
-                        std::bind_front(prepare_sync, std::ref(*part_.periodic))));
+      api::serve(operations::run_sync, std::bind_front(prepare_sync, std::ref(*part_.periodic))));
   endpoints.metrics.before_scrape([this, &registry = endpoints.metrics] { export_metrics(registry); });
   const auto look = [this]() -> io::Task<void> { co_await find_stale_tags(); };
   call_and_wait(tasks_.executor(), [&] { tasks_.spawn("find stale tags", io::every(stale_tags_interval, look)); });
@@ -488,6 +487,11 @@ void MirrorExtension::export_metrics(metrics::Registry& registry) const {
   for (const auto& [name, numbers] : all) export_upstream(registry, name, numbers);
 }
 
+void add_mirror_operations(api::OpenApi& document) {
+  document.add(operations::mirror_status, operations::run_sync, operations::explain_repository_kind,
+               operations::set_repository_kinds, operations::resolve_stale_tags, operations::list_caches);
+}
+
 }  // namespace
 
 extern const ExtensionType mirror_extension{.feature = &config::mirror_feature,
@@ -495,6 +499,7 @@ extern const ExtensionType mirror_extension{.feature = &config::mirror_feature,
                                             .make = make_extension<MirrorExtension>,
                                             .declare_keys = declare_mirror_keys,
                                             .check_services = check_upstreams,
-                                            .add_commands = cli::add_sync_command};
+                                            .add_commands = cli::add_sync_command,
+                                            .add_operations = add_mirror_operations};
 
 }  // namespace hansa::server

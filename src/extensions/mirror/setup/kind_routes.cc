@@ -7,8 +7,8 @@
 #include "extensions/mirror/kinds/explain.h"
 #include "extensions/mirror/kinds/resolve_tags.h"
 #include "extensions/mirror/kinds/set_kind.h"
-#include "extensions/mirror/setup/commands.h"
-#include "host/api/admin/route.h"
+#include "extensions/mirror/setup/operations.h"
+#include "host/api/admin/serve.h"
 #include "host/api/api.h"
 #include "registry/auth/audit.h"
 
@@ -21,46 +21,45 @@ struct KindPorts {
   const maintenance::Options& maintenance;
 };
 
-api::JsonAnswer get_explanation(KindPorts ports, api::AdminCall& call) {
-  const auto name = call.query.required<oci::RepositoryName>("repository");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  const auto explain = [&](catalog::Snapshot& view) -> Result<Json> {
-    HANSA_TRY(const catalog::NameState state, catalog::name_state(view, name));
+using KindWork = api::LongWork<answers::KindChangeTotals>;
+
+api::Reply<answers::KindExplanation> get_explanation(KindPorts ports, api::AdminCall&,
+                                                     requests::KindExplanation request) {
+  const auto explain = [&](catalog::Snapshot& view) -> Result<answers::KindExplanation> {
+    HANSA_TRY(const catalog::NameState state, catalog::name_state(view, request.repository));
     HANSA_TRY(const catalog::Mode mode, ports.catalog.mode().in(view));
-    return json_of(explain_name(*ports.mirror.upstreams(), name, state, mode));
+    return explain_name(*ports.mirror.upstreams(), request.repository, state, mode);
   };
   co_return co_await ports.catalog.read(catalog::Freshness::current, io::Pool::query, explain);
 }
 
-api::JsonAnswer get_caches(KindPorts ports, api::AdminCall& call) {
-  const std::string after = call.query.word("last");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  const auto list = [&](catalog::Snapshot& view) { return list_caches(view, *ports.mirror.upstreams(), after); };
-  HANSA_CO_TRY(const CachePage page, co_await ports.catalog.read(catalog::Freshness::current, io::Pool::query, list));
-  co_return json_of(page);
+api::Reply<answers::CachePage> get_caches(KindPorts ports, api::AdminCall&, requests::CachePage page) {
+  const auto list = [&](catalog::Snapshot& view) { return list_caches(view, *ports.mirror.upstreams(), page.last); };
+  co_return co_await ports.catalog.read(catalog::Freshness::current, io::Pool::query, list);
 }
 
-Result<KindRequest> parse_kind_request(api::AdminCall& call) {
-  RequestFields& body = call.body;
-  auto pattern = oci::Glob::compile(body.required<std::string>("pattern"));
-  const auto kind = body.required<std::string>("kind");
-  KindRequest request{.pattern = {}, .kind = {}, .drop = body.flag("drop"), .confirmed = body.flag("confirm")};
+Result<oci::Glob> repository_pattern(std::string_view text) {
+  auto pattern = oci::Glob::compile(text);
   const Result<void> usable = pattern ? pattern->require_matchable() : Result<void>(pattern.error());
-  if (!usable) body.refuse("pattern", usable.error().message);
-  if (kind == "hosted") request.kind = RepositoryKind::hosted;
-  if (kind == "cache") request.kind = RepositoryKind::cache;
-  if (kind != kind_text(request.kind)) body.refuse("kind", "must be hosted, cache or free");
-  if (request.drop && kind == "cache")
-    body.refuse("drop", "needs the kind hosted or free; to empty a cache, make it free");
-  HANSA_RETURN_IF_ERROR(call.finish());
-  request.pattern = *std::move(pattern);
+  if (!usable) return invalid_field("pattern", usable.error().message);
+  return pattern;
+}
+
+Result<KindRequest> parse_kind_request(const requests::KindChanges& sent) {
+  KindRequest request{.pattern = {}, .kind = {}, .drop = sent.drop, .confirmed = sent.confirm};
+  HANSA_TRY(request.pattern, repository_pattern(sent.pattern));
+  if (sent.kind == "hosted") request.kind = RepositoryKind::hosted;
+  if (sent.kind == "cache") request.kind = RepositoryKind::cache;
+  if (sent.drop && sent.kind == "cache") {
+    return invalid_field("drop", "needs the kind hosted or free; to empty a cache, make it free");
+  }
   return request;
 }
 
 // `author` says who acts. Each repository that changes gets an event of its own.
-api::JsonAnswer stream_kind_changes(KindPorts ports, KindRequest request, auth::Audit audit, auth::AuditEvent author,
-                                    api::Progress& progress) {
-  const auto report = [&](const KindChange& change) {
+api::Reply<answers::KindChangeTotals> stream_kind_changes(KindPorts ports, KindRequest request, auth::Audit audit,
+                                                          auth::AuditEvent author, api::Progress& progress) {
+  const auto report = [&](const answers::KindChange& change) {
     progress.add(json_of(change));
     if (!request.confirmed || !change.refusal.empty()) return;
     auth::AuditEvent event = author;
@@ -69,12 +68,11 @@ api::JsonAnswer stream_kind_changes(KindPorts ports, KindRequest request, auth::
     audit.record(event);
   };
   const auto upstreams = ports.mirror.upstreams();
-  HANSA_CO_TRY(const ChangeTotals totals, co_await set_kinds(ports.catalog, *upstreams, request, report));
-  co_return json_of(totals);
+  co_return co_await set_kinds(ports.catalog, *upstreams, request, report);
 }
 
-Result<api::LongOperation> prepare_kind_changes(KindPorts ports, api::AdminCall& call) {
-  HANSA_TRY(KindRequest request, parse_kind_request(call));
+Result<KindWork> prepare_kind_changes(KindPorts ports, api::AdminCall& call, const requests::KindChanges& sent) {
+  HANSA_TRY(KindRequest request, parse_kind_request(sent));
   HANSA_TRY(const catalog::Mode mode, ports.catalog.mode().current());
   if (!request.changes_only_caches() && !catalog::modes::writable.contains(mode)) {
     return catalog::refusal_in(mode, catalog::modes::writable);
@@ -82,36 +80,30 @@ Result<api::LongOperation> prepare_kind_changes(KindPorts ports, api::AdminCall&
   const auth::Identity& who = call.caller.login.identity;
   auth::AuditEvent author{
       .action = "repository_kind_changed", .user = who.user, .method = who.method, .client = call.credentials.address};
-  return api::LongOperation(std::bind_front(stream_kind_changes, ports, std::move(request),
-                                            auth::Audit(call.services.audit), std::move(author)));
+  return KindWork(std::bind_front(stream_kind_changes, ports, std::move(request), auth::Audit(call.services.audit),
+                                  std::move(author)));
 }
 
-api::JsonAnswer stream_resolutions(KindPorts ports, ResolveRequest request, api::Progress& progress) {
+api::Reply<answers::KindChangeTotals> stream_resolutions(KindPorts ports, ResolveRequest request,
+                                                         api::Progress& progress) {
   const auto upstreams = ports.mirror.upstreams();
   const auto report = [&progress](const std::string& line) { progress.add(line); };
-  HANSA_CO_TRY(const ChangeTotals totals, co_await resolve_tags(ports.catalog, *upstreams, request, report));
-  co_return json_of(totals);
+  co_return co_await resolve_tags(ports.catalog, *upstreams, request, report);
 }
 
-Result<api::LongOperation> prepare_resolutions(KindPorts ports, api::AdminCall& call) {
-  RequestFields& body = call.body;
-  const auto pattern = body.required<std::string>("pattern");
-  const auto choice = body.required<std::string>("choice");
-  const std::size_t colon = pattern.find(':');
-  auto repositories = oci::Glob::compile(pattern.substr(0, colon));
-  auto tags = oci::Glob::compile(colon == std::string::npos ? "*" : pattern.substr(colon + 1));
-  const Result<void> usable = repositories ? repositories->require_matchable() : Result<void>(repositories.error());
-  if (!usable || !tags) body.refuse("pattern", (usable ? tags.error() : usable.error()).message);
-  if (choice != "upstream" && choice != "keep") body.refuse("choice", "must be upstream or keep");
-  const bool confirmed = body.flag("confirm");
-  HANSA_RETURN_IF_ERROR(call.finish());
-  if (confirmed) call.audit(choice == "keep" ? "stale_tags_kept" : "stale_tags_followed", pattern);
-  ResolveRequest request{.repositories = *std::move(repositories),
+Result<KindWork> prepare_resolutions(KindPorts ports, api::AdminCall& call, const requests::StaleTagResolution& sent) {
+  const std::size_t colon = sent.pattern.find(':');
+  HANSA_TRY(oci::Glob repositories, repository_pattern(sent.pattern.substr(0, colon)));
+  auto tags = oci::Glob::compile(colon == std::string::npos ? "*" : sent.pattern.substr(colon + 1));
+  if (!tags) return invalid_field("pattern", tags.error().message);
+  const bool keeps = sent.choice == "keep";
+  if (sent.confirm) call.audit(keeps ? "stale_tags_kept" : "stale_tags_followed", sent.pattern);
+  ResolveRequest request{.repositories = std::move(repositories),
                          .tags = *std::move(tags),
-                         .choice = choice == "keep" ? TagChoice::keep : TagChoice::upstream,
-                         .confirmed = confirmed,
+                         .choice = keeps ? TagChoice::keep : TagChoice::upstream,
+                         .confirmed = sent.confirm,
                          .is_immutable = ports.maintenance.is_immutable};
-  return api::LongOperation(std::bind_front(stream_resolutions, ports, std::move(request)));
+  return KindWork(std::bind_front(stream_resolutions, ports, std::move(request)));
 }
 
 }  // namespace
@@ -119,16 +111,10 @@ Result<api::LongOperation> prepare_resolutions(KindPorts ports, api::AdminCall& 
 void add_kind_routes(std::vector<api::Route>& routes, catalog::Catalog& catalog, const Mirror& mirror,
                      const maintenance::Options& maintenance) {
   const KindPorts ports{catalog, mirror, maintenance};
-  routes.push_back(api::json_route({http::Method::get, api::kinds_path, api::Need::admin, catalog::modes::serving},
-                                   std::bind_front(get_explanation, ports)));
-  routes.push_back(api::json_route({http::Method::get, api::caches_path, api::Need::admin, catalog::modes::serving},
-                                   std::bind_front(get_caches, ports)));
-  routes.push_back(
-      api::stream_route({http::Method::post, api::kinds_path, api::Need::full_admin, catalog::modes::serving},
-                        std::bind_front(prepare_kind_changes, ports)));
-  routes.push_back(
-      api::stream_route({http::Method::post, api::stale_tags_path, api::Need::full_admin, catalog::modes::writable},
-                        std::bind_front(prepare_resolutions, ports)));
+  routes.push_back(api::serve(operations::explain_repository_kind, std::bind_front(get_explanation, ports)));
+  routes.push_back(api::serve(operations::list_caches, std::bind_front(get_caches, ports)));
+  routes.push_back(api::serve(operations::set_repository_kinds, std::bind_front(prepare_kind_changes, ports)));
+  routes.push_back(api::serve(operations::resolve_stale_tags, std::bind_front(prepare_resolutions, ports)));
 }
 
 }  // namespace hansa::mirror::kinds

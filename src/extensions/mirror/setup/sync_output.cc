@@ -11,7 +11,6 @@
 namespace hansa::cli {
 namespace {
 
-using mirror::periodic::UpstreamStatus;
 using SyncRow = std::vector<std::string>;
 
 // Rounds down to seconds or, from an hour on, to minutes.
@@ -20,7 +19,7 @@ std::string sync_span(std::int64_t ms) {
   return format_duration(span < std::chrono::hours(1) ? span : span - span % std::chrono::minutes(1));
 }
 
-SyncRow sync_row(const UpstreamStatus& upstream, std::int64_t now_ms) {
+SyncRow sync_row(const answers::Upstream& upstream, std::int64_t now_ms) {
   std::string mode = upstream.on_demand ? "on demand" : "";
   std::string next = "-";
   if (upstream.poll_interval_ms != 0) {
@@ -40,7 +39,7 @@ SyncRow sync_row(const UpstreamStatus& upstream, std::int64_t now_ms) {
   return row;
 }
 
-void add_sync_problems(const UpstreamStatus& upstream, Lines& lines) {
+void add_sync_problems(const answers::Upstream& upstream, Lines& lines) {
   const auto add = [&lines](const std::string& heading, const std::vector<std::string>& items) {
     lines.emplace_back();
     lines.push_back(heading);
@@ -65,7 +64,7 @@ void add_sync_problems(const UpstreamStatus& upstream, Lines& lines) {
   }
 }
 
-std::string sync_totals(const std::string& changed, const mirror::kinds::ChangeTotals& totals) {
+std::string sync_totals(const std::string& changed, const answers::KindChangeTotals& totals) {
   return fmt::format("{} {}, {} unchanged, {} refused{}", changed, totals.dry_run ? "would change" : "changed",
                      totals.unchanged, totals.refused,
                      totals.dry_run && totals.changed > 0 ? "; repeat this with --confirm to make the change" : "");
@@ -73,12 +72,12 @@ std::string sync_totals(const std::string& changed, const mirror::kinds::ChangeT
 
 }  // namespace
 
-Lines format_sync_status(const std::vector<UpstreamStatus>& upstreams, std::int64_t now_ms) {
+Lines format_sync_status(const std::vector<answers::Upstream>& upstreams, std::int64_t now_ms) {
   if (upstreams.empty()) return {"no upstream is configured; see extensions.sync"};
   std::vector<SyncRow> rows{{"UPSTREAM", "MODE", "SIZE", "NEXT", "LAST", "COPIED", "UNCHANGED", "SKIPPED", "FAILED"}};
-  for (const UpstreamStatus& upstream : upstreams) rows.push_back(sync_row(upstream, now_ms));
+  for (const answers::Upstream& upstream : upstreams) rows.push_back(sync_row(upstream, now_ms));
   Lines lines = format_rows(std::move(rows));
-  for (const UpstreamStatus& upstream : upstreams) add_sync_problems(upstream, lines);
+  for (const answers::Upstream& upstream : upstreams) add_sync_problems(upstream, lines);
   return lines;
 }
 
@@ -97,12 +96,12 @@ std::string format_sync_summary(const mirror::periodic::Tally& tally) {
                      tally.skipped, tally.failed);
 }
 
-Lines format_explanation(const mirror::kinds::Explanation& explanation) {
+Lines format_explanation(const answers::KindExplanation& explanation) {
   const std::string kind = explanation.cache_of.empty() ? explanation.kind : "a cache of " + explanation.cache_of;
   const std::string heading = fmt::format("{} is {}: {}", explanation.name, kind, explanation.reason);
   if (explanation.rules.empty()) return {heading, "", "no upstream is configured; see extensions.sync"};
   std::vector<SyncRow> rows{{"RULE", "UPSTREAM", "NAME THERE", "ASKED", "WHY"}};
-  for (const mirror::kinds::RuleVerdict& rule : explanation.rules) {
+  for (const answers::RuleVerdict& rule : explanation.rules) {
     std::string asked = rule.on_pull ? "on pulls" : "never";
     if (rule.polled) asked = rule.on_pull ? "on pulls and polls" : "on polls";
     rows.push_back(
@@ -113,19 +112,19 @@ Lines format_explanation(const mirror::kinds::Explanation& explanation) {
   return lines;
 }
 
-Lines format_kind_change(const mirror::kinds::KindChange& change) {
+Lines format_kind_change(const answers::KindChange& change) {
   if (!change.refusal.empty()) return {change.name + ": refused: " + change.refusal};
   Lines lines{fmt::format("{}: {} -> {}", change.name, change.from, change.to)};
   for (const std::string& loss : change.losses) lines.push_back("  " + loss);
   return lines;
 }
 
-std::string format_kind_totals(const mirror::kinds::ChangeTotals& totals) {
+std::string format_kind_totals(const answers::KindChangeTotals& totals) {
   if (totals.changed + totals.unchanged + totals.refused == 0) return "no repository matches the pattern";
   return sync_totals(format_count(totals.changed, "repository", "repositories"), totals);
 }
 
-std::string format_tag_totals(const mirror::kinds::ChangeTotals& totals) {
+std::string format_tag_totals(const answers::KindChangeTotals& totals) {
   if (totals.changed + totals.unchanged + totals.refused == 0) return "no stale tag matches the pattern";
   return sync_totals(format_count(totals.changed, "tag", "tags"), totals);
 }

@@ -12,7 +12,7 @@ namespace hansa::cli::sync_output_test {
 namespace {
 
 TEST(SyncOutput, StatusShowsATableAndTheProblems) {
-  std::vector<mirror::periodic::UpstreamStatus> upstreams(2);
+  std::vector<answers::Upstream> upstreams(2);
   upstreams[0].name = "docker.io";
   upstreams[0].on_demand = true;
   upstreams[1].name = "quay.io";
