@@ -19,13 +19,12 @@ struct CacheCredential {
 void for_fields(Is<CacheCredential> auto& self, auto field) {
   field("id", self.id);
   field("site", self.site);
-  field("trusted", self.trusted);
+  field("trusted", self.trusted, {"Its nodes may vouch for the certificates and addresses of their clients."});
   field("suspended", self.suspended);
-  field("createdAt", self.created_at);
-  field.sparse("join", self.join);
+  field("createdAt", self.created_at, {.format = FieldFormat::time});
+  field.sparse("join", self.join, {"The secret URL. Present only when the credential is created."});
 }
 
-// Operations: listCacheCredentials.
 struct CacheCredentialList {
   std::vector<CacheCredential> credentials = {};
 };
@@ -33,7 +32,6 @@ void for_fields(Is<CacheCredentialList> auto& self, auto field) {
   field("credentials", self.credentials);
 }
 
-// Operations: revokeCacheCredential.
 struct RevokedCacheCredential {
   std::string id = {};
 };

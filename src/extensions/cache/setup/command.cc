@@ -6,10 +6,10 @@
 
 #include "base/version.h"
 #include "extensions/cache/join_url.h"
-#include "extensions/cache/setup/answers.h"
 #include "extensions/cache/setup/cache_application.h"
 #include "extensions/cache/setup/commands.h"
 #include "extensions/cache/setup/config.h"
+#include "extensions/cache/setup/operations.h"
 
 namespace hansa::cli {
 namespace {
@@ -25,8 +25,7 @@ Examples:
   hansa cache revoke --id 3f9c0a51d2e7)";
 
 Result<void> create_cache_join_url(Call& call) {
-  const Request request{.method = "POST", .path = api::new_cache_credential_path, .body = call.fields()};
-  return call.show<answers::CacheCredential>(request, [](const answers::CacheCredential& answer) {
+  return call.perform(operations::create_cache_credential, [](const answers::CacheCredential& answer) {
     print_line(answer.join);
     print_note("Created the credential " + answer.id + ". Keep the URL secret; it cannot be shown again.");
     print_note("Start any number of cache nodes with: hansa serve --join URL");
@@ -39,12 +38,13 @@ Result<void> list_cache_credentials(Call& call) {
                            {"TRUSTS CLIENTS", &answers::CacheCredential::trusted},
                            {"SUSPENDED", &answers::CacheCredential::suspended},
                            {"CREATED", &answers::CacheCredential::created_at}};
-  return call.list({.path = api::cache_credentials_path}, &answers::CacheCredentialList::credentials, columns);
+  return call.list(request_for(operations::list_cache_credentials), &answers::CacheCredentialList::credentials,
+                   columns);
 }
 
 Result<void> revoke_cache_credential(Call& call) {
-  return call.show({.method = "DELETE", .path = api::cache_credentials_path, .query = call.fields()},
-                   "revoked " + call.text("--id") + "; its cache nodes serve no further request");
+  return call.perform(operations::revoke_cache_credential,
+                      "revoked " + call.text("--id") + "; its cache nodes serve no further request");
 }
 
 void print_cache_sites(const std::vector<answers::CacheNode>& nodes) {
@@ -141,15 +141,20 @@ void add_cache_command(Commands& commands) {
   Command& command = commands.add(Topic::replication, "cache", "Manage the credentials of cache nodes");
   command.details(cache_help);
   command.verb("create", "Create a credential and print its join URL")
-      .with({text_option("--site", "NAME", "Name of the site whose nodes share one cache").field("site").required(),
+      .with({text_option("--site", "NAME", "Name of the site whose nodes share one cache")
+                 .field(&requests::NewCacheCredential::site)
+                 .required(),
              text_option("--url", "URL", "Where the site reaches the registry (default: http.externalUrl, or members)")
-                 .field("urls")
+                 .field(&requests::NewCacheCredential::urls)
                  .repeated(),
-             flag("--trust-clients", "Trust the nodes to report clients' certificates and addresses").field("trusted")})
+             flag("--trust-clients", "Trust the nodes to report clients' certificates and addresses")
+                 .field(&requests::NewCacheCredential::trusted)})
       .local("the join URL is a secret", create_cache_join_url);
   command.verb("list", "List the credentials").anywhere(list_cache_credentials);
   command.verb("revoke", "Revoke a credential")
-      .with({text_option("--id", "ID", "Its id, as `hansa cache list` shows it").field("id").required()})
+      .with({text_option("--id", "ID", "Its id, as `hansa cache list` shows it")
+                 .field(&requests::OneCacheCredential::id)
+                 .required()})
       .anywhere(revoke_cache_credential);
   commands.before_serving.emplace_back(serve_as_cache_node);
   commands.status_printers.push_back(print_cache_nodes);

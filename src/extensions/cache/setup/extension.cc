@@ -18,11 +18,12 @@
 #include "extensions/cache/gateway/gateway.h"
 #include "extensions/cache/gateway/site_monitor.h"
 #include "extensions/cache/join_url.h"
-#include "extensions/cache/setup/answers.h"
 #include "extensions/cache/setup/cache_application.h"
 #include "extensions/cache/setup/commands.h"
 #include "extensions/cache/setup/config.h"
-#include "host/api/admin/route.h"
+#include "extensions/cache/setup/operations.h"
+#include "host/api/admin/openapi.h"
+#include "host/api/admin/serve.h"
 #include "host/bootstrap/own_address.h"
 #include "host/node/components.h"
 #include "host/server/extension.h"
@@ -60,48 +61,43 @@ answers::CacheCredential describe_cache_credential(const accounts::CacheCredenti
           .created_at = accounts::format_time(record.created_ms)};
 }
 
-api::JsonAnswer create_cache_credential(CacheRoutePorts ports, api::AdminCall& call) {
-  const auto site = call.body.required<std::string>("site");
-  const bool trusted = call.body.flag("trusted");
-  auto urls = call.body.optional<std::vector<std::string>>("urls").value_or(std::vector<std::string>());
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+api::Reply<answers::CacheCredential> create_cache_credential(CacheRoutePorts ports, api::AdminCall& call,
+                                                             requests::NewCacheCredential request) {
+  std::vector<std::string>& urls = request.urls;
   if (urls.empty() && !call.credentials.external_url.empty()) urls.push_back(call.credentials.external_url);
   if (urls.empty()) urls = co_await io::blocking(io::Pool::names, ports.default_servers);
   auto servers = cache::parse_join_servers(urls);
   if (!servers) co_return std::move(servers).error().with_context("name the store nodes with --url");
-  HANSA_CO_TRY(auto created, co_await ports.credentials.create(site, trusted));
-  call.audit("cache_credential_created", created.record.id, site + (trusted ? ", trusted" : ""));
+  HANSA_CO_TRY(auto created, co_await ports.credentials.create(request.site, request.trusted));
+  call.audit("cache_credential_created", created.record.id, request.site + (request.trusted ? ", trusted" : ""));
   answers::CacheCredential answer = describe_cache_credential(created.record);
   answer.join = to_string(cache::JoinUrl{*std::move(servers), std::move(created.credential)});
-  co_return json_of(answer);
+  co_return answer;
 }
 
-api::JsonAnswer list_cache_credentials(CacheRoutePorts ports, api::AdminCall& /*call*/) {
+api::Reply<answers::CacheCredentialList> list_cache_credentials(CacheRoutePorts ports, api::AdminCall& /*call*/) {
   HANSA_CO_TRY(const auto records, co_await ports.credentials.list());
   answers::CacheCredentialList answer;
   for (const auto& record : records) answer.credentials.push_back(describe_cache_credential(record));
-  co_return json_of(answer);
+  co_return answer;
 }
 
-api::JsonAnswer revoke_cache_credential(CacheRoutePorts ports, api::AdminCall& call) {
-  call.query.require("id");
-  const std::string id = call.query.word("id");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  HANSA_CO_RETURN_IF_ERROR(co_await ports.credentials.revoke(id));
-  call.audit("cache_credential_revoked", id);
-  co_return json_of(answers::RevokedCacheCredential{.id = id});
+api::Reply<answers::RevokedCacheCredential> revoke_cache_credential(CacheRoutePorts ports, api::AdminCall& call,
+                                                                    requests::OneCacheCredential request) {
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.credentials.revoke(request.id));
+  call.audit("cache_credential_revoked", request.id);
+  co_return answers::RevokedCacheCredential{.id = request.id};
 }
 
 void add_cache_routes(std::vector<api::Route>& routes, const CacheRoutePorts& ports) {
-  const auto add = [&](api::AdminRoute route, auto handler) {
-    routes.push_back(api::json_route(std::move(route), std::bind_front(handler, ports)));
-  };
-  add({http::Method::post, api::new_cache_credential_path, api::Need::local, catalog::modes::all},
-      create_cache_credential);
-  add({http::Method::get, api::cache_credentials_path, api::Need::full_admin, catalog::modes::all},
-      list_cache_credentials);
-  add({http::Method::del, api::cache_credentials_path, api::Need::full_admin, catalog::modes::all},
-      revoke_cache_credential);
+  routes.push_back(api::serve(operations::create_cache_credential, std::bind_front(create_cache_credential, ports)));
+  routes.push_back(api::serve(operations::list_cache_credentials, std::bind_front(list_cache_credentials, ports)));
+  routes.push_back(api::serve(operations::revoke_cache_credential, std::bind_front(revoke_cache_credential, ports)));
+}
+
+void add_cache_operations(api::OpenApi& document) {
+  document.add(operations::create_cache_credential, operations::list_cache_credentials,
+               operations::revoke_cache_credential);
 }
 
 // Returns one sentence for each site and type of problem, because hundreds of nodes may have the same one.
@@ -228,6 +224,7 @@ extern const ExtensionType cache_extension{.feature = &config::cache_feature,
                                            .configure_node = configure_cache_node,
                                            .make = make_extension<CacheExtension>,
                                            .declare_keys = declare_cache_keys,
-                                           .add_commands = cli::add_cache_command};
+                                           .add_commands = cli::add_cache_command,
+                                           .add_operations = add_cache_operations};
 
 }  // namespace hansa::server
