@@ -16,7 +16,7 @@ struct JobResult {
 };
 void for_fields(Is<JobResult> auto& self, auto field) {
   field("age_seconds", self.age_seconds);
-  field("error", self.error);
+  field("error", self.error, {"Empty after a success."});
 }
 
 struct Job {
@@ -31,13 +31,14 @@ struct Job {
 };
 void for_fields(Is<Job> auto& self, auto field) {
   field("name", self.name);
-  field("instance", self.instance);
-  field("period_seconds", self.period_seconds);
-  field("led", self.led);
+  field("instance", self.instance, {"The rule or the store if the job runs once for each, or empty."});
+  field("period_seconds", self.period_seconds, {"The usual pause between two rounds, or 0 if it is off."});
+  field("led", self.led, {"One member does the shared part of the work."});
   field("modes", self.modes);
-  field("state", self.state);
+  field("state", self.state, {.choices = "off idle running elsewhere stopped waiting"});
   field("last_result", self.last_result);
-  field.sparse("last_success_age_seconds", self.last_success_age_seconds);
+  field.sparse("last_success_age_seconds", self.last_success_age_seconds,
+               {"Absent if the job has never succeeded on this node."});
 }
 
 }  // namespace hansa::answers

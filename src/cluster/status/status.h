@@ -8,7 +8,7 @@
 
 namespace hansa::cluster {
 
-inline constexpr std::size_t shown_digests = 20;  // The maximum length of "exception_digests".
+inline constexpr std::size_t shown_digests = answers::MemberWatermark::max_digests;
 
 // Collects the status from a view. The caller must set needed_voters, also_degraded, metadata and voters, which the
 // view does not contain. If the reporting node is the only member, it counts as alive, because a single node has no
