@@ -20,9 +20,9 @@
 #include "base/version.h"
 #include "cluster/status/readiness.h"
 #include "host/admin/node_routes.h"
-#include "host/admin/paths.h"
+#include "host/admin/operations.h"
 #include "host/admin/read_only_routes.h"
-#include "host/api/admin/route.h"
+#include "host/api/admin/serve.h"
 #include "host/api/distribution/distribution.h"
 #include "host/bootstrap/bucket_bootstrap.h"
 #include "host/bootstrap/cluster_bootstrap.h"
@@ -51,8 +51,8 @@ int milliseconds_of(io::Duration rest) {
   return static_cast<int>(std::max(std::chrono::ceil<std::chrono::milliseconds>(rest), 0ms).count());
 }
 
-api::JsonAnswer answer_with(const Json& constant, api::AdminCall& call) {
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+template <class Answer>
+api::Reply<Answer> answer_with(const Answer& constant) {
   co_return constant;
 }
 
@@ -292,14 +292,10 @@ std::string Application::unready_reason() const {
 std::vector<api::Route> Application::all_routes(const api::Options& options) {
   std::vector<api::Route> routes = std::move(endpoints_->routes);
   admin::add_read_only_routes(node_->catalog(), routes);
-  // This route is local, because the fingerprint of a password would allow guessing it.
-  routes.push_back(
-      api::json_route({.pattern = admin::fixed_keys_path, .need = api::Need::local, .modes = catalog::modes::all},
-                      std::bind_front(answer_with, Json(config_.key_values.fixed))));
-  const auto table = std::make_shared<Json>();  // It also lists its own route.
-  routes.push_back(
-      api::json_route({.pattern = admin::routes_path, .need = api::Need::full_admin, .modes = catalog::modes::all},
-                      [table](api::AdminCall& call) { return answer_with(*table, call); }));
+  routes.push_back(api::serve(operations::fixed_keys,
+                              [fixed = config_.key_values.fixed](api::AdminCall&) { return answer_with(fixed); }));
+  const auto table = std::make_shared<answers::RouteList>();  // It also lists its own route.
+  routes.push_back(api::serve(operations::list_routes, [table](api::AdminCall&) { return answer_with(*table); }));
   *table = api::describe_routes(options, routes);
   return routes;
 }

@@ -17,8 +17,8 @@
 #include "base/json.h"
 #include "base/size_text.h"
 #include "base/strings.h"
-#include "host/admin/answers.h"
-#include "host/admin/paths.h"
+#include "host/admin/operations.h"
+#include "host/api/operations.h"
 #include "host/bootstrap/cluster_discovery.h"
 #include "host/cli/cluster_init.h"
 #include "host/cli/command_parts.h"
@@ -87,8 +87,6 @@ std::vector<std::vector<std::string>> placement_rows(const answers::ClusterStatu
 
 constexpr int status_degraded = 3;  // Exit codes of `cluster status`.
 constexpr int status_down = 4;
-
-constexpr const char* cluster_status_path = "/v2/_hansa/cluster";
 
 std::string yes_no(bool value) {
   return value ? "yes" : "no";
@@ -269,7 +267,7 @@ void print_status(const Commands& commands, const answers::ClusterStatus& status
 }
 
 Result<void> show_status(const Commands& commands, Call& call) {
-  auto answer = call.send({.path = cluster_status_path});
+  auto answer = call.send(request_for(operations::cluster_status));
   if (!answer && is_starting(answer.error())) {
     const std::string& reason = answer.error().message;
     call.print({{json_name(&answers::ClusterStatus::health), "down"},
@@ -287,21 +285,19 @@ Result<void> show_status(const Commands& commands, Call& call) {
   return {};
 }
 
-Request operation_request(const char* name, const Call& call) {
-  return {.method = "POST", .path = fmt::format("{}/{}", cluster_status_path, name), .query = call.fields()};
-}
-
 // Returns the handler of a command that prints the message of the operation `name`.
 Handler cluster_operation(const char* name) {
-  return [name](Call& call) {
-    return call.show<answers::OperationMessage>(operation_request(name, call),
-                                                [](const auto& answer) { print_line(answer.message); });
+  return [name](Call& call) -> Result<void> {
+    HANSA_TRY(auto request, call.request<requests::ClusterOperation>());
+    request.operation = name;
+    return call.perform(operations::run_cluster_operation, request,
+                        [](const answers::OperationMessage& answer) { print_line(answer.message); });
   };
 }
 
 // Needs --discard-blobs while only members that are down have some blobs, which would be lost with the last of them.
 Result<void> forget_member(Call& call) {
-  HANSA_TRY(const auto status, call.get<answers::ClusterStatus>({.path = cluster_status_path}));
+  HANSA_TRY(const auto status, call.ask(operations::cluster_status));
   const std::uint64_t unavailable = status.unavailable_blobs.value_or(0);
   const bool loses_nothing = unavailable == 0 && !status.counting_blobs.value_or(false);
   if (loses_nothing || call.has("--discard-blobs")) return cluster_operation("forget")(call);
@@ -323,7 +319,8 @@ Result<void> show_may_stop(Call& call) {
   if (!call.has("MEMBER") && !client->registry().empty()) {
     return make_error(ErrorCode::invalid, "name the MEMBER, or the configuration file of the node on this machine");
   }
-  HANSA_TRY(const Json document, client->send(operation_request("may-stop", call)));
+  HANSA_TRY(const auto request, call.request<requests::MemberToStop>());
+  HANSA_TRY(const Json document, client->send(request_for(operations::may_stop, request)));
   HANSA_TRY(const auto answer, checked_answer<answers::MayStop>(document));
   const std::string yes = answer.warning.empty() ? "yes" : "yes, but " + answer.warning;
   call.print(document, answer.may_stop ? yes : "no: " + answer.reason);
@@ -332,8 +329,7 @@ Result<void> show_may_stop(Call& call) {
 }
 
 Result<void> show_join_url(Call& call) {
-  return call.show<answers::JoinUrl>({.method = "POST", .path = admin::join_url_path},
-                                     [](const auto& answer) { print_line(answer.join); });
+  return call.perform(operations::create_join_url, [](const answers::JoinUrl& answer) { print_line(answer.join); });
 }
 
 Result<void> check_update(Call& call) {
@@ -381,7 +377,7 @@ Result<std::vector<std::string>> registry_addresses(Call& call) {
     HANSA_TRY(std::string server, parse_mirror_url("--server", call.text("--server")));
     return std::vector{std::move(server)};
   }
-  HANSA_TRY(const auto status, call.get<answers::ClusterStatus>({.path = cluster_status_path}));
+  HANSA_TRY(const auto status, call.ask(operations::cluster_status));
   return mirror_addresses(status, call.text("--client"));
 }
 
@@ -398,7 +394,8 @@ Result<void> show_client_config(Call& call) {
 }
 
 void add_cluster_operations(Command& cluster) {
-  const Option member = argument("MEMBER", "Name or id of the member, as in `hansa cluster status`").field("member");
+  const Option member = argument("MEMBER", "Name or id of the member, as in `hansa cluster status`")
+                            .field(&requests::ClusterOperation::member);
   const auto add = [&cluster](const char* name, const char* summary, const char* details, Options options = {}) {
     cluster.verb(name, summary, std::move(options)).details(details).anywhere(cluster_operation(name));
   };
@@ -411,11 +408,13 @@ void add_cluster_operations(Command& cluster) {
       .anywhere(forget_member);
   cluster
       .verb("may-stop", "Check whether a member can be stopped safely now",
-            {argument("MEMBER", "Name or id of the member (default on a node: that node)").optional().field("member")})
+            {argument("MEMBER", "Name or id of the member (default on a node: that node)")
+                 .optional()
+                 .field(&requests::MemberToStop::member)})
       .details(may_stop_help)
       .anywhere(show_may_stop);
   add("replicas", "Change how many members store each blob", replicas_help,
-      {argument("COUNT", "A number from 2 to 16, or \"all\"").field("count")});
+      {argument("COUNT", "A number from 2 to 16, or \"all\"").field(&requests::ClusterOperation::count)});
   add("clear-alarm", "Clear the metadata alarm and resume garbage collection", clear_alarm_help);
   add("checkpoint", "Write a checkpoint of the commit log to the bucket now", checkpoint_help);
   add("raise-format", "End an upgrade by switching to this version's newest format", raise_format_help);

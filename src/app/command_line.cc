@@ -22,7 +22,7 @@
 #include "base/memory_limit.h"
 #include "base/user_text.h"
 #include "base/version.h"
-#include "host/admin/paths.h"
+#include "host/admin/operations.h"
 #include "host/cli/parser.h"
 #include "host/config/key_table.h"
 #include "host/config/protected_mode.h"
@@ -155,10 +155,10 @@ int serve(const Call& call, const Commands& commands) {
 Result<std::vector<std::string>> keys_awaiting_restart(const config::Config& config) {
   if (config.cache_node) return std::vector<std::string>();
   HANSA_TRY(const auto client, Client::on_socket(server::node_directory(config)));
-  HANSA_TRY(const Json values, client->send({.path = admin::fixed_keys_path, .idle_timeout = fixed_keys_timeout}));
-  config::Fingerprints running;
-  for (const auto& entry : values.items()) running[entry.key()] = json_string(values, entry.key());
-  return config::changed_keys(running, config.key_values.fixed);
+  Request request = request_for(operations::fixed_keys);
+  request.idle_timeout = fixed_keys_timeout;
+  HANSA_TRY(const Json running, client->send(request));
+  return config::changed_keys(read_answer<config::Fingerprints>(running), config.key_values.fixed);
 }
 
 Result<void> verify(Call& call) {

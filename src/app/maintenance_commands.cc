@@ -11,9 +11,8 @@
 
 #include "app/core_commands.h"
 #include "app/help.h"
-#include "host/admin/answers.h"
 #include "host/admin/node_routes.h"
-#include "host/admin/paths.h"
+#include "host/admin/operations.h"
 #include "host/cli/offline_node.h"
 
 namespace hansa::cli {
@@ -24,6 +23,15 @@ constexpr std::uint64_t min_scrub_rate = 64 * KiB;
 constexpr std::uint64_t max_scrub_rate = std::uint64_t{1'000'000} * MiB;
 
 constexpr io::Duration gc_quiet_time = std::chrono::seconds(10);  // A shorter run prints no progress.
+
+Result<Request> gc_request(const Call& call) {
+  if (call.has("--undo")) {
+    HANSA_TRY(const auto undo, call.request<requests::CollectionUndo>());
+    return request_for(operations::undo_collection, undo);
+  }
+  HANSA_TRY(const auto collection, call.request<requests::GarbageCollection>());
+  return request_for(operations::collect_garbage, collection);
+}
 
 Result<void> run_gc(Call& call) {
   Json items = Json::array();
@@ -37,8 +45,8 @@ Result<void> run_gc(Call& call) {
     omitted += json_number(line, "omitted");
     if (const auto item = find_json_string(line, "item")) call.json() ? items.push_back(*item) : print_line(*item);
   };
-  const char* const path = call.has("--undo") ? admin::gc_undo_path : admin::gc_path;
-  HANSA_TRY(Json result, call.stream({.method = "POST", .path = path, .body = call.fields()}, on_line));
+  HANSA_TRY(const Request request, gc_request(call));
+  HANSA_TRY(Json result, call.stream(request, on_line));
   result["items"] = std::move(items);
   result["omitted"] = omitted;
   call.print(result, read_answer<answers::CollectionResult>(result).message);
@@ -99,11 +107,12 @@ Result<Json> scrub_offline(const Call& call) {
   HANSA_RETURN_IF_ERROR(start_offline(offline, config));
   const std::uint64_t rate = call.number("--rate").value_or(0);
   HANSA_TRY(const auto report, server::wait_for_result(offline.executor(), offline.node().scrub(nullptr, rate)));
-  return admin::scrub_json(report, config.storage.bucket.has_value());
+  return json_of(admin::describe_scrub(report, config.storage.bucket.has_value()));
 }
 
 Result<void> run_scrub(Call& call) {
-  auto answer = call.stream({.method = "POST", .path = admin::scrub_path, .body = call.fields()}, print_scrub_progress);
+  HANSA_TRY(const auto request, call.request<requests::Scrub>());
+  auto answer = call.stream(request_for(operations::scrub, request), print_scrub_progress);
   if (!answer && is_not_running(answer.error())) answer = scrub_offline(call);
   HANSA_TRY(const Json document, std::move(answer));
   const auto report = read_answer<answers::ScrubResult>(document);
@@ -122,16 +131,15 @@ void add_read_only_command(Commands& commands) {
   Command& command = commands.add(Topic::backup, "read-only", "Stop pushes and deletes for a move or for maintenance");
   command.details(read_only_help);
   command.verb("on", "Refuse all changes of hosted images")
-      .with({text_option("--reason", "TEXT", "The message for clients").required().field("reason")})
-      .anywhere([](Call& call) {
-        return call.show<answers::ReadOnlySwitch>(
-            {.method = "PUT", .path = admin::read_only_path, .body = call.fields()}, print_read_only);
-      });
+      .with({text_option("--reason", "TEXT", "The message for clients")
+                 .required()
+                 .field(&requests::ReadOnlyReason::reason)})
+      .anywhere([](Call& call) { return call.perform(operations::start_read_only, print_read_only); });
   command.verb("off", "Accept changes again").anywhere([](Call& call) {
-    return call.show<answers::ReadOnlySwitch>({.method = "DELETE", .path = admin::read_only_path}, print_read_only);
+    return call.perform(operations::end_read_only, print_read_only);
   });
   command.verb("status", "Show whether the registry is read-only, and why").anywhere([](Call& call) {
-    return call.show<answers::ReadOnlySwitch>({.path = admin::read_only_path}, print_read_only);
+    return call.perform(operations::get_read_only, print_read_only);
   });
 }
 
@@ -140,16 +148,19 @@ void add_read_only_command(Commands& commands) {
 void add_maintenance_commands(Commands& commands) {
   commands
       .add(Topic::images, "gc", "Run garbage collection and retention now",
-           {flag("--dry-run", "Only list the content that would be removed, also again after --undo").field("dryRun"),
+           {flag("--dry-run", "Only list the content that would be removed, also again after --undo")
+                .field(&requests::GarbageCollection::dry_run),
             flag("--undo", "Restore recently removed manifests and tags that are still recoverable"),
-            text_option("--repository", "NAME", "Limit --undo to this repository").needs("--undo").field("repository")})
+            text_option("--repository", "NAME", "Limit --undo to this repository")
+                .needs("--undo")
+                .field(&requests::CollectionUndo::repository)})
       .details(gc_help)
       .anywhere(run_gc);
   commands
       .add(Topic::images, "scrub", "Verify all stored blobs against their digests",
            {size_option("--rate", "Read at most this much per second (default: no limit)")
                 .range(min_scrub_rate, max_scrub_rate)
-                .field("bytesPerSecond")})
+                .field(&requests::Scrub::bytes_per_second)})
       .details(scrub_help)
       .anywhere(run_scrub);
   add_read_only_command(commands);

@@ -10,16 +10,16 @@
 
 namespace hansa::answers {
 
-// Operations: runClusterOperation, adoptChanges, removeOriginals.
 struct OperationMessage {
+  static constexpr const char* about = "A message for the operator.";
   std::string message = {};
 };
 void for_fields(Is<OperationMessage> auto& self, auto field) {
   field("message", self.message);
 }
 
-// The result of a garbage collection or of its reversal. Each sets its own numbers.
 struct CollectionResult {
+  static constexpr const char* about = "The result of collectGarbage and undoCollection.";
   std::string message = {};
   std::optional<std::uint64_t> tags = {};
   std::optional<std::uint64_t> records = {};
@@ -30,15 +30,16 @@ struct CollectionResult {
 };
 void for_fields(Is<CollectionResult> auto& self, auto field) {
   field("message", self.message);
-  field.sparse("tags", self.tags);
-  field.sparse("records", self.records);
-  field.sparse("blobs", self.blobs);
-  field.sparse("manifests", self.manifests);
-  field.sparse("files", self.files);
-  field.sparse("impossible", self.impossible);
+  field.sparse("tags", self.tags, {"Absent after a dry run of collectGarbage."});
+  field.sparse("records", self.records, {"Only from collectGarbage, and not after a dry run."});
+  field.sparse("blobs", self.blobs, {"Only from collectGarbage, and not after a dry run."});
+  field.sparse("manifests", self.manifests, {"Only from undoCollection."});
+  field.sparse("files", self.files, {"Only from undoCollection, and not after a dry run."});
+  field.sparse("impossible", self.impossible, {"Only from undoCollection, and not after a dry run."});
 }
 
 struct ScrubProgress {
+  static constexpr const char* about = "The progress of scrub.";
   std::uint64_t checked = 0;
   std::uint64_t checked_bytes = 0;
 };
@@ -48,6 +49,7 @@ void for_fields(Is<ScrubProgress> auto& self, auto field) {
 }
 
 struct ScrubResult : ScrubProgress {
+  static constexpr const char* about = "The result of scrub. Its lists have digests.";
   std::vector<std::string> corrupt = {};
   std::vector<std::string> unreadable = {};
   std::vector<std::string> first_missing = {};
@@ -65,7 +67,6 @@ void for_fields(Is<ScrubResult> auto& self, auto field) {
   field("onBucket", self.on_bucket);
 }
 
-// Operations: createJoinUrl.
 struct JoinUrl {
   std::string join = {};
 };
@@ -73,7 +74,6 @@ void for_fields(Is<JoinUrl> auto& self, auto field) {
   field("join", self.join);
 }
 
-// Operations: showRecord.
 struct StoredRecord {
   std::string key = {};
   std::uint64_t create_revision = 0;
@@ -86,9 +86,9 @@ void for_fields(Is<StoredRecord> auto& self, auto field) {
   field("key", self.key);
   field("createRevision", self.create_revision);
   field("modRevision", self.mod_revision);
-  field("version", self.version);
-  field.sparse("value", self.value);
-  field.sparse("hex", self.hex);
+  field("version", self.version, {"The number of writes since the record was created."});
+  field.sparse("value", self.value, {"The JSON of the record."});
+  field.sparse("hex", self.hex, {"The bytes of a record that is not JSON."});
 }
 
 struct ReadOnlySwitch {

@@ -1,11 +1,11 @@
-// The admin routes of `hansa gc`, `hansa scrub` and `hansa cluster`. docs/reference/openapi.yaml describes them.
+// The admin routes of `hansa gc`, `hansa scrub` and `hansa cluster`.
 #pragma once
 
 #include <functional>
 #include <string>
 #include <vector>
 
-#include "base/json.h"
+#include "host/admin/answers.h"
 #include "host/api/route.h"
 #include "host/node/node.h"
 
@@ -16,7 +16,6 @@ using MakeJoinUrl = std::function<Result<std::string>()>;  // It is called on th
 // `node` must outlive the routes. Put them after the routes of the extensions, which may add cluster operations.
 std::vector<api::Route> node_routes(node::Node& node, MakeJoinUrl join_url);
 
-// Returns the result of the scrub route.
-Json scrub_json(const blob::ScrubReport& report, bool on_bucket);
+answers::ScrubResult describe_scrub(const blob::ScrubReport& report, bool on_bucket);
 
 }  // namespace hansa::admin

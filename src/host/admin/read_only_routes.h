@@ -1,4 +1,4 @@
-// The routes of `hansa read-only`. docs/reference/openapi.yaml describes them.
+// The routes of `hansa read-only`.
 #pragma once
 
 #include <vector>

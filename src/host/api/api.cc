@@ -8,7 +8,6 @@
 #include "base/json.h"
 #include "base/oci/clients.h"
 #include "host/api/access_log.h"
-#include "host/api/answers.h"
 #include "host/api/caller.h"
 #include "host/api/canonical_path.h"
 #include "host/api/cors.h"
@@ -470,7 +469,7 @@ std::shared_ptr<Api> make_api(Services services, std::vector<Route> routes) {
 
 }  // namespace
 
-Json describe_routes(const Options& options, const std::vector<Route>& routes) {
+answers::RouteList describe_routes(const Options& options, const std::vector<Route>& routes) {
   answers::RouteList listed;
   for (const auto& some : {operation_routes(options.metrics_path), routes}) {
     for (const Route& route : some) {
@@ -481,7 +480,7 @@ Json describe_routes(const Options& options, const std::vector<Route>& routes) {
                                .caching = std::string(to_string(route.caching))});
     }
   }
-  return json_of(listed);
+  return listed;
 }
 
 // The server keeps the handler, and therefore the Api, alive until all requests have ended.

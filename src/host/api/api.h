@@ -19,6 +19,7 @@
 #include "base/metrics/server_metrics.h"
 #include "cluster/status/answers.h"
 #include "host/api/admin/limits.h"
+#include "host/api/answers.h"
 #include "host/api/audience.h"
 #include "host/api/body.h"
 #include "host/api/external_url.h"
@@ -72,8 +73,8 @@ struct Services {
   // Optional. Returns the advice to append to the error for a full disk, with only what this caller may know.
   std::function<std::string(const auth::Access&)> space_advice = nullptr;
   std::shared_ptr<AdminLimits> admin_limits = std::make_shared<AdminLimits>();
-  FirstLoop* first_loop = nullptr;  // Required for long operations and AdminRoute::first_loop (host/api/admin/route.h).
-  http::Pacer* pacer = nullptr;     // Null without http.limits.bandwidth.
+  FirstLoop* first_loop = nullptr;            // Required for long operations and OperationInfo::first_loop.
+  http::Pacer* pacer = nullptr;               // Null without http.limits.bandwidth.
   catalog::Catalog* catalog = nullptr;        // The source of the mode. Without it, every route runs.
   auth::RefusalLimit* audit_limit = nullptr;  // If null, the lines of refused changes have no limit.
   io::Random* random = nullptr;  // For the IDs of requests. If null, every process generates the same ones.
@@ -89,7 +90,7 @@ http::Handler make_handler(Services services, std::vector<Route> routes);
 // never give it to another listener. It shares no limit and no budget with the network.
 http::Handler make_local_handler(const Services& network, std::vector<Route> routes);
 
-// Returns an answers::RouteList of all routes of such a handler.
-Json describe_routes(const Options& options, const std::vector<Route>& routes);
+// Lists all routes of such a handler.
+answers::RouteList describe_routes(const Options& options, const std::vector<Route>& routes);
 
 }  // namespace hansa::api

@@ -3,7 +3,7 @@
 #include <functional>
 #include <utility>
 
-#include "host/api/admin/route.h"
+#include "host/api/admin/serve.h"
 #include "host/api/api.h"
 #include "host/api/body.h"
 #include "host/api/mode_check.h"
@@ -30,7 +30,9 @@ io::Task<Result<http::Response>> ready(Call& call) {
   const std::string reason = call.services.unready_reason ? call.services.unready_reason() : std::string();
   HANSA_CO_TRY(http::Response response, health(reason.empty(), "ready: this node " + reason));
   // HAProxy lets running requests finish only if a health check fails with 404 (`http-check disable-on-404`).
-  if (response.status == 503 && call.request.query.get("unready") == "404") response.status = 404;
+  if (response.status == 503 && call.request.query.get(json_name(&requests::ReadinessCheck::unready)) == "404") {
+    response.status = 404;
+  }
   co_return response;
 }
 
@@ -81,13 +83,30 @@ void remove_private_texts(answers::ClusterStatus& status) {
   }
 }
 
-io::Task<Result<http::Response>> members(AdminCall& call) {
+Reply<answers::ClusterStatus> members(AdminCall& call) {
   if (!call.services.cluster) {
     co_return make_error(ErrorCode::not_found, Subject::request, "this server does not provide a cluster status");
   }
   HANSA_CO_TRY(answers::ClusterStatus status, co_await call.services.cluster());
   if (!may_see_errors(call)) remove_private_texts(status);
-  co_return json_response(encode_fields(status));
+  co_return status;
+}
+
+// Bypasses the adapter of the admin routes, so that a monitor never waits for a turn.
+Route monitoring_route(const OperationInfo& operation, std::string path, RouteHandler handler) {
+  return {.method = operation.method,
+          .pattern = std::move(path),
+          .need = operation.need,
+          .modes = operation.modes,
+          .caching = Caching::never,
+          .handler = std::move(handler),
+          .logged = operation.logged};
+}
+
+Route probe_route(const OperationInfo& operation, RouteHandler handler) {
+  Route route = monitoring_route(operation, operation.path, std::move(handler));
+  route.rate_limited = false;
+  return route;
 }
 
 }  // namespace
@@ -98,41 +117,14 @@ io::Task<Result<http::Response>> check_liveness(Call& call) {
 
 std::vector<Route> operation_routes(const std::string& metrics_path) {
   std::vector<Route> routes = {
-      {.pattern = "/livez",
-       .need = Need::nothing,
-       .modes = catalog::modes::all,
-       .caching = Caching::never,
-       .handler = check_liveness,
-       .logged = false,
-       .rate_limited = false},
-      {.pattern = "/readyz",
-       .need = Need::nothing,
-       .modes = catalog::modes::all,
-       .caching = Caching::never,
-       .handler = ready,
-       .logged = false,
-       .rate_limited = false},
-      {.pattern = "/startupz",
-       .need = Need::nothing,
-       .modes = catalog::modes::all,
-       .caching = Caching::never,
-       .handler = started,
-       .logged = false,
-       .rate_limited = false},
-      response_route(
-          {.pattern = "/v2/_hansa/cluster", .need = Need::status, .modes = catalog::modes::all, .logged = false},
-          members),
+      probe_route(operations::check_live, check_liveness),
+      probe_route(operations::check_ready, ready),
+      probe_route(operations::check_started, started),
+      serve(operations::cluster_status, members),
       token_route(token_path),
       token_route(guessed_token_path),
   };
-  if (!metrics_path.empty()) {
-    routes.push_back({.pattern = metrics_path,
-                      .need = Need::metrics,
-                      .modes = catalog::modes::all,
-                      .caching = Caching::never,
-                      .handler = scrape,
-                      .logged = false});
-  }
+  if (!metrics_path.empty()) routes.push_back(monitoring_route(operations::scrape_metrics, metrics_path, scrape));
   return routes;
 }
 

@@ -6,12 +6,13 @@
 
 #include "base/oci/clients.h"
 #include "host/api/api.h"
+#include "host/api/operations.h"
 
 namespace hansa::api {
 namespace {
 
 io::Task<Result<http::Response>> issue_token(Call& call) {
-  const auto requested = call.request.query.all("scope");
+  const auto requested = call.request.query.all(json_name(&requests::TokenScopes::scopes));
   std::vector<std::string> scopes = token_scopes(call, {requested.begin(), requested.end()});
   HANSA_CO_TRY(const auto issued, co_await call.services.authenticator.issue_token(call.caller, std::move(scopes)));
   co_return token_response(issued);
@@ -53,9 +54,10 @@ http::Response token_response(const auth::IssuedToken& issued) {
 }
 
 Route token_route(std::string_view path) {
-  return {.pattern = std::string(path),
-          .need = Need::identity,
-          .modes = catalog::modes::all,
+  return {.method = operations::issue_token.method,
+          .pattern = std::string(path),
+          .need = operations::issue_token.need,
+          .modes = operations::issue_token.modes,
           .caching = Caching::never,
           .handler = issue_token};
 }

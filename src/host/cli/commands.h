@@ -2,11 +2,9 @@
 // declarations (ADR 79).
 //
 //   Command& auth = commands.add(Topic::access, "auth", "Manage sessions and API keys").details(auth_help);
-//   auth.verb("keys", "List the API keys", {text_option("--user", "NAME", "Only those of this user").field("user")})
-//       .anywhere([](Call& call) {
-//         return call.list({.path = keys_path, .query = call.fields()}, &answers::ApiKeyPage::api_keys,
-//                          {{"ID", &answers::ApiKey::uuid}, {"USER", &answers::ApiKey::user}});
-//       });
+//   auth.verb("revoke", "Revoke an API key")
+//       .with({text_option("--id", "ID", "Its id").required().field(&requests::KeyRevocation::id)})
+//       .anywhere([](Call& call) { return call.perform(operations::revoke_key, "revoked the key"); });
 //
 // Thread safety: use it on the main thread.
 #pragma once

@@ -43,6 +43,8 @@ class AdminApi(cluster_testing.TestCase):
         members = json.loads(node.expect(200, 'GET', STATUS, None, root).body)['members']
         self.assertEqual([member['state'] for member in members], ['active'] * 2)
         node.expect(400, 'POST', f'{STATUS}/replicas', None, root)
+        node.expect(400, 'POST', f'{STATUS}/replicas?count=2&member={other}', None, root)
+        node.expect(400, 'POST', f'{STATUS}/clear-alarm?count=2', None, root)
         node.expect(412, 'POST', f'{STATUS}/replicas?count=3', None, root)
         node.expect(200, 'POST', f'{STATUS}/replicas?count=2', None, root)
         self.assertEqual(json.loads(node.expect(200, 'GET', STATUS, None, root).body)['layout']['replicas'], 2)

@@ -5,8 +5,7 @@
 #include "extensions/accounts/answers.h"
 #include "extensions/accounts/api/routes.h"
 #include "extensions/accounts/setup/commands.h"
-#include "host/admin/paths.h"
-#include "host/api/answers.h"
+#include "host/admin/operations.h"
 #include "registry/auth/namespaces.h"
 
 namespace hansa::cli {
@@ -94,7 +93,7 @@ Result<void> allow_anonymous(Call& call) {
 }
 
 Result<void> list_routes(Call& call) {
-  return call.list({.path = admin::routes_path}, &answers::RouteList::routes,
+  return call.list(request_for(operations::list_routes), &answers::RouteList::routes,
                    {{"METHOD", &answers::ListedRoute::method},
                     {"PATH", &answers::ListedRoute::path},
                     {"NEEDS", &answers::ListedRoute::needs}});

@@ -13,7 +13,8 @@
 #include "extensions/backup/setup/backup_parts.h"
 #include "extensions/backup/setup/commands.h"
 #include "extensions/backup/setup/credentials_choice.h"
-#include "host/admin/paths.h"
+#include "host/admin/operations.h"
+#include "host/api/operations.h"
 #include "host/bootstrap/etcd_snapshot.h"
 #include "host/cli/offline_report.h"
 #include "host/server/data_directory.h"
@@ -35,8 +36,10 @@ constexpr const char* restore_log_help =
 entries that still follow it. It discards pushes only with --discard-newer and --credentials.)";
 
 Result<void> print_stored_record(Call& call) {
-  return call.show({.path = admin::record_path, .query = call.fields()},
-                   [](const Json& record) { print_line(lines_of(strings::trim_end(format_json_file(record)))); });
+  HANSA_TRY(const auto request, call.request<requests::RecordKey>());
+  HANSA_TRY(const Json record, call.send(request_for(operations::show_record, request)));
+  call.print(record, lines_of(strings::trim_end(format_json_file(record))));
+  return {};
 }
 
 Result<void> save_snapshot(OfflineReport& out) {
@@ -128,7 +131,7 @@ Result<std::vector<std::string>> restore_commit_log(const Call& call, const conf
   }
   // A node that is still starting does not count, because it may be waiting for this repair.
   const auto running = Client::on_socket(server::node_directory(config));
-  if (running && (*running)->send({.path = "/v2/_hansa/cluster"})) {
+  if (running && (*running)->send(request_for(operations::cluster_status))) {
     return make_error(ErrorCode::wrong_state,
                       "the node of this configuration is running, and a restore would stop every node of the "
                       "cluster; stop all nodes first");
@@ -172,7 +175,7 @@ void add_metadata_command(Commands& commands) {
   const Options consent = {CredentialsChoice::option(),
                            flag("--discard-newer", "Continue even if acknowledged changes would be lost")};
   command.verb("show", "Print a record of a running node as JSON")
-      .with({argument("KEY", "Key of the record, such as tag/team/app:v1").field("key")})
+      .with({argument("KEY", "Key of the record, such as tag/team/app:v1").field(&requests::RecordKey::key)})
       .local("records contain the secrets of the registry", print_stored_record);
   command.verb("snapshot", "Write a snapshot of a member's etcd")
       .with({argument("FILE", "Where to write it; FILE.json describes it")})

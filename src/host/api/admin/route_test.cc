@@ -6,12 +6,26 @@
 
 #include "base/io/wait.h"
 #include "host/api/admin/first_loop.h"
+#include "host/api/admin/serve.h"
 #include "host/api/admin/stream.h"
 #include "host/api/testing/fixture.h"
 #include "host/api/testing/memory_registry.h"
 
 namespace hansa::api::route_test {
 namespace {
+
+struct Echo {
+  std::string a = {};
+  std::string b = {};
+  unsigned count = 0;
+  oci::Tag tag = {};
+};
+void for_fields(Is<Echo> auto& self, auto field) {
+  field("a", self.a);
+  field("b", self.b);
+  field.sparse("count", self.count);
+  field("tag", self.tag);
+}
 
 class AdminRoutes : public ::testing::Test {
  protected:
@@ -31,16 +45,17 @@ class AdminRoutes : public ::testing::Test {
     fixture.handler = make_handler(services, {route});
   }
   // Serves a handler that takes `time`, and then records an audit event.
-  void serve_slow(AdminRoute route, io::Duration time) {
-    serve(json_route(std::move(route), [this, time](AdminCall& call) -> JsonAnswer {
+  void serve_slow(const OperationInfo& operation, io::Duration time) {
+    serve(api::serve(Operation<Nothing, Nothing>{operation}, [this, time](AdminCall& call) -> Reply<Nothing> {
       on_first = first_executor.on_this_thread();
       HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(time));
       call.audit("done", "x");
-      co_return Json::object();
+      co_return Nothing{};
     }));
   }
-  void serve_stream(const LongOperation& operation) {
-    serve(stream_route(change, [operation](AdminCall&) { return operation; }));
+  void serve_stream(const LongWork<Json>& work) {
+    serve(api::serve(Operation<Nothing, Stream<Json>>{change},
+                     [work](AdminCall&) -> Result<LongWork<Json>> { return work; }));
   }
   // Makes the client of each later request leave after a second.
   void leave_early() {
@@ -65,7 +80,7 @@ class AdminRoutes : public ::testing::Test {
   }
   std::string streamed() { return await(io::read_to_end(source_of(send()), 64 * MiB)).value(); }
 
-  const AdminRoute change{.method = post, .pattern = "/x", .need = Need::full_admin, .modes = catalog::modes::all};
+  const OperationInfo change{.method = post, .path = "/x", .need = Need::full_admin, .modes = catalog::modes::all};
   testing::MemoryRegistry registry;
   testing::Fixture fixture{registry};
   sim::SimExecutor first_executor{fixture.world, "first"};
@@ -75,29 +90,32 @@ class AdminRoutes : public ::testing::Test {
   bool on_first = false;
 };
 
-TEST_F(AdminRoutes, ReadsFieldsAndRefusesWhatItDidNotRead) {
-  const auto echo = [](AdminCall& call) -> JsonAnswer {
-    const auto count = call.query.optional<unsigned>("count");
-    const auto tag = call.body.required<oci::Tag>("tag");
-    HANSA_CO_RETURN_IF_ERROR(call.finish());
-    co_return Json::array({call.path("a"), call.path("b"), count.value_or(0), tag.text()});
-  };
-  serve(json_route(
-      {.method = post, .pattern = "/x/{a}/y/{b}", .need = Need::admin, .modes = catalog::modes::all, .body_limit = 100},
-      echo));
-  const std::string good = R"({"tag":"v1"})";
-  EXPECT_EQ(testing::text_of(send("/x/p/y/q?count=7", good)), R"(["p","q",7,"v1"])");
+TEST_F(AdminRoutes, DecodesTheRequestAndRefusesOtherFields) {
+  const auto echo = [](AdminCall&, Echo request) -> Reply<Echo> { co_return request; };
   const auto refused = [this](const std::string& query, const std::string& body) {
     return json_string(parse_json(testing::text_of(send("/x/p/y/q" + query, body)))["errors"][0]["detail"], "field");
   };
-  for (const char* query : {"?count=-1", "?count=", "?count=1&count=1"}) EXPECT_EQ(refused(query, good), "count");
+  const std::string echoed = R"({"a":"p","b":"q","count":7,"tag":"v1"})";
+  Operation<Echo, Echo> operation{
+      {.method = post, .path = "/x/{a}/y/{b}", .need = Need::admin, .modes = catalog::modes::all, .body_limit = 100}};
+  serve(api::serve(operation, echo));
+  const std::string good = R"({"count":7,"tag":"v1"})";
+  EXPECT_EQ(testing::text_of(send("/x/p/y/q", good)), echoed);
   for (const char* body : {"", R"({"tag":1})", R"({"tag":"a b"})"}) EXPECT_EQ(refused("", body), "tag");
-  EXPECT_EQ(refused("?dryRun=true", good), "dryRun");
+  EXPECT_EQ(refused("?count=7", good), "count");
   EXPECT_EQ(refused("", R"({"tga":"v1"})"), "tga");
+  EXPECT_EQ(refused("", R"({"a":"other","tag":"v1"})"), "a");
   EXPECT_EQ(refused("", "[]"), "body");
   const std::string deep = std::string(max_admin_body_depth, '[') + std::string(max_admin_body_depth, ']');
   EXPECT_EQ(refused("", R"({"tag":)" + deep + "}"), "body");
   EXPECT_EQ(send("/x/p/y/q", good + std::string(100, ' ')).status, 413);
+
+  operation.input = Input::query;
+  serve(api::serve(operation, echo));
+  EXPECT_EQ(testing::text_of(send("/x/p/y/q?count=7&tag=v1")), echoed);
+  for (const std::string count : {"-1", "", "1&count=1"}) EXPECT_EQ(refused("?tag=v1&count=" + count, ""), "count");
+  EXPECT_EQ(refused("?tag=v1&dryRun=true", ""), "dryRun");
+  EXPECT_EQ(refused("?tag=v1", R"({"count":7})"), "count");
 }
 
 TEST_F(AdminRoutes, ChecksTheNeedAgainAfterTheBody) {
@@ -109,7 +127,7 @@ TEST_F(AdminRoutes, ChecksTheNeedAgainAfterTheBody) {
     }
   } body;
   body.rights = fixture.users.rights.get();
-  serve_slow({.method = post, .pattern = "/v2/{name}/x", .need = Need::push, .modes = catalog::modes::all}, second);
+  serve_slow({.method = post, .path = "/v2/{name}/x", .need = Need::push, .modes = catalog::modes::all}, second);
   EXPECT_EQ(fixture.send(post, "/v2/app/x").status, 200);
   fixture.handler = [&body, inner = fixture.handler](http::Request& request) {
     request.body = &body;
@@ -119,7 +137,7 @@ TEST_F(AdminRoutes, ChecksTheNeedAgainAfterTheBody) {
 }
 
 TEST_F(AdminRoutes, LocalRouteAnswersOnlyTheOperatorWhoIsAudited) {
-  serve_slow({.method = post, .pattern = "/x", .need = Need::local, .modes = catalog::modes::all}, second);
+  serve_slow({.method = post, .path = "/x", .need = Need::local, .modes = catalog::modes::all}, second);
   EXPECT_EQ(send().status, 404);
   fixture.handler = local;
   EXPECT_EQ(fixture.send(post, "/x").status, 200);
@@ -150,7 +168,7 @@ TEST_F(AdminRoutes, ChangeDoesNotOutlastAnOverdueShutdown) {
 
 TEST_F(AdminRoutes, QueryOnTheFirstLoopEndsWithItsClient) {
   serve_slow({.method = post,
-              .pattern = "/x",
+              .path = "/x",
               .need = Need::admin,
               .modes = catalog::modes::all,
               .read_only = true,
@@ -180,7 +198,7 @@ TEST_F(AdminRoutes, FullQueueDelaysNeitherOtherRanksNorQueries) {
 }
 
 TEST_F(AdminRoutes, StreamHasProgressKeepAliveItemsAndResult) {
-  serve_stream([](Progress& progress) -> JsonAnswer {
+  serve_stream([](Progress& progress) -> Reply<Json> {
     progress.update(1);
     progress.update(2);
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(stream_keep_alive + 2 * second));
@@ -191,7 +209,7 @@ TEST_F(AdminRoutes, StreamHasProgressKeepAliveItemsAndResult) {
 }
 
 TEST_F(AdminRoutes, StreamShowsFilePathsOnlyToTheOperator) {
-  serve_stream([](Progress&) -> JsonAnswer { co_return make_error(ErrorCode::io, "/var/lib/a is unreadable"); });
+  serve_stream([](Progress&) -> Reply<Json> { co_return make_error(ErrorCode::io, "/var/lib/a is unreadable"); });
   EXPECT_EQ(json_number(parse_json(streamed())["error"], "status"), 500U);
   EXPECT_FALSE(streamed().contains("/var/lib/a"));
   fixture.handler = local;
@@ -199,7 +217,7 @@ TEST_F(AdminRoutes, StreamShowsFilePathsOnlyToTheOperator) {
 }
 
 TEST_F(AdminRoutes, StreamCountsTheItemsThatItDrops) {
-  serve_stream([](Progress& progress) -> JsonAnswer {
+  serve_stream([](Progress& progress) -> Reply<Json> {
     progress.add(std::string(max_unread_stream_bytes, 'a'));
     progress.add("b");
     co_return Json(0);
@@ -208,7 +226,7 @@ TEST_F(AdminRoutes, StreamCountsTheItemsThatItDrops) {
 }
 
 TEST_F(AdminRoutes, OperationEndsWithItsReader) {
-  serve_stream([](Progress&) -> JsonAnswer {
+  serve_stream([](Progress&) -> Reply<Json> {
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(3600 * second));
     co_return Json(0);
   });
@@ -223,7 +241,7 @@ TEST_F(AdminRoutes, OperationEndsWithItsReader) {
 }
 
 TEST_F(AdminRoutes, OperationOutlastsAnOutageButEndsWithItsLoginWhileUnread) {
-  serve_stream([](Progress&) -> JsonAnswer {
+  serve_stream([](Progress&) -> Reply<Json> {
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(3600 * second));
     co_return Json(0);
   });
@@ -247,7 +265,7 @@ TEST_F(AdminRoutes, OperationOutlastsAnOutageButEndsWithItsLoginWhileUnread) {
 }
 
 TEST_F(AdminRoutes, OperationOutlastsTheTokenOfAWorkload) {
-  serve_stream([](Progress&) -> JsonAnswer {
+  serve_stream([](Progress&) -> Reply<Json> {
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(3 * stream_login_interval));
     co_return Json("finished");
   });
@@ -263,7 +281,7 @@ TEST_F(AdminRoutes, OperationOutlastsTheTokenOfAWorkload) {
 }
 
 TEST_F(AdminRoutes, OperationEndsIfAnExchangedTokenIsRevokedAfterTheWorkloadsOwnHasExpired) {
-  serve_stream([](Progress&) -> JsonAnswer {
+  serve_stream([](Progress&) -> Reply<Json> {
     HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(3 * stream_login_interval));
     co_return Json("finished");
   });
@@ -279,7 +297,7 @@ TEST_F(AdminRoutes, OperationEndsIfAnExchangedTokenIsRevokedAfterTheWorkloadsOwn
 }
 
 TEST_F(AdminRoutes, LongOperationsAreLimitedOnlyOnTheNetwork) {
-  serve_stream([](Progress&) -> JsonAnswer { co_return Json(0); });
+  serve_stream([](Progress&) -> Reply<Json> { co_return Json(0); });
   std::vector<http::Response> open;
   while (open.size() < max_long_operations) EXPECT_EQ(open.emplace_back(send()).status, 200);
   EXPECT_EQ(send().status, 429);
