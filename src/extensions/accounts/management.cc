@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "extensions/accounts/answers.h"
 #include "extensions/accounts/login_requirement.h"
 #include "extensions/accounts/times.h"
 
@@ -66,17 +65,18 @@ void Management::record(std::string_view action, const Actor& actor, std::string
                  .detail = std::move(detail)});
 }
 
-io::Task<Result<Json>> Management::list(CredentialKind kind, ListQuery query, std::string current) {
-  if (kind == CredentialKind::session) {
-    HANSA_CO_TRY(const auto page, co_await accounts_.sessions().list(std::move(query)));
-    co_return json_of(answers::SessionPage{descriptions_of(page, current), page.next});
-  }
-  HANSA_CO_TRY(const auto page, co_await accounts_.api_keys().list(std::move(query)));
-  const std::int64_t now_ms = io::unix_ms(accounts_.catalog().wall_time());
-  co_return json_of(answers::ApiKeyPage{descriptions_of(page, now_ms), page.next});
+io::Task<Result<answers::SessionPage>> Management::list_sessions(ListQuery query, std::string current) {
+  HANSA_CO_TRY(const auto page, co_await accounts_.sessions().list(std::move(query)));
+  co_return answers::SessionPage{descriptions_of(page, current), page.next};
 }
 
-io::Task<Result<Json>> Management::revoke(CredentialKind kind, Selection selection, Actor actor) {
+io::Task<Result<answers::ApiKeyPage>> Management::list_api_keys(ListQuery query) {
+  HANSA_CO_TRY(const auto page, co_await accounts_.api_keys().list(std::move(query)));
+  const std::int64_t now_ms = io::unix_ms(accounts_.catalog().wall_time());
+  co_return answers::ApiKeyPage{descriptions_of(page, now_ms), page.next};
+}
+
+io::Task<Result<answers::Revoked>> Management::revoke(CredentialKind kind, Selection selection, Actor actor) {
   const auto& [id, user] = selection;
   if (id.empty() && user.empty()) {
     co_return make_error(ErrorCode::invalid, Subject::request, "name the id or the user to revoke");
@@ -87,15 +87,15 @@ io::Task<Result<Json>> Management::revoke(CredentialKind kind, Selection selecti
     HANSA_CO_TRY(const auto sessions, co_await std::move(task));
     for (const SessionRecord& session : sessions) record("session_revoked", actor, session.id, session.user);
     if (id.empty()) HANSA_CO_RETURN_IF_ERROR(co_await accounts_.signing_keys().revoke_tokens(user));
-    co_return json_of(answers::Revoked{.revoked = sessions.size()});
+    co_return answers::Revoked{.revoked = sessions.size()};
   }
   auto task = id.empty() ? accounts_.api_keys().revoke_all(user) : accounts_.api_keys().revoke(id, user);
   HANSA_CO_TRY(const auto api_keys, co_await std::move(task));
   for (const ApiKeyRecord& key : api_keys) record("api_key_revoked", actor, key.id, key.user);
-  co_return json_of(answers::Revoked{.revoked = api_keys.size()});
+  co_return answers::Revoked{.revoked = api_keys.size()};
 }
 
-io::Task<Result<Json>> Management::release_name(std::string user, Actor actor) {
+io::Task<Result<answers::ReleasedName>> Management::release_name(std::string user, Actor actor) {
   // The name of a local user cannot be released, because the user would stay listed and count as an administrator. That
   // also holds while http.auth.localUsers is off, because the users stay stored.
   HANSA_CO_TRY(const UserRecord before, co_await accounts_.bindings().current(user));
@@ -114,35 +114,35 @@ io::Task<Result<Json>> Management::release_name(std::string user, Actor actor) {
     record("name_released", actor, user, origin);
     origins.push_back(origin);
   }
-  co_return json_of(answers::ReleasedName{.released = std::move(origins)});
+  co_return answers::ReleasedName{.released = std::move(origins)};
 }
 
-io::Task<Result<Json>> Management::allow_anonymous(Actor actor) {
+io::Task<Result<void>> Management::allow_anonymous(Actor actor) {
   HANSA_CO_RETURN_IF_ERROR(co_await waive_logins(accounts_.catalog()));
   record("logins_waived", actor, "", "");
-  co_return Json::object();
+  co_return {};
 }
 
-io::Task<Result<Json>> Management::create_api_key(KeyRequest request, std::string address) {
+io::Task<Result<answers::ApiKey>> Management::create_api_key(KeyRequest request, std::string address) {
   const Actor actor{.identity = request.creator, .address = std::move(address)};
   HANSA_CO_TRY(const CreatedKey created, co_await accounts_.api_keys().create(std::move(request)));
   record("api_key_created", actor, created.record.id, created.record.label);
   answers::ApiKey shown = description_of(created.record, created.record.created_ms);
   shown.api_key = created.secret;
-  co_return json_of(shown);
+  co_return shown;
 }
 
-io::Task<Result<Json>> Management::list_signing_keys() {
+io::Task<Result<answers::SigningKeyList>> Management::list_signing_keys() {
   HANSA_CO_TRY(const auto entries, co_await accounts_.signing_keys().list());
   std::vector<answers::SigningKey> listed;
   for (const SigningKeysRecord::Key& key : entries) {
     listed.push_back({.id = key.id, .created_at = format_time(key.created_ms), .current = key.retired_ms == 0});
     if (key.retired_ms != 0) listed.back().retired_at = format_time(key.retired_ms);
   }
-  co_return json_of(answers::SigningKeyList{.signing_keys = std::move(listed)});
+  co_return answers::SigningKeyList{.signing_keys = std::move(listed)};
 }
 
-io::Task<Result<Json>> Management::rotate_signing_key(bool revoke_old, Actor actor) {
+io::Task<Result<answers::SigningKeyList>> Management::rotate_signing_key(bool revoke_old, Actor actor) {
   const Rotation rotation = revoke_old ? Rotation::revoke_old : Rotation::keep_old;
   HANSA_CO_TRY(std::string id, co_await accounts_.signing_keys().rotate(rotation));
   record("signing_key_rotated", actor, std::move(id), revoke_old ? "the old keys were revoked" : "");

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/json.h"
-#include "extensions/accounts/answers.h"
+#include "extensions/accounts/api/operations.h"
 #include "extensions/accounts/times.h"
-#include "host/api/admin/route.h"
+#include "host/api/admin/serve.h"
 #include "host/api/body.h"
 #include "host/api/credentials.h"
 #include "registry/auth/stored_users.h"
@@ -17,7 +17,6 @@ namespace {
 using accounts::CredentialKind;
 
 constexpr std::uint64_t max_key_request_bytes = 8 * 1024;  // As in zot.
-constexpr std::size_t default_admin_page = 100;
 
 accounts::Actor actor_of(const Call& call) {
   return {.identity = call.caller.login.identity, .address = call.credentials.address};
@@ -28,22 +27,12 @@ std::string session_of(const Call& call) {
   return caller.method == auth::Method::session ? caller.credential : std::string();
 }
 
-// Reads a field that zot's clients send as null if it is empty.
-template <class T>
-T nullable_field(RequestFields& body, const char* name) {
-  return body.value(name).is_null() ? T() : body.required<T>(name);
-}
-
-Result<accounts::KeyRequest> parse_key_request(RequestFields& body) {
-  accounts::KeyRequest request;
-  request.label = nullable_field<std::string>(body, "label");
-  request.scopes = nullable_field<std::vector<std::string>>(body, "scopes");
-  if (const auto expiration = nullable_field<std::string>(body, "expirationDate"); !expiration.empty()) {
-    const auto expires_ms = accounts::parse_time(expiration);
-    if (!expires_ms) body.refuse("expirationDate", "must be an RFC 3339 time, such as 2030-01-31T00:00:00Z");
-    request.expires_ms = expires_ms.value_or(0);
-  }
-  HANSA_RETURN_IF_ERROR(body.finish());
+Result<accounts::KeyRequest> parse_key_request(requests::NewApiKey sent) {
+  accounts::KeyRequest request{.creator = {}, .label = std::move(sent.label), .scopes = std::move(sent.scopes)};
+  if (sent.expiration_date.empty()) return request;
+  const auto expires_ms = accounts::parse_time(sent.expiration_date);
+  if (!expires_ms) return invalid_field("expirationDate", "must be an RFC 3339 time, such as 2030-01-31T00:00:00Z");
+  request.expires_ms = *expires_ms;
   return request;
 }
 
@@ -65,10 +54,15 @@ io::Task<Result<http::Response>> log_out(AccountRoutes ports, Call& call) {
   co_return response;
 }
 
-JsonAnswer create_key(AccountRoutes ports, AdminCall& call) {
-  // An empty body is refused, because a script that has lost its scopes would get a key with all rights.
-  if (call.text.empty()) co_return field_error(ErrorCode::invalid, "body", "must be a JSON object");
-  HANSA_CO_TRY(accounts::KeyRequest request, parse_key_request(call.body));
+// Refuses an empty body and unknown fields, because a script that has lost its scopes would get a key with all rights.
+Result<void> check_key_body(AdminCall& call) {
+  if (call.text.empty()) return invalid_field("body", "must be a JSON object");
+  call.decoding.ignores_unknown = false;
+  return {};
+}
+
+Reply<answers::ApiKey> create_key(AccountRoutes ports, AdminCall& call, requests::NewApiKey sent) {
+  HANSA_CO_TRY(accounts::KeyRequest request, parse_key_request(std::move(sent)));
   const auth::Admission& caller = call.caller;
   const auto checks = ports.checks();
   HANSA_CO_RETURN_IF_ERROR(co_await checks->check_before_new_key(caller.login));
@@ -80,92 +74,82 @@ JsonAnswer create_key(AccountRoutes ports, AdminCall& call) {
   co_return co_await ports.management.create_api_key(std::move(request), call.credentials.address);
 }
 
-template <CredentialKind kind>
-JsonAnswer list_own(AccountRoutes ports, AdminCall& call) {
-  return ports.management.list(kind, {.user = call.access.identity().user}, session_of(call));
+Reply<answers::SessionPage> list_own_sessions(AccountRoutes ports, AdminCall& call) {
+  return ports.management.list_sessions({.user = call.access.identity().user}, session_of(call));
+}
+
+Reply<answers::ApiKeyPage> list_own_keys(AccountRoutes ports, AdminCall& call) {
+  return ports.management.list_api_keys({.user = call.access.identity().user});
 }
 
 template <CredentialKind kind>
-JsonAnswer revoke_own(AccountRoutes ports, AdminCall& call) {
-  call.query.require("id");
-  accounts::Selection selection{.id = call.query.word("id"), .user = call.access.identity().user};
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+Reply<answers::Revoked> revoke_own(AccountRoutes ports, AdminCall& call, requests::OwnCredential request) {
+  accounts::Selection selection{.id = std::move(request.id), .user = call.access.identity().user};
   auto revoked = co_await ports.management.revoke(kind, std::move(selection), actor_of(call));
   // zot answers 200 for an unknown id.
-  if (!revoked && revoked.error().code == ErrorCode::not_found) co_return json_of(answers::Revoked{.revoked = 0});
+  if (!revoked && revoked.error().code == ErrorCode::not_found) co_return answers::Revoked{.revoked = 0};
   co_return revoked;
 }
 
-template <CredentialKind kind>
-JsonAnswer list_any(AccountRoutes ports, AdminCall& call) {
-  accounts::ListQuery query{.user = call.query.word("user"),
-                            .after = call.query.word("last"),
-                            .limit = call.query.page_size(default_admin_page, accounts::max_page_size)};
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  co_return co_await ports.management.list(kind, std::move(query), session_of(call));
+Reply<answers::SessionPage> list_any_sessions(AccountRoutes ports, AdminCall& call,
+                                              const requests::CredentialPage& page) {
+  return ports.management.list_sessions({.user = page.user, .after = page.last, .limit = page.size}, session_of(call));
+}
+
+Reply<answers::ApiKeyPage> list_any_keys(AccountRoutes ports, AdminCall&, const requests::CredentialPage& page) {
+  return ports.management.list_api_keys({.user = page.user, .after = page.last, .limit = page.size});
 }
 
 template <CredentialKind kind>
-JsonAnswer revoke_any(AccountRoutes ports, AdminCall& call) {
-  accounts::Selection selection{.id = call.query.word("id"), .user = call.query.word("user")};
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  co_return co_await ports.management.revoke(kind, std::move(selection), actor_of(call));
+Reply<answers::Revoked> revoke_any(AccountRoutes ports, AdminCall& call, accounts::Selection selection) {
+  return ports.management.revoke(kind, std::move(selection), actor_of(call));
 }
 
-JsonAnswer list_signing_keys(AccountRoutes ports, AdminCall& /*call*/) {
+Reply<answers::SigningKeyList> list_signing_keys(AccountRoutes ports, AdminCall&) {
   return ports.management.list_signing_keys();
 }
 
-JsonAnswer rotate_signing_key(AccountRoutes ports, AdminCall& call) {
-  const bool revoke_old = call.query.flag("revoke");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  co_return co_await ports.management.rotate_signing_key(revoke_old, actor_of(call));
+Reply<answers::SigningKeyList> rotate_signing_key(AccountRoutes ports, AdminCall& call,
+                                                  requests::SigningKeyRotation request) {
+  return ports.management.rotate_signing_key(request.revoke_old, actor_of(call));
 }
 
-JsonAnswer release_bound_name(AccountRoutes ports, AdminCall& call) {
-  call.query.require("user");
-  std::string user = call.query.word("user");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  co_return co_await ports.management.release_name(std::move(user), actor_of(call));
+Reply<answers::ReleasedName> release_bound_name(AccountRoutes ports, AdminCall& call, requests::NameRelease request) {
+  return ports.management.release_name(std::move(request.user), actor_of(call));
 }
 
-JsonAnswer allow_anonymous(AccountRoutes ports, AdminCall& call) {
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  co_return co_await ports.management.allow_anonymous(actor_of(call));
+Reply<Nothing> allow_anonymous(AccountRoutes ports, AdminCall& call) {
+  HANSA_CO_RETURN_IF_ERROR(co_await ports.management.allow_anonymous(actor_of(call)));
+  co_return Nothing{};
 }
 
 }  // namespace
 
 std::vector<Route> account_routes(AccountRoutes ports) {
-  using http::Method;
   std::vector<Route> routes;
-  routes.push_back({Method::post, "/zot/auth/logout", Need::nothing, catalog::modes::all, Caching::never,
+  routes.push_back({http::Method::post, "/zot/auth/logout", Need::nothing, catalog::modes::all, Caching::never,
                     std::bind_front(log_out, ports)});
-  const auto add = [&](AdminRoute route, JsonAnswer (*handler)(AccountRoutes, AdminCall&)) {
-    route.body_limit = max_key_request_bytes;
-    route.own_account = route.need == Need::user;
-    routes.push_back(json_route(std::move(route), std::bind_front(handler, ports)));
+  const auto add = [&](auto operation, auto handler, Guard guard = nullptr) {
+    operation.body_limit = max_key_request_bytes;
+    routes.push_back(serve(operation, std::bind_front(handler, ports), std::move(guard)));
   };
-  add({Method::get, "/zot/auth/sessions", Need::user, catalog::modes::serving}, list_own<CredentialKind::session>);
-  add({Method::del, "/zot/auth/sessions", Need::user, catalog::modes::serving}, revoke_own<CredentialKind::session>);
+  add(operations::list_own_sessions, list_own_sessions);
+  add(operations::revoke_own_session, revoke_own<CredentialKind::session>);
   if (ports.api_keys) {
-    add({Method::get, "/zot/auth/apikey", Need::user, catalog::modes::serving}, list_own<CredentialKind::api_key>);
-    add({.method = Method::post,
-         .pattern = "/zot/auth/apikey",
-         .need = Need::user,
-         .modes = catalog::modes::primary,
-         .status = 201},
-        create_key);
-    add({Method::del, "/zot/auth/apikey", Need::user, catalog::modes::primary}, revoke_own<CredentialKind::api_key>);
+    add(operations::list_own_api_keys, list_own_keys);
+    auto creation = operations::create_api_key;
+    creation.ignores_unknown = true;  // Only those of the query. See check_key_body().
+    add(creation, create_key, check_key_body);
+    add(operations::revoke_own_api_key, revoke_own<CredentialKind::api_key>);
   }
-  add({Method::get, all_sessions_path, Need::admin, catalog::modes::all}, list_any<CredentialKind::session>);
-  add({Method::del, all_sessions_path, Need::admin, catalog::modes::all}, revoke_any<CredentialKind::session>);
-  add({Method::get, all_api_keys_path, Need::admin, catalog::modes::all}, list_any<CredentialKind::api_key>);
-  add({Method::del, all_api_keys_path, Need::admin, catalog::modes::primary}, revoke_any<CredentialKind::api_key>);
-  add({Method::get, signing_keys_path, Need::admin, catalog::modes::all}, list_signing_keys);
-  add({Method::post, signing_keys_path, Need::admin, catalog::modes::all}, rotate_signing_key);
-  add({Method::del, bound_names_path, Need::full_admin, catalog::modes::all}, release_bound_name);
-  add({Method::post, allow_anonymous_path, Need::local, catalog::modes::all}, allow_anonymous);
+  add(operations::list_all_sessions, list_any_sessions);
+  add(operations::revoke_sessions, revoke_any<CredentialKind::session>);
+  add(operations::list_all_api_keys, list_any_keys);
+  add(operations::revoke_api_keys, revoke_any<CredentialKind::api_key>);
+  add(operations::list_signing_keys, list_signing_keys);
+  add(operations::rotate_signing_key, rotate_signing_key);
+  add(operations::release_name, release_bound_name);
+  add(operations::allow_anonymous, allow_anonymous);
   return routes;
 }
 

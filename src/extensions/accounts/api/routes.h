@@ -14,12 +14,6 @@
 
 namespace hansa::api {
 
-inline constexpr const char* all_sessions_path = "/v2/_hansa/admin/sessions";
-inline constexpr const char* all_api_keys_path = "/v2/_hansa/admin/apikeys";
-inline constexpr const char* signing_keys_path = "/v2/_hansa/admin/signing-keys";
-inline constexpr const char* bound_names_path = "/v2/_hansa/admin/names";
-inline constexpr const char* allow_anonymous_path = "/v2/_hansa/local/allow-anonymous";
-
 // Returns the URL at which the browser ends its session with this identity provider, or an empty string.
 // `external_url` is that of auth::Credentials.
 using EndSessionUrl = std::function<io::Task<std::string>(std::string provider, std::string external_url)>;

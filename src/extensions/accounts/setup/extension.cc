@@ -1,10 +1,12 @@
 #include <utility>
 
 #include "catalog/jobs/runner.h"
+#include "extensions/accounts/api/operations.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/accounts/setup/account_service.h"
 #include "extensions/accounts/setup/commands.h"
 #include "extensions/accounts/setup/config.h"
+#include "host/api/admin/openapi.h"
 #include "host/server/extension.h"
 
 namespace hansa::server {
@@ -36,6 +38,13 @@ void declare_accounts_keys(const config::Config& config, Agreement& keys) {
   keys.rule_of_format_1("http.auth.apikeyMaxLifetime", lifetime == 0 ? "" : fingerprint_of_values(lifetime))
       .covers("http.auth", {"apikeyMaxLifetime"});
   keys.shared("http.auth", {"recheckInterval", "secureSession"});
+}
+
+void add_accounts_operations(api::OpenApi& document) {
+  using namespace operations;
+  document.add(list_own_sessions, revoke_own_session, list_own_api_keys, create_api_key, revoke_own_api_key,
+               list_all_sessions, revoke_sessions, list_all_api_keys, revoke_api_keys, list_signing_keys,
+               rotate_signing_key, release_name, allow_anonymous);
 }
 
 }  // namespace
@@ -210,6 +219,7 @@ extern const ExtensionType accounts_extension{.feature = &config::accounts_featu
                                               .configure_node = configure_accounts_node,
                                               .make = make_extension<AccountService>,
                                               .declare_keys = declare_accounts_keys,
-                                              .add_commands = cli::add_auth_command};
+                                              .add_commands = cli::add_auth_command,
+                                              .add_operations = add_accounts_operations};
 
 }  // namespace hansa::server
