@@ -9,6 +9,9 @@
 
 namespace hansa::answers {
 
+inline constexpr FieldRules trust_store_rules{.choices =
+                                                  "cosign cosignCa sigstoreRoot identity ca signingAuthority tsa"};
+
 struct TrustKey {
   std::string id = {};
   std::string name = {};
@@ -22,26 +25,26 @@ struct TrustKey {
   bool suspended = false;
 };
 void for_fields(Is<TrustKey> auto& self, auto field) {
-  field("id", self.id);
+  field("id", self.id, {"The SHA-256 of the DER encoding."});
   field("name", self.name);
-  field("store", self.store);
+  field("store", self.store, trust_store_rules);
   field("algorithm", self.algorithm);
-  field("addedAt", self.added_at);
+  field("addedAt", self.added_at, {.format = FieldFormat::time});
   field("addedBy", self.added_by);
   field("pem", self.pem);
-  field.sparse("subject", self.subject);
-  field.sparse("expiresAt", self.expires_at);
-  field.sparse("suspended", self.suspended);
+  field.sparse("subject", self.subject, {"Only for a certificate."});
+  field.sparse("expiresAt", self.expires_at, {"Only for a certificate.", FieldFormat::time});
+  field.sparse("suspended", self.suspended, {"Present if a restore has suspended the key."});
 }
 
-// Operations: listTrustKeys, addTrustKeys, removeTrustKey, trustCosignKeys, trustNotationCertificates.
 struct TrustKeyList {
+  static constexpr const char* about = "The keys and certificates concerned.";
   std::vector<TrustKey> keys = {};
   std::string warning = {};
 };
 void for_fields(Is<TrustKeyList> auto& self, auto field) {
   field("keys", self.keys);
-  field.sparse("warning", self.warning);
+  field.sparse("warning", self.warning, {"Present if the added keys have no effect yet."});
 }
 
 }  // namespace hansa::answers

@@ -58,7 +58,6 @@ class KeyStore {
   auth::Audit audit_;
 };
 
-// Returns {"keys": [...]} as in docs/reference/api.md.
 answers::TrustKeyList describe_keys(const std::vector<Key>& keys);
 
 }  // namespace hansa::trust

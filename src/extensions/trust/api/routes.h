@@ -1,8 +1,5 @@
-// The routes with which administrators manage trusted keys (docs/reference/api.md):
-//
-//   POST               /v2/_zot/ext/cosign           zot's upload of a public key, if cosign is enabled.
-//   POST               /v2/_zot/ext/notation         zot's upload of certificates, if notation is enabled.
-//   GET, POST, DELETE  /v2/_hansa/admin/trust-keys   Lists, adds or removes both.
+// The routes with which administrators manage trusted keys (operations.h). Those of zot exist only if their tool is
+// enabled. The others are also served while verification is off, so that keys can be added first.
 #pragma once
 
 #include <string>
@@ -13,9 +10,6 @@
 #include "host/api/route.h"
 
 namespace hansa::api {
-
-// It is also served while verification is off, so that keys can be added first.
-inline constexpr const char* trust_keys_path = "/v2/_hansa/admin/trust-keys";
 
 // `keys` must outlive the routes.
 std::vector<Route> trust_routes(trust::KeyStore& keys, trust::Settings settings);

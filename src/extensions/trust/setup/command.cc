@@ -4,8 +4,7 @@
 
 #include "base/io/asio/posix_disk.h"
 #include "base/user_text.h"
-#include "extensions/trust/answers.h"
-#include "extensions/trust/api/routes.h"
+#include "extensions/trust/api/operations.h"
 #include "extensions/trust/keys.h"
 #include "extensions/trust/setup/commands.h"
 #include "net/pki/files.h"
@@ -65,18 +64,19 @@ Result<void> add_trust_keys(Call& call) {
   const std::string store = trust_store_for(call, content);
   // The file is checked here too, so that a private key that was named by mistake does not leave this machine.
   HANSA_RETURN_IF_ERROR(trust::parse_upload(*trust::parse_store(store), content));
-  Request request{.method = "POST", .path = api::trust_keys_path, .query = call.fields(), .raw_body = content};
-  request.query["store"] = store;
-  return call.show<answers::TrustKeyList>(request, std::bind_front(print_trust_keys, "stored:"));
+  Request request = request_for(operations::add_trust_keys, {.name = call.text("--name"), .store = store});
+  request.raw_body = content;
+  HANSA_TRY(const Json answer, call.send(request));
+  call.print(answer, printer_of<answers::TrustKeyList>(std::bind_front(print_trust_keys, "stored:")));
+  return {};
 }
 
 Result<void> list_trust_keys(Call& call) {
-  return call.show<answers::TrustKeyList>({.path = api::trust_keys_path}, std::bind_front(print_trust_keys, ""));
+  return call.perform(operations::list_trust_keys, std::bind_front(print_trust_keys, ""));
 }
 
 Result<void> remove_trust_key(Call& call) {
-  return call.show<answers::TrustKeyList>({.method = "DELETE", .path = api::trust_keys_path, .query = call.fields()},
-                                          std::bind_front(print_trust_keys, "removed:"));
+  return call.perform(operations::remove_trust_key, std::bind_front(print_trust_keys, "removed:"));
 }
 
 }  // namespace
@@ -95,13 +95,15 @@ void add_trust_command(Commands& commands) {
              text_option("--store", "STORE", "Trust store of notation (default: ca)")
                  .choices({"ca", "signingAuthority", "tsa"})
                  .needs("--notation"),
-             text_option("--name", "NAME", "Name in verdicts and policies (default: the short id)").field("name")})
+             text_option("--name", "NAME", "Name in verdicts and policies (default: the short id)")})
       .anywhere(add_trust_keys);
   command.verb("remove", "Stop trusting a key or a certificate")
-      .with({text_option("--id", "ID", "Its id, as `hansa trust list` shows it").field("id").required(),
+      .with({text_option("--id", "ID", "Its id, as `hansa trust list` shows it")
+                 .field(&requests::TrustKeyRemoval::id)
+                 .required(),
              text_option("--store", "STORE", "Remove it only from this store")
                  .choices({"cosign", "ca", "signingAuthority", "tsa", "cosignCa", "sigstoreRoot", "identity"})
-                 .field("store")})
+                 .field(&requests::TrustKeyRemoval::store)})
       .anywhere(remove_trust_key);
 }
 

@@ -6,12 +6,14 @@
 
 #include "base/io/asio/posix_process.h"
 #include "catalog/jobs/runner.h"
+#include "extensions/trust/api/operations.h"
 #include "extensions/trust/api/routes.h"
 #include "extensions/trust/key_store.h"
 #include "extensions/trust/keyless.h"
 #include "extensions/trust/service.h"
 #include "extensions/trust/setup/commands.h"
 #include "extensions/trust/setup/config.h"
+#include "host/api/admin/openapi.h"
 #include "host/server/data_directory.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
@@ -80,11 +82,17 @@ void declare_trust_keys(const config::Config& config, Agreement& keys) {
   keys.local("extensions.trust", {"cosignPath"});
 }
 
+void add_trust_operations(api::OpenApi& document) {
+  using namespace operations;
+  document.add(trust_cosign_keys, trust_notation_certificates, list_trust_keys, remove_trust_key, add_trust_keys);
+}
+
 }  // namespace
 
 extern const ExtensionType trust_extension{.feature = &config::trust_feature,
                                            .make = make_extension<TrustExtension>,
                                            .declare_keys = declare_trust_keys,
-                                           .add_commands = cli::add_trust_command};
+                                           .add_commands = cli::add_trust_command,
+                                           .add_operations = add_trust_operations};
 
 }  // namespace hansa::server
