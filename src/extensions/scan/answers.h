@@ -23,7 +23,7 @@ void for_fields(Is<ScanDatabase> auto& self, auto field) {
   field("source", self.source);
   field("digest", self.digest);
   field("updatedAt", self.updated_at);
-  field("checkedAt", self.checked_at);
+  field("checkedAt", self.checked_at, {.format = FieldFormat::time});
   field("error", self.error);
   field("failures", self.failures);
 }
@@ -55,21 +55,21 @@ void for_fields(Is<ScanFailure> auto& self, auto field) {
   field("digest", self.digest);
   field("reason", self.reason);
   field("attempts", self.attempts);
-  field("failedAt", self.failed_at);
+  field("failedAt", self.failed_at, {.format = FieldFormat::time});
 }
 
-// Operations: scanStatus.
 struct ScanStatus {
+  static constexpr const char* about = "The databases, the number of images in each state, and up to 100 failures.";
   std::optional<std::string> trivy = {};
   std::uint64_t running = 0;
-  std::map<std::string, ScanDatabase> databases = {};  // By to_string(DatabaseKind).
+  std::map<std::string, ScanDatabase> databases = {};
   ScanCounts images = {};
   std::vector<ScanFailure> failures = {};
 };
 void for_fields(Is<ScanStatus> auto& self, auto field) {
-  field("trivy", self.trivy);
-  field("running", self.running);
-  field("databases", self.databases);
+  field("trivy", self.trivy, {"The program of this node."});
+  field("running", self.running, {"The scans that this node is running."});
+  field("databases", self.databases, {"Has `vulnerabilities` and `java`."});
   field("images", self.images);
   field("failures", self.failures);
 }
@@ -81,8 +81,8 @@ struct ScannedManifest {
 };
 void for_fields(Is<ScannedManifest> auto& self, auto field) {
   field("digest", self.digest);
-  field("scannedAt", self.scanned_at);
-  field("databaseUpdatedAt", self.database_updated_at);
+  field("scannedAt", self.scanned_at, {.format = FieldFormat::time});
+  field("databaseUpdatedAt", self.database_updated_at, {.format = FieldFormat::time});
 }
 
 struct VulnerablePackage {
@@ -116,6 +116,7 @@ void for_fields(Is<ScanFinding> auto& self, auto field) {
 }
 
 struct ScanResult {
+  static constexpr const char* about = "The state of the scan and its findings.";
   std::string digest = {};
   std::string state = {};
   std::string reason = {};
@@ -126,12 +127,12 @@ struct ScanResult {
 };
 void for_fields(Is<ScanResult> auto& self, auto field) {
   field("digest", self.digest);
-  field("state", self.state);
+  field("state", self.state, {.choices = "not_scanned pending failed not_scannable scanned"});
   field("reason", self.reason);
-  field("warning", self.warning);
-  field("outdated", self.outdated);
-  field("manifests", self.manifests);
-  field("findings", self.findings);
+  field("warning", self.warning, {"Why the findings may be incomplete."});
+  field("outdated", self.outdated, {"The result comes from an earlier database."});
+  field("manifests", self.manifests, {"The platforms that have a result."});
+  field("findings", self.findings, {"Null unless the state is `scanned`."});
 }
 
 }  // namespace hansa::answers

@@ -8,8 +8,6 @@
 #include <vector>
 
 #include "base/io/wait.h"
-#include "base/json.h"
-#include "extensions/scan/answers.h"
 #include "extensions/scan/needs.h"
 #include "extensions/scan/results/status.h"
 #include "net/cloud/timestamp.h"
@@ -107,7 +105,7 @@ std::string image_json(const oci::Digest& digest, const Status& status, const st
 
 }  // namespace
 
-io::Task<Result<Json>> describe_scans(const Ports& ports, std::string trivy) {
+io::Task<Result<answers::ScanStatus>> describe_scans(const Ports& ports, std::string trivy) {
   Census census;
   auto step = [&] { return ports.catalog.read(std::bind_front(&Census::step, &census)); };
   HANSA_CO_RETURN_IF_ERROR(
@@ -120,7 +118,7 @@ io::Task<Result<Json>> describe_scans(const Ports& ports, std::string trivy) {
     HANSA_CO_TRY(const auto stored, ports.catalog.read(read_database, kind));
     out.databases[std::string(to_string(kind))] = describe_database(stored.record);
   }
-  co_return json_of(out);
+  co_return out;
 }
 
 io::Task<Result<std::string>> describe_image(const Ports& ports, ReportReader& reports, oci::RepositoryName repository,

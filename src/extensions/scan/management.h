@@ -1,4 +1,4 @@
-// What operators and clients can ask about scans, as the JSON of docs/reference/openapi.yaml. It needs no trivy.
+// What operators and clients can ask about scans. It needs no trivy.
 //
 // Thread safety: the functions may be called from any executor.
 #pragma once
@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/json.h"
+#include "extensions/scan/answers.h"
 #include "extensions/scan/ports.h"
 #include "extensions/scan/results/report_reader.h"
 
@@ -17,10 +17,10 @@ inline constexpr std::size_t max_listed_failures = 100;
 
 // Returns the state of the databases and the number of images in each state. Reads every manifest record. `trivy` is
 // the path of the program on this node, or empty.
-io::Task<Result<Json>> describe_scans(const Ports& ports, std::string trivy);
+io::Task<Result<answers::ScanStatus>> describe_scans(const Ports& ports, std::string trivy);
 
-// Returns the state and the findings of one manifest. The caller checks the client's permission. Fails with
-// ErrorCode::not_found if the repository lacks the manifest.
+// Returns the answers::ScanResult of one manifest as text, which may be too long to format on an event loop. The caller
+// checks the client's permission. Fails with ErrorCode::not_found if the repository lacks the manifest.
 io::Task<Result<std::string>> describe_image(const Ports& ports, ReportReader& reports, oci::RepositoryName repository,
                                              oci::Reference reference);
 

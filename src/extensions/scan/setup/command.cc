@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "extensions/scan/answers.h"
 #include "extensions/scan/setup/commands.h"
+#include "extensions/scan/setup/operations.h"
 
 namespace hansa::cli {
 namespace {
@@ -41,8 +41,9 @@ void print_scan_status(const answers::ScanStatus& status) {
   }
 }
 
-Result<void> request_scan_work(const char* path, const std::string& effect, Call& call) {
-  return call.show({.method = "POST", .path = path}, effect + "; see hansa scan status");
+Result<void> request_scan_work(const api::Operation<api::Nothing, api::Nothing>& operation, const std::string& effect,
+                               Call& call) {
+  return call.perform(operation, effect + "; see hansa scan status");
 }
 
 }  // namespace
@@ -51,12 +52,12 @@ void add_scan_command(Commands& commands) {
   Command& command =
       commands.add(Topic::images, "scan", "List vulnerable images, and show or repeat scans").details(scan_help);
   command.verb("status", "Show the databases, the number of images in each state, and up to 100 failures")
-      .anywhere(
-          [](Call& call) { return call.show<answers::ScanStatus>({.path = api::scans_path}, print_scan_status); });
+      .anywhere([](Call& call) { return call.perform(operations::scan_status, print_scan_status); });
   command.verb("retry", "Repeat all failed scans")
-      .anywhere(std::bind_front(request_scan_work, api::scan_retry_path, "the failed scans will be repeated"));
+      .anywhere(std::bind_front(request_scan_work, operations::retry_scans, "the failed scans will be repeated"));
   command.verb("update", "Look for new databases now")
-      .anywhere(std::bind_front(request_scan_work, api::scan_update_path, "the databases will be checked now"));
+      .anywhere(
+          std::bind_front(request_scan_work, operations::update_scan_databases, "the databases will be checked now"));
 }
 
 }  // namespace hansa::cli

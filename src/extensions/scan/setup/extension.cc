@@ -20,7 +20,9 @@
 #include "extensions/scan/scanner.h"
 #include "extensions/scan/setup/commands.h"
 #include "extensions/scan/setup/config.h"
-#include "host/api/admin/route.h"
+#include "extensions/scan/setup/operations.h"
+#include "host/api/admin/openapi.h"
+#include "host/api/admin/serve.h"
 #include "host/api/body.h"
 #include "host/api/external_url.h"
 #include "host/server/data_directory.h"
@@ -76,9 +78,9 @@ class ScanExtension final : public Extension {
  private:
   Result<void> open_scanner(const config::Config& config);
   void add_admin_routes(std::vector<api::Route>& routes);
-  api::JsonAnswer get_status(api::AdminCall& call);
-  api::JsonAnswer request_work(std::string_view key, api::AdminCall& call);
-  io::Task<Result<http::Response>> get_result(api::Call& call);
+  api::Reply<answers::ScanStatus> get_status(api::AdminCall& call);
+  api::Reply<api::Nothing> request_work(std::string_view key, api::AdminCall& call);
+  api::Reply<http::Response> get_result(api::AdminCall& call, requests::ScannedImage image);
 
   Host& host_;
 
@@ -196,9 +198,7 @@ Result<void> ScanExtension::start(const config::Config& config, Endpoints& endpo
     parts.scope.spawn("scan sweeper", parts.sweeper.run());
     if (parts.scanner) parts.scanner->start(parts.scope);
   });
-  endpoints.routes.push_back(api::response_route(
-      {.pattern = "/v2/{name}/_hansa/scan/{reference}", .need = api::Need::read, .modes = catalog::modes::serving},
-      std::bind_front(&ScanExtension::get_result, this)));
+  endpoints.routes.push_back(api::serve(operations::scan_result, std::bind_front(&ScanExtension::get_result, this)));
   database_watch_.emplace(host_.log, problems::named("scan_database_not_updated"),
                           [this] { return scan_database_problem(host_.node.catalog()); });
   // In a cluster, other nodes may do the scans. The alert HansaScannerMissing covers a cluster without trivy.
@@ -244,32 +244,30 @@ Result<void> ScanExtension::reload(const config::Config& /*fresh*/, config::Conf
 }
 
 void ScanExtension::add_admin_routes(std::vector<api::Route>& routes) {
-  const auto add = [&routes](http::Method method, const char* path, auto handler) {
-    routes.push_back(api::json_route({method, path, api::Need::full_admin, catalog::modes::all}, handler));
+  const auto writer_of = [this](std::string_view key) {
+    return std::bind_front(&ScanExtension::request_work, this, key);
   };
-  add(http::Method::get, api::scans_path, std::bind_front(&ScanExtension::get_status, this));
-  add(http::Method::post, api::scan_retry_path, std::bind_front(&ScanExtension::request_work, this, scan::keys::retry));
-  add(http::Method::post, api::scan_update_path,
-      std::bind_front(&ScanExtension::request_work, this, scan::keys::update));
+  routes.push_back(api::serve(operations::scan_status, std::bind_front(&ScanExtension::get_status, this)));
+  routes.push_back(api::serve(operations::retry_scans, writer_of(scan::keys::retry)));
+  routes.push_back(api::serve(operations::update_scan_databases, writer_of(scan::keys::update)));
 }
 
-api::JsonAnswer ScanExtension::get_status(api::AdminCall& /*call*/) {
+api::Reply<answers::ScanStatus> ScanExtension::get_status(api::AdminCall& /*call*/) {
   if (!parts_) co_return scanning_is_off();
   co_return co_await scan::describe_scans(parts_->ports, parts_->trivy);
 }
 
-api::JsonAnswer ScanExtension::request_work(std::string_view key, api::AdminCall& call) {
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+api::Reply<api::Nothing> ScanExtension::request_work(std::string_view key, api::AdminCall& /*call*/) {
   if (!parts_) co_return scanning_is_off();
   HANSA_CO_RETURN_IF_ERROR(co_await scan::request_work(parts_->ports, key));
-  co_return Json::object();
+  co_return api::Nothing{};
 }
 
-io::Task<Result<http::Response>> ScanExtension::get_result(api::Call& call) {
-  HANSA_CO_RETURN_IF_ERROR(registry::require(call.access, auth::Action::read, call.repository));
-  HANSA_CO_TRY(auto reference, oci::parse_reference(call.parameter));
+api::Reply<http::Response> ScanExtension::get_result(api::AdminCall& call, requests::ScannedImage image) {
+  HANSA_CO_RETURN_IF_ERROR(registry::require(call.access, auth::Action::read, image.name));
+  HANSA_CO_TRY(auto reference, oci::parse_reference(image.reference));
   HANSA_CO_TRY(std::string body,
-               co_await scan::describe_image(parts_->ports, parts_->reports, call.repository, std::move(reference)));
+               co_await scan::describe_image(parts_->ports, parts_->reports, image.name, std::move(reference)));
   co_return api::json_response(std::move(body));
 }
 
@@ -297,11 +295,17 @@ void declare_scan_keys(const config::Config& config, Agreement& keys) {
   keys.local(trivy, {"path", "timeout", "credentialsFile", "certDir", "allowedHosts"});
 }
 
+void add_scan_operations(api::OpenApi& document) {
+  using namespace operations;
+  document.add(scan_status, retry_scans, update_scan_databases, scan_result);
+}
+
 }  // namespace
 
 extern const ExtensionType scan_extension{.feature = &config::scan_feature,
                                           .make = make_extension<ScanExtension>,
                                           .declare_keys = declare_scan_keys,
-                                          .add_commands = cli::add_scan_command};
+                                          .add_commands = cli::add_scan_command,
+                                          .add_operations = add_scan_operations};
 
 }  // namespace hansa::server
