@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,7 +10,37 @@
 
 namespace hansa::answers {
 
+inline constexpr const char* finding_groupings = "namespace repository image";
+
+struct SeverityCounts {
+  static constexpr const char* about = "The findings of an image.";
+  std::uint64_t critical = 0;
+  std::uint64_t high = 0;
+  std::uint64_t medium = 0;
+  std::uint64_t low = 0;
+  std::uint64_t unknown = 0;
+};
+void for_fields(Is<SeverityCounts> auto& self, auto field) {
+  field("CRITICAL", self.critical);
+  field("HIGH", self.high);
+  field("MEDIUM", self.medium);
+  field("LOW", self.low);
+  field("UNKNOWN", self.unknown);
+}
+
+struct SeverityTotals : SeverityCounts {
+  static constexpr const char* about = "Images by their worst severity.";
+  std::uint64_t clean = 0;
+  std::uint64_t unjudged = 0;
+};
+void for_fields(Is<SeverityTotals> auto& self, auto field) {
+  for_fields(as_base<SeverityCounts>(self), field);
+  field("clean", self.clean);
+  field("unjudged", self.unjudged);
+}
+
 struct VulnerableImage {
+  static constexpr const char* about = "An image manifest in one repository.";
   std::string repository = {};
   std::string digest = {};
   std::string platform = {};
@@ -20,7 +49,7 @@ struct VulnerableImage {
   std::optional<std::string> pushed_at = {};
   std::optional<std::string> pulled_at = {};
   bool affected = false;
-  std::map<std::string, std::uint64_t> counts = {};  // By to_string(Severity).
+  SeverityCounts counts = {};
   std::uint64_t fixable = 0;
   std::string warning = {};
   std::optional<std::vector<std::string>> vulnerabilities = {};
@@ -29,20 +58,22 @@ void for_fields(Is<VulnerableImage> auto& self, auto field) {
   field("repository", self.repository);
   field("digest", self.digest);
   field("platform", self.platform);
-  field("tags", self.tags);
+  field("tags", self.tags, {"The newest 5, or 10,000 in an export, with those of its indexes."});
   field("tagCount", self.tag_count);
-  field("pushedAt", self.pushed_at);
-  field("pulledAt", self.pulled_at);
-  field("affected", self.affected);
+  field("pushedAt", self.pushed_at, {.format = FieldFormat::time});
+  field("pulledAt", self.pulled_at, {.format = FieldFormat::time});
+  field("affected", self.affected, {"If it is false then the image is unchecked."});
   field("counts", self.counts);
-  field("fixable", self.fixable);
-  field("warning", self.warning);
-  field.sparse("vulnerabilities", self.vulnerabilities);
+  field("fixable", self.fixable, {"The findings that have a fix."});
+  field("warning", self.warning, {"Why the findings may be incomplete."});
+  field.sparse("vulnerabilities", self.vulnerabilities,
+               {"Only in an export. The identifiers that the filter asks for, the most severe first."});
 }
 
 struct VulnerableGroup {
+  static constexpr const char* about = "A namespace or a repository.";
   std::string name = {};
-  std::map<std::string, std::uint64_t> totals = {};  // Images by their worst severity, or "clean" or "unjudged".
+  SeverityTotals totals = {};
   std::uint64_t repositories = 0;
   std::uint64_t affected = 0;
   std::uint64_t unchecked = 0;
@@ -50,14 +81,15 @@ struct VulnerableGroup {
 void for_fields(Is<VulnerableGroup> auto& self, auto field) {
   field("name", self.name);
   field("totals", self.totals);
-  field("repositories", self.repositories);
+  field("repositories", self.repositories, {"Those with an affected image."});
   field("affected", self.affected);
   field("unchecked", self.unchecked);
 }
 
-// Operations: vulnerabilityOverview.
 struct VulnerabilityOverview {
-  std::map<std::string, std::uint64_t> totals = {};
+  static constexpr const char* about =
+      "The totals, and one page of the affected and unchecked images or of their groups, the worst first.";
+  SeverityTotals totals = {};
   std::uint64_t namespaces = 0;
   std::uint64_t repositories = 0;
   std::uint64_t affected = 0;
@@ -71,26 +103,26 @@ struct VulnerabilityOverview {
 };
 void for_fields(Is<VulnerabilityOverview> auto& self, auto field) {
   field("totals", self.totals);
-  field("namespaces", self.namespaces);
-  field("repositories", self.repositories);
-  field("affected", self.affected);
-  field("unchecked", self.unchecked);
-  field("by", self.by);
-  field("rows", self.rows);
+  field("namespaces", self.namespaces, {"Those with an affected image."});
+  field("repositories", self.repositories, {"Those with an affected image."});
+  field("affected", self.affected, {"The images with the findings that the filter asks for."});
+  field("unchecked", self.unchecked, {"The other images that may have them but lack a full scan."});
+  field("by", self.by, {.choices = finding_groupings});
+  field("rows", self.rows, {"On all pages."});
   field("groups", self.groups);
   field("images", self.images);
-  field("truncated", self.truncated);
-  field("indexBehind", self.index_behind);
+  field("truncated", self.truncated, {"More rows follow this page."});
+  field("indexBehind", self.index_behind, {"The search index of the node is behind, so images may be missing."});
 }
 
-// Operations: exportVulnerabilities.
 struct VulnerabilityExport {
+  static constexpr const char* about = "One page, in the order of repositories and digests.";
   std::vector<VulnerableImage> images = {};
   std::optional<std::string> next = {};
 };
 void for_fields(Is<VulnerabilityExport> auto& self, auto field) {
   field("images", self.images);
-  field.sparse("next", self.next);
+  field.sparse("next", self.next, {"Absent on the last page."});
 }
 
 }  // namespace hansa::answers

@@ -3,12 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <functional>
-#include <map>
 #include <string>
 #include <utility>
 
-#include "extensions/search/findings_answers.h"
-#include "host/api/admin/route.h"
+#include "extensions/search/api/operations.h"
+#include "host/api/admin/serve.h"
 #include "net/cloud/timestamp.h"
 
 namespace hansa::api::search {
@@ -16,44 +15,40 @@ namespace {
 
 using hansa::search::FindingFilter;
 using hansa::search::Grouping;
-using hansa::search::max_text_bytes;
 
-constexpr std::size_t usual_overview_rows = 50;
 constexpr std::array<std::string_view, 3> grouping_names = {"namespace", "repository", "image"};  // By Grouping.
 
-FindingFilter read_finding_filter(RequestFields& query) {
-  FindingFilter filter{.name_space = query.word("namespace", max_text_bytes),
-                       .repository = query.word("repository", max_text_bytes),
-                       .text = query.word("text", max_text_bytes),
-                       .severity = scan::parse_severity(query.word("severity")),
-                       .id = query.word("id", max_text_bytes)};
-  if (query.has("severity") && !filter.severity) {
-    query.refuse("severity", "must be CRITICAL, HIGH, MEDIUM, LOW or UNKNOWN");
+Result<FindingFilter> finding_filter_of(const requests::FindingSelection& sent) {
+  const auto severity = scan::parse_severity(sent.severity);
+  if (!sent.severity.empty() && !severity) {
+    return invalid_field("severity", "must be CRITICAL, HIGH, MEDIUM, LOW or UNKNOWN");
   }
-  return filter;
+  return FindingFilter{.name_space = sent.name_space,
+                       .repository = sent.repository,
+                       .text = sent.text,
+                       .severity = severity,
+                       .id = sent.id};
 }
 
-// The default is the level below the one that the filter names.
-Grouping read_grouping(RequestFields& query, const FindingFilter& filter) {
-  const std::string name = query.word("by");
-  const auto found = std::ranges::find(grouping_names, name);
+Grouping grouping_of(const requests::FindingOverview& sent) {
+  const auto found = std::ranges::find(grouping_names, sent.by);
   if (found != grouping_names.end()) return static_cast<Grouping>(found - grouping_names.begin());
-  if (!name.empty()) query.refuse("by", "must be namespace, repository or image");
-  if (!filter.repository.empty()) return Grouping::image;
-  return filter.name_space.empty() ? Grouping::name_space : Grouping::repository;
+  if (!sent.repository.empty()) return Grouping::image;
+  return sent.name_space.empty() ? Grouping::name_space : Grouping::repository;
 }
 
-std::map<std::string, std::uint64_t> by_severity_name(const auto& counts) {
-  std::map<std::string, std::uint64_t> named;
-  for (std::size_t i = 0; i < counts.size(); ++i) named.emplace(to_string(static_cast<scan::Severity>(i)), counts[i]);
-  return named;
+// `counts` is indexed by scan::Severity.
+answers::SeverityCounts by_severity_name(const auto& counts) {
+  const auto of = [&counts](scan::Severity severity) { return counts[std::to_underlying(severity)]; };
+  return {.critical = of(scan::Severity::critical),
+          .high = of(scan::Severity::high),
+          .medium = of(scan::Severity::medium),
+          .low = of(scan::Severity::low),
+          .unknown = of(scan::Severity::unknown)};
 }
 
-std::map<std::string, std::uint64_t> totals_of(const hansa::search::Tally& tally) {
-  auto totals = by_severity_name(tally.by_worst);
-  totals["clean"] = tally.clean;
-  totals["unjudged"] = tally.unjudged;
-  return totals;
+answers::SeverityTotals totals_of(const hansa::search::Tally& tally) {
+  return {by_severity_name(tally.by_worst), tally.clean, tally.unjudged};
 }
 
 answers::VulnerableImage image_answer(const hansa::search::ListedImage& image) {
@@ -98,17 +93,20 @@ answers::VulnerabilityExport export_answer(hansa::search::ExportPage page) {
   return answer;
 }
 
+Result<void> check_may_list_findings(const AdminCall& call) {
+  if (call.access.may_list_catalog()) return {};
+  return make_error(ErrorCode::denied, "this credential may not list the repositories");
+}
+
 class FindingHandlers {
  public:
   FindingHandlers(hansa::search::Search& search, std::shared_ptr<Endpoint> endpoint)
       : search_(search), endpoint_(std::move(endpoint)) {}
 
-  io::Task<Result<http::Response>> overview(AdminCall& call) const {
-    hansa::search::OverviewQuery query{.filter = read_finding_filter(call.query)};
-    query.by = read_grouping(call.query, query.filter);
-    query.offset = call.query.optional<std::uint32_t>("offset").value_or(0);
-    query.limit = call.query.page_size(usual_overview_rows, hansa::search::max_overview_rows);
-    HANSA_CO_TRY(const auto session, co_await open(call));
+  Reply<http::Response> overview(AdminCall& call, requests::FindingOverview sent) const {
+    hansa::search::OverviewQuery query{.by = grouping_of(sent), .offset = sent.offset, .limit = sent.limit};
+    HANSA_CO_TRY(query.filter, finding_filter_of(sent));
+    HANSA_CO_TRY(const auto session, co_await search_.open(call.access));
     const bool behind = is_behind(*session);
     HANSA_CO_TRY(const auto turn, co_await endpoint_->take_turn(call));
     HANSA_CO_TRY(const auto found, co_await session->overview(query));
@@ -116,12 +114,10 @@ class FindingHandlers {
     co_return co_await endpoint_->respond(call, std::move(write));
   }
 
-  io::Task<Result<http::Response>> export_page(AdminCall& call) const {
-    constexpr std::size_t most = hansa::search::max_export_page_images;
-    const hansa::search::ExportQuery query{.filter = read_finding_filter(call.query),
-                                           .after = call.query.word("last"),
-                                           .limit = call.query.page_size(most, most)};
-    HANSA_CO_TRY(const auto session, co_await open(call));
+  Reply<http::Response> export_page(AdminCall& call, requests::FindingExport sent) const {
+    hansa::search::ExportQuery query{.after = sent.last, .limit = sent.limit};
+    HANSA_CO_TRY(query.filter, finding_filter_of(sent));
+    HANSA_CO_TRY(const auto session, co_await search_.open(call.access));
     if (is_behind(*session)) {
       co_return make_error(ErrorCode::unavailable, Subject::request,
                            "the search index of this node is behind, so the export could lack images; try again soon");
@@ -133,14 +129,6 @@ class FindingHandlers {
   }
 
  private:
-  io::Task<Result<std::unique_ptr<hansa::search::Session>>> open(AdminCall& call) const {
-    if (!call.access.may_list_catalog()) {
-      co_return make_error(ErrorCode::denied, "this credential may not list the repositories");
-    }
-    HANSA_CO_RETURN_IF_ERROR(call.finish());
-    co_return co_await search_.open(call.access);
-  }
-
   bool is_behind(const hansa::search::Session& session) const {
     return !session.is_current() || search_.status().state != hansa::search::Status::State::ready;
   }
@@ -153,12 +141,11 @@ class FindingHandlers {
 
 std::vector<Route> finding_routes(hansa::search::Search& search, const std::shared_ptr<Endpoint>& endpoint) {
   const auto handlers = std::make_shared<const FindingHandlers>(search, endpoint);
-  const auto route = [&handlers](const char* path, auto method) {
-    return response_route(
-        {.pattern = path, .need = Need::identity, .modes = catalog::modes::serving, .takes_turn = false},
-        std::bind_front(method, handlers));
+  const auto route = [&handlers](const auto& operation, auto method) {
+    return serve(operation, std::bind_front(method, handlers), check_may_list_findings);
   };
-  return {route(overview_path, &FindingHandlers::overview), route(export_path, &FindingHandlers::export_page)};
+  return {route(operations::vulnerability_overview, &FindingHandlers::overview),
+          route(operations::export_vulnerabilities, &FindingHandlers::export_page)};
 }
 
 }  // namespace hansa::api::search

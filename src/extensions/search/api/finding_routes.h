@@ -8,9 +8,6 @@
 
 namespace hansa::api::search {
 
-inline constexpr const char* overview_path = "/v2/_hansa/vulnerabilities";
-inline constexpr const char* export_path = "/v2/_hansa/vulnerabilities/export";
-
 // The requests share the turns and the memory of `endpoint`. REQUIRES: Search::has_scans().
 std::vector<Route> finding_routes(hansa::search::Search& search, const std::shared_ptr<Endpoint>& endpoint);
 

@@ -4,15 +4,13 @@
 #include <algorithm>
 #include <array>
 #include <functional>
-#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/strings.h"
-#include "extensions/search/api/finding_routes.h"
-#include "extensions/search/findings_answers.h"
+#include "extensions/search/api/operations.h"
 #include "extensions/search/setup/commands.h"
 
 namespace hansa::cli {
@@ -29,9 +27,9 @@ Examples:
 
 constexpr std::array<const char*, 5> severities_worst_first = {"CRITICAL", "HIGH", "MEDIUM", "LOW", "UNKNOWN"};
 
-void append_severity_cells(std::vector<std::string>& row, const std::map<std::string, std::uint64_t>& counts) {
-  for (const char* name : severities_worst_first) {
-    row.push_back(std::to_string(counts.contains(name) ? counts.at(name) : 0));
+void append_severity_cells(std::vector<std::string>& row, const answers::SeverityCounts& counts) {
+  for (const std::uint64_t count : {counts.critical, counts.high, counts.medium, counts.low, counts.unknown}) {
+    row.push_back(std::to_string(count));
   }
 }
 
@@ -140,7 +138,8 @@ Result<void> export_findings(Call& call) {
     }
     return true;
   };
-  auto done = call.for_each_page({.path = api::search::export_path, .query = call.fields()}, print_page);
+  HANSA_TRY(const auto selection, call.request<requests::FindingExport>());
+  auto done = call.for_each_page(request_for(operations::export_vulnerabilities, selection), print_page);
   if (!done) return begun ? std::move(done).error().with_context("the export is incomplete") : std::move(done).error();
   if (!as_csv) print_line(previous + "]}");
   return {};
@@ -151,9 +150,8 @@ Result<void> show_findings(Call& call) {
     return make_error(ErrorCode::invalid, "--json does not go with --export csv; use --export json");
   }
   auto done = call.has("--export") ? export_findings(call)
-                                   : call.show<answers::VulnerabilityOverview>(
-                                         {.path = api::search::overview_path, .query = call.fields()},
-                                         std::bind_front(print_findings, !call.has("--id")));
+                                   : call.perform(operations::vulnerability_overview,
+                                                  std::bind_front(print_findings, !call.has("--id")));
   // A missing file or server has the same code, but no status.
   if (done || done.error().code != ErrorCode::not_found) return done;
   if (!done.error().details || !done.error().details->contains("status")) return done;
@@ -166,18 +164,20 @@ Result<void> show_findings(Call& call) {
 void add_findings_command(Commands& commands) {
   commands.find("scan")
       .verb("findings", "List or export the vulnerable images by namespace and repository",
-            {text_option("--namespace", "NAME", "Only the repositories of this namespace").field("namespace"),
-             text_option("--repository", "NAME", "Only this repository").field("repository"),
+            {text_option("--namespace", "NAME", "Only the repositories of this namespace")
+                 .field(&requests::FindingSelection::name_space),
+             text_option("--repository", "NAME", "Only this repository").field(&requests::FindingSelection::repository),
              text_option("--severity", "LEVEL", "Only images with a finding of at least this severity")
                  .choices({"critical", "high", "medium", "low", "unknown"})
-                 .field("severity"),
-             text_option("--id", "ID", "Only images with this vulnerability, such as CVE-2024-3094").field("id"),
+                 .field(&requests::FindingSelection::severity),
+             text_option("--id", "ID", "Only images with this vulnerability, such as CVE-2024-3094")
+                 .field(&requests::FindingSelection::id),
              text_option("--by", "ROW", "The grouping; by default, the level below --namespace or --repository")
                  .choices({"namespace", "repository", "image"})
-                 .field("by"),
+                 .field(&requests::FindingOverview::by),
              number_option("--limit", "The maximum number of rows (default 50)")
                  .range(1, search::max_overview_rows)
-                 .field("n"),
+                 .field(&requests::FindingOverview::limit),
              text_option("--export", "FORMAT", "Print all images with their tags and vulnerabilities")
                  .choices({"csv", "json"})
                  .excludes("--by")

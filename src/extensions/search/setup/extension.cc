@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/scan/setup/config.h"
+#include "extensions/search/api/operations.h"
 #include "extensions/search/api/routes.h"
 #include "extensions/search/node_part.h"
 #include "extensions/search/service.h"
@@ -15,6 +16,7 @@
 #include "extensions/search/setup/config.h"
 #include "extensions/trust/api/routes.h"
 #include "extensions/trust/verifier.h"
+#include "host/api/admin/openapi.h"
 #include "host/api/token.h"
 #include "host/config/config.h"
 #include "host/node/node.h"
@@ -123,12 +125,17 @@ void declare_search_keys(const config::Config& config, Agreement& keys) {
       .covers("extensions", {"search", "search.enable"});
 }
 
+void add_search_operations(api::OpenApi& document) {
+  document.add(operations::vulnerability_overview, operations::export_vulnerabilities);
+}
+
 }  // namespace
 
 extern const ExtensionType search_extension{.feature = &config::search_feature,
                                             .configure_node = configure_search_node,
                                             .make = make_extension<SearchExtension>,
                                             .declare_keys = declare_search_keys,
-                                            .add_commands = cli::add_findings_command};
+                                            .add_commands = cli::add_findings_command,
+                                            .add_operations = add_search_operations};
 
 }  // namespace hansa::server
