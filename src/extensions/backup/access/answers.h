@@ -24,22 +24,21 @@ void for_fields(Is<Grant> auto& self, auto field) {
   field("detail", self.detail);
 }
 
-// Operations: listSuspended, resumeSuspended.
 struct GrantPage {
+  static constexpr const char* about = "A page of grants. A page before the last may be empty.";
   std::vector<Grant> grants = {};
   std::string next = {};
 };
 void for_fields(Is<GrantPage> auto& self, auto field) {
   field("grants", self.grants);
-  field.sparse("next", self.next);
+  field.sparse("next", self.next, {"Present if there is another page."});
 }
 
-// Operations: readBackupBlobSize.
 struct StoredBlobSize {
   std::uint64_t size = 0;
 };
 void for_fields(Is<StoredBlobSize> auto& self, auto field) {
-  field("size", self.size);
+  field("size", self.size, {"In bytes."});
 }
 
 }  // namespace hansa::answers

@@ -7,10 +7,9 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "base/json.h"
-#include "extensions/backup/access/answers.h"
 #include "extensions/backup/access/grants.h"
-#include "host/api/admin/route.h"
+#include "extensions/backup/access/operations.h"
+#include "host/api/admin/serve.h"
 
 namespace hansa::backup {
 namespace {
@@ -48,11 +47,8 @@ answers::Grant describe_grant(const Grant& grant) {
       .kind = grant.kind, .id = grant.id, .user = grant.user, .name_space = grant.name_space, .detail = grant.detail};
 }
 
-api::JsonAnswer review_grants(catalog::Catalog& catalog, bool resumes, api::AdminCall& call) {
-  RequestFields& query = call.query;
-  const Grant wanted{query.word("kind"), query.word("id"), query.word("user"), query.word("namespace")};
-  const std::string after = query.word("last");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+api::Reply<answers::GrantPage> review_grants(catalog::Catalog& catalog, bool resumes, api::AdminCall& call,
+                                             requests::GrantSelection wanted) {
   const GrantFilter selects = [&wanted](const Grant& grant) {
     const auto fits = [](const std::string& filter, const std::string& value) {
       return filter.empty() || filter == value;
@@ -61,14 +57,14 @@ api::JsonAnswer review_grants(catalog::Catalog& catalog, bool resumes, api::Admi
            fits(wanted.user, grant.user) && fits(wanted.name_space, grant.name_space);
   };
   HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
-  auto step = resumes ? toggle_page(catalog, after, selects) : list_page(catalog, after, selects);
+  auto step = resumes ? toggle_page(catalog, wanted.last, selects) : list_page(catalog, wanted.last, selects);
   HANSA_CO_TRY(const GrantPage page, co_await std::move(step));
   answers::GrantPage answer{.next = page.next};
   for (const Grant& grant : page.grants) {
     answer.grants.push_back(describe_grant(grant));
     if (resumes) call.audit("access_resumed", grant.id, grant.kind);
   }
-  co_return json_of(answer);
+  co_return answer;
 }
 
 io::Task<Result<void>> end_all_sessions(accounts::Sessions& sessions) {
@@ -124,12 +120,8 @@ io::Task<void> watch_suspension(catalog::Catalog& catalog, Logger& log, std::ato
 }
 
 void add_review_routes(std::vector<api::Route>& routes, catalog::Catalog& catalog) {
-  routes.push_back(
-      api::json_route({.pattern = suspended_path, .need = api::Need::full_admin, .modes = catalog::modes::all},
-                      std::bind_front(review_grants, std::ref(catalog), false)));
-  routes.push_back(api::json_route(
-      {.method = http::Method::post, .pattern = resume_path, .need = api::Need::local, .modes = catalog::modes::all},
-      std::bind_front(review_grants, std::ref(catalog), true)));
+  routes.push_back(api::serve(operations::list_suspended, std::bind_front(review_grants, std::ref(catalog), false)));
+  routes.push_back(api::serve(operations::resume_suspended, std::bind_front(review_grants, std::ref(catalog), true)));
   routes.back().audited = false;  // Each grant has its own audit event, and most pages may resume none.
 }
 

@@ -27,11 +27,7 @@ inline constexpr io::Duration suspension_check_interval = std::chrono::seconds(2
 // grants are suspended only before a node serves. For the same reason it never returns to a page that had none.
 io::Task<void> watch_suspension(catalog::Catalog& catalog, Logger& log, std::atomic<bool>& is_suspended);
 
-inline constexpr const char* suspended_path = "/v2/_hansa/admin/suspended";
-inline constexpr const char* resume_path = "/v2/_hansa/local/suspended/resume";
-
-// Adds the routes that list and resume one page of suspended grants. Only the local operator may resume, because the
-// restore may have brought back an administrator whose access had ended.
+// Adds the routes of operations.h.
 void add_review_routes(std::vector<api::Route>& routes, catalog::Catalog& catalog);
 
 }  // namespace hansa::backup

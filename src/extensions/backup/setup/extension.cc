@@ -2,11 +2,14 @@
 #include "host/server/extension.h"
 #include "base/io/problems.h"
 #include "extensions/accounts/node_part.h"
+#include "extensions/backup/access/operations.h"
 #include "extensions/backup/access/review.h"
 #include "extensions/backup/last_backup.h"
 #include "extensions/backup/restore_target.h"
 #include "extensions/backup/setup/commands.h"
 #include "extensions/backup/setup/served_source.h"
+#include "extensions/backup/setup/source_operations.h"
+#include "host/api/admin/openapi.h"
 #include "host/bootstrap/metadata_restore.h"
 #include "host/cli/commands.h"
 #include "host/cli/output.h"
@@ -102,9 +105,16 @@ void add_backup_commands(cli::Commands& commands) {
   commands.status_printers.push_back(print_last_backup);
 }
 
+void add_backup_operations(api::OpenApi& document) {
+  using namespace operations;
+  document.add(list_suspended, resume_suspended, hold_blobs, read_backup_snapshot, read_backup_blob,
+               read_backup_blob_size, record_backup);
+}
+
 }  // namespace
 
 extern const ExtensionType backup_extension{.make = make_extension<BackupExtension>,
-                                            .add_commands = add_backup_commands};
+                                            .add_commands = add_backup_commands,
+                                            .add_operations = add_backup_operations};
 
 }  // namespace hansa::server

@@ -5,19 +5,14 @@
 #include <utility>
 
 #include "base/io/wait.h"
-#include "extensions/backup/access/answers.h"
-#include "host/api/admin/route.h"
+#include "extensions/backup/setup/source_operations.h"
+#include "host/api/admin/serve.h"
 #include "host/api/api.h"
+#include "host/api/operations.h"
 #include "host/cli/client.h"
 
 namespace hansa::backup {
 namespace {
-
-constexpr const char* hold_path = "/v2/_hansa/local/backup/hold";
-constexpr const char* snapshot_path = "/v2/_hansa/local/backup/snapshot";
-constexpr const char* blob_path = "/v2/_hansa/local/backup/blob";
-constexpr const char* blob_size_path = "/v2/_hansa/local/backup/blob-size";
-constexpr const char* complete_path = "/v2/_hansa/local/backup/complete";
 
 constexpr io::Duration hold_probe_interval = std::chrono::milliseconds(100);
 // The interval grows, because the command never reads the probes, and the server would end the hold a day after they
@@ -51,56 +46,42 @@ Result<http::Response> stream_response(Result<Stream> opened) {
   return response;
 }
 
-Json query_of(const BlobEntry& blob) {
-  return {{"repository", blob.repository.text()}, {"digest", blob.digest.text()}, {"size", blob.size}};
-}
-
-Result<BlobEntry> blob_in(RequestFields& query) {
-  BlobEntry blob{.repository = query.required<oci::RepositoryName>("repository"),
-                 .digest = query.required<oci::Digest>("digest"),
-                 .size = query.required<std::uint64_t>("size")};
-  HANSA_RETURN_IF_ERROR(query.finish());
-  return blob;
-}
-
-io::Task<Result<http::Response>> serve_hold(ServedSource served, api::AdminCall& /*call*/) {
+api::Reply<http::Response> serve_hold(ServedSource served, api::AdminCall& /*call*/) {
   HANSA_CO_TRY(auto hold, co_await hold_blobs(served.node, served.random));
   co_return stream_response(Stream(std::make_shared<HoldingBody>(std::move(hold))));
 }
 
-io::Task<Result<http::Response>> serve_snapshot(ServedSource served, api::AdminCall& call) {
+api::Reply<http::Response> serve_snapshot(ServedSource served, api::AdminCall& call, requests::BackupSnapshot request) {
   // The socket logs no other query. This one is logged, because it hands out all secrets.
-  call.services.log.info("received an admin command", {{"method", "GET"}, {"path", snapshot_path}});
-  Source& source = call.query.flag("fromView") ? served.view_source : served.source;
-  HANSA_CO_RETURN_IF_ERROR(call.query.finish());
+  call.services.log.info("received an admin command",
+                         {{"method", "GET"}, {"path", operations::read_backup_snapshot.path}});
+  Source& source = request.from_view ? served.view_source : served.source;
   co_return stream_response(co_await source.open_snapshot());
 }
 
-io::Task<Result<http::Response>> serve_blob(ServedSource served, api::AdminCall& call) {
-  HANSA_CO_TRY(BlobEntry blob, blob_in(call.query));
+api::Reply<http::Response> serve_blob(ServedSource served, api::AdminCall& /*call*/, BlobEntry blob) {
   co_return stream_response(co_await served.source.open_blob(std::move(blob)));
 }
 
-api::JsonAnswer serve_blob_size(ServedSource served, api::AdminCall& call) {
-  HANSA_CO_TRY(BlobEntry blob, blob_in(call.query));
+api::Reply<answers::StoredBlobSize> serve_blob_size(ServedSource served, api::AdminCall& /*call*/, BlobEntry blob) {
   HANSA_CO_TRY(const std::uint64_t size, co_await served.source.stored_size(std::move(blob)));
-  co_return json_of(answers::StoredBlobSize{.size = size});
+  co_return answers::StoredBlobSize{.size = size};
 }
 
-api::JsonAnswer serve_complete(ServedSource served, api::AdminCall& call) {
+api::Reply<api::Nothing> serve_complete(ServedSource served, api::AdminCall& /*call*/,
+                                        requests::CompleteBackup request) {
   LastBackup backup;
-  backup.created_ms = static_cast<std::int64_t>(call.query.required<std::uint64_t>("createdMs"));
-  backup.generation = call.query.required<std::uint64_t>("generation");
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+  backup.created_ms = static_cast<std::int64_t>(request.created_ms);
+  backup.generation = request.generation;
   HANSA_CO_RETURN_IF_ERROR(co_await served.source.note_complete(std::move(backup)));
-  co_return Json::object();
+  co_return api::Nothing{};
 }
 
 // Gives the failure of a request the code that Source promises: `disconnected` only if the server is gone. That takes
 // another request, because a running server also closes the connection if it finds damage in the middle of a blob.
 io::Task<Error> source_error(cli::Client& client, Error error) {
   if (error.code == ErrorCode::cancelled) co_return error;
-  const auto running = co_await client.open({.path = "/startupz"});
+  const auto running = co_await client.open(cli::request_for(operations::check_started));
   if (!running) co_return make_error(ErrorCode::disconnected, "lost the connection to the server: " + error.message);
   if (error.code != ErrorCode::disconnected) co_return error;
   co_return make_error(ErrorCode::unavailable, "the server could not read it to the end; see the server's log");
@@ -141,27 +122,28 @@ class ServerSource final : public Source {
   // command has then still to copy blobs.
   io::Task<Result<Stream>> open_snapshot() override {
     if (freshness_ == catalog::Freshness::local) {
-      cli::Request request{.path = snapshot_path, .query = {{"fromView", "true"}}};
+      cli::Request request = cli::request_for(operations::read_backup_snapshot, {.from_view = true});
       HANSA_CO_TRY(Stream body, with_advice_if_starting(co_await client_->open(std::move(request))));
       co_return Stream(std::make_shared<ServerStream>(*client_, std::move(body), nullptr));
     }
-    HANSA_CO_TRY(Stream hold, with_advice_if_starting(co_await client_->open({.path = hold_path})));
-    co_return co_await open({.path = snapshot_path}, std::move(hold));
+    HANSA_CO_TRY(Stream hold,
+                 with_advice_if_starting(co_await client_->open(cli::request_for(operations::hold_blobs))));
+    co_return co_await open(cli::request_for(operations::read_backup_snapshot), std::move(hold));
   }
 
   io::Task<Result<Stream>> open_blob(BlobEntry blob) override {
-    return open({.path = blob_path, .query = query_of(blob)});
+    return open(cli::request_for(operations::read_backup_blob, blob));
   }
 
   io::Task<Result<std::uint64_t>> stored_size(BlobEntry blob) override {
-    HANSA_CO_TRY(Stream answer, co_await open({.path = blob_size_path, .query = query_of(blob)}));
+    HANSA_CO_TRY(Stream answer, co_await open(cli::request_for(operations::read_backup_blob_size, blob)));
     HANSA_CO_TRY(const std::string text, co_await io::read_to_end(std::move(answer), max_entry_line));
     co_return read_answer<answers::StoredBlobSize>(parse_json(text)).size;
   }
 
   io::Task<Result<void>> note_complete(LastBackup backup) override {
-    Json query{{"createdMs", backup.created_ms}, {"generation", backup.generation}};
-    HANSA_CO_RETURN_IF_ERROR(co_await open({.method = "POST", .path = complete_path, .query = std::move(query)}));
+    const requests::CompleteBackup complete{static_cast<std::uint64_t>(backup.created_ms), backup.generation};
+    HANSA_CO_RETURN_IF_ERROR(co_await open(cli::request_for(operations::record_backup, complete)));
     co_return {};
   }
 
@@ -179,15 +161,11 @@ class ServerSource final : public Source {
 }  // namespace
 
 void add_source_routes(std::vector<api::Route>& routes, ServedSource served) {
-  const auto local = [](const char* path) {
-    return api::AdminRoute{.pattern = path, .need = api::Need::local, .modes = catalog::modes::all};
-  };
-  routes.push_back(api::response_route(local(hold_path), std::bind_front(serve_hold, served)));
-  routes.push_back(api::response_route(local(snapshot_path), std::bind_front(serve_snapshot, served)));
-  routes.push_back(api::response_route(local(blob_path), std::bind_front(serve_blob, served)));
-  routes.push_back(api::json_route(local(blob_size_path), std::bind_front(serve_blob_size, served)));
-  routes.push_back(api::json_route({http::Method::post, complete_path, api::Need::local, catalog::modes::all},
-                                   std::bind_front(serve_complete, served)));
+  routes.push_back(api::serve(operations::hold_blobs, std::bind_front(serve_hold, served)));
+  routes.push_back(api::serve(operations::read_backup_snapshot, std::bind_front(serve_snapshot, served)));
+  routes.push_back(api::serve(operations::read_backup_blob, std::bind_front(serve_blob, served)));
+  routes.push_back(api::serve(operations::read_backup_blob_size, std::bind_front(serve_blob_size, served)));
+  routes.push_back(api::serve(operations::record_backup, std::bind_front(serve_complete, served)));
 }
 
 Result<std::unique_ptr<Source>> connect_to_source(const std::string& directory, io::asio::EventLoops& loops,
