@@ -1,7 +1,5 @@
 #include "extensions/migrate/importer/lookup.h"
 
-#include <fmt/core.h>
-
 #include <set>
 
 #include "catalog/query/history.h"
@@ -77,18 +75,6 @@ ReadRules ReadRules::of(const config::Config& config) {
   const bool has_others =
       logins.has_passwords() || logins.browser_login || logins.workloads || config.http.client_certificates();
   return {config.http.has_login(), logins.token_server && !has_others, config.http.policy};
-}
-
-Lookup read_lookup(RequestFields& fields) {
-  Lookup lookup{.tags_after = fields.text("tagsAfter"), .purged = fields.flag("purged")};
-  lookup.absent_tags = fields.optional<std::vector<oci::Tag>>("absentTags").value_or(lookup.absent_tags);
-  lookup.blobs = fields.optional<std::vector<oci::Digest>>("blobs").value_or(lookup.blobs);
-  lookup.manifests = fields.optional<std::vector<oci::Digest>>("manifests").value_or(lookup.manifests);
-  const std::string too_long = fmt::format("may have at most {} items", max_lookup_items);
-  if (lookup.absent_tags.size() > max_lookup_items) fields.refuse("absentTags", too_long);
-  if (lookup.blobs.size() > max_lookup_items) fields.refuse("blobs", too_long);
-  if (lookup.manifests.size() > max_lookup_items) fields.refuse("manifests", too_long);
-  return lookup;
 }
 
 io::Task<Result<LookupAnswer>> answer_lookup(catalog::Catalog& catalog, const auth::Permissions& who, ReadRules rules,

@@ -4,6 +4,7 @@
 #include "base/io/http_retry.h"
 #include "base/oci/import_tag.h"
 #include "extensions/migrate/importer/destination.h"
+#include "extensions/migrate/importer/operations.h"
 #include "extensions/namespaces/answers.h"
 #include "extensions/namespaces/api/routes.h"
 #include "host/cli/responses.h"
@@ -154,8 +155,7 @@ class RemoteDestination final : public Destination {
   }
 
   io::Task<Result<LookupAnswer>> look_up(oci::RepositoryName repository, Lookup lookup) override {
-    const cli::Request request{
-        .method = "POST", .path = "/v2/" + repository.text() + lookup_resource, .body = json_of(lookup)};
+    const cli::Request request = cli::request_for(operations::look_up_for_import, {repository, lookup});
     HANSA_CO_TRY(const Json json, co_await get_json(request));
     LookupAnswer answer;
     if (read_json(json, answer, Strictness::complete)) co_return answer;

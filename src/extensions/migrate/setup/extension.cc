@@ -7,13 +7,14 @@
 
 #include "base/io/wait.h"
 #include "extensions/accounts/node_part.h"
+#include "extensions/migrate/importer/operations.h"
 #include "extensions/migrate/setup/commands.h"
 #include "extensions/migrate/setup/zot_import.h"
 #include "extensions/migrate/zot/trust_material.h"
 #include "extensions/trust/key_store.h"
 #include "extensions/trust/verifier.h"
-#include "host/admin/answers.h"
-#include "host/api/admin/route.h"
+#include "host/api/admin/openapi.h"
+#include "host/api/admin/serve.h"
 #include "host/config/config.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
@@ -120,7 +121,7 @@ class Migration final : public Extension {
 
  private:
   Result<void> import_layouts(const config::Storage& storage, const ImportKinds& kinds);
-  api::JsonAnswer look_up(api::AdminCall& call);
+  api::Reply<importer::LookupAnswer> look_up(api::AdminCall& call, requests::ImportLookup request);
   importer::ReadRules readers() {
     const MutexLock lock(mutex_);
     return readers_;
@@ -132,12 +133,9 @@ class Migration final : public Extension {
   importer::ReadRules readers_ HANSA_GUARDED_BY(mutex_);
 };
 
-api::JsonAnswer Migration::look_up(api::AdminCall& call) {
-  const importer::Lookup lookup = importer::read_lookup(call.body);
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
-  HANSA_CO_TRY(const auto answer,
-               co_await importer::answer_lookup(host_.node.catalog(), call.access, readers(), call.repository, lookup));
-  co_return json_of(answer);
+api::Reply<importer::LookupAnswer> Migration::look_up(api::AdminCall& call, requests::ImportLookup request) {
+  co_return co_await importer::answer_lookup(host_.node.catalog(), call.access, readers(), request.name,
+                                             request.lookup);
 }
 
 Result<void> Migration::import_layouts(const config::Storage& storage, const ImportKinds& kinds) {
@@ -166,19 +164,10 @@ Result<void> Migration::import_layouts(const config::Storage& storage, const Imp
   return {};
 }
 
-api::JsonAnswer answer_adoption(node::Node& node, ImportKinds kinds, AdoptionWork work, api::AdminCall& call) {
-  HANSA_CO_RETURN_IF_ERROR(call.finish());
+api::Reply<answers::OperationMessage> answer_adoption(node::Node& node, ImportKinds kinds, AdoptionWork work,
+                                                      api::AdminCall& /*call*/) {
   HANSA_CO_TRY(const std::string message, co_await run_adoption(node, std::move(kinds), work));
-  co_return json_of(answers::OperationMessage{.message = message});
-}
-
-api::Route adoption_route(const char* path, node::Node& node, const ImportKinds& kinds, AdoptionWork work) {
-  return api::json_route({.method = http::Method::post,
-                          .pattern = path,
-                          .need = api::Need::admin,
-                          .modes = catalog::modes::writable,
-                          .first_loop = true},
-                         std::bind_front(answer_adoption, std::ref(node), kinds, work));
+  co_return answers::OperationMessage{.message = message};
 }
 
 Result<void> Migration::start(const config::Config& config, Endpoints& endpoints) {
@@ -197,16 +186,10 @@ Result<void> Migration::start(const config::Config& config, Endpoints& endpoints
     trust::KeyStore keys(node.catalog(), host_.audit);
     import_zot_trust(host_, config, keys);
   }
-  // It has the modes of a push, so that an import learns of a refusal before it reads the source.
-  endpoints.routes.push_back(api::json_route({.method = http::Method::post,
-                                              .pattern = "/v2/{name}/_hansa/import-lookup",
-                                              .need = api::Need::push,
-                                              .modes = catalog::modes::writable,
-                                              .read_only = true},
-                                             std::bind_front(&Migration::look_up, this)));
-  endpoints.routes.push_back(adoption_route("/v2/_hansa/cluster/adopt", node, kinds, AdoptionWork::adopt_changes));
-  endpoints.routes.push_back(
-      adoption_route("/v2/_hansa/cluster/remove-originals", node, kinds, AdoptionWork::remove_originals));
+  const auto doing = [&](AdoptionWork work) { return std::bind_front(answer_adoption, std::ref(node), kinds, work); };
+  endpoints.routes.push_back(api::serve(operations::look_up_for_import, std::bind_front(&Migration::look_up, this)));
+  endpoints.routes.push_back(api::serve(operations::adopt_changes, doing(AdoptionWork::adopt_changes)));
+  endpoints.routes.push_back(api::serve(operations::remove_originals, doing(AdoptionWork::remove_originals)));
   return {};
 }
 
@@ -216,10 +199,15 @@ Result<void> configure_migrate_node(const config::Config& config, const SystemPo
   return {};
 }
 
+void add_migrate_operations(api::OpenApi& document) {
+  document.add(operations::look_up_for_import, operations::adopt_changes, operations::remove_originals);
+}
+
 }  // namespace
 
 extern const ExtensionType migrate_extension{.configure_node = configure_migrate_node,
                                              .make = make_extension<Migration>,
-                                             .add_commands = cli::add_import_command};
+                                             .add_commands = cli::add_import_command,
+                                             .add_operations = add_migrate_operations};
 
 }  // namespace hansa::server
