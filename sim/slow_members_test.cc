@@ -65,6 +65,7 @@ class SlowMembers : public ::testing::Test {
 
   World world{{.seed = 3, .order = Order::between_executors}};
   SimExecutor clients{world, "clients"};
+  io::Traffic first_traffic;
   SimCluster cluster{world, {}};
   const oci::RepositoryName app = *oci::RepositoryName::parse("team/app");
   std::string content;
@@ -112,12 +113,48 @@ TEST_F(SlowMembers, ThinLinkIsAvoidedUntilItRecovers) {
   expect_taken_back();
 }
 
+TEST_F(SlowMembers, ThinLinkIsNamedOnlyWhenNoOtherLinkIsFullAndThenStaysNamed) {
+  cluster.customise([this](std::size_t i, node::Ports& ports, node::Options&) {
+    if (i == 0) ports.traffic = &first_traffic;
+  });
+  start();
+  const io::Backlog full{.held_by_network = io::min_responses_on_full_link};
+  first_traffic.report_backlog(this, full);
+  world.run_for(1s);
+  cluster.network().set_rate(cluster.id(2), 125'000);
+  EXPECT_FALSE(world.run_until([this] { return is_any_slow(); }, 1min));
+
+  first_traffic.report_backlog(this, {});
+  expect_avoided(io::Resource::link);
+  first_traffic.report_backlog(this, full);
+  EXPECT_FALSE(world.run_until([this] { return !is_any_slow(); }, 1min));
+}
+
 TEST_F(SlowMembers, SecondPeerIsAskedBeforeTheMemberIsNoticed) {
   start();
   cluster.disk(2).set_sync_delay(2s);
   const io::Duration longest = longest_push(100);
   EXPECT_GT(longest, 400ms);
   EXPECT_LT(longest, 500ms);
+}
+
+TEST_F(SlowMembers, EveryMemberShowsAPenaltyUntilItEndsAndStaysHealthy) {
+  start();
+  const auto status = [this] { return run(world, cluster.executor(1), cluster.node(1)->cluster_status()).value(); };
+  cluster.disk(2).set_sync_delay(1s);
+  ASSERT_GT(longest_push(100), 400ms);
+  cluster.disk(2).set_sync_delay({});
+  const answers::ClusterStatus shown = status();
+  EXPECT_EQ(shown.health, "healthy");
+  const auto name_of = [&](std::size_t i) {
+    return std::ranges::find(shown.members, cluster.id(i).value(), &answers::Member::id)->name;
+  };
+  ASSERT_EQ(shown.avoided_peers.size(), 1U);
+  EXPECT_EQ(shown.avoided_peers[0].peer, name_of(2));
+  EXPECT_EQ(shown.avoided_peers[0].cause, "late_replica");
+  EXPECT_EQ(shown.avoided_peers[0].by, std::vector{name_of(0)});
+  world.run_for(4s);
+  EXPECT_TRUE(status().avoided_peers.empty());
 }
 
 // containerd waits 30 s for a header, but the deadline of a barrier stretches up to two minutes.

@@ -216,6 +216,16 @@ void print_unready_members(const answers::ClusterStatus& status) {
   }
 }
 
+void print_avoided_peers(const answers::ClusterStatus& status) {
+  constexpr std::size_t max_named = 3;
+  for (const answers::AvoidedPeer& one : status.avoided_peers) {
+    const std::string by =
+        one.by.size() > max_named ? fmt::format("{} nodes", one.by.size()) : strings::join(one.by, ", ");
+    print_line(fmt::format("avoided: {}, by {}, for {}: {}", one.peer, by, one.work == "any" ? "all work" : one.work,
+                           one.reason));
+  }
+}
+
 void print_metadata_store(const answers::MetadataStatus& metadata) {
   if (!metadata.reachable.has_value()) return;  // A single node.
   const bool log = metadata.kind == "log";
@@ -256,6 +266,7 @@ void print_status(const Commands& commands, const answers::ClusterStatus& status
     print_line(fmt::format("degraded: {}", line));
   }
   print_unready_members(status);
+  print_avoided_peers(status);
   print_failed_jobs(status);
   for (const auto& rule : status.drift) {
     print_line(fmt::format("drift: {} differs between members: {}", rule.rule, drift_groups(status, rule)));

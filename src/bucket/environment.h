@@ -18,7 +18,8 @@ struct Environment {
   const StorageOptions options;
   const blob::TemporaryFiles temporary{ports.disk, ports.random, options.directory};
   io::TaskScope* scope = nullptr;  // Set by Storage::start().
-  chain::Chains chains{ports.clock, ports.log};
+  io::PeerRecords no_peers = {};
+  chain::Chains chains{ports.clock, ports.log, ports.peers.records != nullptr ? *ports.peers.records : no_peers};
 
   // See StorageStats.
   std::atomic<std::uint64_t> cache_hits = 0;

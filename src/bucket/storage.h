@@ -45,7 +45,7 @@ struct Peers {
   io::PeerNetwork* network = nullptr;
   io::NodeId self = {};
   std::function<std::vector<io::NodeId>()> responding = nullptr;  // The other nodes. Must be thread-safe.
-  const io::PeerRecords* records = nullptr;  // Tells whether the link to a node is full. May be null.
+  io::PeerRecords* records = nullptr;                             // May be null.
 };
 
 // The verbs of the peer protocol that Storage::handle_peer() serves. See cluster/peer_dispatch.h.

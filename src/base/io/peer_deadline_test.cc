@@ -12,7 +12,10 @@ using namespace std::chrono_literals;
 
 class PeerDeadline : public ::testing::Test {
  protected:
-  void set(PeerRecord record) { records.replace(NodeId("self"), {{peer, record}}); }
+  void set(PeerRecord record) {
+    records.set_state(peer, *record.state);
+    records.set_reports(NodeId("self"), {{peer, record}});
+  }
   // Returns the error of a step that never ends, and the time until that error.
   std::pair<ErrorCode, Duration> outcome() {
     const MonotonicTime began = clock.monotonic();
@@ -28,19 +31,19 @@ class PeerDeadline : public ::testing::Test {
 };
 
 TEST_F(PeerDeadline, WorkingMemberGetsTheWholeDeadlineAndIsAskedAgain) {
-  set({.responds = true});
+  set({.state = PeerState::up});
   EXPECT_EQ(outcome(), std::pair(ErrorCode::too_many, peer_deadline));
 }
 
 TEST_F(PeerDeadline, WaitEndsWhenTheHeartbeatsDo) {
-  set({.responds = true});
-  executor.start_timer(2900ms, [this] { set({}); });
+  set({.state = PeerState::up});
+  executor.start_timer(2900ms, [this] { set({.state = PeerState::late}); });
   EXPECT_EQ(outcome(), std::pair(ErrorCode::timeout, Duration(3s)));
 }
 
 TEST_F(PeerDeadline, UnknownOrFaultyMemberGetsOnlyTheMinimum) {
   EXPECT_EQ(outcome(), std::pair(ErrorCode::timeout, min_peer_wait));
-  set({.unready = true, .responds = true});
+  set({.state = PeerState::up, .unready = true});
   EXPECT_EQ(outcome(), std::pair(ErrorCode::timeout, min_peer_wait));
 }
 

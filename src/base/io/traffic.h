@@ -47,7 +47,6 @@ struct Backlog {
   std::uint64_t held_by_network = 0;  // Responses whose receivers would take more bytes than the network carries.
   std::uint64_t held_by_pacing = 0;   // Responses that wait because of http.limits.bandwidth.
   bool short_of_cpu = false;  // An event loop gets less CPU time than its connections need. Only reports use it.
-  Duration round_trip = Duration::max();  // The shortest one among the responses that the network holds back.
 
   // Returns true if the node has more to send than its link carries. A full link is not a fault of the node.
   bool is_link_full() const { return held_by_pacing > 0 || held_by_network >= min_responses_on_full_link; }
@@ -61,7 +60,6 @@ struct Backlog {
     held_by_network += other.held_by_network;
     held_by_pacing += other.held_by_pacing;
     short_of_cpu = short_of_cpu || other.short_of_cpu;
-    round_trip = std::min(round_trip, other.round_trip);
     return *this;
   }
 };

@@ -8,6 +8,7 @@
 #include "base/io/wait.h"
 #include "base/json_fields.h"
 #include "cluster/membership/cluster_clock.h"
+#include "cluster/membership/member_names.h"
 #include "cluster/membership/scaling.h"
 #include "cluster/speed/speed_rule.h"
 #include "cluster/status/condition.h"
@@ -101,7 +102,9 @@ std::string HeartbeatMonitor::encode_pong(const io::NodeId& from) {
     out["load"] = json_of(report(members_.self()).load);
     if (members.find(from) == nullptr) unknown_caller_ = true;
   }
-  if (const Report caller = report(from); caller.failed_pings >= failed_pings_to_report) out["error"] = caller.error;
+  if (const auto avoided = records_.avoidances(clock_.monotonic(), io::max_reported_avoidances); !avoided.empty()) {
+    out["avoided"] = json_of(avoided);
+  }
   if (reaches_any(from)) out["reaches_others"] = true;
   const bool reaches_caller = fresh(from).has_value();
   std::shared_ptr<const Condition> condition;
@@ -110,8 +113,11 @@ std::string HeartbeatMonitor::encode_pong(const io::NodeId& from) {
     const MutexLock guard(mutex_);
     condition = condition_;
     speed = speed_;
-    if (const auto caller = known_.find(from); caller != known_.end())
-      caller->second.pinged_this_node = clock_.monotonic();
+    if (const auto caller = known_.find(from); caller != known_.end()) {
+      Peer& peer = caller->second;
+      peer.pinged_this_node = clock_.monotonic();
+      if (peer.late_rounds == rounds_until_down && !peer.report.error.empty()) out["error"] = peer.report.error;
+    }
     // The boot keeps a restarted caller from taking a ping of its previous run for one of its own.
     if (const Heartbeat* last = last_heartbeat(from); last != nullptr && reaches_caller) out["reached"] = last->boot;
   }
@@ -139,6 +145,11 @@ std::shared_ptr<const Condition> HeartbeatMonitor::condition_of(const io::NodeId
   if (id != members_.self()) return report(id).condition;
   const MutexLock guard(mutex_);
   return condition_;
+}
+
+io::Avoidances HeartbeatMonitor::avoided_by(const io::NodeId& id) const {
+  if (id == members_.self()) return records_.avoidances(clock_.monotonic());
+  return responds(id) ? report(id).avoided : io::Avoidances();
 }
 
 bool HeartbeatMonitor::reaches_any(const io::NodeId& except) const {
@@ -174,19 +185,56 @@ io::Task<void> HeartbeatMonitor::loop() {
   };
   do {
     if (!is_stuck()) beat();
+    count_late_rounds(members_.members());
   } while (co_await io::sleep_for(heartbeat_interval));
   co_await scope.close();
 }
 
-PingUrgency HeartbeatMonitor::urgency_of(const Peer& peer, const MemberState& member, io::MonotonicTime now) {
-  if (peer.last_round == 0 || peer.boot != member.record.boot || peer.alive != member.alive) {
+void HeartbeatMonitor::count_late_rounds(const MemberList& members) {
+  std::vector<std::pair<const MemberState*, bool>> changes;  // True if the member is now down.
+  {
+    const MutexLock guard(mutex_);
+    for (auto& [id, peer] : known_) {
+      const MemberState* member = members.find(id);
+      if (member == nullptr || id == members_.self()) continue;
+      const bool was_down = peer.late_rounds == rounds_until_down;
+      peer.late_rounds = peer.is_fresh(clock_.monotonic()) ? 0 : std::min(peer.late_rounds + 1, rounds_until_down);
+      if (was_down != (peer.late_rounds == rounds_until_down)) changes.emplace_back(member, !was_down);
+      write_state(id, peer);
+    }
+  }
+  if (changes.empty()) return;
+  MemberNames names;
+  for (const MemberState& member : members) names.add(member.id.value(), member.record);
+  for (const auto& [member, is_down] : changes) {
+    const std::string& id = member->id.value();
+    if (is_down) {
+      log_.warn("a member is not responding", {{"member", names.of(id)},
+                                               {"node", id},
+                                               {"address", member->record.addresses.peer},
+                                               {"error", report(member->id).error}});
+    } else {
+      log_.info("a member is responding again", {{"member", names.of(id)}, {"node", id}});
+    }
+  }
+}
+
+void HeartbeatMonitor::write_state(const io::NodeId& id, const Peer& peer) {
+  if (peer.is_fresh(clock_.monotonic())) return records_.set_state(id, io::PeerState::up);
+  if (peer.late_rounds == rounds_until_down) return records_.set_state(id, io::PeerState::down);
+  if (peer.heartbeat) return records_.set_state(id, io::PeerState::late);
+  if (peer.report.failed_pings > 0) records_.set_state(id, io::PeerState::down);  // It has never responded.
+}
+
+PingUrgency HeartbeatMonitor::Peer::urgency(const MemberState& member, io::MonotonicTime now) const {
+  if (last_round == 0 || boot != member.record.boot || alive != member.alive) {
     return PingUrgency::record_changed;
   }
   // A single failure is often transient, and it makes the member unusable until the next ping.
-  const bool has_just_failed = peer.report.failed_pings > 0 && peer.report.failed_pings <= failed_pings_per_timeout;
-  if (peer.in_doubt || has_just_failed) return PingUrgency::in_doubt;
-  if (now < peer.followed_until) return PingUrgency::followed;
-  const bool failing = peer.report.failed_pings > 0 && peer.report.failed_pings <= max_pings_while_stopping;
+  const bool has_just_failed = report.failed_pings > 0 && report.failed_pings <= failed_pings_per_timeout;
+  if (in_doubt || has_just_failed) return PingUrgency::in_doubt;
+  if (now < followed_until) return PingUrgency::followed;
+  const bool failing = report.failed_pings > 0 && report.failed_pings <= max_pings_while_stopping;
   return failing ? PingUrgency::failing : PingUrgency::routine;
 }
 
@@ -199,7 +247,9 @@ std::vector<io::NodeId> HeartbeatMonitor::begin_round(const MemberList& members)
   ++round_;
   // Stateless nodes have a new id at each start, so the map would otherwise grow forever.
   std::erase_if(known_, [&](const auto& one) {
-    return one.first != self && !one.second.in_flight && members.find(one.first) == nullptr;
+    const bool has_left = one.first != self && !one.second.in_flight && members.find(one.first) == nullptr;
+    if (has_left) records_.forget(one.first);
+    return has_left;
   });
   std::vector<PingCandidate> candidates;
   for (const MemberState& member : members) {
@@ -213,10 +263,8 @@ std::vector<io::NodeId> HeartbeatMonitor::begin_round(const MemberList& members)
       set_state(member.id, peer, State::silent);  // The others hear of it without waiting for the timeout.
       continue;
     }
-    candidates.push_back({.id = member.id,
-                          .urgency = urgency_of(peer, member, now),
-                          .last_round = peer.last_round,
-                          .order = peer.order});
+    candidates.push_back(
+        {.id = member.id, .urgency = peer.urgency(member, now), .last_round = peer.last_round, .order = peer.order});
   }
   std::vector<io::NodeId> chosen = choose_pings(std::move(candidates), peers);
   for (const io::NodeId& id : chosen) {
@@ -255,12 +303,12 @@ void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& tex
                 .error = {},
                 .reverse_error = json_string(pong, "error"),
                 .received = clock_.monotonic(),
-                .round_trip = clock_.boot() - sent,
                 .reaches_this_node = find_json_string(pong, "reached") == boot_,
                 .reaches_others = json_flag(pong, "reaches_others"),
                 .cut_downloads = json_number(pong, "cut")};
   read_json(json_member(pong, "backlog"), report.backlog, Strictness::lenient);
   read_json(json_member(pong, "load"), report.load, Strictness::lenient);
+  read_json(json_member(pong, "avoided"), report.avoided, Strictness::lenient);
   if (const auto condition = pong.find("condition"); condition != pong.end() && condition->is_object()) {
     report.condition = std::make_shared<const Condition>(decode_condition(*condition));
   }
@@ -285,6 +333,7 @@ void HeartbeatMonitor::record(const io::NodeId& id, Heartbeat heartbeat, Report 
   peer.heartbeat = heartbeat;
   peer.report = std::move(report);
   set_state(id, peer, heartbeat.leaving ? State::leaving : State::responding);
+  write_state(id, peer);
 }
 
 void HeartbeatMonitor::record_failure(const io::NodeId& id, const Error& error) {
@@ -295,11 +344,12 @@ void HeartbeatMonitor::record_failure(const io::NodeId& id, const Error& error) 
   peer.report.failed_pings += slow ? failed_pings_per_timeout : 1;
   peer.report.error = slow ? "no response in time" : error.message.substr(0, max_ping_error_bytes);
   peer.report.reverse_error.clear();
-  if (peer.report.failed_pings >= failed_pings_to_report) peer.report.backlog = {};
+  if (peer.late_rounds == rounds_until_down) peer.report.backlog = {};
   // A refused or broken connection invalidates the last response at once, so that a client that retries immediately is
   // not redirected to the same member. A single timeout does not, because the member may only be slow.
   if (!slow && peer.heartbeat) peer.heartbeat->unreachable = true;
   set_state(id, peer, State::silent);
+  write_state(id, peer);
 }
 
 void HeartbeatMonitor::set_state(const io::NodeId& id, Peer& peer, State state) {
@@ -348,18 +398,23 @@ bool HeartbeatMonitor::leaving(const io::NodeId& id) const {
   return last != nullptr && last->leaving;
 }
 
+bool HeartbeatMonitor::Peer::is_fresh(io::MonotonicTime now) const {
+  if (!heartbeat || heartbeat->unreachable) return false;
+  if (report.failed_pings == 0 && now - heartbeat->at <= heartbeat->validity) return true;
+  // A ping from the member makes up for one timeout. It must not hide for long that a path works in only one direction.
+  return report.failed_pings <= failed_pings_per_timeout &&
+         now - std::max(heartbeat->at, pinged_this_node) <= heartbeat_ttl;
+}
+
 std::optional<HeartbeatMonitor::Load> HeartbeatMonitor::fresh(const io::NodeId& id) const {
   const MutexLock guard(mutex_);
-  const Heartbeat* last = last_heartbeat(id);
-  if (last == nullptr || last->unreachable) return std::nullopt;
-  const Peer& peer = known_.at(id);
-  const Load load{.bytes = peer.report.backlog.load, .at = last->at};
-  const io::MonotonicTime now = clock_.monotonic();
-  if (peer.report.failed_pings == 0 && now - last->at <= last->validity) return load;
-  // A ping from the member counts too, but it must not hide for long that a path works in only one direction.
-  if (peer.report.failed_pings >= failed_pings_to_report) return std::nullopt;
-  if (now - std::max(last->at, peer.pinged_this_node) > heartbeat_ttl) return std::nullopt;
-  return load;
+  const auto known = known_.find(id);
+  if (known == known_.end() || !known->second.is_fresh(clock_.monotonic())) return std::nullopt;
+  return Load{.bytes = known->second.report.backlog.load, .at = known->second.heartbeat->at};
+}
+
+bool HeartbeatMonitor::responds(const io::NodeId& id) const {
+  return id == members_.self() || records_.state_of(id).value_or(io::PeerState::down) != io::PeerState::down;
 }
 
 bool HeartbeatMonitor::is_running(const io::NodeId& id, const std::string& boot) const {

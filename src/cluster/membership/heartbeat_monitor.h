@@ -1,6 +1,6 @@
 // HeartbeatMonitor pings the other members a few times a second to learn which of them respond and how much they are
 // sending to clients. A liveness lease only shows that a member was alive some seconds ago, which is too old for
-// choosing the target of a redirect or a relay.
+// choosing the target of a redirect or a relay. It writes the state of each member to the io::PeerRecords.
 //
 // In a large cluster, a round reaches only some members (see choose_pings()). A response then names the members whose
 // state has just changed, and the caller pings those itself, so a failure is soon known everywhere. This is the
@@ -26,8 +26,10 @@
 #include "base/io/clock.h"
 #include "base/io/control_loop.h"
 #include "base/io/peer_network.h"
+#include "base/io/peer_records.h"
 #include "base/io/scope.h"
 #include "base/io/traffic.h"
+#include "base/log.h"
 #include "base/mutex.h"
 #include "cluster/membership/membership.h"
 #include "cluster/peer_dispatch.h"
@@ -69,8 +71,9 @@ inline constexpr io::Duration heartbeat_interval = std::chrono::milliseconds(300
 inline constexpr io::Duration heartbeat_ttl = std::chrono::milliseconds(2500);
 // A ping that times out has taken many rounds, so it counts as this many failed pings.
 inline constexpr std::uint64_t failed_pings_per_timeout = 3;
-// After this many failed pings in a row, a node tells the member that it cannot reach it.
-inline constexpr std::uint64_t failed_pings_to_report = 5;
+// A member that is not fresh() is late, and after this many rounds it is down. Counting rounds instead of time keeps a
+// node that was suspended itself from blaming the others.
+inline constexpr int rounds_until_down = 12;
 // A member that has failed at most this many pings may be in the middle of a clean stop or a restart.
 inline constexpr std::uint64_t max_pings_while_stopping = 15;
 inline constexpr io::Duration follow_duration = std::chrono::seconds(3);  // See HeartbeatMonitor::follow().
@@ -85,12 +88,14 @@ class HeartbeatMonitor {
   using SampleLoad = std::function<MemberLoad()>;
   // With `sample_load`, responses carry the figures that a stateless node does not publish in the metadata. With
   // `cluster_clock`, the pings also measure the clocks of the peers for it. `traffic` has the backlog of this node.
-  HeartbeatMonitor(io::PeerNetwork& peers, const Membership& members, io::Clock& clock,
-                   SampleLoad sample_load = nullptr, ClusterClock* cluster_clock = nullptr,
+  HeartbeatMonitor(io::PeerNetwork& peers, const Membership& members, io::PeerRecords& records, io::Clock& clock,
+                   Logger& log, SampleLoad sample_load = nullptr, ClusterClock* cluster_clock = nullptr,
                    const io::Traffic* traffic = nullptr)
       : peers_(peers),
         members_(members),
+        records_(records),
         clock_(clock),
+        log_(log),
         sample_load_(std::move(sample_load)),
         cluster_clock_(cluster_clock),
         traffic_(traffic) {}
@@ -109,6 +114,9 @@ class HeartbeatMonitor {
   // for this node is also sampled once per interval, so that all values have a similar age. In a large cluster, an
   // older response counts too, as long as the member has failed no ping since.
   std::optional<Load> fresh(const io::NodeId& id) const;
+  // Returns true for this node, and for a member that is up or late. Unlike a liveness lease, this works without an
+  // etcd quorum and is not inherited from a restored backup.
+  bool responds(const io::NodeId& id) const;
   // Returns true if the member is fresh(), has not announced its shutdown, and is still the process `boot`.
   bool is_running(const io::NodeId& id, const std::string& boot) const;
   // Returns true if the link of this node is full, or if that of the member was full at its last response. Use it, and
@@ -133,13 +141,13 @@ class HeartbeatMonitor {
     std::string reverse_error;       // Why the member's own pings of this node keep failing, or empty.
     // The remaining fields are as of its last response, which arrived at `received`.
     io::MonotonicTime received = {};
-    io::Duration round_trip{};
     std::shared_ptr<const Condition> condition = nullptr;  // Null if it sends none.
     std::shared_ptr<const SpeedReport> speed = nullptr;    // Likewise.
     bool reaches_this_node = false;                        // Its pings reach this process.
     bool reaches_others = false;                           // Its pings reach a member other than this node.
     io::Backlog backlog = {};
     std::uint64_t cut_downloads = 0;  // Since its process started.
+    io::Avoidances avoided = {};
   };
   Report report(const io::NodeId& id) const;
   // Sets the condition that this node's responses carry.
@@ -147,6 +155,8 @@ class HeartbeatMonitor {
   void set_speed(std::shared_ptr<const SpeedReport> speed);  // Likewise.
   // Returns the condition that the member or this node last reported, or null.
   std::shared_ptr<const Condition> condition_of(const io::NodeId& id) const;
+  // Returns the peers that the member or this node avoids. It is empty for a member that is down.
+  io::Avoidances avoided_by(const io::NodeId& id) const;
   // Returns true if a member other than this node and `except` is fresh().
   bool reaches_any(const io::NodeId& except = {}) const;
   // Returns true if a node that is not among the members has pinged this one since the previous call. Always returns
@@ -174,10 +184,14 @@ class HeartbeatMonitor {
     bool alive = false;
     bool in_flight = false;
     bool in_doubt = false;
+    int late_rounds = 0;           // In a row. At most rounds_until_down.
     std::uint64_t last_round = 0;  // 0 until the first ping.
     std::uint64_t order = 0;       // See PingCandidate::order.
     io::MonotonicTime followed_until;
     io::MonotonicTime pinged_this_node;
+
+    bool is_fresh(io::MonotonicTime now) const;
+    PingUrgency urgency(const MemberState& member, io::MonotonicTime now) const;
   };
   struct StateChange {
     io::NodeId id;
@@ -186,8 +200,9 @@ class HeartbeatMonitor {
   };
   io::Task<void> loop();
   bool is_stuck() const;
+  void count_late_rounds(const MemberList& members);
+  void write_state(const io::NodeId& id, const Peer& peer) HANSA_REQUIRES(mutex_);
   std::vector<io::NodeId> begin_round(const MemberList& members);
-  static PingUrgency urgency_of(const Peer& peer, const MemberState& member, io::MonotonicTime now);
   io::Backlog own_backlog() const { return traffic_ != nullptr ? traffic_->backlog() : io::Backlog(); }
   io::Task<void> ping(io::NodeId id);
   std::string encode_pong(const io::NodeId& from);
@@ -202,7 +217,9 @@ class HeartbeatMonitor {
 
   io::PeerNetwork& peers_;
   const Membership& members_;
+  io::PeerRecords& records_;
   io::Clock& clock_;
+  Logger& log_;
   const SampleLoad sample_load_;
   ClusterClock* const cluster_clock_;
   const io::Traffic* const traffic_;

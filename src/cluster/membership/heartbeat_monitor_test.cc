@@ -52,7 +52,9 @@ struct PingingNode final : Membership {
   sim::SimPeer peer;
   PeerDispatch dispatch;
   io::Traffic traffic;
-  HeartbeatMonitor monitor{peer, *this, clock, nullptr, nullptr, &traffic};
+  io::PeerRecords records;
+  NullLogger log;
+  HeartbeatMonitor monitor{peer, *this, records, clock, log, nullptr, nullptr, &traffic};
   io::TaskScope scope{executor};
   std::map<io::NodeId, std::size_t> pings_from;
   io::Duration delay{};  // Of each response.
@@ -82,6 +84,8 @@ class Heartbeats : public ::testing::Test {
     const auto trusts = [&](const PingingNode& node) { return node.id != id && node.monitor.fresh(id).has_value(); };
     return static_cast<std::size_t>(std::ranges::count_if(nodes, trusts));
   }
+  // Returns the state of member `i` in the table of the first node.
+  std::optional<io::PeerState> state_of(std::size_t i) const { return nodes[0].records.state_of(numbered_id(i)); }
   std::size_t pings_sent(std::size_t i) {
     std::size_t count = 0;
     for (PingingNode& node : nodes) count += node.pings_from[numbered_id(i)];
@@ -183,7 +187,46 @@ TEST_F(Heartbeats, BusyRequestLoopDelaysNoHeartbeatButAStuckOneEndsThem) {
   request_loop->pause(10s);
   EXPECT_TRUE(world.run_until(is_down, 3500ms));
   EXPECT_EQ(nodes[0].monitor.report(numbered_id(1)).error, "an event loop of the member is stuck");
+  EXPECT_EQ(state_of(1), io::PeerState::late);
+  EXPECT_TRUE(world.run_until([this] { return state_of(1) == io::PeerState::down; }, 4s));
+  EXPECT_TRUE(world.run_until([this] { return !nodes[1].monitor.responds(numbered_id(0)); }, 3s))
+      << "the stuck node must not report a healthy cluster";
   EXPECT_TRUE(world.run_until([&] { return !is_down(); }, 10s));
+}
+
+TEST_F(Heartbeats, MemberIsLateAtOnceAndDownAfterSomeRounds) {
+  start(3);
+  EXPECT_EQ(state_of(1), io::PeerState::up);
+  network.isolate(numbered_id(1));
+  ASSERT_TRUE(world.run_until([this] { return state_of(1) == io::PeerState::late; }, heartbeat_ttl + 1s));
+  EXPECT_TRUE(nodes[0].records.avoids(numbered_id(1)));
+  world.run_for((rounds_until_down - 2) * heartbeat_interval);
+  EXPECT_TRUE(nodes[0].monitor.responds(numbered_id(1)));
+  world.run_for(5 * heartbeat_interval);
+  EXPECT_EQ(state_of(1), io::PeerState::down);
+  EXPECT_FALSE(nodes[0].monitor.responds(numbered_id(1)));
+  EXPECT_EQ(nodes[0].monitor.avoided_by(numbered_id(2)), (io::Avoidances{{numbered_id(1).value(), {"down"}}}));
+
+  network.heal();
+  world.run_for(heartbeat_ttl + 1s);
+  EXPECT_EQ(state_of(1), io::PeerState::up);
+  EXPECT_EQ(nodes[0].monitor.avoided_by(numbered_id(2)), io::Avoidances());
+}
+
+TEST_F(Heartbeats, NodeThatWasSuspendedCallsNoMemberDown) {
+  start(3);
+  nodes[0].executor.pause(1min);
+  EXPECT_FALSE(world.run_until([this] { return state_of(1) == io::PeerState::down; }, 70s));
+  EXPECT_EQ(state_of(1), io::PeerState::up);
+}
+
+TEST_F(Heartbeats, MemberThatHasNeverRespondedIsNeverMerelyLate) {
+  list = numbered_members(2);
+  for (std::size_t i = 0; i < 2; ++i) nodes.emplace_back(world, network, list, i);
+  network.isolate(numbered_id(1));
+  nodes[0].executor.post([this] { nodes[0].monitor.run(nodes[0].scope); });
+  EXPECT_FALSE(world.run_until([this] { return nodes[0].monitor.responds(numbered_id(1)); }, 10s));
+  EXPECT_EQ(state_of(1), io::PeerState::down);
 }
 
 TEST_F(Heartbeats, FollowedMemberIsPingedInEveryRoundForAWhile) {

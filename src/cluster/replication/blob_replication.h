@@ -32,7 +32,7 @@ class BlobReplication {
   using Ports = ReplicationPorts;
 
   explicit BlobReplication(Ports ports, ReplicationOptions options = {})
-      : selector_(ports, options),
+      : selector_(ports),
         small_blobs_(ports),
         writer_(ports, options, selector_, small_blobs_),
         chains_(ports, options, selector_),

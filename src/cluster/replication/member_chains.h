@@ -48,7 +48,7 @@ class MemberChains {
   const ReplicationPorts ports_;
   const ReplicationOptions options_;
   PeerSelector& selector_;
-  chain::Chains chains_{ports_.clock, ports_.log};
+  chain::Chains chains_{ports_.clock, ports_.log, ports_.catalog.peer_records()};
   std::atomic<blob::FetchStore*> copies_ = nullptr;
   ResourceBudget serves_{"serving chains of blobs to peers", options_.max_serves};
   std::atomic<std::uint64_t> served_whole_ = 0;

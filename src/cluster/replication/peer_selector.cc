@@ -117,18 +117,9 @@ io::Task<Result<io::PeerResponse>> PeerSelector::get(std::vector<io::NodeId>& so
   co_return std::move(answer.value);
 }
 
-void PeerSelector::note_slow(const io::NodeId& id, std::optional<io::Duration> time) {
-  const MutexLock guard(mutex_);
-  slow_until_[id] = std::max(slow_until_[id], ports_.clock.monotonic() + time.value_or(options_.slow_peer_penalty));
-}
-
 bool PeerSelector::is_slow(const io::NodeId& id) const {
-  const io::PeerRecord record = ports_.catalog.peer_records().of(id);
-  const MutexLock guard(mutex_);
-  if (record.is_slow()) slow_until_.erase(id);
-  if (record.is_avoided() || record.cannot_store) return true;
-  const auto found = slow_until_.find(id);
-  return found != slow_until_.end() && ports_.clock.monotonic() < found->second;
+  const io::MonotonicTime now = ports_.clock.monotonic();
+  return ports_.catalog.peer_records().use_of(id, io::PeerWork::replicas, now) != io::PeerUse::freely;
 }
 
 Result<std::shared_ptr<const catalog::Placement>> PeerSelector::placement() {

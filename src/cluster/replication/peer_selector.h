@@ -37,7 +37,7 @@ class PeerSelector {
     const io::NodeId peer_;
   };
 
-  PeerSelector(const ReplicationPorts& ports, const ReplicationOptions& options) : ports_(ports), options_(options) {}
+  explicit PeerSelector(const ReplicationPorts& ports) : ports_(ports) {}
 
   // Returns the active members of the layout, best first. Only their receipts count towards a quorum. Members that are
   // full, were slow recently, lie outside the placement of `digest` or are backfilling rank behind the other live ones.
@@ -65,10 +65,12 @@ class PeerSelector {
   // is busy, so the caller should ask it again.
   io::Task<Result<io::PeerResponse>> get(std::vector<io::NodeId>& sources, std::string arguments);
 
-  // Notes that the peer delayed a request of this node, which its record need not show, because only the path between
-  // the two may be slow. The note lasts for `time`, or else for slow_peer_penalty, or until the record shows it too.
-  void note_slow(const io::NodeId& id, std::optional<io::Duration> time = std::nullopt);
-  // Returns true if the peer has such a note, is avoided, or cannot store a replica.
+  // Gives a penalty to a peer that has delayed a replica. Its own report need not show that, because only the path
+  // between the two may be slow.
+  void penalise(const io::NodeId& id, io::PeerCause cause, io::Duration time) {
+    ports_.catalog.peer_records().penalise(id, cause, ports_.clock.monotonic(), time);
+  }
+  // Returns true if other peers should get the replicas.
   bool is_slow(const io::NodeId& id) const;
   // See PeerRecords::with_syncs().
   io::Duration with_syncs(const io::NodeId& id, io::Duration base) const {
@@ -79,12 +81,10 @@ class PeerSelector {
   std::uint64_t load_of(const MemberState& member) const;
 
   const ReplicationPorts ports_;
-  const ReplicationOptions options_;
   catalog::PlacementCache placements_;
   PeerHedger gets_{ports_.clock};
   mutable Mutex mutex_;
   std::map<io::NodeId, std::size_t> active_sends_ HANSA_GUARDED_BY(mutex_);
-  mutable std::map<io::NodeId, io::MonotonicTime> slow_until_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::cluster

@@ -165,7 +165,7 @@ io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::next_receipt(std::vector
   };
   HANSA_CO_TRY(auto answer, co_await hedger_.ask(targets.front().id, second, blob.size, std::move(request)));
   if (answer.from_second) {
-    selector_.note_slow(targets.front().id, late_peer_penalty);
+    selector_.penalise(targets.front().id, io::PeerCause::late_replica, late_peer_penalty);
     std::swap(targets[0], targets[1]);
   }
   co_return std::move(answer.value);

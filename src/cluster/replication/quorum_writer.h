@@ -39,7 +39,9 @@ class QuorumWriter {
   std::vector<io::NodeId> relay_candidates();
 
   // Records that the peer delayed an upload. For slow_peer_penalty, other peers are preferred for new replicas.
-  void note_slow(const io::NodeId& id) { selector_.note_slow(id); }
+  void note_slow(const io::NodeId& id) {
+    selector_.penalise(id, io::PeerCause::slow_relay, options_.slow_peer_penalty);
+  }
   bool is_slow(const io::NodeId& id) const { return selector_.is_slow(id); }
   const io::PeerRecords& peer_records() const { return ports_.catalog.peer_records(); }
   bool avoids(const io::NodeId& id) const { return ports_.members.avoids(id); }

@@ -117,13 +117,14 @@ void Relay::start() {
 bool Relay::delays_client() const {
   const io::Duration took = relays_.ports_.clock.monotonic() - began_;
   if (2 * waited_ < took) return false;
-  const bool avoided = relays_.ports_.replication.writer().avoids(to_);
+  // Switching would resend all these bytes while the client waits, so missed heartbeats are then no reason for it.
+  const bool is_large = acknowledged_ + feed_->taken() > relays_.options_.max_abandoned_bytes;
+  const io::PeerRecord peer = relays_.ports_.replication.writer().peer_records().of(to_);
+  const bool avoided = is_large ? peer.is_slow() || peer.unready : peer.is_avoided();
   if (avoided && waited_ >= min_peer_hedge_delay) return relays_.has_faster(to_);
   // On a full link the relay shares the rate with downloads, which says nothing about the peer.
   if (relays_.ports_.heartbeats.is_link_full(to_)) return false;
-  // Switching would resend all these bytes to another peer while the client waits for its response.
-  if (acknowledged_ + feed_->taken() > relays_.options_.max_abandoned_bytes) return false;
-  if (waited_ < relays_.options_.slow_after) return false;
+  if (is_large || waited_ < relays_.options_.slow_after) return false;
   const auto seconds = static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::seconds>(took).count());
   const std::uint64_t all = feed_->taken() * relays_.active_relays_;
   return all < relays_.options_.slow_rate * seconds && relays_.has_faster(to_);

@@ -12,23 +12,19 @@ namespace {
 
 constexpr std::size_t echo_bytes = 64 * KiB;
 constexpr io::Duration echo_timeout = std::chrono::milliseconds(900);
-// A thin link fails many pings, so a report stays in use until this many have failed in a row.
-constexpr std::uint64_t failed_pings_to_forget = 12;
-constexpr std::uint64_t failed_pings_to_avoid = 3;
 
-// With the argument "one_way", the body is not returned.
 io::Task<Result<io::PeerResponse>> answer_echo(io::NodeId, io::PeerRequest request) {
   if (!request.body) co_return make_error(ErrorCode::invalid, "the echo request has no body");
-  HANSA_CO_TRY(std::string bytes, co_await io::with_deadline(2 * echo_timeout + max_queue_allowance,
-                                                             io::read_to_end(request.body, echo_bytes)));
-  if (json_flag(parse_json(request.arguments), "one_way")) co_return io::PeerResponse{.result = "{}", .body = nullptr};
+  // An older member that asks for another kind of probe would misread the time. After an error, its speed is unknown.
+  if (!parse_json(request.arguments).empty()) co_return make_error(ErrorCode::unsupported, "an echo has no arguments");
+  HANSA_CO_TRY(std::string bytes,
+               co_await io::with_deadline(2 * echo_timeout, io::read_to_end(request.body, echo_bytes)));
   co_return io::PeerResponse{.result = "{}", .body = std::make_shared<io::BufferedSource>(std::move(bytes))};
 }
 
-io::Task<Result<void>> call_echo(io::PeerNetwork* peers, io::NodeId to, bool one_way) {
-  io::PeerRequest request{.verb = "echo",
-                          .arguments = one_way ? R"({"one_way":true})" : "{}",
-                          .body = std::make_shared<io::BufferedSource>(std::string(echo_bytes, 'e'))};
+io::Task<Result<void>> call_echo(io::PeerNetwork* peers, io::NodeId to) {
+  io::PeerRequest request{
+      .verb = "echo", .arguments = "{}", .body = std::make_shared<io::BufferedSource>(std::string(echo_bytes, 'e'))};
   HANSA_CO_TRY(const auto response, co_await peers->call(std::move(to), std::move(request)));
   if (response.body) HANSA_CO_RETURN_IF_ERROR(co_await io::read_to_end(response.body, echo_bytes));
   co_return {};
@@ -71,9 +67,9 @@ void SpeedComparison::compare(io::Duration lag, const io::Latencies& unfinished)
     if (member.id == ports_.members.self() || ports_.heartbeats.leaving(member.id)) continue;
     HeartbeatMonitor::Report report = ports_.heartbeats.report(member.id);
     const bool heard = report.speed || report.condition;
-    if (heard && report.failed_pings < failed_pings_to_forget) reports_.emplace(member.id, std::move(report));
+    if (heard && ports_.heartbeats.responds(member.id)) reports_.emplace(member.id, std::move(report));
   }
-  SpeedReport own{.link_busy = link_busy_, .round_trip = shortest_round_trip()};
+  SpeedReport own{.link_busy = link_busy_};
   for (auto& [resource, tracker] : trackers_) {
     // The probe of the link has a short deadline, and the peer may be the slow end.
     if (resource != io::Resource::link && unfinished.contains(resource))
@@ -99,50 +95,36 @@ void SpeedComparison::compare(io::Duration lag, const io::Latencies& unfinished)
 io::Task<Result<io::Duration>> SpeedComparison::probe_link() {
   std::map<io::NodeId, std::shared_ptr<const SpeedReport>> peers;
   for (const auto& [id, report] : reports_) {
-    if (report.speed && report.failed_pings < failed_pings_to_report) peers.emplace(id, report.speed);
+    if (report.speed) peers.emplace(id, report.speed);
   }
   if (peers.empty()) co_return make_error(ErrorCode::unavailable, "no member responds");
   const auto next = peers.upper_bound(echo_after_);
   const auto [peer, speed] = next == peers.end() ? *peers.begin() : *next;
 
-  // A returning body would compete with the downloads of a busy peer. Without it, the peer's queue only delays each
-  // round trip by a known time. A node that is already slow needs a quick probe in both directions to recover.
-  const bool one_way = are_most_peers_busy() && !tracker_of(io::Resource::link).is_slow();
-  const auto allowance = one_way ? std::optional(queue_allowance(speed->round_trip)) : std::nullopt;
-  const io::Duration timeout = echo_timeout + allowance.value_or(io::Duration::zero());
   const io::MonotonicTime began = ports_.clock.monotonic();
-  const auto echoed = co_await io::with_deadline(timeout, call_echo(&ports_.peers, peer, one_way));
+  const auto echoed = co_await io::with_deadline(echo_timeout, call_echo(&ports_.peers, peer));
   const io::Duration took = ports_.clock.monotonic() - began;
   if (!echoed || 2 * took >= kind_of(io::Resource::link).floor) echo_after_ = peer;
   if (!echoed && echoed.error().code != ErrorCode::timeout) co_return echoed.error();
 
   const io::Duration by_traffic = link_time_by_traffic();
   link_busy_ = is_link_busy(took, by_traffic);
+  // A node that is already slow needs a quick probe to recover.
+  const bool peers_are_loaded = are_peers_loaded() && !tracker_of(io::Resource::link).is_slow();
   const auto sample = link_latency({.took = took,
                                     .by_traffic = by_traffic,
                                     .lag = speed->lag + std::ranges::max(lags_),
-                                    .allowance = allowance,
-                                    .is_download_held = is_download_held()});
-  if (!sample) co_return make_error(ErrorCode::unavailable, "the busy links of other members explain the slow probe");
+                                    .peers_are_loaded = peers_are_loaded});
+  if (!sample)
+    co_return make_error(ErrorCode::unavailable, "the loaded links of other members may explain the slow probe");
   co_return *sample;
 }
 
-bool SpeedComparison::are_most_peers_busy() const {
+// A few large downloads saturate a link without making it count as full, but its probes then wait.
+bool SpeedComparison::are_peers_loaded() const {
+  const auto is_full = [](const auto& one) { return one.second.backlog.is_link_full(); };
   const auto is_busy = [](const auto& one) { return one.second.speed && one.second.speed->link_busy; };
-  return 2 * std::ranges::count_if(reports_, is_busy) > std::ssize(reports_);
-}
-
-bool SpeedComparison::is_download_held() const {
-  const io::Backlog own = ports_.traffic != nullptr ? ports_.traffic->backlog() : io::Backlog();
-  return own.is_link_full() || (own.running > 0 && own.held_by_network > 0);
-}
-
-// Every round trip includes the queues of this node's link, and the shortest includes the least besides them.
-io::Duration SpeedComparison::shortest_round_trip() const {
-  if (reports_.empty()) return io::Duration::zero();
-  io::Duration shortest = ports_.traffic != nullptr ? ports_.traffic->backlog().round_trip : io::Duration::max();
-  for (const auto& [id, report] : reports_) shortest = std::min(shortest, report.round_trip);
-  return shortest;
+  return std::ranges::any_of(reports_, is_full) || 2 * std::ranges::count_if(reports_, is_busy) > std::ssize(reports_);
 }
 
 // Returns the time in which the node has recently moved as many bytes as a probe does. A probe waits in the queue of a
@@ -162,12 +144,7 @@ void SpeedComparison::publish(SpeedReport own) {
     records[id] = peer_record_of(report.condition.get(), report.speed.get());
   }
   for (const MemberState& member : ports_.members.members()) {
-    const HeartbeatMonitor& heartbeats = ports_.heartbeats;
-    if (heartbeats.fresh(member.id)) {
-      records[member.id].responds = true;
-    } else if (heartbeats.report(member.id).failed_pings >= failed_pings_to_avoid) {
-      records[member.id].silent = true;
-    }
+    if (const auto state = ports_.records.state_of(member.id)) records[member.id].state = state;
   }
   keep_one_usable(records);
   const bool was_slow = ports_.records.is_self_slow();
@@ -177,7 +154,7 @@ void SpeedComparison::publish(SpeedReport own) {
   } else if (!records[self].is_slow() && was_slow) {
     ports_.log.info("this node is no longer slower than the other members");
   }
-  ports_.records.replace(self, std::move(records));
+  ports_.records.set_reports(self, std::move(records));
   ports_.heartbeats.set_speed(std::make_shared<const SpeedReport>(std::move(own)));
 }
 

@@ -1,6 +1,6 @@
 // SpeedComparison compares the durations of this node's probes with those in the other members' heartbeats, by the
-// rules of speed_rule.h. It hands the verdict to the heartbeats and writes the io::PeerRecords. It needs no commit, so
-// it works while a slow member holds up the metadata store. HealthMonitor runs the probes and calls this class.
+// rules of speed_rule.h. It hands the verdict to the heartbeats, and all reports to the io::PeerRecords. It needs no
+// commit, so it works while a slow member holds up the metadata store. HealthMonitor runs the probes and calls it.
 //
 // Thread safety: use it on the node's executor. The ports must outlive it.
 #pragma once
@@ -40,14 +40,12 @@ class SpeedComparison {
  private:
   SpeedTracker& tracker_of(io::Resource resource);
   io::Duration link_time_by_traffic();
-  io::Duration shortest_round_trip() const;
-  bool are_most_peers_busy() const;
-  bool is_download_held() const;
+  bool are_peers_loaded() const;
   void publish(SpeedReport own);
 
   const Ports ports_;
   std::map<io::Resource, SpeedTracker> trackers_;
-  std::map<io::NodeId, HeartbeatMonitor::Report> reports_;  // Of the peers that have responded recently.
+  std::map<io::NodeId, HeartbeatMonitor::Report> reports_;  // Of the peers that are not down.
   std::deque<io::Duration> lags_{io::Duration::zero()};     // By how much the latest rounds were late.
   io::NodeId echo_after_ = ports_.members.self();  // The probe of the link goes to the next peer after this id.
   bool link_busy_ = false;

@@ -42,7 +42,6 @@ const ResourceKind& kind_of(io::Resource resource) {
 
 Json encode_speed(const SpeedReport& report) {
   Json out = {{"lag_ms", static_cast<std::uint64_t>(io::milliseconds_in(report.lag))}};
-  if (report.round_trip > io::Duration::zero()) out["round_trip_ms"] = latency_ms(report.round_trip);
   if (report.link_busy) out["link_busy"] = true;
   for (const auto& [name, field] : speed_fields) {
     for (const auto& [resource, latency] : report.*field)
@@ -52,9 +51,7 @@ Json encode_speed(const SpeedReport& report) {
 }
 
 SpeedReport decode_speed(const Json& json) {
-  SpeedReport report{.lag = latency_from(json_number(json, "lag_ms")),
-                     .link_busy = json_flag(json, "link_busy"),
-                     .round_trip = latency_from(json_number(json, "round_trip_ms"))};
+  SpeedReport report{.lag = latency_from(json_number(json, "lag_ms")), .link_busy = json_flag(json, "link_busy")};
   for (const auto& [name, field] : speed_fields) {
     for (const ResourceKind& kind : all_resource_kinds) {
       if (const auto ms = find_json_number(json_member(json, name), kind.name))
@@ -74,19 +71,10 @@ bool is_link_busy(io::Duration probe, io::Duration by_traffic) {
   return 2 * probe >= kind_of(io::Resource::link).floor && probe >= 2 * by_traffic;
 }
 
-io::Duration queue_allowance(io::Duration round_trip) {
-  return std::min(round_trips_per_probe * round_trip, max_queue_allowance);
-}
-
 std::optional<io::Duration> link_latency(const LinkProbe& probe) {
-  const io::Duration floor = kind_of(io::Resource::link).floor;
-  const io::Duration lags = lags_per_request * probe.lag;
-  const io::Duration latency = std::min(probe.took - lags, probe.by_traffic);
-  if (!probe.allowance || latency < floor) return latency;
-  const io::Duration excess = probe.took - *probe.allowance;
-  if (excess < floor || !probe.is_download_held) return std::nullopt;
-  // A late event loop gives one quick sample, because nullopt would discard the other samples too.
-  return excess - lags < floor ? excess - lags : latency;
+  const io::Duration latency = std::min(probe.took - lags_per_request * probe.lag, probe.by_traffic);
+  if (probe.peers_are_loaded && latency >= kind_of(io::Resource::link).floor) return std::nullopt;
+  return latency;
 }
 
 void SpeedTracker::add(io::Duration sample) {

@@ -27,10 +27,6 @@ inline constexpr int rounds_to_forget = 1200;
 // A request waits for an event loop about this often. A node that is merely busy would otherwise seem to have a bad
 // link.
 inline constexpr int lags_per_request = 8;
-// A probe in one direction takes about four round trips, because TCP starts with a small window (RFC 6928). The fifth
-// allows for a queue whose length varies.
-inline constexpr int round_trips_per_probe = 5;
-inline constexpr io::Duration max_queue_allowance = std::chrono::seconds(3);
 
 struct ResourceKind {
   io::Resource resource;
@@ -50,8 +46,6 @@ struct SpeedReport {
   io::Latencies suspected = {};
   io::Duration lag{};      // The longest recent delay of its event loop.
   bool link_busy = false;  // See is_link_busy(). It describes the member's last probe.
-  // Its shortest current round trip to a peer or a client. The queues of its own link delay a packet at most this long.
-  io::Duration round_trip{};
 };
 nlohmann::json encode_speed(const SpeedReport& report);
 SpeedReport decode_speed(const nlohmann::json& json);  // Ignores unknown resources and malformed fields.
@@ -63,20 +57,13 @@ std::optional<io::Duration> upper_median(std::vector<io::Duration> values);
 // which the node has recently moved as many bytes as the probe. The probes of other members wait in the same queue.
 bool is_link_busy(io::Duration probe, io::Duration by_traffic);
 
-// Returns the time that a probe in one direction may lose in the queues of a peer, which has reported
-// `round_trip`. It is at most max_queue_allowance.
-io::Duration queue_allowance(io::Duration round_trip);
-
 struct LinkProbe {
   io::Duration took;
   io::Duration by_traffic;  // As for is_link_busy().
   io::Duration lag{};       // The sum of SpeedReport::lag at both ends. It lengthens `took`, and not `by_traffic`.
-  // The peer's queue_allowance(). Set only if the probe went in one direction because most peers are busy.
-  std::optional<io::Duration> allowance = std::nullopt;
-  bool is_download_held = false;  // The network holds back a download: on this node's link, or on that of the client.
+  bool peers_are_loaded = false;  // The link of a peer is full, or those of most peers are busy.
 };
-// Returns the latency of this node's link, or nullopt if the busy links of its peers explain a slow probe. Among busy
-// peers, a slow probe counts only if it exceeds the allowance and a download is held back too.
+// Returns the latency of this node's link, or nullopt if the probe was slow and may have waited in a peer's queue.
 std::optional<io::Duration> link_latency(const LinkProbe& probe);
 
 // Follows one resource of this node. Not thread-safe.

@@ -49,7 +49,7 @@ TEST(SpeedRule, LastWorkingMemberIsNotAvoided) {
 
 TEST(SpeedRule, SlowMemberIsNotAvoidedWhileAllOthersAreSilent) {
   io::PeerRecords::Map records{{io::NodeId("a"), {.slow = {{io::Resource::cpu, 1ms}}}},
-                               {io::NodeId("b"), {.silent = true}}};
+                               {io::NodeId("b"), {.state = io::PeerState::down}}};
   keep_one_usable(records);
   EXPECT_FALSE(records.begin()->second.is_avoided());
 }
@@ -61,27 +61,16 @@ TEST(SpeedRule, ALinkIsBusyIfAProbeTakesMuchLongerThanItsBytesNeed) {
   EXPECT_TRUE(decode_speed(encode_speed({.link_busy = true})).link_busy);
 }
 
-TEST(SpeedRule, AProbeMayWaitInThePeersQueueForALimitedTime) {
-  EXPECT_EQ(queue_allowance(decode_speed(encode_speed({.round_trip = 90ms})).round_trip), 450ms);
-  EXPECT_EQ(queue_allowance(decode_speed(encode_speed({})).round_trip), 0ms);
-  EXPECT_EQ(queue_allowance(decode_speed({{"round_trip_ms", UINT64_MAX}}).round_trip), max_queue_allowance);
-}
-
 TEST(SpeedRule, AProbeCountsWithoutTheLagAndForNoLongerThanTheTrafficNeeds) {
   EXPECT_EQ(link_latency({.took = 300ms, .by_traffic = 900ms, .lag = 10ms}), 220ms);
   EXPECT_EQ(link_latency({.took = 900ms, .by_traffic = 200ms, .lag = 60ms}), 200ms);
   EXPECT_EQ(link_latency({.took = 300ms, .by_traffic = 21ms}), 21ms);
-  EXPECT_EQ(link_latency({.took = 300ms, .by_traffic = 21ms, .allowance = 450ms}), 21ms);
 }
 
-TEST(SpeedRule, AmongBusyPeersOnlyAThinLinkOfTheNodeItselfCounts) {
-  const auto latency = [](io::Duration took, bool is_download_held, io::Duration lag = 0ms) {
-    return link_latency({took, 200ms, lag, queue_allowance(90ms), is_download_held});
-  };
-  EXPECT_EQ(latency(365ms, true), std::nullopt);  // The links of its clients are thin.
-  EXPECT_EQ(latency(900ms, false), std::nullopt);
-  EXPECT_EQ(latency(900ms, true), 200ms);
-  EXPECT_EQ(latency(540ms, true, 10ms), 10ms);
+TEST(SpeedRule, AmongLoadedPeersOnlyAQuickProbeCounts) {
+  EXPECT_EQ(link_latency({.took = 900ms, .by_traffic = 200ms, .peers_are_loaded = true}), std::nullopt);
+  EXPECT_EQ(link_latency({.took = 900ms, .by_traffic = 21ms, .peers_are_loaded = true}), 21ms);
+  EXPECT_EQ(link_latency({.took = 9ms, .by_traffic = 200ms, .peers_are_loaded = true}), 9ms);
 }
 
 TEST(SpeedRule, UnknownAndMalformedFiguresAreIgnored) {

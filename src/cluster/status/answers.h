@@ -9,6 +9,7 @@
 
 #include "base/answer.h"
 #include "catalog/jobs/answers.h"
+#include "cluster/status/peer_answers.h"
 #include "cluster/status/space_answers.h"
 
 namespace hansa::answers {
@@ -351,6 +352,7 @@ struct ClusterStatus {
   std::vector<Job> jobs = {};
   RecentTraffic history = {};
   std::optional<BucketStatus> bucket = {};
+  std::vector<AvoidedPeer> avoided_peers = {};
   // These are absent on a bucket.
   std::optional<Layout> layout = {};
   std::optional<std::uint64_t> under_replicated_blobs = {};
@@ -364,6 +366,7 @@ struct ClusterStatus {
   std::vector<std::string> upstream_pauses = {};
   std::vector<std::string> stale_tags = {};
   std::optional<std::vector<CacheNode>> cache_nodes = {};
+  std::vector<MissingCacheNode> missing_cache_nodes = {};
   std::optional<Space> space = {};
 };
 void for_fields(Is<ClusterStatus> auto& self, auto field) {
@@ -393,6 +396,10 @@ void for_fields(Is<ClusterStatus> auto& self, auto field) {
   field.sparse("stale_tags", self.stale_tags, {"The first repositories whose tags no longer follow an upstream."});
   field.sparse("cache_nodes", self.cache_nodes, {"The running cache nodes. Absent if there is no credential for any."});
   field.sparse("space", self.space);
+  field.sparse("avoidedPeers", self.avoided_peers,
+               {.about = "One entry for each avoided peer and cause. An entry does not affect `health` by itself."});
+  field.sparse("missingCacheNodes", self.missing_cache_nodes,
+               {.about = "The cache nodes that have stopped reporting within the last hour without announcing it."});
 }
 
 struct MayStop {

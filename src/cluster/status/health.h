@@ -29,9 +29,10 @@ struct MemberFigures {
   bool scanning = false;                                   // See AliveHints.
   std::shared_ptr<const Condition> condition = nullptr;    // Null if it does not respond or reports none.
   io::PeerRecord speed = {};
-  // These two are as of its last heartbeat, and have no effect on the health.
+  // These are as of its last heartbeat, and have no effect on the health.
   io::Backlog backlog = {};
   std::uint64_t cut_downloads = 0;
+  io::Avoidances avoided = {};
 };
 
 struct StatusInput {

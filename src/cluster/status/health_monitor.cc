@@ -123,7 +123,7 @@ void HealthMonitor::collect_evidence(const Condition& own) {
     if (member.id == peers_.members->self()) continue;
     PeerEvidence& evidence = evidence_.emplace_back();
     const HeartbeatMonitor::Report report = peers_.heartbeats->report(member.id);
-    if (peers_.watch->responds(member.id)) {
+    if (peers_.heartbeats->responds(member.id)) {
       if (report.condition && !peers_.heartbeats->leaving(member.id))
         evidence = evidence_of(report, clock_.monotonic());
       continue;

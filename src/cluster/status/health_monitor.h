@@ -15,7 +15,7 @@
 
 #include "base/log.h"
 #include "base/mutex.h"
-#include "cluster/membership/member_watch.h"
+#include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/speed/speed_comparison.h"
 #include "cluster/status/ability_tracker.h"
 #include "cluster/status/readiness.h"
@@ -49,7 +49,6 @@ class HealthMonitor {
   struct Peers {
     const Membership* members = nullptr;
     HeartbeatMonitor* heartbeats = nullptr;
-    const MemberWatch* watch = nullptr;
     std::function<bool()> wants_clients = nullptr;  // Returns false while the node drains or is not a member.
     // Optional. Returns true if the metadata says that a member reaches another one.
     std::function<bool(const io::NodeId&)> reaches_peers = nullptr;

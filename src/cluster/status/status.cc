@@ -8,6 +8,7 @@
 #include "cluster/membership/members.h"
 #include "cluster/membership/own_record.h"
 #include "cluster/speed/speed_rule.h"
+#include "cluster/status/avoided_peers.h"
 
 namespace hansa::cluster {
 namespace {
@@ -119,6 +120,16 @@ answers::RecentTraffic history_of(const StatusInput& input) {
   return out;
 }
 
+std::vector<answers::AvoidedPeer> avoided_members(const StatusInput& input) {
+  std::map<std::string, io::Avoidances> by_member;
+  for (const MemberFigures& member : input.members) {
+    for (const auto& [id, causes] : member.avoided) {
+      by_member[input.names.of(member.state.id.value())].emplace(input.names.of(id), causes);
+    }
+  }
+  return describe_avoidances(by_member);
+}
+
 Result<MemberFigures> figures_of(catalog::Snapshot& view, catalog::Member entry, const catalog::ClusterLayout& layout) {
   MemberFigures figures;
   HANSA_TRY(figures.state, member_state(view, std::move(entry), layout));
@@ -164,7 +175,8 @@ answers::ClusterStatus describe_status(const StatusInput& input) {
                              .read_only = input.read_only,
                              .metadata = input.metadata,
                              .history = history_of(input),
-                             .bucket = input.bucket};
+                             .bucket = input.bucket,
+                             .avoided_peers = avoided_members(input)};
   for (const auto& member : input.members) out.members.push_back(member_of(input, member));
   for (const std::string& sentence : degraded(input)) out.degraded.push_back(input.names.in_text(sentence));
   for (const Drift& one : drift(input)) out.drift.push_back({.rule = one.rule, .groups = one.groups});

@@ -38,7 +38,7 @@ void for_fields(Is<ChainCall> auto& call, auto field) {
   field.required("request", call.request);
 }
 
-// Lists of reports omit the fields "process", "disconnected", "leaving" and "known_nodes".
+// Lists of reports omit the fields "process", "leaving" and "known_nodes".
 void for_fields(Is<Report> auto& report, auto field) {
   field("site", report.site);
   field("url", report.url);
@@ -52,6 +52,8 @@ void for_fields(Is<Report> auto& report, auto field) {
   field("peer_bytes", report.peer_bytes);
   field("unstored_size", report.unstored_size);
   field.sparse("problems", report.problems);
+  field.sparse("avoided", report.avoided);
+  field.sparse("silent_seconds", report.silent_seconds);
 }
 
 void for_fields(Is<SiteView> auto& view, auto field) {
@@ -61,7 +63,6 @@ void for_fields(Is<SiteView> auto& view, auto field) {
   field("stores", view.stores);
   field.sparse("unchanged", view.unchanged);
   field.sparse("url_taken", view.url_taken);
-  field.sparse("disconnected", view.disconnected);
 }
 
 namespace {
@@ -101,6 +102,17 @@ std::map<std::string, std::string> showable_problems(const std::map<std::string,
     if (std::ranges::count(problems::all_types, name, &problems::Type::name) == 0) continue;
     std::string& copy = shown[name] = text.substr(0, max_reported_problem_bytes);
     std::ranges::replace_if(copy, [](char c) { return c < ' ' || c > '~'; }, '?');
+  }
+  return shown;
+}
+
+io::Avoidances showable_avoidances(const io::Avoidances& reported) {
+  io::Avoidances shown;
+  for (const auto& [url, causes] : reported) {
+    if (shown.size() == io::max_reported_avoidances || !is_node_url(url)) continue;
+    for (const io::PeerCauseKind& kind : io::peer_cause_kinds()) {
+      if (std::ranges::count(causes, kind.name) > 0) shown[url].emplace_back(kind.name);
+    }
   }
   return shown;
 }
@@ -196,7 +208,6 @@ Result<chain::Reply> decode_chain_reply(std::string_view field) {
 std::string encode(const Report& report) {
   Json json = json_of(report);
   json["process"] = report.process_id;
-  json["disconnected"] = report.disconnected;
   json["leaving"] = report.leaving;
   json["known_nodes"] = report.known_nodes;
   return to_field(json);
@@ -210,10 +221,8 @@ Result<Report> decode_report(std::string_view field) {
   report.process_id = json_text(json, "process").substr(0, max_short_text);
   report.leaving = json_flag(json, "leaving");
   report.known_nodes = json_text(json, "known_nodes").substr(0, max_short_text);
-  for (std::string& url : json_strings(json, "disconnected")) {
-    if (report.disconnected.size() < max_named_disconnected && is_node_url(url))
-      report.disconnected.push_back(std::move(url));
-  }
+  report.avoided = showable_avoidances(report.avoided);
+  report.silent_seconds = 0;
   if (!is_node_url(report.url) || report.version.size() > max_short_text || !is_plain(report.version)) {
     return malformed("the report of the cache node");
   }
@@ -222,6 +231,14 @@ Result<Report> decode_report(std::string_view field) {
 
 std::string reports_json(const std::vector<Report>& reports) {
   return encode_fields(reports);
+}
+
+Result<std::vector<Report>> decode_reports(std::string_view text) {
+  const Json json = parse_json(text);
+  if (!json.is_array()) return malformed("the list of cache nodes");
+  std::vector<Report> reports;
+  read_json(json, reports, Strictness::lenient);
+  return reports;
 }
 
 std::string fingerprint(const std::vector<std::string>& nodes) {

@@ -9,8 +9,7 @@
 //
 // Cache nodes send each other GET blob_path with grant_header and a ChainCall in chain_header. The response has a
 // chain::Reply in the same field, and the bytes if that has a size. They test each other with GET peer_probe_path,
-// whose response has the fingerprint() of the answering node's site and URL in node_header. The response also has
-// disconnected_header if that node's heartbeats fail.
+// whose response has the fingerprint() of the answering node's site and URL in node_header.
 //
 // All functions are pure. Decoders fail with ErrorCode::invalid, and ignore fields that they do not know.
 #pragma once
@@ -27,6 +26,7 @@
 
 #include "base/client_certificate.h"
 #include "base/io/clock.h"
+#include "base/io/peer_records.h"
 #include "base/oci/digest.h"
 #include "base/oci/name.h"
 #include "base/result.h"
@@ -42,7 +42,6 @@ inline constexpr std::string_view report_header = "Hansa-Report";
 inline constexpr std::string_view grant_header = "Hansa-Grant";
 inline constexpr std::string_view chain_header = "Hansa-Chain";
 inline constexpr std::string_view node_header = "Hansa-Cache-Node";
-inline constexpr std::string_view disconnected_header = "Hansa-Disconnected";
 inline constexpr std::string_view heartbeat_path = "/v2/_hansa/cache/heartbeat";
 inline constexpr std::string_view blob_path = "/v2/_hansa/cache/blob";
 inline constexpr std::string_view peer_probe_path = "/v2/_hansa/cache/probe";
@@ -52,8 +51,6 @@ inline constexpr std::size_t max_site_nodes = 256;
 // A report has at most this many problems. The decoder drops further ones, and cuts longer texts.
 inline constexpr std::size_t max_reported_problems = 4;
 inline constexpr std::size_t max_reported_problem_bytes = 700;
-// A report and a view name at most this many disconnected nodes. One is enough to keep the problem reported.
-inline constexpr std::size_t max_named_disconnected = 4;
 
 // Returns how long a grant for a blob of `size` bytes lasts. A download that breaks off resumes with the same grant,
 // so each MiB adds a second.
@@ -121,16 +118,19 @@ struct Report {
   std::uint64_t unstored_size = 0;
   std::map<std::string, std::string> problems = {};  // The text of each problem (base/io/problems.h), by its name.
   std::string process_id = {};                       // Random. It distinguishes the processes that report one URL.
-  std::vector<std::string> disconnected = {};        // The URLs of nodes that run, but cannot reach the registry.
+  io::Avoidances avoided = {};                       // At most io::max_reported_avoidances peers.
   bool leaving = false;
   std::string known_nodes = {};  // The fingerprint() of the last list of nodes that it has received.
   std::string site = {};         // The store node sets these two from the credential.
   std::string credential_id = {};
+  // The roster sets it for a node that has left without announcing it. Only `url` and `site` are then set.
+  std::uint64_t silent_seconds = 0;
 };
 std::string encode(const Report& report);  // Returns the value of report_header.
 Result<Report> decode_report(std::string_view field);
 // Returns a JSON array for the cluster status.
 std::string reports_json(const std::vector<Report>& reports);
+Result<std::vector<Report>> decode_reports(std::string_view json);
 
 // The response to a heartbeat.
 struct SiteView {
@@ -140,8 +140,7 @@ struct SiteView {
   std::vector<std::string> stores = {};  // The URLs of the live store nodes.
   // `nodes` is omitted, because it matches Report::known_nodes. A large site's lists would fill a thin link.
   bool unchanged = false;
-  bool url_taken = false;                      // The previous report with this URL came from another process.
-  std::vector<std::string> disconnected = {};  // From recent reports, so that a restarted node goes on probing them.
+  bool url_taken = false;  // The previous report with this URL came from another process.
 };
 std::string fingerprint(const std::vector<std::string>& nodes);
 std::string encode(const SiteView& view);  // Returns JSON.

@@ -58,11 +58,15 @@ TEST(Report, HasOnlyAFewKnownProblemsWithShortPrintableTexts) {
   EXPECT_EQ(shown.at("cache_disk_failing").size(), max_reported_problem_bytes);
 }
 
-TEST(Report, NamesOnlyAFewWellFormedDisconnectedNodes) {
-  Report report{.url = "http://a:80", .version = "1", .disconnected = {"not a URL"}};
-  report.disconnected.resize(2 * max_named_disconnected, "http://b:80");
-  EXPECT_EQ(decode_report(encode(report))->disconnected,
-            std::vector<std::string>(max_named_disconnected, "http://b:80"));
+TEST(Report, NamesOnlyAFewWellFormedAvoidedPeersAndCannotClaimToBeMissing) {
+  Report report{.url = "http://a:80",
+                .version = "1",
+                .avoided = {{"a bad URL", {"down"}}, {"http://b:80", {"a_new_cause", "down", "down"}}},
+                .silent_seconds = 5};
+  EXPECT_EQ(decode_report(encode(report))->avoided, (io::Avoidances{{"http://b:80", {"down"}}}));
+  EXPECT_EQ(decode_report(encode(report))->silent_seconds, 0U);
+  for (int port = 1; port < 20; ++port) report.avoided["http://c:" + std::to_string(port)] = {"late"};
+  EXPECT_EQ(decode_report(encode(report))->avoided.size(), io::max_reported_avoidances);
 }
 
 }  // namespace

@@ -38,7 +38,8 @@ class Context {
   const Ports ports;
   const std::string id;  // Of this registry in upstream::Via. All members have the same.
 
-  chain::Chains chains{ports.clock, ports.log};  // Of the blobs that the members are downloading.
+  // Of the blobs that the members are downloading.
+  chain::Chains chains{ports.clock, ports.log, ports.catalog.peer_records()};
   FailingItems failing{ports.clock, ports.log, std::bind_front(&Context::spawn, this, "failing mirror items")};
 
   void set_upstreams(Upstreams upstreams);

@@ -53,10 +53,10 @@ void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, blob::BlobMaintenance&
                                          .log = parts_.ports.log};
   replication_ = std::make_unique<cluster::BlobReplication>(shared, options);
   replication_->run(scope);
-  heartbeats_ = std::make_unique<cluster::HeartbeatMonitor>(*parts_.ports.peers, *members_, parts_.ports.clock, nullptr,
-                                                            parts_.ports.cluster_clock, parts_.ports.traffic);
+  heartbeats_ = std::make_unique<cluster::HeartbeatMonitor>(
+      *parts_.ports.peers, *members_, parts_.catalog.peer_records(), parts_.ports.clock, parts_.ports.log, nullptr,
+      parts_.ports.cluster_clock, parts_.ports.traffic);
   attach_remote_blobs();
-  watch_ = std::make_unique<cluster::MemberWatch>(*members_, *heartbeats_, parts_.ports.log);
   blob_counter_ =
       std::make_unique<cluster::BlobCounter>(parts_.catalog, parts_.ports.clock, [this] { return down_members(); });
   relays_ = std::make_unique<cluster::Relays>(cluster::Relays::Ports{.peers = *parts_.ports.peers,
@@ -185,7 +185,6 @@ void ClusterRuntime::update_rules(const std::map<std::string, std::string>& chan
 void ClusterRuntime::run_for_pulls(io::TaskScope& scope) {
   remote_blobs_->run(scope);
   heartbeats_->run(scope, parts_.ports.control);
-  watch_->run(scope);
   blob_counter_->run(scope);
 }
 
@@ -209,7 +208,6 @@ MemberHealth& ClusterRuntime::open_health(std::function<void()> on_filled) {
   health_ = std::make_unique<MemberHealth>(MemberHealth::Ports{.catalog = parts_.catalog,
                                                                .members = *members_,
                                                                .heartbeats = *heartbeats_,
-                                                               .watch = *watch_,
                                                                .replicator = *replicator_,
                                                                .voter = parts_.options.cluster->own_voter,
                                                                .registered = [this] { return scope_ != nullptr; },
@@ -273,7 +271,7 @@ std::set<std::string> ClusterRuntime::down_members() const {
   const bool reachable = parts_.store.health().reachable;
   std::set<std::string> down;
   for (const auto& member : members_->members()) {
-    if (!cluster::is_alive(member.alive, watch_->responds(member.id), reachable)) down.insert(member.id.value());
+    if (!cluster::is_alive(member.alive, heartbeats_->responds(member.id), reachable)) down.insert(member.id.value());
   }
   return down;
 }
@@ -292,13 +290,14 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   const cluster::MemberList members = members_->members();
   for (auto& member : input.members) {
     if (const auto* known = members.find(member.state.id)) member.state.alive |= known->alive;
-    member.silent = !watch_->responds(member.state.id);
+    member.silent = !heartbeats_->responds(member.state.id);
     member.state.alive = cluster::is_alive(member.state.alive, !member.silent, health.reachable);
     if (!member.silent) member.condition = heartbeats_->condition_of(member.state.id);
     member.speed = parts_.catalog.peer_records().of(member.state.id);
     const auto report = heartbeats_->report(member.state.id);
     member.backlog = report.backlog;
     member.cut_downloads = report.cut_downloads;
+    member.avoided = heartbeats_->avoided_by(member.state.id);
   }
   input.metadata_writable = health.reachable && !health.out_of_space;
   input.blobs = blob_counter_->count();
@@ -394,7 +393,7 @@ io::Task<Result<std::string>> ClusterRuntime::undrain(std::string id) {
 io::Task<Result<std::string>> ClusterRuntime::forget(std::string id) {
   // The status shows a silent member as down, but its lease may last a few more seconds, for example after a restore.
   const auto is_expiring = [&](const cluster::MemberState& member) {
-    return member.id.value() == id && member.alive && !watch_->responds(member.id);
+    return member.id.value() == id && member.alive && !heartbeats_->responds(member.id);
   };
   const auto alive = parts_.catalog.read(&catalog::Snapshot::alive, id);
   const io::Duration added = alive && *alive ? (*alive)->record.added_ttl() : io::Duration();

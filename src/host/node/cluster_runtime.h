@@ -17,7 +17,6 @@
 #include <string>
 
 #include "cluster/membership/member_driver.h"
-#include "cluster/membership/member_watch.h"
 #include "cluster/membership/members.h"
 #include "cluster/peer_dispatch.h"
 #include "cluster/placement/placement_service.h"
@@ -130,7 +129,6 @@ class ClusterRuntime {
   std::unique_ptr<cluster::BlobReplication> replication_;
   std::unique_ptr<cluster::HeartbeatMonitor> heartbeats_;
   std::unique_ptr<cluster::RemoteBlobs> remote_blobs_;
-  std::unique_ptr<cluster::MemberWatch> watch_;
   std::unique_ptr<cluster::BlobCounter> blob_counter_;
   std::unique_ptr<cluster::Relays> relays_;
   std::unique_ptr<cluster::ClientUrlMonitor> client_urls_;

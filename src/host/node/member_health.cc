@@ -27,7 +27,6 @@ cluster::HealthMonitor::Peers MemberHealth::peers() {
   };
   return {.members = &ports_.members,
           .heartbeats = &ports_.heartbeats,
-          .watch = &ports_.watch,
           .reaches_peers = reaches_peers,
           .describe = describe,
           .first_wait = std::bind_front(&MemberHealth::first_wait, this)};
@@ -43,7 +42,7 @@ std::string MemberHealth::peers_error() const {
   std::string error;
   for (const cluster::MemberState& member : ports_.members.members()) {
     if (member.id == ports_.members.self() || !member.alive) continue;
-    if (ports_.watch.responds(member.id)) return {};
+    if (ports_.heartbeats.responds(member.id)) return {};
     error = "its calls fail (" + ports_.heartbeats.report(member.id).error + "); check the network and the firewall";
   }
   return error;

@@ -21,7 +21,6 @@ class MemberHealth {
     catalog::Catalog& catalog;
     const cluster::Membership& members;
     cluster::HeartbeatMonitor& heartbeats;
-    const cluster::MemberWatch& watch;
     const cluster::Replicator& replicator;
     std::function<OwnVoter()> voter;  // Null if etcd is managed externally.
     std::function<bool()> registered;

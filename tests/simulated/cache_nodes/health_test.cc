@@ -36,8 +36,12 @@ class CacheHealth : public testing::Test {
                          why);
   }
 
-  auto has_found(const std::string& site, const std::string& node) {
-    return ContainsRegex("site " + site + " has found a cache node that cannot reach .*affected: " + fleet[node].url());
+  // Returns one field of each entry in a list of the status.
+  std::vector<std::string> listed(const char* list, const char* field) {
+    std::vector<std::string> values;
+    const Json status = fleet.status();
+    for (const Json& entry : json_member(status, list)) values.push_back(json_string(entry, field));
+    return values;
   }
 
   static auto has_lost(const std::string& sites) {
@@ -77,34 +81,43 @@ TEST_F(CacheHealth, AFailureBetweenTwoNodesThatAreNotNeighboursIsReportedAfterAP
   const Blob* blob = &fleet.push(1000);
   while (&fleet.owner_of(*blob) != &fleet["here2"]) blob = &fleet.push(1000);
   EXPECT_TRUE(fleet.pull(fleet["here0"], *blob).succeeded());
-  EXPECT_THAT(problems_after(45s), ElementsAre(cannot_reach("here0", "here", fleet["here2"].url(), "timed out")));
+  EXPECT_THAT(problems_after(2 * cache::heartbeat_interval), IsEmpty());
+  EXPECT_THAT(listed("avoidedPeers", "peer"), ElementsAre(fleet["here2"].url()));
+  EXPECT_THAT(listed("avoidedPeers", "cause"), ElementsAre("failed_tracker"));
+  EXPECT_THAT(problems_after(41s), ElementsAre(cannot_reach("here0", "here", fleet["here2"].url(), "timed out")));
   fleet.network.heal();
   EXPECT_THAT(problems_after(10s), IsEmpty());
 }
 
-TEST_F(CacheHealth, NodesAndSitesThatLoseTheRegistryAreReportedAndStoppedOnesAreNot) {
+TEST_F(CacheHealth, ANodeThatLeftWithoutAnnouncingItIsListedAndIsNotAProblem) {
+  add_site("here", 4);
+  fleet.await_sites();
+  fleet["here1"].stop();
+  fleet["here2"].kill();
+  cut_from_store("here3");
+  EXPECT_THAT(problems_after(2min), IsEmpty());
+  EXPECT_THAT(listed("cache_nodes", "url"), ElementsAre(fleet["here0"].url()));
+  EXPECT_THAT(listed("missingCacheNodes", "url"), UnorderedElementsAre(fleet["here2"].url(), fleet["here3"].url()));
+  EXPECT_EQ(fleet["here3"].metric("ready"), 0U);
+
+  fleet.network.heal();
+  EXPECT_THAT(problems_after(20s), IsEmpty());
+  EXPECT_THAT(listed("missingCacheNodes", "url"), ElementsAre(fleet["here2"].url()));
+}
+
+TEST_F(CacheHealth, SitesThatLoseTheRegistryAreReportedAndStoppedOnesAreNot) {
   for (const char* site : {"stopped", "cut", "lost"}) add_site(site, 1);
-  for (const char* site : {"half", "restart"}) add_site(site, 2);
   add_site("removal", 3);
   fleet.await_sites();
-  for (const char* node : {"stopped0", "removal0", "restart1"}) fleet[node].stop();
+  for (const char* node : {"stopped0", "removal0"}) fleet[node].stop();
   for (const char* node : {"lost0", "removal1"}) fleet[node].kill();
   EXPECT_THAT(problems_after(12s), IsEmpty());
 
-  for (const char* node : {"cut0", "half1", "restart1"}) cut_from_store(node);
+  cut_from_store("cut0");
   fleet.kill_store();  // It forgets its list of cache nodes.
   fleet.start_store();
-  fleet["restart1"].start();
-  EXPECT_THAT(problems_after(40s), UnorderedElementsAre(has_found("half", "half1"), has_found("restart", "restart1"),
-                                                        has_lost("cut, lost")));
+  EXPECT_THAT(problems_after(40s), ElementsAre(has_lost("cut, lost")));
   EXPECT_EQ(std::ranges::count(fleet.store_warnings(), "lost contact with all cache nodes of a site"), 2);
-
-  // The problems outlast a restart and a stop of the nodes that have found them.
-  fleet["half0"].stop();
-  fleet["half0"].start();
-  fleet["restart0"].stop();
-  EXPECT_THAT(problems_after(cache::report_lifetime + cache::min_site_silence + 2 * cache::heartbeat_interval),
-              UnorderedElementsAre(has_found("half", "half1"), has_lost("cut, lost, restart")));
 
   fleet.network.heal();
   EXPECT_THAT(problems_after(12s), ElementsAre(has_lost("lost")));

@@ -168,7 +168,6 @@ TEST_F(RemoteRead, RedirectsGoToReplicasUntilTheBlobIsHot) {
 
 TEST_F(RemoteRead, HotBlobIsCopiedOnceOverSeveralConnectionsOnAFullLink) {
   entry.set_backlog(remote_layer_size, true);
-  entry.catalog->peer_records().replace(io::NodeId("n1"), {{io::NodeId(stored_on[0]), {.responds = true}}});
   fixture.network.set_rate(io::NodeId("n1"), 500'000);
   std::vector<std::shared_ptr<blob::BlobReader>> readers;
   while (readers.size() < 6) readers.push_back(open(0, remote_layer_size));
@@ -216,8 +215,20 @@ TEST_F(RemoteRead, ReaderFailsIfTheQueuesOfAllReplicasAreStuck) {
 TEST_F(RemoteRead, LateReplicasAreAwaitedOnlyWhileTheyAnswerHeartbeats) {
   for (const std::string& id : stored_on) fixture[id].executor.pause(3 * io::peer_deadline);
   EXPECT_EQ(entry.pull_blob("team/app", wanted), "unavailable");
-  entry.catalog->peer_records().replace(io::NodeId("n1"), {{io::NodeId(stored_on[0]), {.responds = true}}});
+  fixture.shared.world.run_for(3 * io::peer_deadline);
+
+  const io::Duration until = fixture.shared.world.now() + 3 * io::peer_deadline;
+  for (const std::string& id : stored_on) {
+    Member& member = fixture[id];
+    member.peer->serve(
+        [this, &member, until](io::NodeId from, io::PeerRequest request) -> io::Task<Result<io::PeerResponse>> {
+          const io::Duration left = until - fixture.shared.world.now();
+          if (request.verb != "ping" && left > 0s) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(left));
+          co_return co_await member.dispatch.handle(std::move(from), std::move(request));
+        });
+  }
   EXPECT_TRUE(entry.pull_blob("team/app", wanted) == content);
+  EXPECT_GE(fixture.shared.world.now(), until);
 }
 
 }  // namespace

@@ -462,6 +462,15 @@ class FakeStatusPage(PageCase):
         self.assertRegex(self.text('#small-caches'), r'1 node is too small for a blob of 20.* Raise storage.cacheSize')
         self.assertIn('too small for 20', self.text('#cache-nodes tbody tr:nth-child(2)'))
 
+    def test_page_lists_avoided_peers_and_missing_cache_nodes_without_an_alarm(self):
+        avoided = {'peer': 'n2', 'cause': 'late_replica', 'reason': 'it was late', 'work': 'replicas', 'by': ['n1']}
+        missing = {'site': 'berlin', 'url': 'http://10.0.0.7:5000', 'silentSeconds': 42}
+        self.respond_with(self.members(2) | {'avoidedPeers': [avoided], 'missingCacheNodes': [missing]})
+        self.open()
+        self.assertRegex(self.text('#avoided-peers tbody'), r'n2\s*n1\s*replicas\s*it was late')
+        self.assertRegex(self.text('#missing-cache-nodes tbody'), r'10.0.0.7:5000\s*berlin\s*42 s ago')
+        self.assertIsNone(self.text('#alarms'))
+
     def test_markup_and_scripts_in_the_status_are_shown_as_text(self):
         status = self.members(2)
         evil = '<img src=x onerror="document.title=1"><script>window.owned = 1</script>'

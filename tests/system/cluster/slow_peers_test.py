@@ -83,6 +83,10 @@ class OnDisks(cluster_testing.TestCase):
                 cluster.hansa('cluster', 'status', good.config, check=False).stdout,
                 rf'member {slow.name}.* is slow: a sync of its disk takes \d+ ms',
             )
+            self.assertRegex(
+                cluster.hansa('cluster', 'status', good.config, check=False).stdout,
+                rf'avoided: {slow.name}, by .*{good.name}.*, for all work: it is much slower',
+            )
             self.assertEqual(
                 [metrics_of(node)['hansa_cluster_slow{resource="disk_sync"}'] for node in (good, slow)], [0, 1]
             )

@@ -41,6 +41,8 @@ UPSTREAM = {'urls': ['http://127.0.0.1:1'], 'onDemand': True, 'maxRetries': 0, '
 EXTENSIONS_WITH_VERBS = {'extensions': {'search': {'enable': True}, 'sync': {'registries': [UPSTREAM]}}}
 # Matches a verb where the sources name it as a constant, in a request or in a registration of its handler.
 PEER_VERB = re.compile(r'(?:_verb = |\.verb = |dispatch\.on\(|serve_always\(|UploadVerb::\w+: return )"([\w.]+)"')
+# Optional hints in messages, which 0.1.0 does without. Their names must not get another meaning.
+NO_LONGER_SENT = {'field SiteView disconnected'}
 CONFIG = b'{"architecture":"amd64","os":"linux"}'
 LAYER = random.Random(1).randbytes(700) * 100  # It is large enough to get a file of checksums.
 IMAGE, DELETED = (json.dumps(cluster_testing.manifest_of(CONFIG, layers)).encode() for layers in ([LAYER], []))
@@ -262,7 +264,7 @@ class OneNode(FrozenFormat):
                     struct = FORMER_STRUCT_NAMES.get(kind, kind)
                     names.update(f'field {struct} {name}' for name in re.findall(r'\bfield(?:\.\w+)?\("(.+?)"', body))
         frozen = sample('names.txt', ''.join(f'{name}\n' for name in sorted(names)).encode).decode().splitlines()
-        self.assertEqual(set(frozen) - names, set())
+        self.assertEqual(set(frozen) - names, NO_LONGER_SENT)
 
     def test_every_kind_of_record_has_a_sample(self):
         kinds = re.findall(r' = "(.+)";', (hansa_testing.ROOT / 'src/store/meta/key_names.h').read_text())

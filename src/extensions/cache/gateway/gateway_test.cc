@@ -44,6 +44,7 @@ TEST(Roster, IsBounded) {
   EXPECT_EQ(roster.list({}).size(), max_site_nodes);
   for (std::size_t i = 0; i < max_cache_nodes; ++i) roster.record(report_of(std::to_string(i), "a"), {});
   EXPECT_EQ(roster.list({}).size(), max_cache_nodes);
+  EXPECT_EQ(roster.list(io::MonotonicTime() + report_lifetime, true).size(), max_missing_nodes);
 }
 
 TEST(Roster, TellsASiteThatHasStoppedFromOneThatIsSilent) {
@@ -62,21 +63,27 @@ TEST(Roster, TellsASiteThatHasStoppedFromOneThatIsSilent) {
   EXPECT_TRUE(roster.site_states(start + stopped_site_lifetime).empty());
 }
 
-TEST(Roster, PassesDisconnectedNodesOnAndDoesNotTakeTheirSiteForStopped) {
+TEST(Roster, ListsANodeThatLeftWithoutAnnouncingItUntilItReturnsOrForAWhile) {
   Roster roster;
   const io::MonotonicTime start;
-  Report report = report_of("here", "a");
-  report.disconnected = {"b", "c"};
-  report.leaving = true;
-  roster.record(report, start);
-  EXPECT_THAT(roster.site_states(start), ElementsAre(Pair("here", SiteState::reporting)));
-  EXPECT_THAT(roster.record(report_of("here", "c"), start).disconnected, ElementsAre("b"));
-  for (std::size_t i = 1; i <= max_named_disconnected; ++i) {
-    report.disconnected = {std::to_string(i)};
-    roster.record(report, start + i * heartbeat_interval);
-  }
-  EXPECT_THAT(roster.record(report_of("here", "c"), start + report_lifetime).disconnected,
-              ElementsAre("1", "2", "3", "4"));
+  const auto missing_at = [&](io::Duration time) {
+    std::vector<std::pair<std::string, std::uint64_t>> missing;
+    for (const Report& one : roster.list(start + time, true)) {
+      if (one.silent_seconds > 0) missing.emplace_back(one.url, one.silent_seconds);
+    }
+    return missing;
+  };
+  for (const char* url : {"crashed", "returns", "stops"}) roster.record(report_of("here", url), start);
+  Report leaving = report_of("here", "stops");
+  leaving.leaving = true;
+  roster.record(leaving, start);
+  EXPECT_THAT(missing_at(report_lifetime), ElementsAre(Pair("crashed", 10U), Pair("returns", 10U)));
+  EXPECT_TRUE(roster.list(start + report_lifetime).empty()) << "an older member would show them as running";
+  EXPECT_THAT(roster.record(report_of("here", "returns"), start + report_lifetime).nodes, ElementsAre("returns"));
+  EXPECT_THAT(missing_at(report_lifetime), ElementsAre(Pair("crashed", 10U)));
+  EXPECT_THAT(missing_at(missing_node_lifetime), ElementsAre(Pair("returns", 3590U)));
+  roster.forget_missing(start + missing_node_lifetime);
+  EXPECT_THAT(missing_at(missing_node_lifetime), ElementsAre());
 }
 
 TEST(SiteAssessment, OnlyASiteThatWasInUseAndHasNotStoppedIsSilent) {

@@ -9,21 +9,17 @@ void Roster::expire(io::MonotonicTime now) {
   if (now < next_expiry_) return;
   next_expiry_ = now + std::chrono::seconds(1);
   for (auto& [name, site] : sites_) {
-    count_ -= std::erase_if(site.nodes, [now](const auto& node) { return now - node.second.seen >= report_lifetime; });
+    const auto has_expired = [now](const auto& node) { return now - node.second.seen >= report_lifetime; };
+    for (const auto& node : site.nodes) {
+      if (has_expired(node)) missing_[{name, node.first}] = node.second.seen;
+    }
+    count_ -= std::erase_if(site.nodes, has_expired);
+  }
+  std::erase_if(missing_, [now](const auto& node) { return now - node.second >= missing_node_lifetime; });
+  while (missing_.size() > max_missing_nodes) {
+    missing_.erase(std::ranges::min_element(missing_, {}, [](const auto& node) { return node.second; }));
   }
   std::erase_if(sites_, [now](const auto& site) { return site.second.nodes.empty() && now >= site.second.kept_until; });
-}
-
-void Roster::note_disconnected(Site& site, const Report& report, io::MonotonicTime now) {
-  std::erase_if(site.disconnected, [now](const auto& node) { return now - node.second >= disconnected_node_lifetime; });
-  if (!report.leaving) site.disconnected.erase(report.url);
-  for (const std::string& url : report.disconnected) {
-    if (!site.nodes.contains(url)) site.disconnected[url] = now;
-  }
-  while (site.disconnected.size() > max_named_disconnected) {
-    site.disconnected.erase(
-        std::ranges::min_element(site.disconnected, {}, [](const auto& node) { return node.second; }));
-  }
 }
 
 SiteView Roster::record(const Report& report, io::MonotonicTime now) {
@@ -35,9 +31,8 @@ SiteView Roster::record(const Report& report, io::MonotonicTime now) {
   if (std::ranges::none_of(site.nodes, is_recent)) site.since = now;
   const auto previous = site.nodes.find(report.url);
   const bool url_taken = previous != site.nodes.end() && previous->second.report.process_id != report.process_id;
-  note_disconnected(site, report, now);
-  const auto still_runs = [now](const auto& node) { return now - node.second < report_lifetime; };
-  site.is_stopping = report.leaving && std::ranges::none_of(site.disconnected, still_runs);
+  missing_.erase({report.site, report.url});
+  site.is_stopping = report.leaving;
   site.kept_until = now + (site.is_stopping ? stopped_site_lifetime : report_lifetime);
   count_ -= site.nodes.erase(report.url);
   if (!report.leaving && site.nodes.size() < max_site_nodes && count_ < max_cache_nodes) {
@@ -47,18 +42,28 @@ SiteView Roster::record(const Report& report, io::MonotonicTime now) {
   SiteView view{
       .site = report.site, .nodes = {}, .complete = now - site.since >= roster_settle_time, .url_taken = url_taken};
   for (const auto& [url, entry] : site.nodes) view.nodes.push_back(url);
-  for (const auto& [url, seen] : site.disconnected) view.disconnected.push_back(url);
   return view;
 }
 
-std::vector<Report> Roster::list(io::MonotonicTime now) {
+std::vector<Report> Roster::list(io::MonotonicTime now, bool with_missing) {
   const MutexLock guard(mutex_);
   expire(now);
   std::vector<Report> reports;
   for (const auto& [name, site] : sites_) {
     for (const auto& [url, entry] : site.nodes) reports.push_back(entry.report);
   }
+  if (!with_missing) return reports;
+  for (const auto& [key, seen] : missing_) {
+    const auto seconds = static_cast<std::uint64_t>((now - seen) / std::chrono::seconds(1));
+    reports.push_back({.url = key.second, .version = {}, .site = key.first, .silent_seconds = seconds});
+  }
   return reports;
+}
+
+void Roster::forget_missing(io::MonotonicTime now) {
+  const MutexLock guard(mutex_);
+  expire(now);
+  missing_.clear();
 }
 
 SiteStates Roster::site_states(io::MonotonicTime now) {

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/rendezvous.h"
 #include "cluster/membership/heartbeat_monitor.h"
+#include "extensions/cache/join_url.h"
 
 namespace hansa::cache {
 namespace {
@@ -19,7 +20,8 @@ constexpr std::size_t max_roster_attempts = 2;
 constexpr io::Duration roster_timeout = std::chrono::seconds(1);
 // JSON's escapes can double the text of a problem.
 constexpr std::size_t max_roster_bytes =
-    max_cache_nodes * (1024 + 2 * max_reported_problems * max_reported_problem_bytes);
+    max_cache_nodes *
+    (1024 + 2 * max_reported_problems * max_reported_problem_bytes + io::max_reported_avoidances * max_url_bytes);
 
 bool serves_caches(const registry::ClusterDependencies& cluster, const cluster::MemberState& member) {
   const bool avoided = member.id != cluster.members.self() && cluster.members.avoids(member.id);
@@ -79,18 +81,19 @@ io::Task<SiteView> SharedRoster::record(Report report) {
   co_return view;
 }
 
-io::Task<std::string> SharedRoster::list_json() {
+io::Task<std::vector<Report>> SharedRoster::list() {
   bool failed_over = false;
-  auto answer = co_await ask_members("{}", failed_over);
-  if (answer && parse_json(*answer).is_array()) co_return *std::move(answer);
-  co_return reports_json(own_.list(clock_.monotonic()));
+  const auto answer = co_await ask_members(R"({"missing":true})", failed_over);
+  auto remote = decode_reports(answer.value_or(""));
+  co_return remote ? *std::move(remote) : own_.list(clock_.monotonic(), true);
 }
 
 io::Task<Result<io::PeerResponse>> SharedRoster::serve(io::PeerRequest request) {
-  const std::string field = json_text(parse_json(request.arguments), "report");
+  const Json arguments = parse_json(request.arguments);
+  const std::string field = json_text(arguments, "report");
   std::string answer;
   if (field.empty()) {
-    answer = reports_json(own_.list(clock_.monotonic()));
+    answer = reports_json(own_.list(clock_.monotonic(), json_flag(arguments, "missing")));
   } else {
     HANSA_CO_TRY(const Report report, decode_report(field));
     answer = encode(own_.record(report, clock_.monotonic()));

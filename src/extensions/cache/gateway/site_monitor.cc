@@ -38,6 +38,8 @@ io::Task<Result<void>> SiteMonitor::check() {
   if (has_sites && roster_.has_roster()) {
     HANSA_CO_TRY(const auto credentials, co_await credentials_.list_recent());
     found = assess_sites(credentials, roster_.own_site_states());
+  } else {
+    roster_.forget_missing();
   }
   report(found.silent);
   for (const auto& [id, in_use] : found.in_use) HANSA_CO_RETURN_IF_ERROR(co_await credentials_.set_in_use(id, in_use));

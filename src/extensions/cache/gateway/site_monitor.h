@@ -1,6 +1,6 @@
 // SiteMonitor reports the problem `cache_node_disconnected` (base/io/problems.h) when all cache nodes of a site stop
-// reporting without having announced it, as they do when the site's link fails. Within a site that still reports, the
-// cache nodes watch each other instead (extensions/cache/node/peer_probe.h).
+// reporting without having announced it, as they do when the site's link fails. A missing node of a site that still
+// reports is only listed (Roster::list()).
 //
 // The roster is lost when its member restarts, so the credentials of a site record whether the site is in use. That
 // costs a commit when the first node of a site starts, and another when the last one stops.

@@ -38,10 +38,9 @@ http::Response health_response(bool good, const http::Request& request) {
   return plain_response(request.query.get("unready") == "404" ? 404 : 503, type, "not ready\n");
 }
 
-http::Response peer_probe_response(const Site& site, bool is_disconnected) {
+http::Response peer_probe_response(const Site& site) {
   http::Response response = plain_response(200, "text/plain", "");
   response.headers.add(std::string(node_header), fingerprint({site.name(), site.self().url()}));
-  if (is_disconnected) response.headers.add(std::string(disconnected_header), "true");
   return response;
 }
 
@@ -73,11 +72,11 @@ CacheNode::CacheNode(Ports ports, Options options)
       site_(options_.self),
       disk_(ports.system, options_.directory, evicting_others_first(options_.cache, site_)),
       disk_probe_(disk_, ports.system.clock, ports.system.log),
-      stores_(options_.join.servers),
+      stores_(options_.join.servers, peers_),
       client_(ports.to_stores, stores_, options_.join.credential),
       cache_({client_, ports.to_peers, options_.peer_name, site_, ports.system.clock, ports.system.log, counters_,
               [this] { return heartbeats_.is_leaving(); }, [this] { return disk_probe_.is_hung(); }},
-             disk_),
+             disk_, peers_),
       proxy_(client_, cache_, counters_, ports.system.clock, ports.system.log, options_.self.url()),
       heartbeats_({client_, stores_, site_, ports.system.log, [this] { return report(); }}, options_.learn_stores),
       peer_probe_({ports.to_peers, options_.peer_name, site_, ports.system.log}),
@@ -93,7 +92,6 @@ io::Task<Result<void>> CacheNode::start() {
   scope_.spawn("heartbeats", heartbeats_.keep_beating());
   scope_.spawn("probe the store nodes", heartbeats_.keep_probing());
   scope_.spawn("probe the next cache node", peer_probe_.keep_probing());
-  scope_.spawn("probe departed cache nodes", peer_probe_.keep_probing_departed());
   scope_.spawn("probe the disk", disk_probe_.keep_probing());
   scope_.spawn("keep the disk free", io::every(free_disk_interval, [this] { return disk_.free_disk(); }));
   co_return {};
@@ -109,7 +107,7 @@ io::Task<http::Response> CacheNode::handle(http::Request& request) {
   const std::string_view path = request.path();
   if (path == "/livez" || path == "/startupz") co_return health_response(true, request);
   if (path == "/readyz") co_return health_response(heartbeats_.ready(), request);
-  if (path.ends_with(peer_probe_path)) co_return peer_probe_response(site_, heartbeats_.is_disconnected());
+  if (path.ends_with(peer_probe_path)) co_return peer_probe_response(site_);
   if (!options_.metrics_path.empty() && path == options_.metrics_path) {
     co_return plain_response(200, metrics::text_format, metrics_.render());
   }
@@ -140,8 +138,6 @@ io::Task<http::Response> CacheNode::handle(http::Request& request) {
 }
 
 Report CacheNode::report() const {
-  std::vector<std::string> disconnected = peer_probe_.disconnected_nodes();
-  if (disconnected.size() > max_named_disconnected) disconnected.resize(max_named_disconnected);
   return {.url = options_.self.url(),
           .version = std::string(program_version),
           .cache_bytes = disk_.index().bytes(),
@@ -153,7 +149,7 @@ Report CacheNode::report() const {
           .unstored_size = cache_.unstored_size(),
           .problems = problems_to_report(ports_.system.log),
           .process_id = process_id_,
-          .disconnected = std::move(disconnected)};
+          .avoided = peers_.avoidances(ports_.system.clock.monotonic(), io::max_reported_avoidances)};
 }
 
 void CacheNode::refresh_metrics() {

@@ -58,6 +58,7 @@ class CacheNode {
   const Ports ports_;
   const Options options_;
   Counters counters_;
+  io::PeerRecords peers_;
   Site site_;
   blob::Cache disk_;
   DiskProbe disk_probe_;

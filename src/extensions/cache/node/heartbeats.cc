@@ -19,7 +19,7 @@ constexpr io::Duration heartbeat_attempt_timeout = std::chrono::seconds(4);
 constexpr io::Duration heartbeat_timeout = std::chrono::seconds(15);
 constexpr io::Duration probe_interval = std::chrono::seconds(1);
 constexpr std::size_t max_running_probes = 256;
-constexpr std::size_t max_view_bytes = (max_site_nodes + max_named_disconnected + max_known_stores) * max_url_bytes;
+constexpr std::size_t max_view_bytes = (max_site_nodes + max_known_stores) * max_url_bytes;
 // A restarted node replaces the report of its earlier process only once.
 constexpr io::Duration min_shared_url_time = std::chrono::seconds(20);
 constexpr io::Duration shared_url_memory = 5 * heartbeat_interval;

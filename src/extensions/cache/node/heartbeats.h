@@ -41,8 +41,6 @@ class Heartbeats {
   bool is_leaving() const { return leaving_; }
   // Returns true if the last heartbeat has succeeded and this node is not leaving.
   bool ready() const { return state_ == State::joined && !leaving_; }
-  // Returns true if the last heartbeat has failed and this node is not leaving.
-  bool is_disconnected() const { return state_ != State::starting && state_ != State::joined && !leaving_; }
 
  private:
   enum class State : std::uint8_t { starting, joined, unreachable, refused };

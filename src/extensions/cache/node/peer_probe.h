@@ -5,19 +5,14 @@
 // finds every node that cannot call or be called, and every split of the site. A node to which a transfer has failed is
 // tested too, which finds a failure between two nodes that are not neighbours.
 //
-// It also asks the nodes that have dropped out of the site's list (departed_nodes.h), and reports the problem
-// `cache_node_disconnected` for one that still runs but cannot reach the registry.
-//
 // Thread safety: use it on one executor.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/log.h"
-#include "extensions/cache/node/departed_nodes.h"
 #include "extensions/cache/node/site.h"
 #include "net/http/client/client.h"
 
@@ -34,22 +29,14 @@ class PeerProbe {
   };
   explicit PeerProbe(Ports ports) : ports_(std::move(ports)) {}
 
-  // These two run until they are cancelled.
-  io::Task<void> keep_probing();
-  io::Task<void> keep_probing_departed();
-  std::vector<std::string> disconnected_nodes() const { return departed_.disconnected(); }
+  io::Task<void> keep_probing();  // Runs until it is cancelled.
 
  private:
-  struct Answer {
-    bool is_disconnected = false;
-  };
   io::Task<void> probe_next();
-  io::Task<void> probe_departed();
-  io::Task<Result<Answer>> call(std::string url);
+  io::Task<Result<void>> call(std::string url);
 
   const Ports ports_;
   std::optional<std::string> failing_;  // The node of the previous probe, if that has failed.
-  DepartedNodes departed_{ports_.site.self().url()};
 };
 
 }  // namespace hansa::cache

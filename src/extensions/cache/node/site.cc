@@ -20,7 +20,6 @@ void Site::update(const SiteView& view) {
   name_ = view.site;
   is_listed_ = ring.erase(self_.url()) > 0;
   ring_ = std::move(ring);
-  disconnected_ = view.disconnected;
   if (view.complete) peers_.clear();
   for (std::string& url : listed) {
     if (peers_.size() < max_site_nodes && std::ranges::count(peers_, url) == 0) peers_.push_back(std::move(url));
@@ -61,16 +60,6 @@ void Site::stop_probes() {
 std::string Site::name() const {
   const MutexLock guard(mutex_);
   return name_;
-}
-
-std::set<std::string> Site::peers() const {
-  const MutexLock guard(mutex_);
-  return {peers_.begin(), peers_.end()};
-}
-
-std::vector<std::string> Site::reported_as_disconnected() const {
-  const MutexLock guard(mutex_);
-  return disconnected_;
 }
 
 std::size_t Site::size() const {

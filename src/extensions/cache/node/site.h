@@ -35,8 +35,6 @@ class Site {
   void stop_probes();        // Until the next view.
   std::string name() const;  // Empty until the first view.
   std::size_t size() const;  // Includes this node.
-  std::set<std::string> peers() const;
-  std::vector<std::string> reported_as_disconnected() const;  // See SiteView::disconnected.
 
  private:
   const Server self_;
@@ -44,7 +42,6 @@ class Site {
   std::string name_ HANSA_GUARDED_BY(mutex_);
   std::vector<std::string> peers_ HANSA_GUARDED_BY(mutex_);
   std::set<std::string> ring_ HANSA_GUARDED_BY(mutex_);  // The other nodes of the latest view, with or without TLS.
-  std::vector<std::string> disconnected_ HANSA_GUARDED_BY(mutex_);
   std::string failed_call_ HANSA_GUARDED_BY(mutex_);
   bool is_listed_ HANSA_GUARDED_BY(mutex_) = true;
 };

@@ -41,8 +41,11 @@ struct Use {
 
 class SiteCache {
  public:
-  SiteCache(SourcePorts ports, blob::Cache& disk)
-      : ports_(std::move(ports)), disk_(disk), fetcher_(disk, transfer_stall_timeout) {}
+  SiteCache(SourcePorts ports, blob::Cache& disk, io::PeerRecords& peers)
+      : ports_(std::move(ports)),
+        disk_(disk),
+        chains_(ports_.clock, ports_.log, peers),
+        fetcher_(disk, transfer_stall_timeout) {}
   // Sets the scope in which downloads run. Call it before the first open().
   void run(io::TaskScope& scope) {
     chains_.run(scope);
@@ -71,7 +74,7 @@ class SiteCache {
 
   const SourcePorts ports_;
   blob::Cache& disk_;
-  chain::Chains chains_{ports_.clock, ports_.log};
+  chain::Chains chains_;
   blob::Fetcher fetcher_;
   // Another node waits for the owner's download while it holds its permit, so shared permits could deadlock two nodes
   // (T8).

@@ -90,7 +90,7 @@ io::Task<Result<http::ClientResponse>> StoreClient::send(std::string key, http::
     if (has_alternative) attempt = io::with_deadline(attempt_timeout, std::move(attempt));
     auto response = co_await std::move(attempt);
     if (response) {
-      stores_.set_state(store, StoreList::State::reachable);
+      stores_.set_state(store, io::PeerState::up);
       if (response->status == 503 && has_alternative) continue;
       co_return response;
     }
@@ -99,7 +99,7 @@ io::Task<Result<http::ClientResponse>> StoreClient::send(std::string key, http::
     if (code == ErrorCode::unauthenticated) co_return response;
     // A store node that answers other requests is only busy, and must remain a choice for later ones.
     silent = silent || (code == ErrorCode::timeout && stores_.responses(store) == responses);
-    stores_.set_state(store, silent ? StoreList::State::silent : StoreList::State::failing);
+    stores_.set_state(store, silent ? io::PeerState::down : io::PeerState::late);
     if (reason.empty()) reason = response.error().message;
     if (!reads && (code != ErrorCode::unavailable || (body && body->begun))) break;
   }
@@ -112,7 +112,7 @@ io::Task<void> StoreClient::probe(Server store) {
   request.idempotent = true;
   const auto response = co_await io::with_deadline(store_attempt_timeout, send_to(store, std::move(request)));
   if (response && response->status == 200) {
-    stores_.set_state(store, StoreList::State::reachable);
+    stores_.set_state(store, io::PeerState::up);
   } else if (response || response.error().code != ErrorCode::timeout) {
     stores_.end_silence(store);  // Requests then report its own error, such as a refused credential.
   }

@@ -7,8 +7,17 @@
 
 namespace hansa::cache {
 
-StoreList::StoreList(const std::vector<Server>& configured) : configured_(configured.size()) {
-  for (const Server& server : configured) stores_.push_back({.server = server, .state = State::reachable});
+StoreList::StoreList(const std::vector<Server>& configured, io::PeerRecords& records)
+    : configured_(configured.size()), records_(records) {
+  for (const Server& server : configured) {
+    stores_.push_back({.server = server});
+    records_.set_state(stores_.back().id, io::PeerState::up);
+  }
+}
+
+// A member that no call has reached yet may be behind a firewall.
+io::PeerUse StoreList::use_of(const Store& store) const {
+  return records_.state_of(store.id) ? records_.use_of(store.id, io::PeerWork::requests, {}) : io::PeerUse::last;
 }
 
 StoreList::Order StoreList::order(std::string_view key) const {
@@ -17,9 +26,10 @@ StoreList::Order StoreList::order(std::string_view key) const {
   {
     const MutexLock guard(mutex_);
     for (const Store& store : stores_) {
-      if (store.state == State::reachable) {
+      const io::PeerUse use = use_of(store);
+      if (use == io::PeerUse::freely) {
         reachable.push_back(store.server);
-      } else if (store.state == State::failing && others.size() < max_unreachable_attempts) {
+      } else if (use == io::PeerUse::last && others.size() < max_unreachable_attempts) {
         others.push_back(store.server);
       }
     }
@@ -36,14 +46,15 @@ StoreList::Store* StoreList::find(const Server& server) {
   return found == stores_.end() ? nullptr : &*found;
 }
 
-void StoreList::set_state(const Server& server, State state) {
+void StoreList::set_state(const Server& server, io::PeerState state) {
   const MutexLock guard(mutex_);
-  if (Store* store = find(server)) store->state = state;
+  if (const Store* store = find(server)) records_.set_state(store->id, state);
 }
 
 void StoreList::end_silence(const Server& server) {
   const MutexLock guard(mutex_);
-  if (Store* store = find(server); store != nullptr && store->state == State::silent) store->state = State::failing;
+  const io::NodeId id(server.url());
+  if (records_.state_of(id) == io::PeerState::down) records_.set_state(id, io::PeerState::late);
 }
 
 std::shared_ptr<const void> StoreList::await(const Server& server) {
@@ -80,7 +91,12 @@ void StoreList::learn(const std::vector<std::string>& urls) {
   }
   // A node that is no longer listed stays while requests wait for it, because they depend on its probes.
   for (const Store& store : stores_) {
-    if (store.waiting > 0 && std::ranges::find(next, store.server, &Store::server) == next.end()) next.push_back(store);
+    if (std::ranges::find(next, store.server, &Store::server) != next.end()) continue;
+    if (store.waiting > 0) {
+      next.push_back(store);
+    } else {
+      records_.forget(store.id);
+    }
   }
   stores_ = std::move(next);
 }
@@ -90,11 +106,11 @@ std::vector<Server> StoreList::next_to_probe() {
   std::vector<Server> due;
   for (Store& store : stores_) {
     const bool quiet = std::exchange(store.responses_at_last_round, store.responses) == store.responses;
-    if (store.state == State::silent || (quiet && store.waiting > 0)) due.push_back(store.server);
+    if (use_of(store) == io::PeerUse::never || (quiet && store.waiting > 0)) due.push_back(store.server);
   }
   for (std::size_t tried = 0; tried < stores_.size(); ++tried) {
     last_probed_ = (last_probed_ + 1) % stores_.size();
-    if (stores_[last_probed_].state != State::failing) continue;
+    if (use_of(stores_[last_probed_]) != io::PeerUse::last) continue;
     due.push_back(stores_[last_probed_].server);
     break;
   }
@@ -103,7 +119,8 @@ std::vector<Server> StoreList::next_to_probe() {
 
 std::size_t StoreList::count_reachable() const {
   const MutexLock guard(mutex_);
-  return static_cast<std::size_t>(std::ranges::count(stores_, State::reachable, &Store::state));
+  const auto is_reachable = [this](const Store& store) { return use_of(store) == io::PeerUse::freely; };
+  return static_cast<std::size_t>(std::ranges::count_if(stores_, is_reachable));
 }
 
 }  // namespace hansa::cache

@@ -95,6 +95,18 @@ void print_cache_nodes(const answers::ClusterStatus& status) {
   print_small_caches(*status.cache_nodes);
 }
 
+void print_missing_cache_nodes(const answers::ClusterStatus& status) {
+  if (status.missing_cache_nodes.empty()) return;
+  Rows rows{{"MISSING CACHE NODE", "SITE", "LAST REPORT"}};
+  for (const answers::MissingCacheNode& node : status.missing_cache_nodes) {
+    rows.push_back({node.url, node.site, std::to_string(node.silent_seconds) + " s ago"});
+  }
+  print_line();
+  print_line(format_rows(rows));
+  print_line(
+      "These nodes did not announce a stop. One that still runs cannot reach the registry, and its log says why.");
+}
+
 int serve_cache(const config::Config& config, io::Clock& clock, server::ServerLog& log) {
   server::CacheApplication application(config, clock, log);
   if (const auto started = application.start(); !started) return fail(started.error());
@@ -158,6 +170,7 @@ void add_cache_command(Commands& commands) {
       .anywhere(revoke_cache_credential);
   commands.before_serving.emplace_back(serve_as_cache_node);
   commands.status_printers.push_back(print_cache_nodes);
+  commands.status_printers.push_back(print_missing_cache_nodes);
 }
 
 }  // namespace hansa::cli

@@ -12,6 +12,7 @@
 #include "base/io/wait.h"
 #include "base/json.h"
 #include "catalog/jobs/runner.h"
+#include "cluster/status/avoided_peers.h"
 #include "extensions/accounts/cache_credentials.h"
 #include "extensions/accounts/node_part.h"
 #include "extensions/accounts/times.h"
@@ -202,8 +203,19 @@ void CacheExtension::add_metrics(metrics::Registry& registry) {
 io::Task<Result<answers::ClusterStatus>> CacheExtension::cluster_status() {
   HANSA_CO_TRY(answers::ClusterStatus shown, co_await inner_status_());
   if (!accounts::of(host_.node).cache_credentials().any().value_or(false)) co_return shown;
-  const std::string nodes = co_await roster_.list_json();
-  shown.cache_nodes = read_answer<std::vector<answers::CacheNode>>(parse_json(nodes));
+  std::vector<cache::Report> reports = co_await roster_.list();
+  std::vector<cache::Report> running;
+  std::map<std::string, io::Avoidances> by_node;
+  for (cache::Report& report : reports) {
+    if (report.silent_seconds > 0) {
+      shown.missing_cache_nodes.push_back({report.site, report.url, report.silent_seconds});
+    } else {
+      by_node[report.url].merge(report.avoided);
+      running.push_back(std::move(report));
+    }
+  }
+  for (auto& entry : cluster::describe_avoidances(by_node)) shown.avoided_peers.push_back(std::move(entry));
+  shown.cache_nodes = read_answer<std::vector<answers::CacheNode>>(parse_json(cache::reports_json(running)));
   for (std::string& sentence : describe_cache_problems(*shown.cache_nodes)) {
     shown.degraded.push_back(std::move(sentence));
     if (shown.health == "healthy") shown.health = "degraded";

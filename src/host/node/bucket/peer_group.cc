@@ -60,9 +60,8 @@ PeerGroup::PeerGroup(Parts parts, std::unique_ptr<cluster::Members> members, cat
     : parts_(parts),
       members_(std::move(members)),
       heartbeats_(
-          *parts.ports.peers, *members_, parts.ports.clock, [this] { return sample_load(); }, parts.ports.cluster_clock,
-          parts.ports.traffic),
-      watch_(*members_, heartbeats_, parts.ports.log),
+          *parts.ports.peers, *members_, parts.catalog.peer_records(), parts.ports.clock, parts.ports.log,
+          [this] { return sample_load(); }, parts.ports.cluster_clock, parts.ports.traffic),
       member_(
           {.store = parts.store,
            .catalog = parts.catalog,
@@ -160,12 +159,13 @@ io::Task<Result<void>> PeerGroup::publish_contacts() {
 
 void PeerGroup::run(io::TaskScope& scope) {
   if (parts_.log_store != nullptr) {
-    parts_.log_store->set_peers(
-        {.network = parts_.ports.peers, .self = members_->self(), .ranked = [this] { return ranked_writers(); }});
+    parts_.log_store->set_peers({.network = parts_.ports.peers,
+                                 .self = members_->self(),
+                                 .ranked = [this] { return ranked_writers(); },
+                                 .records = &parts_.catalog.peer_records()});
   }
   members_->set_heartbeats(heartbeats_);
   heartbeats_.run(scope, parts_.ports.control);
-  watch_.run(scope);
   if (traffic_) traffic_->run(scope);
 }
 
@@ -235,7 +235,7 @@ std::vector<cluster::TrafficHistory::Sample> PeerGroup::traffic_of_others() cons
 
 // A member that has just registered has not been pinged yet.
 bool PeerGroup::is_up(const io::NodeId& id) const {
-  return watch_.responds(id) || heartbeats_.report(id).failed_pings == 0;
+  return parts_.catalog.peer_records().state_of(id) != io::PeerState::down;
 }
 
 void PeerGroup::add_status(Status& status) const {
@@ -257,6 +257,7 @@ void PeerGroup::add_status(cluster::StatusInput& input) const {
     member.state.load = report.load;
     member.backlog = report.backlog;
     member.cut_downloads = report.cut_downloads;
+    member.avoided = heartbeats_.avoided_by(id);
     if (member.state.alive) member.condition = heartbeats_.condition_of(id);
     member.speed = parts_.catalog.peer_records().of(id);
     if (id == members_->self()) {
@@ -279,7 +280,7 @@ void PeerGroup::add_status(cluster::StatusInput& input) const {
 }
 
 io::Task<Result<std::string>> PeerGroup::forget(std::string id) {
-  if (watch_.responds(io::NodeId(id))) {
+  if (heartbeats_.responds(io::NodeId(id))) {
     co_return make_error(ErrorCode::conflict, "member " + id + " is alive; stop it, and it leaves by itself");
   }
   catalog::Planner plan = [id](const catalog::Planning& planning) { return plan_unregister(planning, id); };

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "bucket/storage.h"
-#include "cluster/membership/member_watch.h"
+#include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/stateless_member.h"
 #include "cluster/peer_dispatch.h"
@@ -63,9 +63,7 @@ class PeerGroup {
   io::Task<void> await_requests();
 
   bool wants_clients() const { return !member_.refused(); }
-  cluster::HealthMonitor::Peers health_ports() {
-    return {.members = members_.get(), .heartbeats = &heartbeats_, .watch = &watch_};
-  }
+  cluster::HealthMonitor::Peers health_ports() { return {.members = members_.get(), .heartbeats = &heartbeats_}; }
   void add_status(Status& status) const;
   // Adds what heartbeats have shown about the members.
   void add_status(cluster::StatusInput& input) const;
@@ -85,7 +83,6 @@ class PeerGroup {
   const Parts parts_;
   const std::unique_ptr<cluster::Members> members_;
   cluster::HeartbeatMonitor heartbeats_;
-  cluster::MemberWatch watch_;
   cluster::StatelessMember member_;
   ViewExchange exchange_;
   std::unique_ptr<TrafficWatch> traffic_;  // Null without Ports::traffic.

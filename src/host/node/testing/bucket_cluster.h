@@ -61,7 +61,7 @@ class BucketMember {
     plane = std::make_unique<SharedBucket>(*catalog, *storage, clock, random, log, stores);
     members = cluster::Members::open(store, *catalog, io::NodeId(id_)).value();
     peer = std::make_unique<sim::SimPeer>(network_, io::NodeId(id_), executor);
-    heartbeats = std::make_unique<cluster::HeartbeatMonitor>(*peer, *members, clock);
+    heartbeats = std::make_unique<cluster::HeartbeatMonitor>(*peer, *members, catalog->peer_records(), clock, log);
     registry =
         make_registry(*catalog, *plane, random, log, {.secret = "secret", .max_staleness = std::chrono::hours(1)},
                       ClusterDependencies{.peers = *peer, .members = *members, .heartbeats = *heartbeats});

@@ -122,7 +122,8 @@ class Member {
                                                                                              .random = random,
                                                                                              .log = log},
                                                              replication_options);
-    heartbeats = std::make_unique<cluster::HeartbeatMonitor>(*peer, *members, clock, nullptr, nullptr, &traffic);
+    heartbeats = std::make_unique<cluster::HeartbeatMonitor>(*peer, *members, catalog->peer_records(), clock, log,
+                                                             nullptr, nullptr, &traffic);
     relays = std::make_unique<cluster::Relays>(cluster::Relays::Ports{.peers = *peer,
                                                                       .replication = *replication,
                                                                       .heartbeats = *heartbeats,

@@ -171,8 +171,7 @@ io::Backlog Session::backlog() {
           .bytes_to_go = bytes,
           .load = std::min(bytes, io::max_load_per_response),
           .held_by_network = queue.held_by_network,
-          .held_by_pacing = flow.waits_for_tokens(),
-          .round_trip = queue.held_by_network ? queue.round_trip : io::Duration::max()};
+          .held_by_pacing = flow.waits_for_tokens()};
 }
 
 // This frame lasts as long as the connection. The compiler may put the frame of an inlined coroutine into it, so the

@@ -15,9 +15,8 @@ namespace hansa::http {
 namespace {
 
 // glibc's tcp_info lacks the newer fields, and <linux/tcp.h> conflicts with <netinet/tcp.h>. These are the indexes of
-// tcpi_snd_mss, tcpi_rtt, tcpi_notsent_bytes and tcpi_snd_wnd in the kernel's structure, which only grows at its end.
+// tcpi_snd_mss, tcpi_notsent_bytes and tcpi_snd_wnd in the kernel's structure, which only grows at its end.
 constexpr std::size_t tcp_segment_size = 4;
-constexpr std::size_t tcp_round_trip = 17;
 constexpr std::size_t tcp_unsent = 36;
 constexpr std::size_t tcp_receive_window = 57;
 using TcpInfo = std::array<std::uint32_t, tcp_receive_window + 1>;
@@ -46,7 +45,6 @@ SendQueue inspect_send_queue(int socket) {
   if (info[tcp_unsent] == 0 || info[tcp_unsent] >= queue.bytes) return queue;
   const std::uint64_t in_flight = queue.bytes - info[tcp_unsent];
   queue.held_by_network = in_flight + 2ULL * info[tcp_segment_size] <= info[tcp_receive_window];
-  if (queue.held_by_network) queue.round_trip = std::chrono::microseconds(info[tcp_round_trip]);
   return queue;
 }
 

@@ -1,7 +1,7 @@
 // Asks the kernel what it still has to send on a connection. May be called from any thread, and does not block.
 #pragma once
 
-#include <chrono>
+#include <cstddef>
 #include <cstdint>
 
 namespace hansa::http {
@@ -11,7 +11,6 @@ struct SendQueue {
   // Some of those bytes are unsent although the receiver's window has space for them. So congestion control holds them
   // back (RFC 5681), and not a slow reader. Always false before Linux 5.4, which does not report that window.
   bool held_by_network = false;
-  std::chrono::microseconds round_trip{};  // The smoothed round-trip time (RFC 6298). Set only with held_by_network.
 };
 
 // Returns an empty queue if the kernel cannot tell.

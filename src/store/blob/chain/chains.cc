@@ -161,19 +161,6 @@ void Chains::spawn(io::Task<void> reports) {
   scope_->executor().post([this, reports = std::move(reports)]() mutable { spawn(std::move(reports)); });
 }
 
-void Chains::suspend(const std::string& node, io::Duration time) {
-  const io::MonotonicTime now = clock_.monotonic();
-  const MutexLock guard(mutex_);
-  std::erase_if(suspended_until_, [now](const auto& one) { return one.second <= now; });
-  suspended_until_[node] = std::max(suspended_until_[node], now + time);
-}
-
-bool Chains::is_suspended(const std::string& node) const {
-  const MutexLock guard(mutex_);
-  const auto found = suspended_until_.find(node);
-  return found != suspended_until_.end() && clock_.monotonic() < found->second;
-}
-
 Mismatches Chains::mismatches(const blob::FetchKey& key) {
   const auto recent = mismatches_.find(text_of(key));
   return recent && clock_.monotonic() - recent->at < wrong_bytes_memory ? recent->mismatches : Mismatches{};

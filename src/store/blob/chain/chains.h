@@ -20,6 +20,7 @@
 #include <optional>
 #include <string>
 
+#include "base/io/peer_records.h"
 #include "base/io/scope.h"
 #include "base/io/wakeup.h"
 #include "base/log.h"
@@ -63,7 +64,8 @@ class Receiver;
 
 class Chains {
  public:
-  Chains(io::Clock& clock, Logger& log) : clock_(clock), log_(log) {}
+  // A tracker that fails gets a penalty in `peers`.
+  Chains(io::Clock& clock, Logger& log, io::PeerRecords& peers) : clock_(clock), log_(log), peers_(peers) {}
   // Sets the scope in which the receivers report. Closing the scope ends their reports.
   void run(io::TaskScope& scope) { scope_ = &scope; }
 
@@ -92,8 +94,6 @@ class Chains {
   bool add_receiver(const blob::FetchKey& key, std::shared_ptr<Receiver> receiver);
   void remove_receiver(const blob::FetchKey& key);
   void spawn(io::Task<void> reports);
-  void suspend(const std::string& node, io::Duration time);
-  bool is_suspended(const std::string& node) const;
   Mismatches mismatches(const blob::FetchKey& key);
   Mismatches add_mismatch(const blob::FetchKey& key, std::string suspect);
 
@@ -104,6 +104,7 @@ class Chains {
 
   io::Clock& clock_;
   Logger& log_;
+  io::PeerRecords& peers_;
   io::TaskScope* scope_ = nullptr;
   ResourceBudget windows_{"blobs that are forwarded without being stored", max_windows};
   LruCache<std::string, RecentMismatches> mismatches_{{.weight = max_remembered_mismatches}};
@@ -112,7 +113,6 @@ class Chains {
   std::map<blob::FetchKey, ReceiverList> lists_ HANSA_GUARDED_BY(mutex_);
   io::Condition list_removed_{mutex_, "the other receivers of a blob"};
   io::MonotonicTime swept_at_ HANSA_GUARDED_BY(mutex_);
-  std::map<std::string, io::MonotonicTime> suspended_until_ HANSA_GUARDED_BY(mutex_);  // As trackers.
 };
 
 }  // namespace hansa::chain

@@ -308,7 +308,7 @@ Report Receiver::report() const {
 std::optional<std::string> Receiver::find_tracker(std::set<std::string>& tried) const {
   if (tried.size() >= max_tracker_attempts) return std::nullopt;
   for (std::string& node : group().trackers()) {
-    if (!chains_.is_suspended(node) && tried.insert(node).second) return std::move(node);
+    if (!is_suspended(node) && tried.insert(node).second) return std::move(node);
   }
   return std::nullopt;
 }
@@ -319,19 +319,25 @@ io::Task<Result<Reply>> Receiver::ask_tracker(std::optional<std::string> tracker
   co_return chains_.track(options_.key, group().self(), *std::move(request.report));
 }
 
+bool Receiver::is_suspended(const std::string& node) const {
+  return chains_.peers_.use_of(io::NodeId(node), io::PeerWork::chains, chains_.clock_.monotonic()) ==
+         io::PeerUse::never;
+}
+
 void Receiver::suspend_after(const std::string& tracker, const Error& error) {
   chains_.log_.info("failed to report to the tracker of a blob, and will use the next one",
                     {{"peer", tracker}, {"digest", options_.key.digest.text()}, {"error", error.message}});
   group().count_failure();
-  chains_.suspend(tracker, error.code == ErrorCode::timeout ? silent_tracker_suspension : failed_tracker_suspension);
+  chains_.peers_.penalise(io::NodeId(tracker), io::PeerCause::failed_tracker, chains_.clock_.monotonic(),
+                          error.code == ErrorCode::timeout ? silent_tracker_suspension : failed_tracker_suspension);
 }
 
 void Receiver::suspend_culprit(const std::string& node) {
-  if (!chains_.is_suspended(node)) {
+  if (!is_suspended(node)) {
     chains_.log_.error("a peer sent blob data that does not match the digest",
                        {{"peer", node}, {"digest", options_.key.digest.text()}});
   }
-  chains_.suspend(node, wrong_bytes_memory);
+  chains_.peers_.penalise(io::NodeId(node), io::PeerCause::wrong_bytes, chains_.clock_.monotonic(), wrong_bytes_memory);
 }
 
 // A receiver that is not listed reads only from trackers, so its suspect is one.

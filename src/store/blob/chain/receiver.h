@@ -99,6 +99,7 @@ class Receiver : public std::enable_shared_from_this<Receiver> {
 
   std::optional<std::string> find_tracker(std::set<std::string>& tried) const;
   io::Task<Result<Reply>> ask_tracker(std::optional<std::string> tracker, Request request);
+  bool is_suspended(const std::string& node) const;
   void suspend_after(const std::string& tracker, const Error& error);
   void suspend_culprit(const std::string& node);
   static io::Task<void> ask_suspect(std::shared_ptr<Receiver> self, std::string suspect);

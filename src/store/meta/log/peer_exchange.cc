@@ -38,13 +38,13 @@ std::shared_ptr<const Peers> PeerExchange::peers() {
 
 std::vector<io::NodeId> PeerExchange::preferred_writers() {
   const io::MonotonicTime now = ports_.clock.monotonic();
-  std::erase_if(avoided_until_, [now](const auto& peer) { return peer.second <= now; });
   std::vector<io::NodeId> writers;
   const auto current = peers();
   if (!current) return writers;
   for (io::NodeId& node : current->ranked()) {
     if (node == current->self || writers.size() == max_preferred_writers) break;
-    if (!avoided_until_.contains(node)) writers.push_back(std::move(node));
+    if (current->records && current->records->use_of(node, io::PeerWork::commits, now) == io::PeerUse::never) continue;
+    writers.push_back(std::move(node));
   }
   return writers;
 }
@@ -64,7 +64,10 @@ io::Task<Result<void>> PeerExchange::forward(io::NodeId peer, io::SharedBytes ba
   if (response) co_return co_await receive_entries(*std::move(response));
   ports_.log.debug("failed to hand a batch to the preferred writer",
                    {{"peer", peer.value()}, {"error", response.error().message}});
-  avoided_until_[peer] = ports_.clock.monotonic() + avoidance_in_timeouts * options_.timings.forward_timeout;
+  if (const auto current = peers(); current && current->records) {
+    current->records->penalise(peer, io::PeerCause::failed_writer, ports_.clock.monotonic(),
+                               avoidance_in_timeouts * options_.timings.forward_timeout);
+  }
   co_return std::move(response).error();
 }
 

@@ -78,7 +78,6 @@ class PeerExchange {
   Writer& writer_;
   Mutex mutex_;
   std::shared_ptr<const Peers> peers_ HANSA_GUARDED_BY(mutex_);
-  std::map<io::NodeId, io::MonotonicTime> avoided_until_;
   // The peers for which send_entries() runs, each with the entry after which it has not sent yet, if any.
   std::map<io::NodeId, std::optional<std::uint64_t>> sending_;
 };

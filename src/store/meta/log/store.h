@@ -31,7 +31,7 @@
 #include "base/io/clock.h"
 #include "base/io/disk.h"
 #include "base/io/executor.h"
-#include "base/io/peer_network.h"
+#include "base/io/peer_records.h"
 #include "base/io/random.h"
 #include "base/log.h"
 #include "base/version.h"
@@ -138,6 +138,7 @@ struct Peers {
   // Returns the reachable nodes, including this one, in an order on which all nodes agree. The first is the preferred
   // writer. Called on the store's executor for every batch, so it must be cheap.
   std::function<std::vector<io::NodeId>()> ranked;
+  io::PeerRecords* records = nullptr;  // A writer that fails gets a penalty there. May be null. Valid like `network`.
 };
 
 struct LogStatus {

@@ -230,13 +230,17 @@ TEST_F(LogStoreTest, AFallbackAfterALostAnswerOfTheWriterDoesNotApplyTheBatchAga
     co_return response;
   });
   b.peer = std::make_unique<sim::SimPeer>(network, b.id, b.executor);
-  b.store->set_peers({.network = b.peer.get(), .self = b.id, .ranked = [this] { return std::vector{a.id, b.id}; }});
+  b.store->set_peers({.network = b.peer.get(),
+                      .self = b.id,
+                      .ranked = [this] { return std::vector{a.id, b.id}; },
+                      .records = &b.records});
   BackgroundCommit commit(b, put_commit("k", "old", {{"k", 0}}));
   world.run_for(1s);
   ASSERT_EQ(a.peek("k").value, "old");
   a.put("k", "new");
   EXPECT_EQ(commit.wait().value().status, CommitStatus::committed);
   EXPECT_EQ(b.get("k").value, "new");
+  EXPECT_EQ(b.records.of(a.id).penalty.causes, std::set{io::PeerCause::failed_writer});
   const io::Duration began = world.now();
   b.put("k", "newer");
   EXPECT_LT(world.now() - began, 1s) << "the silent writer is avoided";
@@ -250,7 +254,10 @@ class AlteredPeerBodies : public LogStoreTest {
     a.peer = std::make_unique<sim::SimPeer>(network, a.id, a.executor);
     a.peer->serve(std::move(handler));
     b.peer = std::make_unique<sim::SimPeer>(network, b.id, b.executor);
-    b.store->set_peers({.network = b.peer.get(), .self = b.id, .ranked = [this] { return std::vector{a.id, b.id}; }});
+    b.store->set_peers({.network = b.peer.get(),
+                        .self = b.id,
+                        .ranked = [this] { return std::vector{a.id, b.id}; },
+                        .records = &b.records});
   }
   static std::string forge(std::string bytes) { return bytes.replace(bytes.find("honest"), 6, "forged"); }
 

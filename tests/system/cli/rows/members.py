@@ -59,7 +59,9 @@ class ClusterSite(Site):
 
 
 def settled(site, _name):
-    site.registry.settled()
+    cluster = site.registry
+    cluster.settled()
+    cluster.wait(lambda: 'avoidedPeers' not in cluster_testing.status_of(cluster.nodes[0]), 60, 'no peer is avoided')
 
 
 def stoppable_member(site, _name):

@@ -173,6 +173,30 @@ class Status(Case):
         self.assertEqual(self.store.request('GET', '/v2/_hansa/cache/heartbeat', headers=headers).status, 200)
         self.assertRegex(self.text(), r'10.0.0.7:5000 is too small.* 30(\.0)? GiB.\nRaise storage.cacheSize')
 
+    @pytest.mark.slow
+    def test_the_status_lists_a_node_that_fell_silent_and_the_peers_that_a_node_avoids(self):
+        self.start_store()
+
+        def report(url, **fields):
+            headers = {
+                'Hansa-Cache': self.credential['join'].split('#')[1],
+                'Hansa-Report': cache_testing.field(url=url, version='1', **fields),
+            }
+            self.assertEqual(self.store.request('GET', '/v2/_hansa/cache/heartbeat', headers=headers).status, 200)
+
+        def is_missing():
+            # Nodes of 0.1.0 also send `disconnected`.
+            report('http://127.0.0.7:5000', avoided={silent: ['failed_tracker']}, disconnected=[silent])
+            return 'missingCacheNodes' in cache_testing.status(self.store.config_file)
+
+        silent = 'http://127.0.0.8:5000'
+        report(silent)
+        self.assertTrue(cluster.wait_until(is_missing, SECONDS, 0.5))
+        text = self.text()
+        self.assertTrue(text.startswith('healthy'), text)
+        self.assertRegex(text, rf'MISSING CACHE NODE +SITE +LAST REPORT\n{silent} +here +\d+ s ago')
+        self.assertIn(f'avoided: {silent}, by http://127.0.0.7:5000, for chains: it has failed to answer', text)
+
 
 class Problems(Case):
     def start_in(self, site, name, config=None, **options):

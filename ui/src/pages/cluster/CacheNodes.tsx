@@ -11,7 +11,7 @@ function hitsText({ hits, misses }: CacheNode): string {
   return reads === 0 ? '–' : `${Math.round((100 * hits) / reads)} % of ${counted(reads, 'read')}`;
 }
 
-function Head({ names }: { names: string[] }) {
+export function Head({ names }: { names: string[] }) {
   return (
     <thead>
       <tr>

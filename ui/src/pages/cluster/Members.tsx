@@ -11,6 +11,7 @@ import { paths } from '../../lib/paths';
 import { aliveText, isSingle, lacksSpace, nameOf, replicasOf, type Tone } from '../../model/cluster';
 import { clusterOnly, prefix } from '../../settings';
 import { CacheNodes } from './CacheNodes';
+import { AvoidedPeers, MissingCacheNodes } from './UnusedPeers';
 import { ClusterTiles } from './ClusterTiles';
 import { Jobs } from './Jobs';
 import { MemberTable } from './MemberTable';
@@ -129,7 +130,9 @@ export function Members() {
           <ClusterTiles status={status} />
           <MemberTable status={status} />
           {replicasOf(status) !== null && <Shares status={status} />}
+          {status.avoidedPeers && <AvoidedPeers peers={status.avoidedPeers} />}
           {status.cache_nodes && <CacheNodes nodes={status.cache_nodes} />}
+          {status.missingCacheNodes && <MissingCacheNodes nodes={status.missingCacheNodes} />}
           <Throughput status={status} />
           {!status.bucket && <Replication status={status} />}
           {status.space && (

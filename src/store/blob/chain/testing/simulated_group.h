@@ -129,7 +129,8 @@ class SimulatedGroup {
     sim::SimPeer peer;
     MemoryStore store;
     NullLogger log;
-    Chains chains{clock, log};
+    io::PeerRecords records;
+    Chains chains{clock, log, records};
     blob::Fetcher fetcher{store, 20s};
     io::Semaphore permits{"fetches", 64};
     io::TaskScope scope{executor};
@@ -288,7 +289,7 @@ class SimulatedGroup {
         }
         if (node.lie == Lie::claims_completion && request.report->source) request.report->complete = true;
       }
-      HANSA_CO_TRY(Reply reply, co_await call_member(node.peer, group.records_, io::NodeId(to), "chain",
+      HANSA_CO_TRY(Reply reply, co_await call_member(node.peer, node.records, io::NodeId(to), "chain",
                                                      encode_fields(TestArguments{blob, request})));
       Node& sender = *std::ranges::find(group.nodes, to, &Node::name);
       if (reply.body) reply.body = std::make_shared<Link>(group, blob, &sender, node, std::move(reply.body));
@@ -357,8 +358,6 @@ class SimulatedGroup {
       pull.finished = world.now();
     }
   }
-
-  const io::PeerRecords records_;
 };
 
 }  // namespace hansa::chain::testing

@@ -172,6 +172,7 @@ struct TestNode {
   NullLogger logger;
   FaultyLog items;
   StoreOptions options;
+  io::PeerRecords records;
   std::unique_ptr<sim::SimPeer> peer;
   std::unique_ptr<Store> store;
   std::optional<Error> stopped;
@@ -204,7 +205,8 @@ class LogCluster : public ::testing::Test {
       node->peer = std::make_unique<sim::SimPeer>(network, node->id, node->executor);
       node->peer->serve([node](io::NodeId, io::PeerRequest request) { return node->store->handle_peer(request); });
       const auto ranked = [this] { return std::vector{a.id, b.id, c.id}; };
-      node->store->set_peers({.network = node->peer.get(), .self = node->id, .ranked = ranked});
+      node->store->set_peers(
+          {.network = node->peer.get(), .self = node->id, .ranked = ranked, .records = &node->records});
     }
   }
   std::size_t count(const std::string& directory) const {
