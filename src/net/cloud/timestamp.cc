@@ -48,6 +48,7 @@ std::string format_http_date(io::WallTime time) {
 std::optional<io::WallTime> parse_rfc3339(std::string_view text) {
   if (text.find_first_not_of("0123456789") != 4 || !(text.ends_with('Z') || http::is_digit(text.back())))
     return std::nullopt;
+  if (text.contains('\0')) return std::nullopt;  // The library would ignore what follows it.
   return parse_utc("%Y-%m-%dT%H:%M:%E*S%Ez", text);
 }
 
