@@ -23,8 +23,13 @@ auth::Visibility visibility_needed_by(const Request& request) {
   return is_logged_in && reads_internal ? auth::Visibility::logged_in : auth::Visibility::everyone;
 }
 
-Result<void> check_visible(const Request& request) {
+Result<void> check_is_name(const Request& request) {
   if (!is_name(request.name)) return no_such_namespace(request.name);
+  return {};
+}
+
+Result<void> check_visible(const Request& request) {
+  HANSA_RETURN_IF_ERROR(check_is_name(request));
   if (request.caller.role_in(request.name) != auth::Role::none) return {};
   const auth::TablePtr table = request.ports.directory.known();
   const auth::NamespaceRules* const rules = table ? table->find(request.name) : nullptr;
@@ -38,10 +43,15 @@ Result<void> check_owner(const Request& request) {
   return make_error(ErrorCode::denied, Subject::request, "only an owner of the namespace may do this");
 }
 
-Result<void> check_may_change(const Caller& caller) {
-  if (caller.may_change()) return {};
+Result<void> check_may_change(const Request& request) {
+  if (request.caller.may_change()) return {};
   return make_error(ErrorCode::denied, Subject::request,
                     "only a user's login or an API key without scopes may change namespaces");
+}
+
+Result<void> check_may_manage(const Request& request) {
+  HANSA_RETURN_IF_ERROR(check_may_change(request));
+  return check_owner(request);
 }
 
 void audit(const Request& request, std::string_view name, const Change& change) {

@@ -88,30 +88,28 @@ class Caller {
   const auth::Credentials& credentials_;
 };
 
-// A request of the REST API.
+// A request of the REST API, without its fields. A handler fails like the parsers (requests.h), the planners (plans.h)
+// and catalog::Catalog. Its arguments outlive its task.
 struct Request {
   const Ports& ports;
   registry::Registry& registry;  // The one behind the distribution API.
   Caller caller;
-  std::string name;   // The namespace in the path, or empty.
-  std::string robot;  // The robot in the path, or empty.
-  RequestFields& query;
-  RequestFields& body;
+  std::string name;  // The namespace in the path, or empty.
 };
-
-// The JSON of docs/reference/openapi.yaml. Handlers check the caller's rights, and fail like the parsers (requests.h),
-// the planners (plans.h) and catalog::Catalog. The request outlives the task.
-using Answer = io::Task<Result<Json>>;
 
 // Returns the narrowest visibility with which a namespace shows itself to the caller without a role. A credential with
 // scopes sees only public ones, as it sees none by its owner's roles.
 auth::Visibility visibility_needed_by(const Request& request);
-// Fails with not_found unless the caller has a role in the namespace or its visibility includes the caller.
+// Fails with not_found unless a namespace can have the name in the path.
+Result<void> check_is_name(const Request& request);
+// Also fails with not_found unless the caller has a role in the namespace or its visibility includes the caller.
 Result<void> check_visible(const Request& request);
 // Also fails with denied unless the caller is an owner.
 Result<void> check_owner(const Request& request);
 // Fails with denied if the caller's credential cannot change namespaces.
-Result<void> check_may_change(const Caller& caller);
+Result<void> check_may_change(const Request& request);
+// Fails like check_may_change(), and then like check_owner().
+Result<void> check_may_manage(const Request& request);
 // Records a change of the namespace or repository `name` in the audit log.
 void audit(const Request& request, std::string_view name, const Change& change);
 

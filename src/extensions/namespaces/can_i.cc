@@ -4,7 +4,6 @@
 #include <array>
 #include <utility>
 
-#include "extensions/namespaces/answers.h"
 #include "registry/auth/admission.h"
 
 namespace hansa::namespaces {
@@ -18,11 +17,10 @@ struct Question {
   std::string source = {};
 };
 
-std::optional<auth::Action> action_named(std::string_view name) {
+auth::Action action_named(std::string_view name) {
   if (name == "pull") return auth::Action::read;
   if (name == "push") return auth::Action::create;
-  if (name == "overwrite") return auth::Action::update;
-  return name == "delete" ? std::optional(auth::Action::remove) : std::nullopt;
+  return name == "overwrite" ? auth::Action::update : auth::Action::remove;
 }
 
 std::string_view rule_name(auth::Explanation::Rule rule) {
@@ -39,8 +37,8 @@ std::string_view rule_name(auth::Explanation::Rule rule) {
   return "none";
 }
 
-Json decision_json(const auth::Access& access, auth::Action action, const oci::RepositoryName& repository,
-                   bool sees_everything) {
+answers::AccessDecision decision_answer(const auth::Access& access, auth::Action action,
+                                        const oci::RepositoryName& repository, bool sees_everything) {
   using enum auth::Action;
   auth::Explanation why = access.policy()->explain(access.identity(), action, repository);
   const bool has_a_right = std::ranges::any_of(std::array{read, create, update, remove},
@@ -51,25 +49,20 @@ Json decision_json(const auth::Access& access, auth::Action action, const oci::R
     why = {.text = "no role and no rule gives you any right in this repository"};
   }
   if (why.text.empty()) why.text = "the token server decides";
-  return json_of(answers::AccessDecision{
-      .allowed = access.may(action, repository), .rule = std::string(rule_name(why.rule)), .explanation = why.text});
+  return {.allowed = access.may(action, repository), .rule = std::string(rule_name(why.rule)), .explanation = why.text};
 }
 
-Json refusal_json(const std::string& reason, const char* rule = "none") {
-  return json_of(answers::AccessDecision{.allowed = false, .rule = rule, .explanation = reason});
+answers::AccessDecision refusal_answer(const std::string& reason, const char* rule = "none") {
+  return {.allowed = false, .rule = rule, .explanation = reason};
 }
 
-Result<Question> parse_question(RequestFields& query) {
-  const auto action = action_named(query.word("action"));
-  if (!action) query.refuse("action", "must be pull, push, overwrite or delete");
-  const std::string text = query.word("repository");
+Result<Question> parse_question(const requests::AccessQuestion& sent) {
+  const std::string& text = sent.repository;
   const std::size_t colon = text.find(':');
   const auto repository = oci::RepositoryName::parse(text.substr(0, colon));
-  if (!repository) query.refuse("repository", repository.error().message);
-  std::string user = query.word("as");
-  std::string source = query.word("source");
-  HANSA_RETURN_IF_ERROR(query.finish());
-  Question question{.action = *action, .repository = *repository, .user = std::move(user), .source = std::move(source)};
+  if (!repository) return invalid_field("repository", repository.error().message);
+  Question question{
+      .action = action_named(sent.action), .repository = *repository, .user = sent.user, .source = sent.source};
   if (colon == std::string::npos) return question;
   const auto tag = oci::Tag::parse(text.substr(colon + 1));
   if (!tag) return field_error(ErrorCode::invalid, "repository", tag.error().message);
@@ -77,30 +70,32 @@ Result<Question> parse_question(RequestFields& query) {
   return question;
 }
 
-// Returns the refusal that the action would get from the registry's mode or from the repository's kind, or null.
-Answer refusal_by_state(const Request& request, const Question& question, const auth::Access& access) {
+// Returns the refusal that the action would get from the registry's mode or from the repository's kind, if any.
+api::Reply<std::optional<answers::AccessDecision>> refusal_by_state(const Request& request, const Question& question,
+                                                                    const auth::Access& access) {
   catalog::Catalog& catalog = request.ports.catalog;
   const bool is_pull = question.action == auth::Action::read;
   const auto read_mode = [&catalog](catalog::Snapshot& view) { return catalog.mode().in(view); };
   if (!is_pull) HANSA_CO_RETURN_IF_ERROR(co_await catalog.barrier());
   HANSA_CO_TRY(const catalog::Mode mode, catalog.read(read_mode));
   const catalog::Modes needed = is_pull ? catalog::modes::serving : catalog::modes::writable;
-  if (!needed.contains(mode)) co_return refusal_json(catalog::refusal_in(mode, needed).message, "mode");
-  if (is_pull || question.action == auth::Action::remove) co_return Json();
+  if (!needed.contains(mode)) co_return refusal_answer(catalog::refusal_in(mode, needed).message, "mode");
+  if (is_pull || question.action == auth::Action::remove) co_return std::nullopt;
   const Result<void> admitted = co_await request.registry.admit_push(access, question.repository);
-  if (admitted) co_return Json();
+  if (admitted) co_return std::nullopt;
   if (admitted.error().code != ErrorCode::denied) co_return admitted.error();
-  co_return refusal_json(admitted.error().message, "cache");
+  co_return refusal_answer(admitted.error().message, "cache");
 }
 
 // The kind and the tag are looked up only if the action is allowed, so that an outsider learns nothing about them.
-Answer decide(const Request& request, const Question& question, const auth::Access& access, bool sees_everything) {
+api::Reply<answers::AccessDecision> decide(const Request& request, const Question& question, const auth::Access& access,
+                                           bool sees_everything) {
   const Ports& ports = request.ports;
   const oci::RepositoryName& repository = question.repository;
   auth::Action action = question.action;
   if (access.may(action, repository)) {
-    HANSA_CO_TRY(Json refusal, co_await refusal_by_state(request, question, access));
-    if (!refusal.is_null()) co_return refusal;
+    HANSA_CO_TRY(const auto refusal, co_await refusal_by_state(request, question, access));
+    if (refusal) co_return *refusal;
   }
   if (question.tag && action != auth::Action::read && access.may(action, repository)) {
     auto read_tag = [&](catalog::Snapshot& view) { return view.tag(repository, *question.tag); };
@@ -110,11 +105,11 @@ Answer decide(const Request& request, const Question& question, const auth::Acce
     const auto& is_immutable = ports.maintenance.is_immutable;
     if (action != auth::Action::create && is_immutable &&
         is_immutable(repository, *question.tag, current ? current->manifest.digest : oci::Digest())) {
-      co_return refusal_json("the tag " + repository.text() + ":" + question.tag->text() + " is immutable",
-                             "immutable");
+      co_return refusal_answer("the tag " + repository.text() + ":" + question.tag->text() + " is immutable",
+                               "immutable");
     }
   }
-  co_return decision_json(access, action, repository, sees_everything);
+  co_return decision_answer(access, action, repository, sees_everything);
 }
 
 Error may_not_ask() {
@@ -124,7 +119,7 @@ Error may_not_ask() {
 }
 
 // Decides as if `user` had sent this request. An owner gets the same refusal for an outsider and for an unknown name.
-Answer decide_as(const Request& request, const Question& question) {
+api::Reply<answers::AccessDecision> decide_as(const Request& request, const Question& question) {
   const std::string& user = question.user;
   const bool is_admin = request.caller.is_admin();
   const std::string_view name_space = auth::namespace_of(question.repository);
@@ -143,7 +138,7 @@ Answer decide_as(const Request& request, const Question& question) {
     if (!is_admin && home != name_space && !(robot && is_member(login))) co_return may_not_ask();
     if (!robot) co_return field_error(ErrorCode::invalid, "as", "there is no such robot, or its namespace is deleted");
     if (robot->disabled || robot->suspended || robot->expired_at(io::unix_ms(request.ports.catalog.wall_time())))
-      co_return refusal_json("this robot cannot log in; it is disabled, suspended or expired");
+      co_return refusal_answer("this robot cannot log in; it is disabled, suspended or expired");
   } else {
     const std::string field = "as";
     const std::string source_field = "source";
@@ -152,7 +147,7 @@ Answer decide_as(const Request& request, const Question& question) {
     login = *std::move(found);
     if (!is_admin && !is_member(login)) co_return may_not_ask();
     HANSA_CO_TRY(const std::string refusal, configured->people.refusal_of(login));
-    if (!refusal.empty()) co_return refusal_json(refusal);
+    if (!refusal.empty()) co_return refusal_answer(refusal);
   }
   const auth::Admission admitted =
       auth::admit(configured->logins, request.caller.credentials(), std::move(login), current.table);
@@ -161,8 +156,8 @@ Answer decide_as(const Request& request, const Question& question) {
 
 }  // namespace
 
-Answer can_i(const Request& request) {
-  HANSA_CO_TRY(const Question question, parse_question(request.query));
+api::Reply<answers::AccessDecision> can_i(const Request& request, const requests::AccessQuestion& sent) {
+  HANSA_CO_TRY(const Question question, parse_question(sent));
   const Caller& caller = request.caller;
   if (question.user.empty() && !caller.is_local_operator()) {
     co_return co_await decide(request, question, caller.admission().access, caller.is_admin());

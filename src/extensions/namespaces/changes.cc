@@ -101,11 +101,6 @@ io::Task<Result<Outcome>> commit_edit(const Request& request, const Edit& edit) 
   co_return outcome;
 }
 
-Result<void> check_may_manage(const Request& request) {
-  HANSA_RETURN_IF_ERROR(check_may_change(request.caller));
-  return check_owner(request);
-}
-
 // Refuses to set the role of a stale member, because a success would suggest that the present user of the name has it.
 Result<void> check_not_stale(const Request& request, const MemberEdit& edit) {
   HANSA_TRY(const auto present, members_in_view(request.ports.catalog, request.name));
@@ -129,20 +124,20 @@ io::Task<Result<Outcome>> update(const Request& request, Edit edit) {
   co_return co_await commit_edit(request, edit);
 }
 
-Answer update_namespace(const Request& request, Edit edit) {
+api::Reply<answers::Namespace> update_namespace(const Request& request, Edit edit) {
   HANSA_CO_TRY(const Outcome outcome, co_await update(request, std::move(edit)));
-  if (request.caller.is_admin()) co_return namespace_json(request, outcome.record, auth::Role::owner);
+  if (request.caller.is_admin()) co_return namespace_answer(request, outcome.record, auth::Role::owner);
   // The caller's role in the answer comes from the new record, because an owner may have changed its own role.
   const auth::Role role =
       request.ports.configured()->role_of(request.caller.admission().login, *compile(outcome.record));
-  co_return namespace_json(request, outcome.record, role);
+  co_return namespace_answer(request, outcome.record, role);
 }
 
-Answer update_robot(const Request& request, RobotEdit robot) {
+api::Reply<answers::Robot> update_robot(const Request& request, RobotEdit robot) {
   if (!is_name(robot.name)) co_return make_error(ErrorCode::not_found, Subject::request, "there is no such robot");
   Edit edit{.name = request.name, .robots = {std::move(robot)}};
   HANSA_CO_TRY(const Outcome outcome, co_await update(request, std::move(edit)));
-  co_return json_of(robot_answer(request, outcome.robots[0]));
+  co_return robot_answer(request, outcome.robots[0]);
 }
 
 struct Preview {
@@ -229,20 +224,19 @@ Result<std::vector<accounts::RobotRecord>> suspended_robots(catalog::Snapshot& v
 
 }  // namespace
 
-Answer create_namespace(const Request& request) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
-  HANSA_CO_TRY(Edit edit, parse_creation(request.body));
+api::Reply<answers::Namespace> create_namespace(const Request& request, const requests::NewNamespace& sent) {
+  HANSA_CO_TRY(Edit edit, parse_creation(sent));
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
   const DeclaredRobots declared = add_secrets(request.ports.random, {&edit, 1});
   HANSA_CO_RETURN_IF_ERROR(co_await check_entry(request, edit, declared));
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.directory.announce());
   HANSA_CO_TRY(const Outcome outcome, co_await commit_edit(request, edit));
-  co_return namespace_json(request, outcome.record, auth::Role::owner);
+  co_return namespace_answer(request, outcome.record, auth::Role::owner);
 }
 
-Answer apply_namespaces(const Request& request) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
-  HANSA_CO_TRY(Application all, parse_application(request.body));
+api::Reply<answers::AppliedNamespaces> apply_namespaces(const Request& request,
+                                                        const requests::NamespaceApplication& sent) {
+  HANSA_CO_TRY(Application all, parse_application(sent));
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
   const DeclaredRobots declared = add_secrets(request.ports.random, all.edits);
   std::vector<Preview> previews;
@@ -269,84 +263,68 @@ Answer apply_namespaces(const Request& request) {
     answer.namespaces.back().warnings = previews[i].warnings;
     std::ranges::copy(previews[i].stale_members, std::back_inserter(answer.namespaces.back().kept));
   }
-  co_return json_of(answer);
+  co_return answer;
 }
 
-Answer change_namespace(const Request& request) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
-  HANSA_CO_TRY(Edit edit, parse_change(request.name, request.body));
+api::Reply<answers::Namespace> change_namespace(const Request& request, const requests::NamespaceChange& sent) {
+  HANSA_CO_TRY(Edit edit, parse_change(sent));
   co_return co_await update_namespace(request, std::move(edit));
 }
 
-Answer delete_namespace(const Request& request) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
-  Removal removal{.name = request.name,
-                  .version = request.query.word("version"),
-                  .author = request.caller.author(),
-                  .purge = request.query.flag("purge")};
-  HANSA_CO_RETURN_IF_ERROR(request.query.finish());
-  HANSA_CO_TRY(const Json document, co_await get_namespace(request));
-  auto before = read_answer<answers::Namespace>(document);
+api::Reply<answers::Namespace> delete_namespace(const Request& request, const requests::NamespaceDeletion& sent) {
+  Removal removal{
+      .name = request.name, .version = sent.version, .author = request.caller.author(), .purge = sent.purge};
+  HANSA_CO_TRY(answers::Namespace before, co_await get_namespace(request));
   HANSA_CO_TRY(const std::int64_t deleted_ms,
                co_await close_namespace(request.ports.catalog, request.ports.history, std::move(removal)));
   audit(request, request.name,
         {'-', "namespace_deleted", "namespace " + request.name, deleted_ms == 0 ? "permanently" : ""});
   before.deleted_at = deleted_ms == 0 ? "" : accounts::format_time(deleted_ms);
-  co_return json_of(before);
+  co_return before;
 }
 
-Answer set_member(const Request& request) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
-  HANSA_CO_TRY(Edit edit, parse_member(request.name, request.body));
+api::Reply<answers::Namespace> set_member(const Request& request, const requests::NamespaceMemberChange& sent) {
+  HANSA_CO_TRY(Edit edit, parse_member(sent));
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
   HANSA_CO_RETURN_IF_ERROR(check_not_stale(request, edit.members[0]));
   co_return co_await update_namespace(request, std::move(edit));
 }
 
-Answer remove_member(const Request& request) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
-  HANSA_CO_TRY(Edit edit, parse_removed_member(request.name, request.query));
+api::Reply<answers::Namespace> remove_member(const Request& request, const requests::NamespaceMemberRemoval& sent) {
+  HANSA_CO_TRY(Edit edit, parse_removed_member(sent));
   co_return co_await update_namespace(request, std::move(edit));
 }
 
-Answer create_robot(const Request& request) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
-  HANSA_CO_TRY(RobotEdit robot, parse_new_robot(request.body));
+api::Reply<answers::Robot> create_robot(const Request& request, const requests::NewRobot& sent) {
+  HANSA_CO_TRY(RobotEdit robot, parse_new_robot(sent));
   co_return co_await update_robot(request, std::move(robot));
 }
 
-Answer change_robot(const Request& request) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
-  HANSA_CO_TRY(RobotEdit robot, parse_robot_change(request.robot, request.body));
+api::Reply<answers::Robot> change_robot(const Request& request, const requests::RobotChange& sent) {
+  HANSA_CO_TRY(RobotEdit robot, parse_robot_change(sent));
   // Only the local operator may resume a robot: restoring a backup can revive a removed owner, who must not reactivate
   // old secrets.
   robot.resumes = request.caller.is_local_operator() && robot.disabled == false;
   co_return co_await update_robot(request, std::move(robot));
 }
 
-Answer rotate_robot(const Request& request) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
-  HANSA_CO_TRY(RobotEdit robot, parse_rotation(request.robot, request.body));
+api::Reply<answers::Robot> rotate_robot(const Request& request, const requests::RobotRotation& sent) {
+  HANSA_CO_TRY(RobotEdit robot, parse_rotation(sent));
   co_return co_await update_robot(request, std::move(robot));
 }
 
-Answer revoke_old_secrets(const Request& request) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
-  RobotEdit robot{.kind = RobotEdit::Kind::revoke_old, .name = request.robot};
-  HANSA_CO_RETURN_IF_ERROR(request.query.finish());
+api::Reply<answers::Robot> revoke_old_secrets(const Request& request, const requests::OneRobot& sent) {
+  RobotEdit robot{.kind = RobotEdit::Kind::revoke_old, .name = sent.name};
   co_return co_await update_robot(request, std::move(robot));
 }
 
-Answer delete_robot(const Request& request) {
-  HANSA_CO_RETURN_IF_ERROR(check_may_manage(request));
-  RobotEdit robot{.kind = RobotEdit::Kind::remove, .name = request.robot};
-  HANSA_CO_RETURN_IF_ERROR(request.query.finish());
+api::Reply<answers::Robot> delete_robot(const Request& request, const requests::OneRobot& sent) {
+  RobotEdit robot{.kind = RobotEdit::Kind::remove, .name = sent.name};
   co_return co_await update_robot(request, std::move(robot));
 }
 
-Answer resume_robots(const Request& request) {
-  const std::string name = request.body.word("namespace");
-  HANSA_CO_RETURN_IF_ERROR(request.body.finish());
+api::Reply<answers::ResumedRobots> resume_robots(const Request& request, const requests::RobotResumption& sent) {
+  const std::string& name = sent.name_space;
   const std::string prefix = name.empty() ? std::string(accounts::keys::robot_prefix) : keys::robots_of(name);
   auto read = [&](catalog::Snapshot& view) { return suspended_robots(view, prefix); };
   HANSA_CO_TRY(const auto robots,
@@ -358,13 +336,13 @@ Answer resume_robots(const Request& request) {
     HANSA_CO_RETURN_IF_ERROR(co_await commit_edit(request, edit));
     resumed.push_back(user_name_of(robot));
   }
-  co_return json_of(answers::ResumedRobots{.resumed = std::move(resumed)});
+  co_return answers::ResumedRobots{.resumed = std::move(resumed)};
 }
 
-Answer describe_repository(const Request& request) {
+api::Reply<answers::DescribedRepository> describe_repository(const Request& request,
+                                                             const requests::RepositoryDescription& sent) {
   const Caller& caller = request.caller;
-  if (!is_name(request.name)) co_return no_such_namespace(request.name);
-  HANSA_CO_TRY(const DescriptionEdit edit, parse_description(request.name, request.body));
+  HANSA_CO_TRY(const DescriptionEdit edit, parse_description(sent));
   // The caller needs the rights to overwrite and to delete, as a maintainer has them. The check uses rights and not the
   // role, so that a key with such scopes passes too.
   const bool in_namespace =
@@ -382,7 +360,7 @@ Answer describe_repository(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
   HANSA_CO_TRY(const auto done, co_await request.ports.catalog.submit(std::move(planner), catalog::Weight::heavy));
   if (done.changed) audit(request, edit.repository.text(), {'~', "repository_described", "description", edit.text});
-  co_return json_of(repository_answer(edit.repository, result));
+  co_return repository_answer(edit.repository, result);
 }
 
 }  // namespace hansa::namespaces

@@ -10,7 +10,7 @@
 
 #include "extensions/accounts/api/user_sources.h"
 #include "extensions/accounts/bindings.h"
-#include "extensions/namespaces/requests.h"
+#include "extensions/namespaces/edits.h"
 #include "extensions/namespaces/workload_roles.h"
 
 namespace hansa::namespaces {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "catalog/plan/plan_activity.h"
-#include "extensions/namespaces/requests.h"
+#include "extensions/namespaces/edits.h"
 
 namespace hansa::namespaces {
 

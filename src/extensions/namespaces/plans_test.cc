@@ -11,6 +11,7 @@
 #include "extensions/namespaces/caller.h"
 #include "extensions/namespaces/pending_members.h"
 #include "extensions/namespaces/removal.h"
+#include "extensions/namespaces/requests.h"
 #include "extensions/namespaces/robot_plans.h"
 
 namespace hansa::namespaces::plans_test {
@@ -38,7 +39,8 @@ class NamespacePlans : public ::testing::Test {
   std::string apply(const std::string& fields, bool confirm = false) {
     Json body = parse_json(R"({"namespaces": [{"name": "team", )" + fields + "}]}");
     body["confirm"] = confirm;
-    RequestFields request(body);
+    requests::NamespaceApplication request;
+    EXPECT_TRUE(decode_request(body, request));
     const auto parsed = parse_application(request);
     return parsed ? submit(parsed->edits[0]) : parsed.error().message;
   }

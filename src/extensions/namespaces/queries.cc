@@ -20,8 +20,6 @@ namespace {
 
 using auth::Role;
 
-constexpr std::size_t max_names_bytes = default_page_size * (max_name_bytes + 1);  // Of the parameter `names`.
-
 answers::NamespaceSummary summary_answer(const Namespace& record, Role role) {
   answers::NamespaceSummary shown{.name = record.name,
                                   .visibility = std::string(to_string(record.visibility)),
@@ -33,18 +31,19 @@ answers::NamespaceSummary summary_answer(const Namespace& record, Role role) {
 }
 
 // Returns the principal of the user or robot in the parameter `member`, that of the caller with `own`, or else nullopt.
-io::Task<Result<std::optional<auth::Identity>>> wanted_member(const Request& request) {
+io::Task<Result<std::optional<auth::Identity>>> wanted_member(const Request& request,
+                                                              const requests::NamespacePage& sent) {
   const std::string field = "member";
   const std::string source_field = "source";
-  const std::string name = request.query.word("member", max_member_name_bytes);
-  if (request.query.flag("own")) {
+  const std::string& name = sent.member;
+  if (name.empty() && !sent.source.empty()) co_return invalid_field(source_field, "has no effect without member");
+  if (sent.own) {
     if (!name.empty()) co_return field_error(ErrorCode::invalid, "own", "cannot be combined with member");
     if (!request.caller.may_change())
       co_return field_error(ErrorCode::denied, "own", "needs a user's login or an API key without scopes");
     co_return request.ports.configured()->principal_of(request.caller.admission().login);
   }
   if (name.empty()) co_return std::nullopt;
-  const std::string source = request.query.word("source");
   const std::string_view home = auth::namespace_of_robot(name);
   if (!request.caller.is_admin() && (request.caller.role_in(home) != Role::owner || !request.caller.may_change())) {
     co_return field_error(ErrorCode::denied, field,
@@ -53,7 +52,7 @@ io::Task<Result<std::optional<auth::Identity>>> wanted_member(const Request& req
   const auto configured = request.ports.configured();
   HANSA_CO_RETURN_IF_ERROR(co_await request.ports.catalog.barrier());
   if (home.empty()) {
-    HANSA_CO_TRY(const auth::Login login, co_await configured->people.find(name, source, field, source_field));
+    HANSA_CO_TRY(const auth::Login login, co_await configured->people.find(name, sent.source, field, source_field));
     co_return configured->principal_of(login);
   }
   HANSA_CO_TRY(const auto robot, request.ports.catalog.read(find_robot, name));
@@ -61,25 +60,23 @@ io::Task<Result<std::optional<auth::Identity>>> wanted_member(const Request& req
   co_return configured->principal_of(login_of(*robot));
 }
 
-Result<answers::NamespacePage> page_of_namespaces(const Request& request, const auth::NamespaceTable& table,
+Result<answers::NamespacePage> page_of_namespaces(const Request& request, const requests::NamespacePage& sent,
+                                                  const auth::NamespaceTable& table,
                                                   const std::optional<auth::Identity>& member,
                                                   catalog::Snapshot& view) {
-  const std::size_t size = request.query.page_size(default_page_size, max_page_size);
-  const std::string prefix = request.query.word("prefix");
-  const std::string names = request.query.word("names", max_names_bytes);
-  const std::string after = request.query.word("last");
-  HANSA_RETURN_IF_ERROR(request.query.finish());
+  const std::size_t size = sent.size;
   const auth::Visibility needed = visibility_needed_by(request);
   std::map<std::string, Role> visible;
   const auto consider = [&](const std::string& name, const auth::NamespaceRules& rules) {
-    if (name <= after || !name.starts_with(prefix) || (visible.size() > size && name > visible.rbegin()->first)) return;
+    if (name <= sent.last || !name.starts_with(sent.prefix)) return;
+    if (visible.size() > size && name > visible.rbegin()->first) return;
     const Role role = request.caller.role_in(name);
     const bool is_visible = role != Role::none || rules.visibility() >= needed;
     if (member ? rules.role_of(*member) != Role::none : is_visible) visible.emplace(name, role);
     if (visible.size() > size + 1) visible.erase(std::prev(visible.end()));
   };
-  if (names.empty()) table.for_each(consider);
-  for (const std::string_view name : strings::split(names, ',')) {
+  if (sent.names.empty()) table.for_each(consider);
+  for (const std::string_view name : strings::split(sent.names, ',')) {
     if (const auto rules = table.find(name)) consider(std::string(name), *rules);
   }
   answers::NamespacePage page;
@@ -99,14 +96,14 @@ Result<answers::NamespacePage> page_of_namespaces(const Request& request, const 
   return page;
 }
 
-Result<Json> page_of_repositories(const Request& request, catalog::Snapshot& view) {
+Result<answers::RepositoryPage> page_of_repositories(const Request& request,
+                                                     const requests::NamespaceRepositoryPage& sent,
+                                                     catalog::Snapshot& view) {
   HANSA_RETURN_IF_ERROR(require_namespace(view, request.name));
-  const auto name = request.query.optional<oci::RepositoryName>("repository");
-  const std::size_t size = request.query.page_size(default_page_size, max_page_size);
-  const std::string after = request.query.word("last");
-  HANSA_RETURN_IF_ERROR(request.query.finish());
+  const std::size_t size = sent.page.size;
+  const std::string& after = sent.page.last;
   std::vector<oci::RepositoryName> names;
-  if (name) {
+  if (const auto& name = sent.repository) {
     if (auth::namespace_of(*name) != request.name) {
       return field_error(ErrorCode::invalid, "repository", "must be the full name of a repository in the namespace");
     }
@@ -136,7 +133,7 @@ Result<Json> page_of_repositories(const Request& request, catalog::Snapshot& vie
     HANSA_TRY(const auto kind, catalog::kind_record(view, one));
     page.repositories.back().cache_of = kind.record.upstream;
   }
-  return json_of(page);
+  return page;
 }
 
 Result<std::vector<answers::NamespaceMember>> members_answer(catalog::Snapshot& view, const Request& request,
@@ -186,11 +183,11 @@ answers::Robot with_uses(answers::Robot shown, const accounts::RobotRecord& robo
 
 }  // namespace
 
-Answer list_namespaces(const Request& request) {
-  HANSA_CO_TRY(const auto member, co_await wanted_member(request));
+api::Reply<answers::NamespacePage> list_namespaces(const Request& request, const requests::NamespacePage& sent) {
+  HANSA_CO_TRY(const auto member, co_await wanted_member(request, sent));
   HANSA_CO_TRY(const auto current, co_await request.ports.directory.current(std::nullopt));
   const auth::TablePtr table = current.table ? current.table : std::make_shared<const auth::NamespaceTable>();
-  auto read = [&](catalog::Snapshot& view) { return page_of_namespaces(request, *table, member, view); };
+  auto read = [&](catalog::Snapshot& view) { return page_of_namespaces(request, sent, *table, member, view); };
   HANSA_CO_TRY(auto page, co_await request.ports.catalog.read(catalog::Freshness::current, io::Pool::query, read));
   const auto configured = request.ports.configured();
   const bool available = configured->logins.has_methods();
@@ -200,10 +197,10 @@ Answer list_namespaces(const Request& request) {
   page.may_create = sees_sources && request.caller.is_admin();
   page.user_sources = sees_sources ? configured->people.user_sources() : std::vector<std::string>();
   page.group_sources = sees_sources ? configured->people.group_sources() : std::vector<std::string>();
-  co_return json_of(page);
+  co_return page;
 }
 
-Answer get_namespace(const Request& request) {
+api::Reply<answers::Namespace> get_namespace(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_visible(request));
   auto read = [&](catalog::Snapshot& view) { return require_namespace(view, request.name); };
   HANSA_CO_TRY(const Namespace record,
@@ -211,13 +208,12 @@ Answer get_namespace(const Request& request) {
   const Role role = request.caller.role_in(request.name);
   if (role == Role::none && record.visibility < visibility_needed_by(request))
     co_return no_such_namespace(request.name);
-  co_return namespace_json(request, record, role);
+  co_return namespace_answer(request, record, role);
 }
 
-Answer list_robots(const Request& request) {
-  HANSA_CO_RETURN_IF_ERROR(check_owner(request));
+api::Reply<answers::RobotList> list_robots(const Request& request) {
   co_return co_await request.ports.catalog.read(
-      catalog::Freshness::current, io::Pool::query, [&](catalog::Snapshot& view) -> Result<Json> {
+      catalog::Freshness::current, io::Pool::query, [&](catalog::Snapshot& view) -> Result<answers::RobotList> {
         HANSA_RETURN_IF_ERROR(require_namespace(view, request.name));
         HANSA_TRY(const auto robots, robots_in(view, request.name));
         std::vector<answers::Robot> list;
@@ -226,27 +222,26 @@ Answer list_robots(const Request& request) {
         for (const accounts::RobotRecord& robot : robots) {
           list.push_back(with_uses(robot_answer(request, {robot}), robot, uses, now_ms));
         }
-        return json_of(answers::RobotList{.robots = std::move(list)});
+        return answers::RobotList{.robots = std::move(list)};
       });
 }
 
-Answer list_repositories(const Request& request) {
+api::Reply<answers::RepositoryPage> list_repositories(const Request& request,
+                                                      const requests::NamespaceRepositoryPage& sent) {
   // A key with scopes has no role, but may see the description of a repository that it can read.
-  const auto one = oci::RepositoryName::parse(json_string(request.query.json(), "repository"));
+  const auto& one = sent.repository;
   const bool reads_one =
       one && auth::namespace_of(*one) == request.name && request.caller.may(auth::Action::read, *one);
   if (!reads_one) HANSA_CO_RETURN_IF_ERROR(check_visible(request));
   co_return co_await request.ports.catalog.read(
       catalog::Freshness::current, io::Pool::query,
-      [&](catalog::Snapshot& view) { return page_of_repositories(request, view); });
+      [&](catalog::Snapshot& view) { return page_of_repositories(request, sent, view); });
 }
 
-Answer show_retention(const Request& request) {
+api::Reply<answers::RetentionPreview> show_retention(const Request& request, const requests::RetentionProposal& sent) {
   constexpr io::Duration max_preview_wait = std::chrono::seconds(10);
   const Ports& ports = request.ports;
-  HANSA_CO_RETURN_IF_ERROR(check_may_change(request.caller));
-  HANSA_CO_RETURN_IF_ERROR(check_owner(request));
-  HANSA_CO_TRY(Edit proposal, parse_proposed_retention(request.body));
+  HANSA_CO_TRY(Edit proposal, parse_proposed_retention(sent));
   HANSA_CO_TRY(const auto permit, co_await ports.previews.take(max_preview_wait));
   const auto compile = [&]() -> Result<Restrictions> {
     HANSA_TRY(const Namespace record, ports.catalog.read(require_namespace, request.name, ""));
@@ -255,17 +250,17 @@ Answer show_retention(const Request& request) {
     if (wanted != record.retention && compiled.objection) return *compiled.objection;
     return compiled;
   };
-  const auto preview = [&]() -> Answer {
+  const auto preview = [&]() -> api::Reply<answers::RetentionPreview> {
     HANSA_CO_TRY(const Restrictions proposed, co_await io::blocking(io::Pool::query, compile));
     HANSA_CO_TRY(auto answer,
                  co_await preview_retention(ports.catalog, ports.maintenance, request.name, proposed.retention));
     answer.warnings = proposed.warnings;
-    co_return json_of(answer);
+    co_return answer;
   };
   co_return co_await ports.catalog.read(catalog::Freshness::current, preview());
 }
 
-Result<Json> namespace_json(const Request& request, const Namespace& record, Role role) {
+Result<answers::Namespace> namespace_answer(const Request& request, const Namespace& record, Role role) {
   const Caller& caller = request.caller;
   const bool changes = caller.may_change();
   const bool is_robot = caller.identity().method == auth::Method::robot;
@@ -280,7 +275,7 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
                .set_quota = changes && caller.is_admin(),
                .delete_namespace = changes && caller.is_admin()};
   if (role != Role::none) shown.id = record.id();
-  if (role == Role::none || is_robot) return json_of(shown);
+  if (role == Role::none || is_robot) return shown;
   HANSA_TRY(shown.members, request.ports.catalog.read(members_answer, request, record));
   shown.history = {.keep_content_for = config::format_duration(std::chrono::milliseconds(record.keep_content_ms))};
   const auto add_usage = [&](catalog::Snapshot& view) -> Result<void> {
@@ -311,13 +306,13 @@ Result<Json> namespace_json(const Request& request, const Namespace& record, Rol
     shown.warnings.push_back(warning);
   HANSA_TRY(const auto waits, request.ports.catalog.read(maintenance::describe_retention_waits, record.name + "/"));
   for (const std::string& wait : waits) shown.warnings.push_back(wait);
-  if (request.ports.history == nullptr) return json_of(shown);
+  if (request.ports.history == nullptr) return shown;
   const auto ask_history = [&](catalog::Snapshot& view) {
     return request.ports.history->warnings_of(view, record.name);
   };
   HANSA_TRY(const auto warnings, request.ports.catalog.read(ask_history));
   for (const std::string& warning : warnings) shown.warnings.push_back(warning);
-  return json_of(shown);
+  return shown;
 }
 
 answers::Robot robot_answer(const Request& request, const Outcome::Robot& robot) {

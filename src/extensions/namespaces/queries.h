@@ -1,24 +1,23 @@
 // The handlers that only read. See caller.h.
 #pragma once
 
-#include <cstddef>
-
-#include "extensions/namespaces/answers.h"
 #include "extensions/namespaces/caller.h"
+#include "extensions/namespaces/requests.h"
+#include "host/api/admin/serve.h"
 
 namespace hansa::namespaces {
 
-inline constexpr std::size_t default_page_size = 100;
-inline constexpr std::size_t max_page_size = 1000;
-
-Answer list_namespaces(const Request& request);
-Answer get_namespace(const Request& request);
-Answer list_robots(const Request& request);
-Answer list_repositories(const Request& request);
-Answer show_retention(const Request& request);
+api::Reply<answers::NamespacePage> list_namespaces(const Request& request, const requests::NamespacePage& sent);
+api::Reply<answers::Namespace> get_namespace(const Request& request);
+api::Reply<answers::RepositoryPage> list_repositories(const Request& request,
+                                                      const requests::NamespaceRepositoryPage& sent);
+// REQUIRES: check_owner() has passed.
+api::Reply<answers::RobotList> list_robots(const Request& request);
+// REQUIRES: check_may_manage() has passed.
+api::Reply<answers::RetentionPreview> show_retention(const Request& request, const requests::RetentionProposal& sent);
 
 // Returns the namespace as a caller with `role` may see it.
-Result<Json> namespace_json(const Request& request, const Namespace& record, auth::Role role);
+Result<answers::Namespace> namespace_answer(const Request& request, const Namespace& record, auth::Role role);
 answers::Robot robot_answer(const Request& request, const Outcome::Robot& robot);
 answers::DescribedRepository repository_answer(const oci::RepositoryName& repository, const Description& description);
 

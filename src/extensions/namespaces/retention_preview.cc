@@ -52,7 +52,7 @@ io::Task<Result<void>> preview_repository(catalog::Catalog& catalog, const maint
   preview.removed += expiring.size();
   preview.kept += tags - std::min<std::uint64_t>(tags, expiring.size());
   for (const maintenance::Expiring& one : expiring) {
-    if (preview.tags.size() == max_previewed_tags) break;
+    if (preview.tags.size() == answers::RetentionPreview::max_tags) break;
     preview.tags.push_back({.repository = repository.text(),
                             .tag = one.tag.tag.text(),
                             .digest = one.digest.text(),

@@ -1,21 +1,17 @@
 // Shows what the retention of a namespace would remove now, without removing anything.
 #pragma once
 
-#include <cstddef>
 #include <string>
 
-#include "base/json.h"
 #include "catalog/catalog.h"
 #include "extensions/namespaces/answers.h"
 #include "registry/maintenance/options.h"
 
 namespace hansa::namespaces {
 
-inline constexpr std::size_t max_previewed_tags = 1000;  // Further tags are only counted.
-
-// Returns the JSON of docs/reference/openapi.yaml. A repository that no policy of `retention` matches is evaluated
-// under the policy of its store, as in garbage collection. The time is proportional to the number of tags. It
-// fetches the pulls of paired sites, and fails like maintenance::expiring_tags(). The arguments must outlive the task.
+// A repository that no policy of `retention` matches is evaluated under the policy of its store, as in garbage
+// collection. The time is proportional to the number of tags. It fetches the pulls of paired sites, and fails like
+// maintenance::expiring_tags(). The arguments must outlive the task.
 io::Task<Result<answers::RetentionPreview>> preview_retention(catalog::Catalog& catalog,
                                                               const maintenance::Options& options,
                                                               const std::string& name,

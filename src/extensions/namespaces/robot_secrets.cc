@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/request_fields.h"
+#include "base/request.h"
 
 namespace hansa::namespaces {
 namespace {

@@ -6,7 +6,7 @@
 #include "extensions/migrate/importer/destination.h"
 #include "extensions/migrate/importer/operations.h"
 #include "extensions/namespaces/answers.h"
-#include "extensions/namespaces/api/routes.h"
+#include "extensions/namespaces/operations.h"
 #include "host/cli/responses.h"
 #include "net/cloud/exchange.h"
 #include "net/upstream/remote/blob_uploader.h"
@@ -136,12 +136,13 @@ class RemoteDestination final : public Destination {
   }
 
   io::Task<Result<oci::NamespaceAccess>> namespace_of(std::string name_space) override {
-    const auto shown = co_await get_json({.path = namespaces::namespace_path, .names = {name_space}});
+    const requests::NamespaceInPath one{name_space};
+    const auto shown = co_await get_json(cli::request_for(operations::get_namespace, one));
     if (!shown && shown.error().code != ErrorCode::not_found) co_return shown.error();
     if (!shown) co_return oci::NamespaceAccess{name_space};
     const auto found = read_answer<answers::Namespace>(*shown);
     oci::NamespaceAccess access{name_space, true, found.visibility, found.id.value_or("")};
-    const auto robots = co_await get_json({.path = namespaces::robots_path, .names = {name_space}});
+    const auto robots = co_await get_json(cli::request_for(operations::list_robots, one));
     if (!robots || !found.members) co_return access;
     std::vector<std::string>& readers = access.readers.emplace();
     for (const answers::NamespaceMember& member : *found.members) {

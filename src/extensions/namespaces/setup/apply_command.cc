@@ -2,14 +2,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <array>
 #include <set>
-#include <span>
 #include <string>
 #include <utility>
 
 #include "base/strings.h"
-#include "extensions/namespaces/api/routes.h"
+#include "extensions/namespaces/operations.h"
 #include "extensions/namespaces/setup/commands.h"
 #include "extensions/namespaces/setup/team_files.h"
 #include "host/config/value.h"
@@ -63,7 +61,7 @@ bool is_owned_namespace(const Json& entry) {
 
 Result<std::vector<std::string>> owned_namespaces(Call& call) {
   HANSA_TRY(const Json visible,
-            call.collect({.path = namespaces::namespaces_path}, &answers::NamespacePage::namespaces));
+            call.collect(request_for(operations::list_namespaces), &answers::NamespacePage::namespaces));
   std::vector<std::string> names;
   for (const Json& entry : visible) {
     if (is_owned_namespace(entry)) names.push_back(read_answer<answers::NamespaceSummary>(entry).name);
@@ -94,21 +92,23 @@ Error located_in_files(Error error, const std::vector<TeamEntry>& entries) {
 
 Result<Json> send_team_entries(Call& call, std::vector<TeamEntry> entries) {
   skip_foreign_namespaces(entries);
-  Json body = call.fields();
-  body["namespaces"] = Json::array();
+  HANSA_TRY(auto application, call.request<requests::NamespaceApplication>());
+  const char* const managed_by = json_name(&requests::NamespaceSettings::managed_by);
   for (TeamEntry& entry : entries) {
     HANSA_RETURN_IF_ERROR(hash_robot_secrets(entry));
     // What the API has printed has a role. It is applied by hand, and no file manages the namespace because of that.
-    if (entry.fields.is_object() && !entry.fields.contains("managedBy") && !entry.fields.contains("role"))
-      entry.fields["managedBy"] = entry.file.substr(entry.file.rfind('/') + 1);
-    body["namespaces"].push_back(entry.fields);
+    if (entry.fields.is_object() && !entry.fields.contains(managed_by) &&
+        !entry.fields.contains(json_name(&answers::Namespace::role)))
+      entry.fields[managed_by] = entry.file.substr(entry.file.rfind('/') + 1);
+    application.entries.push_back(entry.fields);
   }
-  if (format_json(body).size() > namespaces::max_request_bytes) {
+  const Request request = request_for(operations::apply_namespaces, application);
+  if (format_json(request.body).size() > namespaces::max_request_bytes) {
     return make_error(ErrorCode::too_large, "the namespaces of the files exceed " +
                                                 format_size(namespaces::max_request_bytes) +
                                                 "; divide them between several commands");
   }
-  auto answer = call.send({.method = "POST", .path = namespaces::apply_path, .body = std::move(body)});
+  auto answer = call.send(request);
   if (!answer) return located_in_files(std::move(answer).error(), entries);
   return answer;
 }
@@ -119,7 +119,7 @@ Result<std::string> reason_to_keep(Call& call, const answers::Namespace& omitted
   if (omitted.managed_by.empty())
     return "no file has managed it; add it to a file, or run `hansa namespaces delete " + name + "`";
   if (!omitted.may.delete_namespace) return "only an administrator may delete it";
-  HANSA_TRY(const Json repositories, call.collect({.path = namespaces::repositories_path, .names = {name}},
+  HANSA_TRY(const Json repositories, call.collect(request_for(operations::list_namespace_repositories, {name}),
                                                   &answers::RepositoryPage::repositories));
   for (const Json& repository : repositories) {
     if (read_answer<answers::DescribedRepository>(repository).manifests.value_or(0) > 0)
@@ -133,15 +133,14 @@ Result<std::string> reason_to_keep(Call& call, const answers::Namespace& omitted
 }
 
 Result<answers::AppliedNamespace> prune_namespace(Call& call, const std::string& name) {
-  HANSA_TRY(const auto omitted, call.get<answers::Namespace>({.path = namespaces::namespace_path, .names = {name}}));
+  HANSA_TRY(const auto omitted, call.ask(operations::get_namespace, {name}));
   HANSA_TRY(const std::string reason, reason_to_keep(call, omitted));
   if (!reason.empty())
     return answers::AppliedNamespace{
         .name = name, .result = "unchanged", .kept = {"is not in the files, but " + reason}};
   if (!call.has("--dry-run")) {
-    const Json query = {{"version", omitted.version.value_or("")}};
-    HANSA_RETURN_IF_ERROR(
-        call.send({.method = "DELETE", .path = namespaces::namespace_path, .names = {name}, .query = query}));
+    const requests::NamespaceDeletion deletion{.name_space = name, .version = omitted.version.value_or("")};
+    HANSA_RETURN_IF_ERROR(call.send(request_for(operations::delete_namespace, deletion)));
   }
   return answers::AppliedNamespace{.name = name, .result = "deleted", .changes = {"- namespace " + name}};
 }
@@ -161,9 +160,10 @@ Result<void> prune_namespaces(Call& call, const std::vector<TeamEntry>& entries,
 }
 
 void hide_new_secrets(Json& results) {
+  const char* const robots = json_name(&answers::AppliedNamespace::robots);
   for (Json& result : results) {
-    if (!result.contains("robots")) continue;
-    for (Json& robot : result["robots"]) robot.erase("secret");
+    if (!result.contains(robots)) continue;
+    for (Json& robot : result[robots]) robot.erase(json_name(&answers::Robot::secret));
   }
 }
 
@@ -189,13 +189,25 @@ Result<void> run_apply_command(Call& call) {
   return {};
 }
 
-constexpr std::array exported_fields{"name",  "visibility", "publicSuspended", "description", "history",
-                                     "quota", "retention",  "rules",           "members",     "robots"};
+// In the order of the file.
+std::vector<FieldName> exported_fields() {
+  using answers::Namespace;
+  return {&Namespace::name,
+          &Namespace::visibility,
+          &Namespace::public_suspended,
+          &Namespace::description,
+          &Namespace::history,
+          &Namespace::quota,
+          &Namespace::retention,
+          &Namespace::rules,
+          &Namespace::members,
+          &requests::DeclaredNamespace::robots};
+}
 
 // Omits empty texts and false. In particular, "disabled: false" would enable a robot that is disabled after the export.
-Json exported_part(const Json& object, std::span<const char* const> fields) {
+Json exported_part(const Json& object, const std::vector<FieldName>& fields) {
   Json part = Json::object();
-  for (const char* field : fields) {
+  for (const auto& [field] : fields) {
     const Json& value = json_member(object, field);
     if (!value.is_null() && value != "" && value != false) part[field] = value;
   }
@@ -203,13 +215,15 @@ Json exported_part(const Json& object, std::span<const char* const> fields) {
 }
 
 Result<Json> exported_namespace(Call& call, const std::string& name) {
-  HANSA_TRY(Json shown, call.send({.path = namespaces::namespace_path, .names = {name}}));
-  HANSA_TRY(shown["robots"],
-            call.collect({.path = namespaces::robots_path, .names = {name}}, &answers::RobotList::robots));
-  for (Json& robot : shown["robots"]) {
-    robot = exported_part(robot, std::array{"name", "role", "description", "scopes", "expiresAt", "disabled"});
+  using answers::Robot;
+  HANSA_TRY(Json shown, call.send(request_for(operations::get_namespace, {name})));
+  Json& robots = shown[json_name(&requests::DeclaredNamespace::robots)];
+  HANSA_TRY(robots, call.collect(request_for(operations::list_robots, {name}), &answers::RobotList::robots));
+  for (Json& robot : robots) {
+    robot = exported_part(
+        robot, {&Robot::name, &Robot::role, &Robot::description, &Robot::scopes, &Robot::expires_at, &Robot::disabled});
   }
-  return exported_part(shown, exported_fields);
+  return exported_part(shown, exported_fields());
 }
 
 // Escapes the characters that JSON allows in a text, but that YAML refuses or reads as line breaks.
@@ -239,7 +253,7 @@ std::string one_line_yaml(const Json& value) {
 
 std::string exported_yaml(const Json& entry) {
   std::string text;
-  for (const char* field : exported_fields) {
+  for (const auto& [field] : exported_fields()) {
     const Json& value = json_member(entry, field);
     if (value.is_null()) continue;
     text += fmt::format("{}{}:", text.empty() ? "  - " : "\n    ", field);
@@ -282,10 +296,12 @@ void add_apply_command(Commands& commands) {
   commands.add(Topic::access, "apply", "Create or update namespaces from YAML or JSON files")
       .details(apply_help)
       .with({text_option("-f,--file", "PATH", "A file, a directory, or - for standard input").required().repeated(),
-             flag("--dry-run", "Only show the difference, and exit with 3 if there is one").field("dryRun"),
+             flag("--dry-run", "Only show the difference, and exit with 3 if there is one")
+                 .field(&requests::NamespaceApplication::dry_run),
              flag("--confirm", "Remove a last owner, shorten a history, take over names, or let --prune delete")
-                 .field("confirm"),
-             flag("--delete-robots", "Delete the robots that a namespace's list omits").field("deleteRobots"),
+                 .field(&requests::NamespaceApplication::confirm),
+             flag("--delete-robots", "Delete the robots that a namespace's list omits")
+                 .field(&requests::NamespaceApplication::delete_robots),
              flag("--prune", "List the namespaces that the files omit, and with --confirm delete the empty ones"),
              flag("--show-secrets", "Print the secrets that the registry makes for new robots")})
       .anywhere(run_apply_command);

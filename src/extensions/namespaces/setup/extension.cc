@@ -16,6 +16,7 @@
 #include "extensions/bearer/settings.h"
 #include "extensions/mirror/setup/config.h"
 #include "extensions/namespaces/api/routes.h"
+#include "extensions/namespaces/operations.h"
 #include "extensions/namespaces/owners.h"
 #include "extensions/namespaces/pending.h"
 #include "extensions/namespaces/robot_metrics.h"
@@ -26,6 +27,7 @@
 #include "extensions/namespaces/space/warnings.h"
 #include "extensions/namespaces/stored_restrictions.h"
 #include "extensions/policy/setup/part.h"
+#include "host/api/admin/openapi.h"
 #include "host/server/extension.h"
 #include "host/server/main_thread.h"
 
@@ -294,10 +296,23 @@ class NamespaceService final : public Extension {
   io::TaskScope tasks_{host_.loops.executor(0)};
 };
 
+void add_namespaces_operations(api::OpenApi& document) {
+  document.add(operations::list_namespaces, operations::create_namespace, operations::get_namespace,
+               operations::change_namespace, operations::delete_namespace, operations::set_namespace_member,
+               operations::remove_namespace_member, operations::list_namespace_repositories,
+               operations::describe_repository, operations::preview_retention, operations::apply_namespaces,
+               operations::can_i);
+  document.add(operations::list_robots, operations::create_robot, operations::change_robot, operations::delete_robot,
+               operations::rotate_robot, operations::revoke_old_robot_secret, operations::resume_robots);
+  document.add(operations::get_space, operations::prune_space, operations::get_namespace_space,
+               operations::prune_namespace_space);
+}
+
 }  // namespace
 
 extern const ExtensionType namespaces_extension{.configure_node = configure_namespaces_node,
                                                 .make = make_extension<NamespaceService>,
-                                                .add_commands = cli::add_namespaces_commands};
+                                                .add_commands = cli::add_namespaces_commands,
+                                                .add_operations = add_namespaces_operations};
 
 }  // namespace hansa::server

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "base/request_fields.h"
+#include "base/request.h"
 #include "host/cli/values.h"
 #include "host/config/retention.h"
 

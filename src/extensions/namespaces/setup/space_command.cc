@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <string>
 
-#include "extensions/namespaces/api/routes.h"
+#include "extensions/namespaces/operations.h"
 #include "extensions/namespaces/setup/commands.h"
 #include "extensions/namespaces/space/report.h"
 
@@ -103,9 +103,9 @@ Result<void> with_namespace_hint(const Call& call, Result<void> result) {
 }
 
 Result<void> show_space(Call& call) {
-  const char* const path = call.has("--namespace") ? namespaces::namespace_space_path : namespaces::space_path;
-  return with_namespace_hint(call, call.show<answers::SpaceOverview>({.path = path, .names = call.texts("--namespace")},
-                                                                     print_space_overview));
+  if (!call.has("--namespace"))
+    return with_namespace_hint(call, call.perform(operations::get_space, print_space_overview));
+  return call.perform(operations::get_namespace_space, {call.text("--namespace")}, print_space_overview);
 }
 
 // Prunes one part of the account, and prints the deleted items page by page.
@@ -130,11 +130,11 @@ class PruneRun {
   void print_deleted(const std::string& what) const { print_line((dry_run_ ? "would delete " : "deleted ") + what); }
 
   Result<void> run_pass() {
-    Request request{.method = "POST",
-                    .path = call_.has("--namespace") ? namespaces::namespace_prune_path : namespaces::prune_path,
-                    .names = call_.texts("--namespace"),
-                    .body = call_.fields()};
-    request.body["part"] = of_blobs_ ? "unattached" : "untagged";
+    HANSA_TRY(auto pruning, call_.request<requests::SpacePruning>());
+    pruning.part = of_blobs_ ? "unattached" : "untagged";
+    Request request = call_.has("--namespace")
+                          ? request_for(operations::prune_namespace_space, {pruning, call_.text("--namespace")})
+                          : request_for(operations::prune_space, pruning);
     spared_ = Json::array();
     return call_.for_each_page(std::move(request), [this](const Json& page) {
       for (const Json& listed : json_member(page, json_name(&answers::PrunePage::items))) {
@@ -214,8 +214,9 @@ void add_space_command(Commands& commands) {
   command.verb("prune", "Delete untagged images or unused blobs now", {name})
       .exactly_one_of({flag("--untagged", "The images that no tag references"),
                        flag("--blobs", "The blobs without a manifest; a push in progress must then be repeated")})
-      .with({flag("--force", "Include images that may be in use by digest, or that retention may keep").field("force"),
-             flag("--dry-run", "Change nothing").field("dryRun")})
+      .with({flag("--force", "Include images that may be in use by digest, or that retention may keep")
+                 .field(&requests::SpacePruning::force),
+             flag("--dry-run", "Change nothing").field(&requests::SpacePruning::dry_run)})
       .anywhere([](Call& call) { return with_namespace_hint(call, PruneRun(call).run()); });
 }
 

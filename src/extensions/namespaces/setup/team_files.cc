@@ -10,7 +10,7 @@
 #include "base/oci/digest.h"
 #include "base/strings.h"
 #include "base/user_text.h"
-#include "extensions/namespaces/requests.h"
+#include "extensions/namespaces/edits.h"
 #include "extensions/namespaces/robot_login.h"
 #include "host/cli/command_parts.h"
 #include "host/cli/input_file.h"

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "extensions/namespaces/requests.h"
+#include "extensions/namespaces/edits.h"
 #include "extensions/namespaces/setup/restrictions_reader.h"
 #include "extensions/namespaces/setup/team_files.h"
 #include "host/config/key_table.h"

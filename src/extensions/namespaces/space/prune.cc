@@ -6,7 +6,6 @@
 
 #include "catalog/internal_repository.h"
 #include "catalog/query/usage.h"
-#include "extensions/namespaces/space/answers.h"
 #include "extensions/namespaces/space/report.h"
 #include "registry/hooks.h"
 #include "registry/maintenance/retention/last_pulls.h"
@@ -30,15 +29,10 @@ struct Pruning {
   bool depends_on_pulls() const { return kind == Loose::manifest && !force; }
 };
 
-Result<Pruning> parse_pruning(RequestFields& body) {
-  const std::string part = body.word("part");
-  if (part != "untagged" && part != "unattached") body.refuse("part", "must be untagged or unattached");
-  Pruning pruning{.kind = part == "untagged" ? Loose::manifest : Loose::blob,
-                  .dry_run = body.flag("dryRun"),
-                  .force = body.flag("force")};
-  const std::string last = body.word("last");
-  HANSA_RETURN_IF_ERROR(body.finish());
-  if (!last.empty()) {
+Result<Pruning> parse_pruning(const requests::SpacePruning& sent) {
+  Pruning pruning{
+      .kind = sent.part == "untagged" ? Loose::manifest : Loose::blob, .dry_run = sent.dry_run, .force = sent.force};
+  if (const std::string& last = sent.last; !last.empty()) {
     const auto repository = oci::RepositoryName::parse(last.substr(0, last.find('@')));
     const auto digest = oci::Digest::parse(last.substr(last.find('@') + 1));
     if (!repository || !digest) return field_error(ErrorCode::invalid, "last", "must be the `next` of an answer");
@@ -154,8 +148,8 @@ io::Task<Result<void>> require_site_pulls(const Ports& ports, oci::RepositoryNam
 
 }  // namespace
 
-Answer prune_space(const Request& request) {
-  HANSA_CO_TRY(Pruning pruning, parse_pruning(request.body));
+api::Reply<answers::PrunePage> prune_space(const Request& request, const requests::SpacePruning& sent) {
+  HANSA_CO_TRY(Pruning pruning, parse_pruning(sent));
   HANSA_CO_RETURN_IF_ERROR(check_space_role(request, auth::Role::maintainer));
   const std::string& name = request.name;
   pruning.pulls_counted_until = request.ports.catalog.boot_time();
@@ -166,8 +160,7 @@ Answer prune_space(const Request& request) {
                co_await request.ports.catalog.read(catalog::Freshness::current, io::Pool::query, std::move(list)));
   if (pruning.depends_on_pulls() && !items.empty())
     HANSA_CO_RETURN_IF_ERROR(co_await require_recorded_pulls(request.ports.pulls, !pruning.after));
-  if (!pruning.dry_run && !items.empty())
-    audit(request, name, {.action = "space_pruned", .object = json_string(request.body.json(), "part")});
+  if (!pruning.dry_run && !items.empty()) audit(request, name, {.action = "space_pruned", .object = sent.part});
   answers::PrunePage answer;
   std::string repository;
   for (const LooseItem& item : items) {
@@ -196,7 +189,7 @@ Answer prune_space(const Request& request) {
   }
   if (items.size() == max_pruned_per_request)
     answer.next = items.back().first.text() + "@" + items.back().second.text();
-  co_return json_of(answer);
+  co_return answer;
 }
 
 }  // namespace hansa::namespaces

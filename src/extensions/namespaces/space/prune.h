@@ -5,11 +5,14 @@
 #include <cstddef>
 
 #include "extensions/namespaces/caller.h"
+#include "extensions/namespaces/requests.h"
+#include "extensions/namespaces/space/answers.h"
+#include "host/api/admin/serve.h"
 
 namespace hansa::namespaces {
 
 inline constexpr std::size_t max_pruned_per_request = 50;  // Each takes a commit. The answer says where to continue.
 
-Answer prune_space(const Request& request);
+api::Reply<answers::PrunePage> prune_space(const Request& request, const requests::SpacePruning& sent);
 
 }  // namespace hansa::namespaces

@@ -101,7 +101,7 @@ Result<void> check_space_role(const Request& request, auth::Role needed) {
                     fmt::format("only a {} or an owner of the namespace may do this", to_string(needed)));
 }
 
-Answer get_space(const Request& request) {
+io::Task<Result<answers::SpaceOverview>> get_space(const Request& request) {
   HANSA_CO_RETURN_IF_ERROR(check_space_role(request, auth::Role::reader));
   const std::string& name = request.name;
   const SpaceReport& report = request.ports.space;
@@ -130,7 +130,7 @@ Answer get_space(const Request& request) {
     }
   }
   answer.stale = !current;
-  co_return json_of(answer);
+  co_return answer;
 }
 
 }  // namespace hansa::namespaces

@@ -56,6 +56,6 @@ class SpaceReport {
 // repositories outside the namespaces by their first component, or the registry by no name.
 Result<void> check_space_role(const Request& request, auth::Role needed);
 
-Answer get_space(const Request& request);
+io::Task<Result<answers::SpaceOverview>> get_space(const Request& request);
 
 }  // namespace hansa::namespaces

@@ -350,6 +350,20 @@ def test_the_scopes_of_a_robot_hold_for_tokens_mounts_the_catalog_and_the_search
     assert rights(url, 'narrow/hidden', token) == 'rw'
 
 
+def test_a_printed_robot_is_accepted_but_not_with_its_secret_or_with_a_malformed_expiry(site):
+    namespace_testing.create_namespace(site.url, 'printed')
+    robot = ok(site.url, 'POST', f'{NAMESPACES}/printed/robots', {'name': 'ci', 'role': 'reader'})
+    secret = robot.pop('secret')
+
+    def apply(**more):
+        entry = {'name': 'printed', 'robots': [robot | more]}
+        return call(site.url, 'POST', '/v2/_hansa/apply', {'namespaces': [entry]})
+
+    assert apply().json['namespaces'][0]['result'] == 'unchanged'
+    assert refusal(apply(secret=secret)) == (400, 'namespaces[0].robots[0].secret')
+    assert refusal(apply(expiresAt='2099-01-01T00:00:00Z\0Z')) == (400, 'namespaces[0].robots[0].expiresAt')
+
+
 def test_the_schema_accepts_the_files_of_the_guides_and_has_the_fields_of_the_parser(site, tmp_path):
     schema = json.loads(hansa_testing.run(hansa_testing.BINARY, 'namespaces', 'schema').stdout)
     jsonschema.Draft7Validator.check_schema(schema)
