@@ -1,5 +1,5 @@
-// A request of the admin API is one struct in the namespace hansa::requests, with a list of fields like that of an answer
-// (base/answer.h). A route decodes it, a command fills it, and the OpenAPI file describes it.
+// A request of the admin API is one struct in the namespace hansa::requests, with a list of fields like that of an
+// answer (base/answer.h). A route decodes it, a command fills it, and the OpenAPI file describes it.
 //
 //   void for_fields(Is<Rename> auto& self, auto field) {
 //     field("name", self.name, {.format = FieldFormat::line});  // It is required.

@@ -247,16 +247,6 @@ void Call::print(const Json& answer, const Lines& lines) const {
   json() ? print_json(answer) : print_line(lines);
 }
 
-Result<void> Call::show(const Request& request, const Printer& for_people) {
-  HANSA_TRY(const Json answer, send(request));
-  print(answer, for_people);
-  return {};
-}
-
-Result<void> Call::show(const Request& request, const std::string& line) {
-  return show(request, [&line](const Json&) { print_line(line); });
-}
-
 Result<void> Call::list(Request request, FieldName name, const Columns& columns) {
   HANSA_TRY(Json items, collect(std::move(request), name));
   json() ? print_json({{name.text, std::move(items)}}) : print_table(items, columns);

@@ -61,10 +61,9 @@ class Call {
   std::optional<std::uint64_t> number(const std::string& name) const;  // Also the bytes of a size.
   std::optional<io::Duration> duration(const std::string& name) const;
   std::optional<io::WallTime> time(const std::string& name) const;
-  // Returns an object with the given options that have an Option::field(). A flag is true, a size is a number of bytes,
-  // a time is RFC 3339 text, a duration is text such as "36h", a repeated option is a list, and or_word() is null.
-  Json fields() const;
-  // Returns a request with the values of fields(). REQUIRES: it has a member for each.
+  // Returns a request with the given options that have an Option::field(), each of which must be its member. A flag is
+  // true, a size is a number of bytes, a time is RFC 3339 text, a duration is text such as "36h", a repeated option is
+  // a list, and or_word() is null.
   template <class Struct>
   Result<Struct> request() const {
     Struct filled;
@@ -89,12 +88,6 @@ class Call {
   Result<Json> send(const Request& request);
   Result<Json> stream(const Request& request, const Printer& on_line);
   Result<void> for_each_page(Request request, const std::function<bool(const Json& page)>& wants_more);
-  // Like send(), for an answer that --json does not print.
-  template <class Struct>
-  Result<Struct> get(const Request& request) {
-    HANSA_TRY(const Json answer, send(request));
-    return checked_answer<Struct>(answer);
-  }
   // Returns the objects in the list `name` of all pages.
   Result<Json> collect(Request request, FieldName name);
 
@@ -102,29 +95,25 @@ class Call {
   void print(const Json& answer, const Printer& for_people) const;
   void print(const Json& answer, const std::string& line) const;
   void print(const Json& answer, const Lines& lines) const;
-  // Sends the request, and prints its answer like print().
-  Result<void> show(const Request& request, const Printer& for_people);
-  Result<void> show(const Request& request, const std::string& line);
-  template <class Struct>
-  Result<void> show(const Request& request, auto for_people) {
-    return show(request, printer_of<Struct>(for_people));
-  }
   // Prints the result of collect() as a table, or as {name: [...]}.
   Result<void> list(Request request, FieldName name, const Columns& columns);
 
   // Returns the answer of an operation, which --json does not print.
   template <class Operation>
   Result<typename Operation::Answer> ask(const Operation& operation, const typename Operation::Request& fields = {}) {
-    return get<typename Operation::Answer>(request_for(operation, fields));
+    HANSA_TRY(const Json answer, send(request_for(operation, fields)));
+    return checked_answer<typename Operation::Answer>(answer);
   }
-  // Sends an operation, and prints its answer like print(). `for_people` is a line, or a function of the answer's struct.
+  // Sends an operation, and prints its answer like print(). `for_people` is a line, or a function of the answer.
   template <class Operation, class ForPeople>
   Result<void> perform(const Operation& operation, const typename Operation::Request& fields, ForPeople for_people) {
+    HANSA_TRY(const Json answer, send(request_for(operation, fields)));
     if constexpr (std::convertible_to<ForPeople, std::string>) {
-      return show(request_for(operation, fields), std::string(for_people));
+      print(answer, std::string(for_people));
     } else {
-      return show(request_for(operation, fields), printer_of<typename Operation::Answer>(for_people));
+      print(answer, printer_of<typename Operation::Answer>(for_people));
     }
+    return {};
   }
   // The same with the fields of request().
   template <class Operation>
@@ -135,6 +124,7 @@ class Call {
 
  private:
   Json json_value(const Option& option) const;
+  Json fields() const;
 
   const Command& command_;
   Values values_;

@@ -91,11 +91,6 @@ Option Option::excludes(std::string other) && {
   return std::move(*this);
 }
 
-Option Option::field(std::string member) && {
-  json_name = std::move(member);
-  return std::move(*this);
-}
-
 Option Option::from_environment(std::string environment_variable) && {
   variable = std::move(environment_variable);
   return std::move(*this);

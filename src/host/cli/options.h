@@ -59,12 +59,11 @@ struct Option {
   // Each call names one other option of the same command.
   Option needs(std::string other) &&;
   Option excludes(std::string other) &&;
-  // Makes the value a member of Call::fields().
-  Option field(std::string member) &&;
   // Makes the value a member of Call::request(), such as &requests::NewUser::admin.
   template <class Member, class Struct>
   Option field(Member Struct::* member) && {
-    return std::move(*this).field(hansa::json_name(member));
+    json_name = hansa::json_name(member);
+    return std::move(*this);
   }
   Option from_environment(std::string environment_variable) &&;
 };

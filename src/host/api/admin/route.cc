@@ -8,7 +8,6 @@
 
 #include "base/io/wait.h"
 #include "host/api/admin/first_loop.h"
-#include "host/api/admin/stream.h"
 #include "host/api/api.h"
 #include "host/api/caller.h"
 #include "registry/auth/audited_change.h"
@@ -66,8 +65,8 @@ Json path_parameters(std::string_view pattern, const Call& call) {
 }
 
 // The arguments before `call` live in the route table.
-AdminResponse serve_admin_route(const AdminRoute& options, const Route& route, const AdminHandler& handler,
-                                Call& call) {
+AdminResponse serve_admin_route(const OperationInfo& options, const Route& route, const Guard& guard,
+                                const AdminHandler& handler, Call& call) {
   const bool has_body = options.method != http::Method::get;
   const bool is_change = route.audited;
   // The body comes before the turn, so that a slow sender occupies none.
@@ -87,18 +86,14 @@ AdminResponse serve_admin_route(const AdminRoute& options, const Route& route, c
     HANSA_CO_RETURN_IF_ERROR(check_need(call, route));
   }
   HANSA_CO_TRY(const Json query, parse_admin_query(call.request.query, !has_body));
-  HANSA_CO_TRY(const Json body, parse_admin_body(options.raw_body ? std::string_view() : text));
-  const Json from_url = path_parameters(options.pattern, call);
-  const Decoding decoding{
-      .is_query = !options.has_json_body, .ignores_unknown = options.ignores_unknown, .from_url = &from_url};
-  AdminCall admin{call,
-                  options.pattern,
-                  RequestFields::of_query(query),
-                  RequestFields(body),
-                  text,
-                  options.has_json_body ? body : query,
-                  decoding,
-                  options.status};
+  HANSA_CO_TRY(const Json body, parse_admin_body(options.input == Input::raw_body ? std::string_view() : text));
+  const Json from_url = path_parameters(options.path, call);
+  const bool in_body = options.has_json_body();
+  const Decoding decoding{.is_query = !in_body, .ignores_unknown = options.ignores_unknown, .from_url = &from_url};
+  AdminCall admin{call, text, in_body ? body : query, decoding, options.status};
+  if (guard) HANSA_CO_RETURN_IF_ERROR(guard(admin));
+  Nothing elsewhere;
+  HANSA_CO_RETURN_IF_ERROR(decode_request(in_body ? query : body, elsewhere, decoding));
   AdminResponse answer = options.first_loop ? on_first_loop(handler, admin) : handler(admin);
   if (is_change) answer = auth::audited_change(std::move(answer));
   Result<http::Response> response = co_await std::move(answer);
@@ -106,31 +101,7 @@ AdminResponse serve_admin_route(const AdminRoute& options, const Route& route, c
   co_return response;
 }
 
-AdminResponse answer_with_json(const std::function<JsonAnswer(AdminCall&)>& handler, int status, AdminCall& call) {
-  HANSA_CO_TRY(const Json json, co_await handler(call));
-  http::Response response = json_response(format_json(json));
-  response.status = status;
-  co_return response;
-}
-
-AdminResponse answer_with_stream(const std::function<Result<LongOperation>(AdminCall&)>& prepare, AdminCall& call) {
-  HANSA_CO_TRY(LongOperation operation, prepare(call));
-  co_return stream_response(call, std::move(operation));
-}
-
 }  // namespace
-
-// Counts from the end, because {name} matches any number of segments.
-std::string AdminCall::path(std::string_view name) const {
-  const std::size_t at = pattern.find(fmt::format("{{{}}}", name));
-  HANSA_ASSERT(at != std::string_view::npos, "the route's pattern has this parameter");
-  return request.segments.rbegin()[std::ranges::count(pattern.substr(at), '/')];
-}
-
-Result<void> AdminCall::finish() const {
-  HANSA_RETURN_IF_ERROR(query.finish());
-  return body.finish();
-}
 
 void AdminCall::audit(std::string_view action, std::string object, std::string detail) const {
   const auth::Identity& identity = caller.login.identity;
@@ -143,53 +114,25 @@ void AdminCall::audit(std::string_view action, std::string object, std::string d
                .detail = std::move(detail)});
 }
 
-Route response_route(AdminRoute route, AdminHandler handler) {
-  Route served{.method = route.method,
-               .pattern = route.pattern,
-               .need = route.need,
-               .modes = route.modes,
-               .caching = Caching::never,
-               .body_limit = route.body_limit,
-               .logged = route.logged,
-               .implies_existence = false,
-               .audited = route.method != http::Method::get && !route.read_only,
-               .own_account = route.own_account};
-  served.handler = std::bind_front(serve_admin_route, std::move(route), served, std::move(handler));
-  return served;
-}
-
 http::Response AdminCall::response_with(const Json& answer) const {
   http::Response response = json_response(format_json(answer));
   response.status = status;
   return response;
 }
 
-Result<http::Response> long_response(const Call& call, LongOperation operation) {
-  return stream_response(call, std::move(operation));
-}
-
-Route admin_route(const OperationInfo& operation, std::function<Result<void>(AdminCall&)> guard, AdminHandler handler) {
-  const auto guarded = [operation, guard, handler](AdminCall& call) -> AdminResponse {
-    if (guard) HANSA_CO_RETURN_IF_ERROR(guard(call));
-    if (!operation.ignores_unknown) {
-      HANSA_CO_RETURN_IF_ERROR(operation.has_json_body() ? call.query.finish() : call.body.finish());
-    }
-    co_return co_await handler(call);
-  };
-  return response_route(
-      {operation.method, operation.path, operation.need, operation.modes, operation.status, operation.body_limit,
-       operation.input == Input::raw_body, operation.read_only, operation.first_loop, operation.own_account,
-       operation.logged, operation.takes_turn, operation.has_json_body(), operation.ignores_unknown},
-      guarded);
-}
-
-Route json_route(AdminRoute route, std::function<JsonAnswer(AdminCall&)> handler) {
-  const int status = route.status;
-  return response_route(std::move(route), std::bind_front(answer_with_json, std::move(handler), status));
-}
-
-Route stream_route(AdminRoute route, std::function<Result<LongOperation>(AdminCall&)> prepare) {
-  return response_route(std::move(route), std::bind_front(answer_with_stream, std::move(prepare)));
+Route admin_route(const OperationInfo& operation, Guard guard, AdminHandler handler) {
+  Route served{.method = operation.method,
+               .pattern = operation.path,
+               .need = operation.need,
+               .modes = operation.modes,
+               .caching = Caching::never,
+               .body_limit = operation.body_limit,
+               .logged = operation.logged,
+               .implies_existence = false,
+               .audited = operation.method != http::Method::get && !operation.read_only,
+               .own_account = operation.own_account};
+  served.handler = std::bind_front(serve_admin_route, operation, served, std::move(guard), std::move(handler));
+  return served;
 }
 
 }  // namespace hansa::api

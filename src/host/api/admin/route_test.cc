@@ -118,6 +118,13 @@ TEST_F(AdminRoutes, DecodesTheRequestAndRefusesOtherFields) {
   EXPECT_EQ(refused("?tag=v1", R"({"count":7})"), "count");
 }
 
+TEST_F(AdminRoutes, GuardRefusesBeforeAWrongField) {
+  const auto handler = [](AdminCall&) -> Reply<Nothing> { co_return Nothing{}; };
+  const auto guard = [](AdminCall&) -> Result<void> { return make_error(ErrorCode::denied, Subject::request, "no"); };
+  serve(api::serve(Operation<Nothing, Nothing>{change}, handler, guard));
+  EXPECT_EQ(send("/x?unknown=1", R"({"unknown":1})").status, 403);
+}
+
 TEST_F(AdminRoutes, ChecksTheNeedAgainAfterTheBody) {
   struct RevokingBody final : io::ByteSource {
     testing::FakePolicy* rights = nullptr;

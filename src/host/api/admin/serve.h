@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "host/api/admin/route.h"
+#include "host/api/admin/stream.h"
 
 namespace hansa::api {
 
@@ -26,9 +27,6 @@ using Reply = io::Task<Result<Answer>>;
 // Like LongOperation, with the struct of its result.
 template <class ResultStruct>
 using LongWork = std::function<Reply<ResultStruct>(Progress& progress)>;
-
-// Refuses a caller before the request is decoded, so that a missing right or feature is reported before a wrong field.
-using Guard = std::function<Result<void>(AdminCall&)>;
 
 namespace serve_detail {
 
@@ -54,7 +52,7 @@ Reply<http::Response> respond(const Handler& handler, AdminCall& call) {
   if constexpr (requires { typename Answer::Item; }) {
     using ResultStruct = Answer::Result;
     HANSA_CO_TRY(LongWork<ResultStruct> work, call_handler(handler, call, request));
-    co_return long_response(call, std::bind_front(run_long_work<ResultStruct>, std::move(work)));
+    co_return stream_response(call, std::bind_front(run_long_work<ResultStruct>, std::move(work)));
   } else if constexpr (std::same_as<decltype(call_handler(handler, call, request)), Reply<http::Response>>) {
     co_return co_await call_handler(handler, call, request);
   } else {
