@@ -35,5 +35,6 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+          fetch-depth: 0  # The stage openapi reads the released description.
       - uses: ./.github/actions/test-tools
       - run: ./dev test --nightly=${{ matrix.stage }}

@@ -123,6 +123,9 @@ reference() {
   if [ -z "${HANSA_BINARY:-}" ]; then build quick hansa; fi
   python3 packaging/reference.py
   python3 packaging/chart_schema.py
+  install_pytest  # It has PyYAML.
+  "$TEST_PYTHON" packaging/openapi.py
+  ui_script types
 }
 
 package() {

@@ -224,7 +224,7 @@ run_nightly_stage() { # stage, pattern
     openapi)
       install_schemathesis
       build release hansa
-      run_pytest release --nightly -s tests/system/host/openapi_test.py -k schemathesis
+      run_pytest release --nightly -s tests/system/host/openapi_test.py -k 'schemathesis or released'
       ;;
     hosts)
       need "the tests of file systems and systemd" "${HOSTS_PACKAGES[@]}"

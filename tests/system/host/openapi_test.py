@@ -1,4 +1,4 @@
-"""Compares docs/reference/openapi.yaml with the OpenAPI schema, the routes in the source code and a real server."""
+"""Compares docs/reference/openapi.yaml with the program, the OpenAPI schema, the release and a real server."""
 
 import contextlib
 import json
@@ -15,11 +15,12 @@ import yaml
 import cluster_testing
 import hansa_testing
 import mirror_testing
+import openapi
 import push_mirror_testing
 import route_callers
 import scan_testing
 
-DOCUMENT = yaml.load((hansa_testing.ROOT / 'docs/reference/openapi.yaml').read_text(), yaml.CSafeLoader)
+DOCUMENT = yaml.load(openapi.FILE.read_text(), yaml.CSafeLoader)
 OPENAPI_SCHEMA = pathlib.Path('/usr/share/openapi-specification/schemas/v3.0/schema.yaml')
 # These serve the files of the web UI and the other nodes.
 NOT_FOR_CLIENTS = {
@@ -32,19 +33,24 @@ NOT_FOR_CLIENTS = {
     '/v2/_hansa/cache/heartbeat',
     '/v2/_hansa/cache/probe',
 }
+# These have no body, but need a bucket of zot or a paired site.
+WITHOUT_EXAMPLE = {'adoptChanges', 'removeOriginals', 'compareSites', 'allowCachesAtSites'}
+RELEASE = 'd8026ad1'
 METHOD_ORDER = ['post', 'put', 'patch', 'get', 'delete']  # So that the lists have entries.
 
 
-def strict(node):
+def strict(node, document=DOCUMENT):
     """Resolves references and translates to JSON Schema. An object that lists properties may then have no others."""
     if isinstance(node, list):
-        return [strict(item) for item in node]
+        return [strict(item, document) for item in node]
     if not isinstance(node, dict):
         return node
     if '$ref' in node:
         _, _, kind, name = node['$ref'].split('/')
-        return strict(DOCUMENT['components'][kind][name])
-    result = {key: strict(value) for key, value in node.items()}
+        return strict(document['components'][kind][name], document)
+    if 'allOf' in node:  # It only adds a description to a reference.
+        return strict(node['allOf'][0], document)
+    result = {key: strict(value, document) for key, value in node.items()}
     if 'properties' in node:
         result.setdefault('additionalProperties', False)
     if node.get('nullable'):
@@ -54,6 +60,8 @@ def strict(node):
 
 def example_request(path, operation):
     """Returns the target, the body and the headers that the examples of an operation describe, or None."""
+    if operation['operationId'] in WITHOUT_EXAMPLE:
+        return None
     if any(p.get('required') and 'example' not in p for p in operation.get('parameters', [])):
         return None
     examples = [parameter for parameter in operation.get('parameters', []) if 'example' in parameter]
@@ -77,12 +85,47 @@ def input_names(node):
             yield from input_names(item)
 
 
+def fields_of(schema, place):
+    """Yields the place of each field within a value."""
+    for name, field in schema.get('properties', {}).items():
+        yield f'{place}.{name}'
+        yield from fields_of(field, f'{place}.{name}')
+    for inner in (schema.get('items'), schema.get('additionalProperties')):
+        if isinstance(inner, dict):
+            yield from fields_of(inner, f'{place}[]')
+
+
+def surface(document):
+    """Yields a line for each operation, parameter, and field of a request or a successful response."""
+    for path, operations in strict(document['paths'], document).items():
+        for method, operation in operations.items():
+            yield (name := f'{operation["operationId"]} {method} {path}')
+            for parameter in operation.get('parameters', []):
+                yield f'{name} {parameter["in"]} {parameter["name"]}'
+            successes = {status: one for status, one in operation['responses'].items() if status.startswith('2')}
+            for kind, message in ({'request': operation.get('requestBody', {})} | successes).items():
+                for media_type, content in message.get('content', {}).items():
+                    yield from fields_of(content['schema'], f'{name} {kind} {media_type} ')
+
+
 class Administrator(cluster_testing.Node):
     def request(self, method, path, body=None, headers=None):
         return super().request(method, path, body, (headers or {}) | {'Authorization': 'Basic YWxpY2U6c2VjcmV0'})
 
 
 class OpenApi(hansa_testing.TestCase):
+    def test_the_document_is_what_the_program_prints(self):
+        self.assertTrue(openapi.FILE.read_text() == openapi.text_of(hansa_testing.BINARY), 'run ./dev reference')
+
+    @pytest.mark.nightly
+    def test_every_released_operation_and_field_is_still_described(self):
+        shown = hansa_testing.run('git', '-C', hansa_testing.ROOT, 'show', f'{RELEASE}:docs/reference/openapi.yaml')
+        released = yaml.load(shown.stdout, yaml.CSafeLoader)
+        gone = set(surface(released)) - set(surface(DOCUMENT))
+        # The release described this field, but refused it.
+        self.assertEqual(sorted(line for line in gone if not line.endswith('.members[].confirm')), [])
+        self.assertLessEqual(set(released['components']['schemas']), set(DOCUMENT['components']['schemas']))
+
     def test_the_document_is_valid(self):
         if not OPENAPI_SCHEMA.exists():
             hansa_testing.missing_tool('openapi-specification is not installed')
@@ -94,7 +137,7 @@ class OpenApi(hansa_testing.TestCase):
             path
             for file in (hansa_testing.ROOT / 'src').rglob('*')
             if file.suffix in ('.cc', '.h') and '_test' not in file.name
-            for path in re.findall(r'"(/v2/(?:{name}/)?_hansa/[\w/{}-]+)"', file.read_text())
+            for path in re.findall(r'"(/v2/(?:{name}/)?_hansa/[\w/{}-]+)"', re.sub(r'(?m)^//.*', '', file.read_text()))
         }
         self.assertEqual(served - NOT_FOR_CLIENTS, {path for path in DOCUMENT['paths'] if '/_hansa/' in path})
 
@@ -160,7 +203,7 @@ class OpenApi(hansa_testing.TestCase):
                 '--config-file',
                 hansa_testing.ROOT / 'tests/tools/schemathesis/schemathesis.toml',
                 'run',
-                hansa_testing.ROOT / 'docs/reference/openapi.yaml',
+                openapi.FILE,
                 '--url',
                 url,
                 '--auth',
@@ -178,7 +221,8 @@ class OpenApi(hansa_testing.TestCase):
         url = self.start_node()
         node, anonymous = Administrator(url, mirror_testing.SECONDS), cluster_testing.Node(url, mirror_testing.SECONDS)
         for method in METHOD_ORDER:
-            for path, operations in strict(DOCUMENT['paths']).items():
+            # A namespace is created before its robots, and deleted after them.
+            for path, operations in sorted(strict(DOCUMENT['paths']).items(), reverse=method == 'delete'):
                 operation = operations.get(method)
                 if operation and not operation.get('x-local') and (example := example_request(path, operation)):
                     target, body, headers = example

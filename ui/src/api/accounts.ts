@@ -1,16 +1,12 @@
 // API keys and sessions: those of the caller and, for administrators, those of all users.
 import { withQuery } from '../lib/router';
-import type { Answer, Schema } from './answers';
+import type { Answer, Body, Schema } from './answers';
 import { request, requestJson } from './http';
 
 export type ApiKey = Schema<'ApiKey'>;
 export type Session = Schema<'Session'>;
 
-export interface NewApiKey {
-  label: string;
-  scopes: string[];
-  expirationDate?: string;
-}
+export type NewApiKey = Body<'createApiKey'>;
 
 /** One page of a list. `next` is the cursor of the next page, if there is one. */
 export type Listing = Partial<Answer<'listAllApiKeys'> & Answer<'listAllSessions'>>;

@@ -1,4 +1,4 @@
-// The types of the registry's answers. `./dev format` generates openapi.d.ts from docs/reference/openapi.yaml.
+// The types of the registry's answers. `./dev reference` generates openapi.d.ts from docs/reference/openapi.yaml.
 import type { components, operations } from './openapi';
 
 /** A named schema, such as Schema<'Robot'>. */
@@ -10,6 +10,10 @@ export type Answer<Id extends keyof operations> = operations[Id]['responses'] ex
 }
   ? Body
   : never;
+
+/** The JSON body of an operation's request, such as Body<'createRobot'>. */
+export type Body<Id extends keyof operations> =
+  NonNullable<operations[Id]['requestBody']> extends { content: { 'application/json': infer Fields } } ? Fields : never;
 
 /** An item of a list that may be absent. */
 export type ItemOf<List extends unknown[] | undefined> = NonNullable<List>[number];

@@ -1,15 +1,9 @@
 // Tags, promotions and deletions of images.
 import { withQuery } from '../lib/router';
-import type { Answer } from './answers';
+import type { Answer, Body } from './answers';
 import { requestJson } from './http';
 
-export interface CopyRequest {
-  repository: string;
-  reference: string;
-  toRepository?: string;
-  tag?: string;
-  skipRefused?: boolean;
-}
+export type CopyRequest = Body<'copyImage'>;
 
 export type CopyResult = Answer<'copyImage'>;
 export type DeletionScope = { repository: string; digest?: string; untagged?: true } | { namespace: string };

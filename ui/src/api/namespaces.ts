@@ -1,7 +1,7 @@
 // Namespaces with their members, robots and repositories.
 import { withQuery } from '../lib/router';
 import type { Entry } from '../model/restrictions';
-import type { Answer, ItemOf, Schema } from './answers';
+import type { Answer, Body, ItemOf, Schema } from './answers';
 import { ApiError, request, requestJson } from './http';
 
 export type Role = Member['role'];
@@ -14,27 +14,14 @@ export type Member = ItemOf<Namespace['members']>;
 /** A caller without a role gets none of the optional fields. */
 export type Namespace = Schema<'Namespace'>;
 
-export type NamespaceChange = Partial<
-  Pick<Namespace, 'visibility' | 'description' | 'members' | 'history' | 'quota' | 'retention' | 'rules'>
->;
+export type NamespaceChange = Omit<Body<'changeNamespace'>, 'confirm' | 'deleted' | 'version'>;
 
 export type NamespaceListing = Answer<'listNamespaces'>;
 export type Robot = Schema<'Robot'>;
 
-interface Rotation {
-  /** A duration such as "7d". */
-  keepOldFor: string;
-  expiresAt?: string | null;
-}
+type Rotation = Body<'rotateRobot'>;
 
-export interface RobotChange {
-  role?: Role;
-  /** An empty list removes the limit. */
-  scopes?: string[];
-  description?: string;
-  expiresAt?: string | null;
-  disabled?: boolean;
-}
+export type RobotChange = Omit<Body<'changeRobot'>, 'version'>;
 
 export type DescribedRepository = Schema<'DescribedRepository'>;
 export type RetentionPreview = Answer<'previewRetention'>;
@@ -87,7 +74,7 @@ export const deleteNamespace = ({ name, version }: Namespace, purge = false) =>
 export const restoreNamespace = ({ name, version }: Namespace) =>
   request(pathOf(name), { method: 'PATCH', body: { deleted: false, version } });
 
-export const addMember = (namespace: string, member: Schema<'MemberRequest'>) =>
+export const addMember = (namespace: string, member: Body<'setMember'>) =>
   request(pathOf(namespace, 'members'), { method: 'PUT', body: member });
 
 export const removeMember = (namespace: string, { user, group, source }: Member, confirm: boolean) =>

@@ -21,6 +21,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/metrics": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus metrics, if extensions.metrics is enabled. The path can be configured. */
+        get: operations["metrics"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/readyz": {
         parameters: {
             query?: never;
@@ -55,15 +72,15 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/metrics": {
+    "/v2/_hansa/activity": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** Prometheus metrics, if extensions.metrics is enabled. The path can be configured. */
-        get: operations["metrics"];
+        /** Lists the changes of tags and settings, the newest first. A page may be empty although there is another. */
+        get: operations["listActivity"];
         put?: never;
         post?: never;
         delete?: never;
@@ -72,69 +89,37 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/cluster": {
+    "/v2/_hansa/admin/apikeys": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** The state of the cluster as this node sees it. A single node is a cluster of one. */
-        get: operations["clusterStatus"];
+        /** The API keys of all users, or of one. */
+        get: operations["listAllApiKeys"];
         put?: never;
         post?: never;
-        delete?: never;
+        /** Revokes one key with the keys that it created, or all keys of a user. An unknown id gets 404. */
+        delete: operations["revokeApiKeys"];
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/mirrors": {
+    "/v2/_hansa/admin/cache-credentials": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** The upstream registries, their periodic sync and the space that they use. */
-        get: operations["mirrorStatus"];
+        /** The credentials of cache nodes, without their secrets. */
+        get: operations["listCacheCredentials"];
         put?: never;
         post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/gc": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The schedule of garbage collection, and what this node has removed and scrubbed since it started. */
-        get: operations["collectionStatus"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/cluster/may-stop": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Says whether a member can be stopped safely now. */
-        post: operations["mayStop"];
-        delete?: never;
+        /** Revokes a credential, whose nodes then serve no further request. An unknown id gets 404. */
+        delete: operations["revokeCacheCredential"];
         options?: never;
         head?: never;
         patch?: never;
@@ -151,7 +136,7 @@ export interface paths {
         put?: never;
         /**
          * Runs retention and garbage collection on this node.
-         * @description Items are sentences. The result has `message`, and except in a dry run the numbers `tags`, `records` and `blobs`.
+         * @description Items are sentences.
          */
         post: operations["collectGarbage"];
         delete?: never;
@@ -171,7 +156,7 @@ export interface paths {
         put?: never;
         /**
          * Restores what garbage collection has removed recently.
-         * @description Items are sentences. The result has `message`, and the numbers `manifests`, `tags`, `files` and `impossible`.
+         * @description Items are sentences.
          */
         post: operations["undoCollection"];
         delete?: never;
@@ -180,7 +165,41 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/admin/scrub": {
+    "/v2/_hansa/admin/names": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /** Revokes a user's credentials, and lets another person or source take the name. A local user gets 409. */
+        delete: operations["releaseName"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/admin/push-mirrors": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The status of the replication to other registries. It includes every acknowledged push. */
+        get: operations["pushMirrorStatus"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/admin/push-mirrors/check": {
         parameters: {
             query?: never;
             header?: never;
@@ -190,28 +209,81 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Verifies the content of every blob of this node.
-         * @description The progress has `checked` and `checkedBytes`. The result also has the lists of digests `corrupt`, `unreadable`
-         *     and `firstMissing`, the numbers `missing` and `unlisted`, and the flag `onBucket`.
+         * Retries what has failed, and repairs what the target has lost.
+         * @description It only requests the check. The status has `checking` until the check ends.
          */
-        post: operations["scrub"];
+        post: operations["checkPushMirror"];
         delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/admin/routes": {
+    "/v2/_hansa/admin/push-mirrors/compare": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** The routes of this node, with the permission that each needs. */
-        get: operations["listRoutes"];
+        get?: never;
         put?: never;
-        post?: never;
+        /** Lists what differs between the two sites. It changes nothing. */
+        post: operations["comparePushMirror"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/admin/push-mirrors/confirm-deletes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Carries out or drops the deletes that were held back. */
+        post: operations["confirmPushMirrorDeletes"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/admin/push-mirrors/reset": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Forgets what was replicated, also for a rule that was removed.
+         * @description A configured rule begins again.
+         */
+        post: operations["resetPushMirror"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/admin/push-mirrors/resolve": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Decides conflicts. An image without one gets 409, and so does a value that the target refuses. */
+        post: operations["resolvePushMirrorConflicts"];
         delete?: never;
         options?: never;
         head?: never;
@@ -237,32 +309,15 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/local/join-url": {
+    "/v2/_hansa/admin/routes": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        get?: never;
-        put?: never;
-        /** Returns a URL with which a machine can join the cluster for one day. */
-        post: operations["createJoinUrl"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/local/record": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** One record of the metadata, as this node's view has it. */
-        get: operations["showRecord"];
+        /** The routes of this node, with the permission that each needs. */
+        get: operations["listRoutes"];
         put?: never;
         post?: never;
         delete?: never;
@@ -271,15 +326,15 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/local/fixed-keys": {
+    "/v2/_hansa/admin/scans": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** The keys of the configuration that change only with a restart. */
-        get: operations["fixedKeys"];
+        /** The state of the scanner. It returns 409 without extensions.search.cve. */
+        get: operations["scanStatus"];
         put?: never;
         post?: never;
         delete?: never;
@@ -288,7 +343,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/cluster/{operation}": {
+    "/v2/_hansa/admin/scans/retry": {
         parameters: {
             query?: never;
             header?: never;
@@ -297,8 +352,48 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Runs the `hansa cluster` command of the same name on this node. */
-        post: operations["runClusterOperation"];
+        /**
+         * Asks all nodes to repeat the failed scans.
+         * @description The request is stored, and all nodes act on it. Without extensions.search.cve it gets 409.
+         */
+        post: operations["retryScans"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/admin/scans/update": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Asks all nodes to look for new databases.
+         * @description The request is stored, and all nodes act on it. Without extensions.search.cve it gets 409.
+         */
+        post: operations["updateScanDatabases"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/admin/scrub": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Verifies the content of every blob of this node. */
+        post: operations["scrub"];
         delete?: never;
         options?: never;
         head?: never;
@@ -323,219 +418,18 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/admin/apikeys": {
+    "/v2/_hansa/admin/signing-keys": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** The API keys of all users, or of one. */
-        get: operations["listAllApiKeys"];
+        /** The keys that sign Hansa's own tokens. */
+        get: operations["listSigningKeys"];
         put?: never;
-        post?: never;
-        /** Revokes one key with the keys that it created, or all keys of a user. An unknown id gets 404. */
-        delete: operations["revokeApiKeys"];
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/names": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        post?: never;
-        /** Revokes a user's credentials, and lets another person or source take the name. A local user gets 409. */
-        delete: operations["releaseName"];
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/local/allow-anonymous": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Lets nodes without http.auth serve in a registry that has had logins. */
-        post: operations["allowAnonymous"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/scans": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The state of the scanner. Like the next two routes, it returns 409 without extensions.search.cve. */
-        get: operations["scanStatus"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/scans/retry": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Asks all nodes to repeat the failed scans. */
-        post: operations["retryScans"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/scans/update": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Asks all nodes to look for new databases. */
-        post: operations["updateScanDatabases"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/sync": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Copies from upstream registries now. Closing the connection cancels the run.
-         * @description An item is a line of text about one tag. The progress has `permille`, `tags`, `fetchedBytes` and `current`. The
-         *     result has the fields of SyncRound without its times.
-         */
-        post: operations["runSync"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/sync/kinds": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The kind of any repository name, and which upstreams would be asked for it. */
-        get: operations["explainRepositoryKind"];
-        put?: never;
-        /**
-         * Changes the kind of the repositories that match a pattern.
-         * @description An item has the `name`, `from`, `to` and `losses` of one repository, and `refusal` if it cannot change. The
-         *     result has `dryRun` and the counts `changed`, `unchanged` and `refused`. A standby and a read-only registry
-         *     accept only `free` with `drop`.
-         */
-        post: operations["setRepositoryKinds"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/sync/stale-tags": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Lets the stale tags that match a pattern follow an upstream again, or keeps them as they are.
-         * @description An item is a line about one tag. The result has `dryRun` and the counts `changed`, `unchanged` and `refused`.
-         */
-        post: operations["resolveStaleTags"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/sync/caches": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The repositories that are caches. */
-        get: operations["listCaches"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/cache-credentials": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The credentials of cache nodes, without their secrets. */
-        get: operations["listCacheCredentials"];
-        put?: never;
-        post?: never;
-        /** Revokes a credential, whose nodes then serve no further request. An unknown id gets 404. */
-        delete: operations["revokeCacheCredential"];
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/local/cache-credentials": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Creates a credential for the cache nodes of a site. */
-        post: operations["createCacheCredential"];
+        /** Creates a new signing key. */
+        post: operations["rotateSigningKey"];
         delete?: never;
         options?: never;
         head?: never;
@@ -559,7 +453,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/local/suspended/resume": {
+    "/v2/_hansa/admin/sync": {
         parameters: {
             query?: never;
             header?: never;
@@ -568,23 +462,26 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Makes one page of the selected access valid again. */
-        post: operations["resumeSuspended"];
+        /**
+         * Copies from upstream registries now. Closing the connection cancels the run.
+         * @description An item is a line of text about one tag.
+         */
+        post: operations["runSync"];
         delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/local/backup/hold": {
+    "/v2/_hansa/admin/sync/caches": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** Keeps garbage collection from deleting blobs until the client closes the connection. */
-        get: operations["holdBlobs"];
+        /** The repositories that are caches. */
+        get: operations["listCaches"];
         put?: never;
         post?: never;
         delete?: never;
@@ -593,58 +490,28 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/local/backup/snapshot": {
+    "/v2/_hansa/admin/sync/kinds": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** The records and the list of blobs at one revision. */
-        get: operations["readBackupSnapshot"];
+        /** The kind of any repository name, and which upstreams would be asked for it. */
+        get: operations["explainRepositoryKind"];
         put?: never;
-        post?: never;
+        /**
+         * Changes the kind of the repositories that match a pattern.
+         * @description A standby and a read-only registry accept only `free` with `drop`.
+         */
+        post: operations["setRepositoryKinds"];
         delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/local/backup/blob": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** A blob of the snapshot, even if it has been deleted since. */
-        get: operations["readBackupBlob"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/local/backup/blob-size": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The stored size of a blob, which can differ from the size that a manifest declares. */
-        get: operations["readBackupBlobSize"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/local/backup/complete": {
+    "/v2/_hansa/admin/sync/stale-tags": {
         parameters: {
             query?: never;
             header?: never;
@@ -653,15 +520,37 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Records a complete backup, whose age the status and the metrics then show. */
-        post: operations["recordBackup"];
+        /**
+         * Lets the stale tags that match a pattern follow an upstream again, or keeps them as they are.
+         * @description An item is a line about one tag.
+         */
+        post: operations["resolveStaleTags"];
         delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/cluster/adopt": {
+    "/v2/_hansa/admin/trust-keys": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The trusted keys and certificates. */
+        get: operations["listTrustKeys"];
+        put?: never;
+        /** Trusts keys, certificates or a keyless signer, also before their tool is enabled. */
+        post: operations["addTrustKeys"];
+        /** Stops trusting a key or certificate. An unknown id gets 404. */
+        delete: operations["removeTrustKey"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/admin/user-imports": {
         parameters: {
             query?: never;
             header?: never;
@@ -670,43 +559,8 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** On a bucket, adopts what zot has changed there since the first start. */
-        post: operations["adoptChanges"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/cluster/remove-originals": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** On a bucket, deletes what only zot needs. zot cannot use the bucket afterwards. */
-        post: operations["removeOriginals"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/signing-keys": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The keys that sign Hansa's own tokens. */
-        get: operations["listSigningKeys"];
-        put?: never;
-        /** Creates a new signing key. */
-        post: operations["rotateSigningKey"];
+        /** Creates the users of an htpasswd file. If the request is interrupted, a repetition adds the rest. */
+        post: operations["importUsers"];
         delete?: never;
         options?: never;
         head?: never;
@@ -750,7 +604,7 @@ export interface paths {
         patch: operations["changeUser"];
         trace?: never;
     };
-    "/v2/_hansa/admin/user-imports": {
+    "/v2/_hansa/apply": {
         parameters: {
             query?: never;
             header?: never;
@@ -759,23 +613,26 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Creates the users of an htpasswd file. If the request is interrupted, a repetition adds the rest. */
-        post: operations["importUsers"];
+        /**
+         * Makes the listed namespaces equal to their documents, after checking all of them. Others are not changed.
+         * @description An omitted field gets its default, except that an omitted `quota`, `managedBy`, `robots` or `disabled` stays as it is. Each namespace is one commit. If a later one fails, the response has `error`, and a repetition does the rest. The refusal of an entry has its position in `detail.entry`. An entry may also be a namespace as the API returns it. Its version and the fields that cannot be set are then ignored. An entry of listNamespaces gets no defaults.
+         */
+        post: operations["applyNamespaces"];
         delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/activity": {
+    "/v2/_hansa/can-i": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** Lists the changes of tags and settings, the newest first. A page may be empty although there is another. */
-        get: operations["listActivity"];
+        /** Says whether the caller may do something in a repository, and which rule decides. */
+        get: operations["canI"];
         put?: never;
         post?: never;
         delete?: never;
@@ -784,15 +641,15 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/untagged": {
+    "/v2/_hansa/cluster": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** Lists the images of a repository that have no tag, index or subject, including those that are only kept. */
-        get: operations["listUntagged"];
+        /** The state of the cluster as this node sees it. A single node is a cluster of one. */
+        get: operations["clusterStatus"];
         put?: never;
         post?: never;
         delete?: never;
@@ -801,7 +658,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/restores": {
+    "/v2/_hansa/cluster/adopt": {
         parameters: {
             query?: never;
             header?: never;
@@ -810,15 +667,15 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Restores one image, or up to 100 tags to a point in time. Repeat it with `last` while there is a `next`. */
-        post: operations["restoreTags"];
+        /** On a bucket, adopts what zot has changed there since the first start. */
+        post: operations["adoptChanges"];
         delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/purges": {
+    "/v2/_hansa/cluster/may-stop": {
         parameters: {
             query?: never;
             header?: never;
@@ -827,25 +684,42 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Stops keeping an image, or all images with a blob. For administrators, and beyond the minimum time for owners. */
-        post: operations["purge"];
+        /** Says whether a member can be stopped safely now. */
+        post: operations["mayStop"];
         delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/tags": {
+    "/v2/_hansa/cluster/remove-originals": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** Up to 100 tags in their natural order, either those of an image or those of the given names that exist. */
-        get: operations["describeTags"];
+        get?: never;
         put?: never;
-        post?: never;
+        /** On a bucket, deletes what only zot needs. zot cannot use the bucket afterwards. */
+        post: operations["removeOriginals"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/cluster/{operation}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Runs the `hansa cluster` command of the same name on this node. */
+        post: operations["runClusterOperation"];
         delete?: never;
         options?: never;
         head?: never;
@@ -869,23 +743,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/push-order": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Previews or confirms retention for the tags whose push times are guesses. For owners and administrators. */
-        post: operations["reviewPushOrder"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v2/_hansa/deletions": {
         parameters: {
             query?: never;
@@ -897,10 +754,262 @@ export interface paths {
         put?: never;
         /**
          * Deletes an image, a repository, or all repositories of a namespace, under the rules of a delete.
-         * @description Repeat it with `last` while there is a `next`, also in a dry run, and add up the figures. The first steps only
-         *     check the rules. A push during the deletion ends it with 409. After any error, begin again without `last`.
+         * @description Repeat it with `last` while there is a `next`, also in a dry run, and add up the figures. The first steps only check the rules. A push during the deletion ends it with 409. After any error, begin again without `last`.
          */
         post: operations["deleteImages"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/gc": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The schedule of garbage collection, and what this node has removed and scrubbed since it started. */
+        get: operations["collectionStatus"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/local/allow-anonymous": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Lets nodes without http.auth serve in a registry that has had logins.
+         * @description The request is stored, and all nodes act on it.
+         */
+        post: operations["allowAnonymous"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/local/backup/blob": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * A blob of the snapshot, even if it has been deleted since.
+         * @description The connection closes early if the content is damaged.
+         */
+        get: operations["readBackupBlob"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/local/backup/blob-size": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The stored size of a blob, which can differ from the size that a manifest declares. */
+        get: operations["readBackupBlobSize"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/local/backup/complete": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Records a complete backup, whose age the status and the metrics then show. */
+        post: operations["recordBackup"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/local/backup/hold": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Keeps garbage collection from deleting blobs until the client closes the connection.
+         * @description The response has newlines without an end.
+         */
+        get: operations["holdBlobs"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/local/backup/snapshot": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The records and the list of blobs at one revision.
+         * @description The response has the entries of docs/design/backup.md.
+         */
+        get: operations["readBackupSnapshot"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/local/cache-credentials": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Creates a credential for the cache nodes of a site. */
+        post: operations["createCacheCredential"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/local/fixed-keys": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The keys of the configuration that change only with a restart.
+         * @description The answer has a fingerprint of the running value of each key.
+         */
+        get: operations["fixedKeys"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/local/join-url": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Returns a URL with which a machine can join the cluster for one day. */
+        post: operations["createJoinUrl"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/local/record": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** One record of the metadata, as this node's view has it. */
+        get: operations["showRecord"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/local/resume-robots": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Ends the suspension of robots after a restore. Only on the admin socket. */
+        post: operations["resumeRobots"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/local/suspended/resume": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Makes one page of the selected access valid again. */
+        post: operations["resumeSuspended"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/me": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The identity and the privileges of the caller. */
+        get: operations["describeCaller"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -917,6 +1026,23 @@ export interface paths {
         get?: never;
         /** Changes the password of a local user, and ends all sessions and tokens. A browser gets a new session. */
         put: operations["changeOwnPassword"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/mirrors": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The upstream registries, their periodic sync and the space that they use. */
+        get: operations["mirrorStatus"];
+        put?: never;
         post?: never;
         delete?: never;
         options?: never;
@@ -942,6 +1068,25 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v2/_hansa/namespaces/{namespace}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** One namespace, with what the caller may do in it. */
+        get: operations["getNamespace"];
+        put?: never;
+        post?: never;
+        /** Closes a namespace, and removes it after the minimum time of the history. For administrators. It gets 409 while it has a manifest. */
+        delete: operations["deleteNamespace"];
+        options?: never;
+        head?: never;
+        /** Sets the given fields, and removes those that are null. For owners. */
+        patch: operations["changeNamespace"];
+        trace?: never;
+    };
     "/v2/_hansa/namespaces/{namespace}/members": {
         parameters: {
             query?: never;
@@ -960,93 +1105,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/namespaces/{namespace}/robots": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The robots, by name. Like all routes of robots, it is for owners. */
-        get: operations["listRobots"];
-        put?: never;
-        /** Creates a robot, and returns it with its secret. */
-        post: operations["createRobot"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/namespaces/{namespace}/robots/{robot}/secret": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Returns the robot with a new secret. That ends a suspension. */
-        post: operations["rotateRobot"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/namespaces/{namespace}/robots/{robot}/old-secret": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        post?: never;
-        /** Ends all secrets but the newest, and their tokens. It also succeeds if there are none. */
-        delete: operations["revokeOldRobotSecret"];
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/namespaces/{namespace}/robots/{robot}": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        post?: never;
-        /** Deletes a robot, and returns it. */
-        delete: operations["deleteRobot"];
-        options?: never;
-        head?: never;
-        /** Sets the given fields. */
-        patch: operations["changeRobot"];
-        trace?: never;
-    };
-    "/v2/_hansa/namespaces/{namespace}/retention-preview": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Lists the tags that the given policies, or else the stored ones, would remove now. For owners. */
-        post: operations["previewRetention"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v2/_hansa/namespaces/{namespace}/push-mirrors": {
         parameters: {
             query?: never;
@@ -1054,7 +1112,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The status of the replication of this namespace. For owners. */
+        /**
+         * The status of the replication of this namespace. For owners.
+         * @description `url` and `node` are empty.
+         */
         get: operations["namespacePushMirrorStatus"];
         put?: never;
         post?: never;
@@ -1082,26 +1143,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/namespaces/{namespace}": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** One namespace, with what the caller may do in it. */
-        get: operations["getNamespace"];
-        put?: never;
-        post?: never;
-        /** Closes a namespace, and removes it after the minimum time of the history. For administrators. It gets 409 while it has a manifest. */
-        delete: operations["deleteNamespace"];
-        options?: never;
-        head?: never;
-        /** Sets the given fields, and removes those that are null. For owners. */
-        patch: operations["changeNamespace"];
-        trace?: never;
-    };
-    "/v2/_hansa/apply": {
+    "/v2/_hansa/namespaces/{namespace}/retention-preview": {
         parameters: {
             query?: never;
             header?: never;
@@ -1110,22 +1152,33 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /**
-         * Makes the listed namespaces equal to their documents, after checking all of them. Others are not changed.
-         * @description An omitted field gets its default, except that an omitted `quota`, `managedBy`, `robots` or `disabled` stays as
-         *     it is. Each namespace is one commit. If a later one fails, the response has `error`, and a repetition does the
-         *     rest. The refusal of an entry has its position in `detail.entry`.
-         *     An entry may also be a namespace as the API returns it. Its version and the fields that cannot be set are then
-         *     ignored. An entry of listNamespaces gets no defaults.
-         */
-        post: operations["applyNamespaces"];
+        /** Lists the tags that the given policies, or else the stored ones, would remove now. For owners. */
+        post: operations["previewRetention"];
         delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/local/resume-robots": {
+    "/v2/_hansa/namespaces/{namespace}/robots": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The robots, by name. Like all routes of robots, it is for owners. */
+        get: operations["listRobots"];
+        put?: never;
+        /** Creates a robot, and returns it with its secret. */
+        post: operations["createRobot"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/namespaces/{namespace}/robots/{robot}": {
         parameters: {
             query?: never;
             header?: never;
@@ -1134,8 +1187,281 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Ends the suspension of robots after a restore. Only on the admin socket. */
-        post: operations["resumeRobots"];
+        post?: never;
+        /** Deletes a robot, and returns it. */
+        delete: operations["deleteRobot"];
+        options?: never;
+        head?: never;
+        /** Sets the given fields. */
+        patch: operations["changeRobot"];
+        trace?: never;
+    };
+    "/v2/_hansa/namespaces/{namespace}/robots/{robot}/old-secret": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /** Ends all secrets but the newest, and their tokens. It also succeeds if there are none. */
+        delete: operations["revokeOldRobotSecret"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/namespaces/{namespace}/robots/{robot}/secret": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Returns the robot with a new secret. That ends a suspension. */
+        post: operations["rotateRobot"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/namespaces/{namespace}/space": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The account of space of a namespace. An administrator may name any first component of repository names. */
+        get: operations["getNamespaceSpace"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/namespaces/{namespace}/space/prune": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Like pruneSpace, for one namespace and its maintainers. */
+        post: operations["pruneNamespaceSpace"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/purges": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Stops keeping an image, or all images with a blob. For administrators, and beyond the minimum time for owners. */
+        post: operations["purge"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/push-order": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Previews or confirms retention for the tags whose push times are guesses. For owners and administrators. */
+        post: operations["reviewPushOrder"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/restores": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Restores one image, or up to 100 tags to a point in time. Repeat it with `last` while there is a `next`. */
+        post: operations["restoreTags"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/sites": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The role of this site, and the states of the paired ones, which it asks now. */
+        get: operations["siteStatus"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/sites/allow-caches": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Lets on-demand rules without a destination create caches again after a forced promotion. */
+        post: operations["allowCachesAtSites"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/sites/compare": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Compares this site with its primary, or a primary with all others. It changes nothing. */
+        post: operations["compareSites"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/sites/invite": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Returns the secret with which a site can join once within an hour. */
+        post: operations["inviteSite"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/sites/join": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Makes this site a standby. */
+        post: operations["joinSites"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/sites/promote": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Makes this site the primary. At the primary, it cancels an interrupted switch. */
+        post: operations["promoteSite"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/sites/rejoin": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Makes a fenced site a standby, after the command has exported what the site never sent. */
+        post: operations["rejoinSites"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/sites/unpair": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Removes and fences another site, or makes this one leave. */
+        post: operations["unpairSite"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/sites/wait": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Waits until this standby, or every standby of this primary, has all earlier changes. */
+        post: operations["waitForSites"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1179,15 +1505,15 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/namespaces/{namespace}/space": {
+    "/v2/_hansa/tags": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** The account of space of a namespace. An administrator may name any first component of repository names. */
-        get: operations["getNamespaceSpace"];
+        /** Up to 100 tags in their natural order, either those of an image or those of the given names that exist. */
+        get: operations["describeTags"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1196,32 +1522,69 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/namespaces/{namespace}/space/prune": {
+    "/v2/_hansa/token": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        get?: never;
+        /** Issues a short-lived token for the given scopes. */
+        get: operations["issueToken"];
         put?: never;
-        /** Like pruneSpace, for one namespace and its maintainers. */
-        post: operations["pruneNamespaceSpace"];
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/can-i": {
+    "/v2/_hansa/untagged": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** Says whether the caller may do something in a repository, and which rule decides. */
-        get: operations["canI"];
+        /** Lists the images of a repository that have no tag, index or subject, including those that are only kept. */
+        get: operations["listUntagged"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/vulnerabilities": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The vulnerable images that the caller may read, by namespace or repository. It needs extensions.search.cve. */
+        get: operations["vulnerabilityOverview"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v2/_hansa/vulnerabilities/export": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * All affected and unchecked images that the caller may read. It needs extensions.search.cve.
+         * @description While the search index is behind, the status is 503.
+         */
+        get: operations["exportVulnerabilities"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1239,7 +1602,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Trusts cosign public keys. Like the next route, it needs extensions.trust. */
+        /**
+         * Trusts cosign public keys. It needs extensions.trust.
+         * @description The body has at most 64 KiB.
+         */
         post: operations["trustCosignKeys"];
         delete?: never;
         options?: never;
@@ -1256,297 +1622,11 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Trusts certificates for notation. */
+        /**
+         * Trusts certificates for notation. It needs extensions.trust.
+         * @description The body has certificates in PEM or DER.
+         */
         post: operations["trustNotationCertificates"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/trust-keys": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The trusted keys and certificates. */
-        get: operations["listTrustKeys"];
-        put?: never;
-        /** Trusts keys, certificates or a keyless signer, also before their tool is enabled. */
-        post: operations["addTrustKeys"];
-        /** Stops trusting a key or certificate. An unknown id gets 404. */
-        delete: operations["removeTrustKey"];
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/sites": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The role of this site, and the states of the paired ones, which it asks now. */
-        get: operations["siteStatus"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/sites/compare": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Compares this site with its primary, or a primary with all others. It changes nothing.
-         * @description Each item is a difference with `site`, `item` and `detail`. At a fenced site, `unsent` is `image`, `revocation` or
-         *     `change` for what the site never sent, and an image has `parts` and the `annotations` for its export.
-         *     With `inDoubt`, the primary may have received that image and deleted it since. `changedThere` names a tag that
-         *     the primary has moved or deleted since its promotion, or a manifest that it has received and removed.
-         *     `purgedCopies` maps the manifests that share content with an image that the primary has purged to that image.
-         *     The export dates an image before `pushedBeforeMs`, the time of the forced promotion.
-         *     The result has `equal`, `count` and `errors`.
-         */
-        post: operations["compareSites"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/sites/wait": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Waits until this standby, or every standby of this primary, has all earlier changes.
-         * @description The progress has `text`, and the result is the status.
-         */
-        post: operations["waitForSites"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/sites/invite": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Returns the secret with which a site can join once within an hour. */
-        post: operations["inviteSite"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/sites/join": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Makes this site a standby. */
-        post: operations["joinSites"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/sites/allow-caches": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Lets on-demand rules without a destination create caches again after a forced promotion. */
-        post: operations["allowCachesAtSites"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/sites/unpair": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Removes and fences another site, or makes this one leave. */
-        post: operations["unpairSite"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/sites/promote": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Makes this site the primary. At the primary, it cancels an interrupted switch.
-         * @description The progress has `text`. The result is the status, with a `warning` after a forced promotion.
-         */
-        post: operations["promoteSite"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/sites/rejoin": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Makes a fenced site a standby, after the command has exported what the site never sent. */
-        post: operations["rejoinSites"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/push-mirrors": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The status of the replication to other registries. It includes every acknowledged push. */
-        get: operations["pushMirrorStatus"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/push-mirrors/compare": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Lists what differs between the two sites. It changes nothing. */
-        post: operations["comparePushMirror"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/push-mirrors/check": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Retries what has failed, and repairs what the target has lost. */
-        post: operations["checkPushMirror"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/push-mirrors/resolve": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Decides conflicts. An image without one gets 409, and so does a value that the target refuses. */
-        post: operations["resolvePushMirrorConflicts"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/push-mirrors/confirm-deletes": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Carries out or drops the deletes that were held back. */
-        post: operations["confirmPushMirrorDeletes"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/admin/push-mirrors/reset": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Forgets what was replicated, also for a rule that was removed. */
-        post: operations["resetPushMirror"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1607,69 +1687,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v2/_hansa/vulnerabilities": {
+    "/zot/auth/apikey": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** The vulnerable images that the caller may read, by namespace or repository. It needs extensions.search.cve. */
-        get: operations["vulnerabilityOverview"];
+        /** The caller's API keys. */
+        get: operations["listOwnApiKeys"];
         put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/vulnerabilities/export": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** All affected and unchecked images that the caller may read. It needs extensions.search.cve. */
-        get: operations["exportVulnerabilities"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/me": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The identity and the privileges of the caller. */
-        get: operations["describeCaller"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v2/_hansa/token": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** Issues a short-lived token for the given scopes. */
-        get: operations["issueToken"];
-        put?: never;
-        post?: never;
-        delete?: never;
+        /**
+         * Creates an API key. Only this response contains its secret.
+         * @description The request needs a body, even if that has no fields.
+         */
+        post: operations["createApiKey"];
+        /** Revokes one of the caller's keys, with the keys that it created. */
+        delete: operations["revokeOwnApiKey"];
         options?: never;
         head?: never;
         patch?: never;
@@ -1693,52 +1727,887 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/zot/auth/apikey": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The caller's API keys. */
-        get: operations["listOwnApiKeys"];
-        put?: never;
-        /** Creates an API key. Only this response contains its secret. */
-        post: operations["createApiKey"];
-        /** Revokes one of the caller's keys, with the keys that it created. */
-        delete: operations["revokeOwnApiKey"];
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
 }
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
-        PushMirror: {
+        /** @description The decision. Pull rules, quotas and the protection of attachments may still refuse a request. */
+        AccessDecision: {
+            allowed: boolean;
+            explanation: string;
+            /**
+             * @description A caller without any right in the repository gets `none`, whether or not a namespace exists. `mode` is the read-only switch or the role of the site.
+             * @enum {string}
+             */
+            rule: "role" | "public" | "administrator" | "pattern" | "scope" | "open" | "immutable" | "mode" | "cache" | "none";
+        };
+        ActivityEntry: {
+            /** @description For tags, push, delete, restore, retention, gc_undo, mirror, eviction or import. */
+            action: string;
+            /** @description Empty in an administrative entry. A change without tags attaches, deletes or brings back a manifest. */
+            changes: components["schemas"]["TagChange"][];
+            /** @description The id of the key or session. Only that user, owners and administrators see it. */
+            credential: string;
+            detail: string;
+            id: string;
+            /** @description How the user logged in, or command_line. */
+            method: string;
+            /** @description What an administrative entry concerns. */
+            object: string;
+            /** @description A repository, a namespace, or empty for the registry. */
+            scope: string;
+            /** Format: date-time */
+            time: string;
+            /** @description Empty for an anonymous caller and for the registry itself. */
+            user: string;
+        };
+        /** @description A page of entries. */
+        ActivityPage: {
+            entries: components["schemas"]["ActivityEntry"][];
+            /** @description Present if there may be another page. */
+            next?: string;
+            /** @description Present if the query names a repository. */
+            repository?: components["schemas"]["RepositoryHistory"];
+        };
+        /** @description An API key. */
+        ApiKey: {
+            /** @description The secret. Present only when the key is created. */
+            apiKey?: string;
+            /** Format: date-time */
+            createdAt: string;
+            creatorUa: string;
+            /**
+             * Format: date-time
+             * @description 0001-01-01T00:00:00Z means never.
+             */
+            expirationDate: string;
+            generatedBy: string;
+            isExpired: boolean;
+            label: string;
+            /** Format: date-time */
+            lastUsed: string;
+            /**
+             * Format: date-time
+             * @description The key is suspended from then on unless its owner is confirmed.
+             */
+            loginNeededBy?: string;
+            origin: string;
+            /** @description The key that created this one. */
+            parent?: string;
+            scopes: string[];
+            /** @description Present after a restore has suspended the key, or after `loginNeededBy`. */
+            suspended?: boolean;
+            user: string;
+            uuid: string;
+            /** @description The scopes of an imported key. They have no effect. */
+            zotScopes?: string[];
+        };
+        /** @description A page of keys. */
+        ApiKeyPage: {
+            apiKeys: components["schemas"]["ApiKey"][];
+            /** @description Present if there is another page. */
+            next?: string;
+        };
+        AppliedNamespace: {
+            /** @description One line each, starting with +, - or ~. */
+            changes: string[];
+            /** @description What a new namespace covers. */
+            covers?: string;
+            /** @description The differences that remain, each with its reason. */
+            kept?: string[];
+            name: string;
+            /** @description Present if no owner remains. */
+            removesLastOwner?: boolean;
+            /** @enum {string} */
+            result: "created" | "changed" | "unchanged";
+            /** @description The new robots whose secrets the server has made. */
+            robots?: components["schemas"]["Robot"][];
+            /** @description Present if it lowers keepContentFor while the history has content. */
+            shortensHistory?: boolean;
+            warnings?: string[];
+        };
+        /** @description What was changed, or would be. */
+        AppliedNamespaces: {
+            /** @description Why the namespaces after the listed ones were not changed. */
+            error?: string;
+            namespaces: components["schemas"]["AppliedNamespace"][];
+        };
+        Arrival: {
+            /** @description The target cannot be reached. */
+            away?: boolean;
+            name: string;
+            /** @enum {string} */
+            state: "replicated" | "unconfirmed" | "pending" | "failed" | "skipped" | "conflict";
+        };
+        /** @description The rules that select the image. There are none if it does not exist, but an unknown short digest gets 404. */
+        ArrivalList: {
+            mirrors: components["schemas"]["Arrival"][];
+        };
+        AvoidedPeer: {
+            /** @description The names of the members, or the URLs of the cache nodes, that avoid the peer. */
+            by: string[];
+            /** @description A short name of the reason, such as `down`, `slow` or `wrong_bytes`. */
+            cause: string;
+            /** @description The name of a member, or the URL under which a cache node knows the peer. */
+            peer: string;
+            /** @description The reason as a sentence about the peer. */
+            reason: string;
+            /** @description The work for which the peer is avoided: `any`, `replicas`, `chains` or `commits`. */
+            work: string;
+        };
+        /** @description Replaces layout, voters, balancing and the counts of blobs on a bucket. */
+        BucketStatus: {
+            cache_bytes: number;
+            cache_limit: number;
+            stores: components["schemas"]["BucketStore"][];
+        };
+        BucketStore: {
+            location: string;
+            name: string;
+            reachable: boolean;
+        };
+        CacheCredential: {
+            /** Format: date-time */
+            createdAt: string;
+            id: string;
+            /** @description The secret URL. Present only when the credential is created. */
+            join?: string;
+            site: string;
+            suspended: boolean;
+            /** @description Its nodes may vouch for the certificates and addresses of their clients. */
+            trusted: boolean;
+        };
+        CacheCredentialList: {
+            credentials: components["schemas"]["CacheCredential"][];
+        };
+        CacheNode: {
+            cache_bytes: number;
+            cache_limit: number;
+            /** @description The id of its credential. */
+            credential: string;
+            hits: number;
+            misses: number;
+            /** @description Bytes of blobs from other cache nodes since the node started. */
+            peer_bytes: number;
+            /** @description The text of each problem of the node, by the problem's name. `degraded` summarizes them. */
+            problems?: {
+                [key: string]: string;
+            };
+            site: string;
+            /** @description Bytes of blobs from the registry since the node started. */
+            store_bytes: number;
+            /** @description The size of the latest blob within an hour for which the cache was too small, or 0. */
+            unstored_size: number;
+            url: string;
+            version: string;
+        };
+        /** @description One page, which may be empty although `next` is set. */
+        CachePage: {
+            caches: components["schemas"]["CacheSummary"][];
+            next?: string;
+        };
+        CacheSummary: {
+            tags: number;
+            bytes: number;
+            cacheOf: string;
+            name: string;
+            /** @description Why some of its content is no longer updated. */
+            problem?: string;
+        };
+        Caller: {
+            groups: string[];
+            /** @description Present with http.auth.localUsers. */
+            localUser?: boolean;
+            /** @enum {string} */
+            method: "anonymous" | "htpasswd" | "local" | "robot" | "ldap" | "api_key" | "session" | "bearer" | "workload" | "certificate";
+            /** @description The site that takes changes, if that is another one. It needs a login. */
+            primary?: components["schemas"]["PrimarySite"];
+            privileges: components["schemas"]["CallerPrivileges"];
+            /** @description The reason. Present while the registry is read-only. */
+            readOnly?: string;
+            /** @description Empty for an anonymous caller. */
+            user: string;
+        };
+        CallerPrivileges: {
+            account: boolean;
+            admin: boolean;
+            status: boolean;
+        };
+        ClusterStatus: {
+            /** @description One entry for each avoided peer and cause. An entry does not affect `health` by itself. */
+            avoidedPeers?: components["schemas"]["AvoidedPeer"][];
+            /** @description The clients that are not redirected to some members. */
+            balancing?: string[];
+            bucket?: components["schemas"]["BucketStatus"];
+            /** @description The running cache nodes. Absent if there is no credential for any. */
+            cache_nodes?: components["schemas"]["CacheNode"][];
+            cluster: string;
+            /** @description More blobs may be unavailable than have been counted so far. */
+            counting_blobs?: boolean;
+            /** @description The current problems. */
+            degraded: string[];
+            /** @description The settings that differ between members. */
+            drift: components["schemas"]["SettingDrift"][];
+            /** @description The format of the registry's data. */
+            format: number;
+            /** @enum {string} */
+            health: "healthy" | "degraded" | "down";
+            history: components["schemas"]["RecentTraffic"];
+            /** @description The background jobs of the node that answers. */
+            jobs: components["schemas"]["Job"][];
+            /** @description The last complete backup. Absent if there has been none. */
+            last_backup?: components["schemas"]["LastBackup"];
+            layout?: components["schemas"]["Layout"];
+            members: components["schemas"]["Member"][];
+            metadata: components["schemas"]["MetadataStatus"];
+            /** @description The cache nodes that have stopped reporting within the last hour without announcing it. */
+            missingCacheNodes?: components["schemas"]["MissingCacheNode"][];
+            /** @description The reason. Present while the registry is read-only. */
+            read_only?: string;
+            /** @description Present if reviewPushOrder is needed. */
+            retention_waits?: string[];
+            /** @description The newest known metadata revision. */
+            revision: number;
+            /** @description The id of the responding node. */
+            self: string;
+            space?: components["schemas"]["Space"];
+            /** @description The first repositories whose tags no longer follow an upstream. */
+            stale_tags?: string[];
+            unavailable_blobs?: number;
+            under_replicated_blobs?: number;
+            /** @description Present while this node holds back requests to an upstream. */
+            upstream_pauses?: string[];
+            voters?: components["schemas"]["Voters"];
+        };
+        CollectionCycle: {
+            error: string;
+            finishedMs: number;
+            startedMs: number;
+        };
+        /** @description The result of collectGarbage and undoCollection. */
+        CollectionResult: {
+            /** @description Absent after a dry run of collectGarbage. */
+            tags?: number;
+            /** @description Only from collectGarbage, and not after a dry run. */
+            blobs?: number;
+            /** @description Only from undoCollection, and not after a dry run. */
+            files?: number;
+            /** @description Only from undoCollection, and not after a dry run. */
+            impossible?: number;
+            /** @description Only from undoCollection. */
+            manifests?: number;
+            message: string;
+            /** @description Only from collectGarbage, and not after a dry run. */
+            records?: number;
+        };
+        CollectionStatus: {
+            delayMs: number;
+            dryRun: boolean;
+            enabled: boolean;
+            expiredTags: number;
+            intervalMs: number;
+            lastCycle: {
+                error: string;
+                finishedMs: number;
+                startedMs: number;
+            } | null;
+            removedBlobs: number;
+            removedRecords: number;
+            scrub: components["schemas"]["ScrubTotals"];
+            window: string;
+        };
+        /** @description The number of deletes that were decided. */
+        DecidedDeletes: {
+            count: number;
+        };
+        /** @description What this step has deleted, or would delete. */
+        Deletion: {
+            /** @description Without those of attachments. A dry run counts up to 10000 of one manifest. */
+            tags: number;
+            /** @description In a dry run, the size including layers that other images share. */
+            bytes: number;
+            dryRun: boolean;
+            /** @description The longest time for which the history can restore it. */
+            keepContentSeconds: number;
+            manifests: number;
+            /** @description In a dry run, up to 20 tags, or repositories of a namespace. */
+            names: string[];
+            next?: string;
+            repositories: number;
+            /** @description Present if the deletion of a repository may fill the history. */
+            warning?: string;
+        };
+        /** @description A repository. */
+        DescribedRepository: {
+            /** @description Of its tagged and untagged images. Only in a list. */
+            bytes?: number;
+            /** @description The upstream of a cache. Only in a list. */
+            cacheOf?: string;
+            description: string;
+            /** @description Only in a list. */
+            manifests?: number;
+            /** @description The full name. */
+            name: string;
+            /** @description Of the description. */
+            version: string;
+        };
+        DescribedTag: {
+            /** @description With `checkPulls`. Why a pull rule would refuse the caller's pull now. */
+            blocked?: string;
+            digest: string;
+            immutable: boolean;
+            name: string;
+            /** @description With `checkPulls`. Present if the rules reached no verdict within 5 seconds. */
+            unchecked?: boolean;
+        };
+        DescribedTags: {
+            tags: components["schemas"]["DescribedTag"][];
+            truncated: boolean;
+        };
+        ExpiringTag: {
+            digest: string;
+            reason: string;
+            repository: string;
+            tag: string;
+        };
+        Grant: {
+            detail: string;
+            id: string;
+            kind: string;
+            namespace: string;
+            user: string;
+        };
+        /** @description A page of grants. A page before the last may be empty. */
+        GrantPage: {
+            grants: components["schemas"]["Grant"][];
+            /** @description Present if there is another page. */
+            next?: string;
+        };
+        HistorySettings: {
+            /** @description A duration in h, m and s, such as 336h. */
+            keepContentFor?: string;
+        };
+        /** @description The image in the target. Within one repository, the figures omit platforms and attachments. */
+        ImageCopy: {
+            attachments: number;
+            bytes: number;
+            digest: string;
+            dryRun: boolean;
+            /** @description The image and its platforms. */
+            manifests: number;
+            /** @description The platforms that the source lacks. */
+            missing: number;
+            replaced: string | null;
+            repository: string;
+            /** @description The attachments that `skipRefused` has omitted. What is attached to them is omitted too. */
+            skipped: components["schemas"]["SkippedAttachment"][];
+            tag: string | null;
+            /** @description Present if a pull rule of the target refuses the image of a new tag, or cannot be checked yet. A tag that would move to a refused image gets 403. */
+            warning?: string;
+        };
+        /** @description The names of the file. */
+        ImportedUsers: {
+            created: string[];
+            /** @description These users were not changed. */
+            existing: string[];
+            /** @description Local users of these names are disabled. */
+            locked: string[];
+            /** @description Their imported hashes were replaced. */
+            updated: string[];
+        };
+        Job: {
+            /** @description The rule or the store if the job runs once for each, or empty. */
+            instance: string;
+            last_result: {
+                age_seconds: number;
+                /** @description Empty after a success. */
+                error: string;
+            } | null;
+            /** @description Absent if the job has never succeeded on this node. */
+            last_success_age_seconds?: number;
+            /** @description One member does the shared part of the work. */
+            led: boolean;
+            modes: string[];
+            name: string;
+            /** @description The usual pause between two rounds, or 0 if it is off. */
+            period_seconds: number;
+            /** @enum {string} */
+            state: "off" | "idle" | "running" | "elsewhere" | "stopped" | "waiting";
+        };
+        JobResult: {
+            age_seconds: number;
+            /** @description Empty after a success. */
+            error: string;
+        };
+        JoinUrl: {
+            join: string;
+        };
+        /** @description What setRepositoryKinds did, or would do, to one repository. */
+        KindChange: {
+            from: string;
+            /** @description One sentence for each thing that may be lost. */
+            losses: string[];
+            name: string;
+            /** @description Present if the repository cannot change. */
+            refusal?: string;
+            to: string;
+        };
+        /** @description The result of setRepositoryKinds and of resolveStaleTags. */
+        KindChangeTotals: {
+            changed: number;
+            dryRun: boolean;
+            refused: number;
+            unchanged: number;
+        };
+        KindExplanation: {
+            /** @description Present for a cache. */
+            cacheOf?: string;
+            /** @enum {string} */
+            kind: "hosted" | "cache" | "free";
+            name: string;
+            reason: string;
+            /** @description All configured ones, in order. */
+            rules: components["schemas"]["RuleVerdict"][];
+            /** @description Otherwise the kind follows from the configuration. */
+            stored: boolean;
+        };
+        LastBackup: {
+            age_seconds: number;
+            generation: number;
+        };
+        Layout: {
+            /** @description The members that store blobs. */
+            members: string[];
+            number: number;
+            /** @description How many members store each blob. */
+            replicas: number | "all";
+            revision: number;
+            /** @description The replicas that a push needs. */
+            write_copies: number;
+        };
+        LimitUse: {
+            /** @description 0 means none. */
+            limit: number;
+            used: number;
+        };
+        ListedNamespace: {
+            /** @description Present while it is deleted and can be restored. Only administrators see it then. */
+            deletedAt?: string;
+            description: string;
+            /**
+             * @description The role of `member`.
+             * @enum {string}
+             */
+            memberRole?: "reader" | "writer" | "maintainer" | "owner";
+            name: string;
+            /** @description Present if a restore has made it private. */
+            publicSuspended?: boolean;
+            /**
+             * @description The caller's. Administrators are owners.
+             * @enum {string}
+             */
+            role: "none" | "reader" | "writer" | "maintainer" | "owner";
+            space?: components["schemas"]["Space"];
+            /**
+             * @description Internal lets everyone pull who is logged in.
+             * @enum {string}
+             */
+            visibility: "private" | "internal" | "public";
+        };
+        ListedRoute: {
+            /**
+             * @description Whether a shared HTTP cache may store its responses.
+             * @enum {string}
+             */
+            caching: "never" | "if_public" | "immutable";
+            method: string;
+            /** @description The roles of the site in which it runs, and `read-only` if it also runs then. */
+            modes: string[];
+            needs: string;
+            path: string;
+        };
+        MayStop: {
+            id: string;
+            may_stop: boolean;
+            name: string;
+            reason: string;
+            /** @description A drawback of a stop that is allowed. It is usually empty. */
+            warning: string;
+        };
+        Member: {
+            alive: boolean;
+            /** @description The revision of the member's view. */
+            applied: number;
+            /** @description In bytes. */
+            disk_available: number;
+            /** @description The member takes no new replicas. */
+            disk_full?: boolean;
+            /** @description In bytes. */
+            disk_total: number;
+            downloads: components["schemas"]["MemberDownloads"];
+            /** @description The error of each health check that it fails. */
+            faults: {
+                [key: string]: string;
+            };
+            /** @description The newest format that the member supports. */
+            format: number;
+            id: string;
+            in_layout?: boolean;
+            /** @description In revisions. */
+            lag: number;
+            /** @description The median time of its own probes, by resource. It may be empty. */
+            latencies_ms: {
+                [key: string]: number;
+            };
+            may_stop: boolean;
+            may_stop_reason: string;
+            name: string;
+            peer: string;
+            /** @description Whether its /readyz succeeds, or null if a live member does not report it. */
+            ready: boolean | null;
+            /** @description In bytes. */
+            received: number;
+            repair?: components["schemas"]["MemberRepair"];
+            requests: number;
+            role: string;
+            /** @description In bytes. */
+            sent: number;
+            /** @description What is assigned to the member, if each blob has a number of replicas. */
+            share?: {
+                blobs: number;
+                bytes: number;
+            } | null;
+            /** @description The resources in which it is much slower than the others. */
+            slow: string[];
+            slow_reason: string;
+            state: string;
+            unready_reason: string;
+            uploads: number;
+            url: string;
+            version: string;
+            /** @description The member has all blobs up to this revision, apart from the exceptions. */
+            watermark?: {
+                exception_digests: string[];
+                exceptions: number;
+                /** @description The member is alive, and has reached the revision of the newest layout. */
+                full: boolean;
+                layout: number;
+                revision: number;
+            } | null;
+            weight?: number;
+            zone?: string;
+        };
+        /** @description As of the member's last heartbeat. Zero and false for a member that is down. */
+        MemberDownloads: {
+            /** @description Those that ended before their last byte since the member started. */
+            cut: number;
+            /** @description It has more to send than its link carries. This is not a fault. */
+            link_full: boolean;
+            /** @description What the member still has to send to clients and peers. */
+            pending_bytes: number;
+            running: number;
+            /** @description A shortage of CPU time delays its requests. */
+            short_of_cpu: boolean;
+            /** @description For their first byte or for their turn on a paced link. */
+            waiting: number;
+        };
+        MemberRepair: {
+            fetched_bytes: number;
+            pending: number;
+            pending_bytes: number;
+            /** @description More blobs may be missing. */
+            scanning: boolean;
+            seconds_left: number | null;
+            surplus: number;
+            surplus_bytes: number;
+        };
+        /** @description Has either `user` or `group`. */
+        MemberRequest: {
+            group?: string;
+            /** @description With the source `workload`, it means the same as `workload:URL`. */
+            issuer?: string;
+            /** @description Ignored. */
+            pending?: boolean;
+            /** @enum {string} */
+            role: "reader" | "writer" | "maintainer" | "owner";
+            /** @description local, htpasswd, ldap, openid:PROVIDER, certificate or workload, or `file` for a group of accessControl.groups. A new group needs it, and so does a user whom not exactly one source knows. A robot of another namespace is the user robot/NAMESPACE/NAME of the source `robot`, and cannot be an owner. `workload:URL` names the issuer of a workload. For a new member, `workload` means the only issuer. */
+            source?: string;
+            /** @description The member is kept but never added. */
+            stale?: boolean;
+            /** @description The role stays suspended. */
+            suspended?: boolean;
+            /** @description A user whom `source` does not have yet becomes a pending member. */
+            user?: string;
+        };
+        /** @description What is assigned to the member, if each blob has a number of replicas. */
+        MemberShare: {
+            blobs: number;
+            bytes: number;
+        };
+        /** @description Bytes per second for each step, oldest first. Null is an unknown step. */
+        MemberTraffic: {
+            id: string;
+            received: (number | null)[];
+            sent: (number | null)[];
+        };
+        /** @description The member has all blobs up to this revision, apart from the exceptions. */
+        MemberWatermark: {
+            exception_digests: string[];
+            exceptions: number;
+            /** @description The member is alive, and has reached the revision of the newest layout. */
+            full: boolean;
+            layout: number;
+            revision: number;
+        };
+        /** @description The state of the metadata store. It is empty on a single node. Its fields depend on the store. */
+        MetadataStatus: {
+            /** @description Empty without an alarm. */
+            alarm?: string;
+            /** @description The revision of the view of this node. */
+            applied?: number;
+            blobs_pending?: number;
+            /** @description The name of the newest one, or empty. */
+            checkpoint?: string;
+            /** @description The newest format that all nodes support. */
+            common_format?: number;
+            /** @description Of etcd, in bytes. */
+            db_size?: number;
+            /** @description The last entry of the log that the view shows. */
+            entry?: number;
+            /** @description The format in which the cluster writes the log. */
+            format?: number;
+            /** @description Only on a bucket: log or etcd. */
+            kind?: string;
+            loaded_keys?: number;
+            loading?: boolean;
+            /** @description Of the commit log. */
+            location?: string;
+            out_of_space?: boolean;
+            reachable?: boolean;
+            /** @description The revision that the view has to reach. */
+            target?: number;
+            /** @description Of etcd. */
+            version?: string;
+            watermark_exceptions?: number;
+        };
+        MissingCacheNode: {
+            /** @description The time since its last report. */
+            silentSeconds: number;
+            site: string;
+            url: string;
+        };
+        /** @description A namespace. A caller without a role, and a robot, gets only the required fields. */
+        Namespace: {
+            /** Format: date-time */
+            createdAt?: string;
+            /** @description Present while it is deleted and can be restored. Only administrators see it then. */
+            deletedAt?: string;
+            description: string;
+            history?: components["schemas"]["HistorySettings"];
+            /** @description Differs between namespaces of the same name. Only for callers with a role. */
+            id?: string;
+            /** @description The file that manages it with `hansa apply`. Empty or absent if none does. */
+            managedBy?: string;
+            may: components["schemas"]["NamespaceRights"];
+            members?: components["schemas"]["NamespaceMember"][];
+            name: string;
+            /** @description Present if a restore has made it private. */
+            publicSuspended?: boolean;
+            /** @description Only administrators change it. */
+            quota?: components["schemas"]["NamespaceQuota"];
+            /** @description Policies as in storage.retention. Patterns are relative to the namespace. */
+            retention?: {
+                [key: string]: unknown;
+            }[];
+            /**
+             * @description The caller's. Administrators are owners.
+             * @enum {string}
+             */
+            role: "none" | "reader" | "writer" | "maintainer" | "owner";
+            /** @description Rules as in extensions.policy. Patterns are relative to the namespace. */
+            rules?: {
+                [key: string]: unknown;
+            }[];
+            space?: components["schemas"]["Space"];
+            usage?: components["schemas"]["NamespaceUsage"];
+            /** @description Changes with every edit of these fields. */
+            version?: string;
+            /**
+             * @description Internal lets everyone pull who is logged in.
+             * @enum {string}
+             */
+            visibility: "private" | "internal" | "public";
+            /** @description For members. Absent if there are none. */
+            warnings?: string[];
+        };
+        NamespaceMember: {
+            group?: string;
+            /** @description With the source `workload`, the URL of the issuer that the role is for, or `unknown`. */
+            issuer?: string;
+            /** @description Present until the first login of this name from this source. */
+            pending?: boolean;
+            /** @enum {string} */
+            role: "reader" | "writer" | "maintainer" | "owner";
+            source: string;
+            /** @description Present if the name is no longer that of the user who was added, or if its source or issuer is not configured. Remove the member, and add the new user. */
+            stale?: boolean;
+            /** @description Present if a restore has suspended the role. Setting the role resumes it. */
+            suspended?: boolean;
+            user?: string;
+        };
+        /** @description A page of namespaces. */
+        NamespacePage: {
+            /** @description False if the registry has no logins. */
+            available: boolean;
+            /** @description The values of a group's `source`. Empty for an anonymous caller. */
+            groupSources: string[];
+            mayCreate: boolean;
+            namespaces: components["schemas"]["ListedNamespace"][];
+            /** @description Present if there is another page. */
+            next?: string;
+            /** @description Whether pushes to other repositories are refused. */
+            pushOnlyToNamespaces: boolean;
+            /** @description The values of a user's `source`. Empty for an anonymous caller. */
+            userSources: string[];
+        };
+        NamespaceQuota: {
+            maxBytes?: number;
+        };
+        NamespaceRights: {
+            /** @description Tags and manifests. */
+            delete: boolean;
+            deleteNamespace: boolean;
+            /** @description Repositories. */
+            describe: boolean;
+            /** @description Change the members, the robots and all settings but the quota. */
+            manage: boolean;
+            pull: boolean;
+            push: boolean;
+            setQuota: boolean;
+        };
+        NamespaceUsage: {
+            /** @description What the quota counts. */
+            bytes: number;
+            /** @description What only the history keeps. It may take four times the quota. */
+            keptBytes: number;
+        };
+        /** @description A message for the operator. */
+        OperationMessage: {
+            message: string;
+        };
+        OtherSite: {
+            copyAgeSeconds: number | null;
+            epoch: number;
+            name: string;
+            /** @description The changes that a standby knows of and has not stored. */
+            pending: number;
+            /** @enum {string} */
+            role: "primary" | "standby" | "joining" | "fenced" | "unknown";
+            url: string;
+        };
+        PrimarySite: {
             name: string;
             url: string;
-            /** @description The node that has the lease of the rule, or empty. */
-            node: string;
-            /** @description Why this site sends nothing, or empty. Only a confirmed primary sends. */
-            paused: string;
-            /** @description Why the target cannot be reached, or empty. */
-            error: string;
-            replicated: number;
-            pending: number;
-            failed: number;
-            conflicts: number;
-            heldDeletes: number;
-            skipped: number;
-            omitted: components["schemas"]["PushMirrorOmitted"];
-            /** @description It is 0 only if everything has arrived or was skipped. */
-            lagSeconds: number;
+        };
+        /** @description What was deleted or spared. */
+        PrunePage: {
+            items: components["schemas"]["PrunedItem"][];
+            /** @description Present if there may be another page. */
+            next?: string;
+        };
+        PrunedItem: {
+            deleted: boolean;
+            digest: string;
+            /** @description Why it was spared. */
+            reason?: string;
+            repository: string;
+        };
+        /** @description The untagged images that garbage collection keeps because clients have pulled them by digest. */
+        PulledByDigest: {
+            /** @description A part of `bytes.untagged`. */
+            bytes: number;
+            /** @description False if there are too many untagged manifests to examine all. */
+            complete: boolean;
+            images: number;
+        };
+        /** @description What was purged, and where it may still be. Backups and exports since its push have it too. */
+        Purge: {
+            /** @description Pullable until they are deleted or collected. */
+            blobs: string[];
+            /** @description The sites with cache nodes. */
+            caches: string[];
+            dryRun: boolean;
+            /** @description There are more in repositories that the caller cannot see. */
+            hiddenImages: boolean;
+            /** @description Those that have the digest or a part of it. The rarest parts come first. */
+            images: components["schemas"]["RemainingImage"][];
+            manifests: string[];
+            /** @description Their children and attachments that go too. */
+            parts: string[];
+            /** @description Those whose content stays because of the minimum time. */
+            protectedChanges: number;
+            /** @description The most that this frees. Images that can still be pulled do not count. */
+            purgedBytes: number;
+            /** @description Those that are no longer kept. 0 means that nothing was. */
+            purgedManifests: number;
+            /** @description A push mirror deletes the image at its target once it is gone here. */
+            sentToTargets?: boolean;
+            /** @description The registries that get copies. */
+            targets: string[];
+            truncated: boolean;
+            /** @description The repositories from which polling rules copy. */
+            upstreams?: string[];
+        };
+        PushMirror: {
             /** @description The start of the last complete check in Unix seconds, or 0. */
             checkedAt: number;
             /** @description A requested check has not ended. */
             checking: boolean;
+            conflicts: number;
+            /** @description Why the target cannot be reached, or empty. */
+            error: string;
+            failed: number;
+            heldDeletes: number;
+            /** @description It is 0 only if everything has arrived or was skipped. */
+            lagSeconds: number;
+            name: string;
+            /** @description The node that has the lease of the rule, or empty. */
+            node: string;
+            omitted: components["schemas"]["PushMirrorOmitted"];
+            /** @description Why this site sends nothing, or empty. Only a confirmed primary sends. */
+            paused: string;
+            pending: number;
             problems: components["schemas"]["PushMirrorItem"][];
+            replicated: number;
+            skipped: number;
+            url: string;
+        };
+        /** @description The repositories, or a page of the differences in one. */
+        PushMirrorComparison: {
+            /** @description Why the repositories of the target are unknown, or empty. */
+            catalogError?: string;
+            differences?: components["schemas"]["PushMirrorItem"][];
+            equal?: number;
+            /** @description Empty on the last page. */
+            next?: string;
+            omitted?: components["schemas"]["PushMirrorOmitted"];
+            /** @description Those of both sites by their names here. */
+            repositories?: string[];
+        };
+        PushMirrorItem: {
+            error?: string;
+            /** @description REPOSITORY:TAG, or REPOSITORY@DIGEST for a referrer. */
+            image: string;
+            /** @description The digest here. */
+            source: string | null;
+            /** @enum {string} */
+            state?: "conflict" | "failed" | "held" | "skipped";
+            /** @description The digest that was last seen at the target. */
+            target: string | null;
+        };
+        /** @description One entry for each rule. The counts are of tags and referrers. */
+        PushMirrorList: {
+            mirrors: components["schemas"]["PushMirror"][];
         };
         /** @description The tags of images in selected repositories that the rule does not send. */
         PushMirrorOmitted: {
@@ -1747,302 +2616,141 @@ export interface components {
             /** @description The tag filter excludes them. */
             filtered: number;
         };
-        PushMirrorItem: {
-            /** @description REPOSITORY:TAG, or REPOSITORY@DIGEST for a referrer. */
-            image: string;
-            /** @description The digest here. */
-            source: string | null;
-            /** @description The digest that was last seen at the target. */
-            target: string | null;
-            /** @enum {string} */
-            state?: "conflict" | "failed" | "held" | "skipped";
-            error?: string;
+        /** @description What retention does with the tags once their order is confirmed. */
+        PushOrder: {
+            code: string;
+            confirmed: boolean;
+            kept: number;
+            /** @description Up to 1000. */
+            keptTags: string[];
+            removed: number;
+            /** @description Up to 1000. */
+            removedTags: string[];
+            /** @description Tags that are ordered by name, because they have no build date or that of another image. */
+            undated: number;
         };
-        User: {
-            name: string;
-            /** @description A later user of the same name has another. */
+        ReadOnlySwitch: {
+            readOnly: boolean;
+            reason: string;
+        };
+        /** @description The throughput of each member in the last ten minutes. */
+        RecentTraffic: {
+            members: components["schemas"]["MemberTraffic"][];
+            step_seconds: number;
+        };
+        /** @description Both token fields have the same value. */
+        RegistryToken: {
+            access_token: string;
+            /** @description In seconds. */
+            expires_in: number;
+            token: string;
+        };
+        /** @description The sources to which the name was bound. */
+        ReleasedName: {
+            released: string[];
+        };
+        RemainingImage: {
+            tags: string[];
+            digest: string;
+            /** @description If it is false, the history keeps the image. */
+            pullable: boolean;
+            repository: string;
+            /** @description The digest of the shared part. */
+            shares: string;
+        };
+        RepositoryHistory: {
+            keepContentSeconds: number;
+            mayPurge: boolean;
+            mayRestore: boolean;
+        };
+        /** @description A page of repositories. */
+        RepositoryPage: {
+            /** @description Present if there is another page. */
+            next?: string;
+            repositories: components["schemas"]["DescribedRepository"][];
+        };
+        /** @description The number of conflicts that were decided. */
+        ResolvedConflicts: {
+            count: number;
+            /** @description Those that had not reached the target after ten seconds. */
+            pending: number;
+        };
+        RestoreItem: {
+            /** @description Up to 100 referrers that return with it, or that had been deleted before and do not. */
+            attachments?: components["schemas"]["RestoredAttachment"][];
+            from: string | null;
+            moreAttachments?: number;
+            /** @enum {string} */
+            outcome: "restored" | "removed" | "newer" | "failed";
+            /** @description Why it failed, what a restored index lacks, or why a pull rule refuses a restored tag. */
+            reason?: string;
+            repository: string;
+            tag: string | null;
+            to: string | null;
+            /** @description The rules in force would remove it again. */
+            warning?: string;
+        };
+        /** @description The tags and images that differed. An item that failed does not stop the others. A page may be empty. */
+        RestorePage: {
+            dryRun: boolean;
+            /**
+             * Format: date-time
+             * @description The time from which the history is complete, if that is after `to`.
+             */
+            incompleteUntil?: string;
+            items: components["schemas"]["RestoreItem"][];
+            next?: string;
+        };
+        RestoredAttachment: {
+            artifactType: string;
+            digest: string;
+            restored: boolean;
+        };
+        /** @description The user names of the resumed robots. */
+        ResumedRobots: {
+            resumed: string[];
+        };
+        /** @description The result. Repositories that no policy matches are evaluated under storage.retention. */
+        RetentionPreview: {
+            tags: components["schemas"]["ExpiringTag"][];
+            /** @description False while storage.gc is false or storage.retention.dryRun is true. */
+            enforced: boolean;
+            kept: number;
+            /** @description Why the pulls of a paired site are unknown. Rules by pulls then keep all. */
+            pullsUnknown?: string;
+            removed: number;
+            /** @description True if `tags` does not have all removed tags. */
+            truncated: boolean;
+            /** @description The kinds of artifact that a policy removes without naming them. */
+            warnings?: string[];
+        };
+        /** @description The number of revoked credentials. They are refused on every node from now on. */
+        Revoked: {
+            revoked: number;
+        };
+        RevokedCacheCredential: {
             id: string;
-            groups: string[];
-            admin: boolean;
-            disabled: boolean;
-            /** @description A restore has disabled the user. */
-            suspended: boolean;
-            /** @description The htpasswd file of this node has the name, and decides about its logins. */
-            inHtpasswd: boolean;
+        };
+        /** @description A robot. */
+        Robot: {
             /** Format: date-time */
             createdAt: string;
-            /** Format: date-time */
-            passwordSetAt: string;
-            /** @description Changes with every edit. */
-            version: string;
-        };
-        /** @description A caller without a role, and a robot, gets only the required fields. */
-        Namespace: {
-            name: string;
-            /**
-             * @description Internal lets everyone pull who is logged in.
-             * @enum {string}
-             */
-            visibility: "private" | "internal" | "public";
-            description: string;
-            /**
-             * @description The caller's. Administrators are owners.
-             * @enum {string}
-             */
-            role: "none" | "reader" | "writer" | "maintainer" | "owner";
-            /** @description Present if a restore has made it private. */
-            publicSuspended?: boolean;
-            /** @description Present while it is deleted and can be restored. Only administrators see it then. */
-            deletedAt?: string;
-            /** @description Differs between namespaces of the same name. Only for callers with a role. */
-            id?: string;
-            may: {
-                pull: boolean;
-                push: boolean;
-                /** @description Tags and manifests. */
-                delete: boolean;
-                /** @description Repositories. */
-                describe: boolean;
-                /** @description Change the members, the robots and all settings but the quota. */
-                manage: boolean;
-                setQuota: boolean;
-                deleteNamespace: boolean;
-            };
-            members?: {
-                user?: string;
-                group?: string;
-                source: string;
-                /** @description With the source `workload`, the URL of the issuer that the role is for, or `unknown`. */
-                issuer?: string;
-                /** @enum {string} */
-                role: "reader" | "writer" | "maintainer" | "owner";
-                /** @description Present if the name is no longer that of the user who was added, or if its source or issuer is not configured. Remove the member, and add the new user. */
-                stale?: boolean;
-                /** @description Present until the first login of this name from this source. */
-                pending?: boolean;
-                /** @description Present if a restore has suspended the role. Setting the role resumes it. */
-                suspended?: boolean;
-            }[];
-            /** @description The file that manages it with `hansa apply`. Empty or absent if none does. */
-            managedBy?: string;
-            history?: {
-                /**
-                 * @description A duration such as 336h, 14d or 0s, at most 366d. Responses use h, m and s.
-                 * @default 336h
-                 */
-                keepContentFor?: string;
-            };
-            /** @description Only administrators change it. */
-            quota?: {
-                maxBytes?: number;
-            } | null;
-            /** @description Policies as in storage.retention. Patterns are relative to the namespace. */
-            retention?: Record<string, unknown>[];
-            /** @description Rules as in extensions.policy. Patterns are relative to the namespace. */
-            rules?: Record<string, unknown>[];
-            space?: components["schemas"]["Space"];
-            usage?: {
-                /** @description What the quota counts. */
-                bytes: number;
-                /** @description What only the history keeps. It may take four times the quota. */
-                keptBytes: number;
-            };
-            /** @description For members. Absent if there are none. */
-            warnings?: string[];
-            /** Format: date-time */
-            createdAt?: string;
-            /** @description Changes with every edit of these fields. */
-            version?: string;
-        };
-        Space: {
-            /** @description Absent for the registry. */
-            name?: string;
-            total: number;
-            /** @description Each blob counts in one part. */
-            bytes: {
-                tagged: number;
-                untagged: number;
-                /** @description By the history. */
-                kept: number;
-                mirrored: number;
-                /** @description Uploaded without a manifest. */
-                unattached: number;
-                /** @description In open uploads. */
-                uploads: number;
-                /** @description For garbage collection. */
-                waiting: number;
-            };
-            /** @description What frees each part that is not empty. */
-            remedies: {
-                [key: string]: string;
-            };
-            metadata?: {
-                used: number;
-                /** @description 0 means none. */
-                limit: number;
-            };
-            /** @description Those that apply. All but `changes` are in bytes. */
-            limits: {
-                quota?: {
-                    used: number;
-                    /** @description 0 means none. */
-                    limit: number;
-                };
-                uploads?: {
-                    used: number;
-                    /** @description 0 means none. */
-                    limit: number;
-                };
-                waiting?: {
-                    used: number;
-                    /** @description 0 means none. */
-                    limit: number;
-                };
-                history?: {
-                    used: number;
-                    /** @description 0 means none. */
-                    limit: number;
-                };
-                changes?: {
-                    used: number;
-                    /** @description 0 means none. */
-                    limit: number;
-                };
-            };
-            /** @description The layers of some large manifests are not assigned to them yet. */
-            loading: boolean;
-            /** @description False if the open uploads of other members may be missing. */
-            allUploads: boolean;
-            /** @description For the registry, the quotas that are nearly used. The status adds the disks. */
-            warnings?: string[];
-        };
-        SpaceOverview: {
-            /** @description Absent for the registry. */
-            name?: string;
-            total: number;
-            /** @description Each blob counts in one part. */
-            bytes: {
-                tagged: number;
-                untagged: number;
-                /** @description By the history. */
-                kept: number;
-                mirrored: number;
-                /** @description Uploaded without a manifest. */
-                unattached: number;
-                /** @description In open uploads. */
-                uploads: number;
-                /** @description For garbage collection. */
-                waiting: number;
-            };
-            /** @description What frees each part that is not empty. */
-            remedies: {
-                [key: string]: string;
-            };
-            metadata?: {
-                used: number;
-                /** @description 0 means none. */
-                limit: number;
-            };
-            /** @description Those that apply. All but `changes` are in bytes. */
-            limits: {
-                quota?: {
-                    used: number;
-                    /** @description 0 means none. */
-                    limit: number;
-                };
-                uploads?: {
-                    used: number;
-                    /** @description 0 means none. */
-                    limit: number;
-                };
-                waiting?: {
-                    used: number;
-                    /** @description 0 means none. */
-                    limit: number;
-                };
-                history?: {
-                    used: number;
-                    /** @description 0 means none. */
-                    limit: number;
-                };
-                changes?: {
-                    used: number;
-                    /** @description 0 means none. */
-                    limit: number;
-                };
-            };
-            /** @description The layers of some large manifests are not assigned to them yet. */
-            loading: boolean;
-            /** @description False if the open uploads of other members may be missing. */
-            allUploads: boolean;
-            /** @description For the registry, the quotas that are nearly used. The status adds the disks. */
-            warnings?: string[];
-            /** @description The untagged images that garbage collection keeps because clients have pulled them by digest. */
-            pulledByDigest: {
-                images: number;
-                /** @description A part of `bytes.untagged`. */
-                bytes: number;
-                /** @description False if there are too many untagged manifests to examine all. */
-                complete: boolean;
-            };
-            /** @description The metadata store did not respond. */
-            stale: boolean;
-            /** @description For getSpace, the accounts of the 100 largest. */
-            namespaces?: components["schemas"]["Space"][];
-            /** @description There are more namespaces. */
-            truncated?: boolean;
-        };
-        /** @description Has either `user` or `group`. */
-        MemberRequest: {
-            /** @description A user whom `source` does not have yet becomes a pending member. */
-            user?: string;
-            group?: string;
-            /**
-             * @description local, htpasswd, ldap, openid:PROVIDER, certificate or workload, or `file` for a group of
-             *     accessControl.groups. A new group needs it, and so does a user whom not exactly one source knows.
-             *     A robot of another namespace is the user robot/NAMESPACE/NAME of the source `robot`, and cannot be an owner.
-             *     `workload:URL` names the issuer of a workload. For a new member, `workload` means the only issuer.
-             */
-            source?: string;
-            /** @description With the source `workload`, it means the same as `workload:URL`. */
-            issuer?: string;
-            /** @enum {string} */
-            role: "reader" | "writer" | "maintainer" | "owner";
-            /** @description The member is kept but never added. */
-            stale?: boolean;
-            /** @description Ignored. */
-            pending?: boolean;
-            /** @description The role stays suspended. */
-            suspended?: boolean;
-            /** @description Only for setMember. Needed to demote the last owner. */
-            confirm?: boolean;
-        };
-        Robot: {
-            name: string;
-            /** @description For docker login: robot/NAMESPACE/NAME. */
-            username: string;
-            /** @description The password. Present only when it is made. */
-            secret?: string;
-            /** @enum {string} */
-            role: "reader" | "writer" | "maintainer";
-            /** @description Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit. */
-            scopes?: string[];
             description: string;
             disabled: boolean;
+            expired: boolean;
             /**
              * Format: date-time
              * @description Absent if it never expires.
              */
             expiresAt?: string;
-            expired: boolean;
-            /** @description By a restore. A new secret ends that, and so does `hansa robots enable` on a node. */
-            suspended: boolean;
-            /** Format: date-time */
-            createdAt: string;
-            /** Format: date-time */
-            secretSetAt: string;
             /** @description It is enabled and expires within 14 days. */
             expiresSoon: boolean;
+            /**
+             * Format: date-time
+             * @description Only in lists. The last recorded login at this site, to within an hour.
+             */
+            lastUsedAt?: string;
+            name: string;
             /**
              * Format: date-time
              * @description When the last old secret ends. Absent if all have ended.
@@ -2053,607 +2761,588 @@ export interface components {
              * @description Only in lists. The last recorded login with an old secret that has not ended.
              */
             oldSecretLastUsedAt?: string;
+            /** @enum {string} */
+            role: "reader" | "writer" | "maintainer";
+            /** @description Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit. */
+            scopes?: string[];
+            /** @description The password. Present only when it is made. */
+            secret?: string;
+            /** Format: date-time */
+            secretSetAt: string;
+            /** @description By a restore. A new secret ends that, and so does `hansa robots enable` on a node. */
+            suspended: boolean;
             /**
              * Format: date-time
              * @description Only in lists. Present if an old secret is in use and ends within 14 days.
              */
             usedOldSecretExpiresAt?: string;
-            /**
-             * Format: date-time
-             * @description Only in lists. The last recorded login at this site, to within an hour.
-             */
-            lastUsedAt?: string;
+            /** @description For docker login: robot/NAMESPACE/NAME. */
+            username: string;
             version: string;
         };
-        DescribedRepository: {
-            /** @description The full name. */
-            name: string;
+        /** @description All robots of the namespace. It has at most 50. */
+        RobotList: {
+            robots: components["schemas"]["Robot"][];
+        };
+        /** @description The routes. Those that need `local` exist only on the admin socket. */
+        RouteList: {
+            routes: components["schemas"]["ListedRoute"][];
+        };
+        RuleVerdict: {
+            /** @description In extensions.sync.registries. */
+            index: number;
+            onPull: boolean;
+            polled: boolean;
+            reason: string;
+            /** @description The name at the upstream. Present if the rule matches. */
+            remoteName?: string;
+            upstream: string;
+        };
+        ScanCounts: {
+            failed: number;
+            not_scanned: number;
+            outdated: number;
+            pending: number;
+            scanned: number;
+        };
+        ScanDatabase: {
+            /** Format: date-time */
+            checkedAt: string | null;
+            digest: string | null;
+            error: string;
+            failures: number;
+            source: string;
+            updatedAt: string | null;
+        };
+        ScanFailure: {
+            attempts: number;
+            digest: string;
+            /** Format: date-time */
+            failedAt: string | null;
+            reason: string;
+            repository: string;
+        };
+        ScanFinding: {
             description: string;
-            /** @description Of the description. */
-            version: string;
-            /** @description Only in a list. */
-            manifests?: number;
-            /** @description Of its tagged and untagged images. Only in a list. */
-            bytes?: number;
-            /** @description The upstream of a cache. Only in a list. */
-            cacheOf?: string;
+            id: string;
+            packages: components["schemas"]["VulnerablePackage"][];
+            reference: string;
+            severity: string;
+            title: string;
         };
+        /** @description The state of the scan and its findings. */
         ScanResult: {
             digest: string;
-            /** @enum {string} */
-            state: "not_scanned" | "pending" | "failed" | "not_scannable" | "scanned";
-            reason: string;
-            /** @description Why the findings may be incomplete. */
-            warning: string;
+            /** @description Null unless the state is `scanned`. */
+            findings: components["schemas"]["ScanFinding"][] | null;
+            /** @description The platforms that have a result. */
+            manifests: components["schemas"]["ScannedManifest"][];
             /** @description The result comes from an earlier database. */
             outdated: boolean;
-            /** @description The platforms that have a result. */
-            manifests: {
-                digest: string;
-                /** Format: date-time */
-                scannedAt: string | null;
-                /** Format: date-time */
-                databaseUpdatedAt: string;
-            }[];
-            /** @description Null unless the state is `scanned`. */
-            findings: {
-                id: string;
-                severity: string;
-                title: string;
-                description: string;
-                reference: string;
-                packages: {
-                    name: string;
-                    path: string;
-                    installed: string;
-                    fixed: string;
-                }[];
-            }[] | null;
-        };
-        ReadOnlySwitch: {
-            readOnly: boolean;
             reason: string;
-        };
-        CacheCredential: {
-            id: string;
-            site: string;
-            /** @description Its nodes may vouch for the certificates and addresses of their clients. */
-            trusted: boolean;
-            suspended: boolean;
-            /** Format: date-time */
-            createdAt: string;
-            /** @description The secret URL. Present only when the credential is created. */
-            join?: string;
-        };
-        Session: {
-            id: string;
-            user: string;
-            /** @description Where the user logged in. */
-            origin: string;
-            /** Format: date-time */
-            createdAt: string;
-            /** Format: date-time */
-            expiresAt: string;
-            userAgent: string;
-            address: string;
-            /** @description The request was made with this session. */
-            current: boolean;
-        };
-        ApiKey: {
-            uuid: string;
-            /** @description The secret. Present only when the key is created. */
-            apiKey?: string;
-            user: string;
-            origin: string;
-            label: string;
-            scopes: string[];
-            /** @description The scopes of an imported key. They have no effect. */
-            zotScopes?: string[];
-            /**
-             * Format: date-time
-             * @description The key is suspended from then on unless its owner is confirmed.
-             */
-            loginNeededBy?: string;
-            /** @description The key that created this one. */
-            parent?: string;
-            /** Format: date-time */
-            createdAt: string;
-            /**
-             * Format: date-time
-             * @description 0001-01-01T00:00:00Z means never.
-             */
-            expirationDate: string;
-            /** Format: date-time */
-            lastUsed: string;
-            isExpired: boolean;
-            /** @description Present while a restore has suspended the key. */
-            suspended?: boolean;
-            creatorUa: string;
-            generatedBy: string;
-        };
-        ClusterStatus: {
-            cluster: string;
-            /** @description The id of the responding node. */
-            self: string;
             /** @enum {string} */
-            health: "healthy" | "degraded" | "down";
-            /** @description The current problems. */
-            degraded: string[];
-            /** @description The reason. Present while the registry is read-only. */
-            read_only?: string;
-            /** @description Present while this node holds back requests to an upstream. */
-            upstream_pauses?: string[];
-            /** @description The first repositories whose tags no longer follow an upstream. */
-            stale_tags?: string[];
-            /** @description The settings that differ between members. */
-            drift: {
-                rule: string;
-                /** @description The ids of the members. Those of one group have the same value. */
-                groups: string[][];
-            }[];
-            /** @description The format of the registry's data. */
-            format: number;
-            /** @description The newest known metadata revision. */
-            revision: number;
-            members: components["schemas"]["Member"][];
-            under_replicated_blobs?: number;
-            unavailable_blobs?: number;
-            /** @description More blobs may be unavailable than have been counted so far. */
-            counting_blobs?: boolean;
-            layout?: {
-                number: number;
-                /** @description The members that store blobs. */
-                members: string[];
-                /** @description How many members store each blob. */
-                replicas: number | "all";
-                /** @description The replicas that a push needs. */
-                write_copies: number;
-                revision: number;
-            };
-            /** @description Present if reviewPushOrder is needed. */
-            retention_waits?: string[];
-            /** @description The clients that are not redirected to some members. */
-            balancing?: string[];
-            metadata: components["schemas"]["MetadataStatus"];
-            voters?: components["schemas"]["Voters"];
-            bucket?: components["schemas"]["BucketStatus"];
-            space?: components["schemas"]["Space"];
-            /** @description The last complete backup. Absent if there has been none. */
-            last_backup?: {
-                age_seconds: number;
-                generation: number;
-            };
-            /** @description The background jobs of the node that answers. */
-            jobs: {
-                name: string;
-                /** @description The rule or the store if the job runs once for each, or empty. */
-                instance: string;
-                /** @description The usual pause between two rounds, or 0 if it is off. */
-                period_seconds: number;
-                /** @description One member does the shared part of the work. */
-                led: boolean;
-                modes: string[];
-                /** @enum {string} */
-                state: "off" | "idle" | "running" | "elsewhere" | "stopped" | "waiting";
-                last_result: {
-                    age_seconds: number;
-                    /** @description Empty after a success. */
-                    error: string;
-                } | null;
-                /** @description Absent if the job has never succeeded on this node. */
-                last_success_age_seconds?: number;
-            }[];
-            /** @description The running cache nodes. Absent if there is no credential for any. */
-            cache_nodes?: {
-                site: string;
-                url: string;
-                /** @description The id of its credential. */
-                credential: string;
-                version: string;
-                cache_bytes: number;
-                cache_limit: number;
-                hits: number;
-                misses: number;
-                /** @description Bytes of blobs from the registry since the node started. */
-                store_bytes: number;
-                /** @description Bytes of blobs from other cache nodes since the node started. */
-                peer_bytes: number;
-                /** @description The size of the latest blob within an hour for which the cache was too small, or 0. */
-                unstored_size: number;
-                /** @description The text of each problem of the node, by the problem's name. `degraded` summarizes them. */
-                problems?: {
-                    [key: string]: string;
-                };
-            }[];
-            history: components["schemas"]["RecentTraffic"];
-        };
-        /** @description The state of the metadata store. It is empty on a single node. Its fields depend on the store. */
-        MetadataStatus: {
-            /** @description Only on a bucket: log or etcd. */
-            kind?: string;
-            reachable?: boolean;
-            /** @description The revision of the view of this node. */
-            applied?: number;
-            /** @description The revision that the view has to reach. */
-            target?: number;
-            loading?: boolean;
-            loaded_keys?: number;
-            /** @description Empty without an alarm. */
-            alarm?: string;
-            /** @description Of etcd. */
-            version?: string;
-            /** @description Of etcd, in bytes. */
-            db_size?: number;
-            out_of_space?: boolean;
-            /** @description Of the commit log. */
-            location?: string;
-            /** @description The last entry of the log that the view shows. */
-            entry?: number;
-            /** @description The name of the newest one, or empty. */
-            checkpoint?: string;
-            /** @description The format in which the cluster writes the log. */
-            format?: number;
-            /** @description The newest format that all nodes support. */
-            common_format?: number;
-            blobs_pending?: number;
-            watermark_exceptions?: number;
-        };
-        /** @description The state of the managed etcd. It is empty without one. */
-        Voters: {
-            wanted?: number;
-            members?: components["schemas"]["Voter"][];
-            degraded?: string[];
-        };
-        Voter: {
-            /** @description Its id in etcd. */
-            member: string;
-            node: string;
-            name: string;
-            learner: boolean;
-            answers: boolean;
-            leader: boolean;
-            /** @description The Raft index. */
-            applied: number;
-        };
-        /** @description Replaces layout, voters, balancing and the counts of blobs on a bucket. */
-        BucketStatus: {
-            stores: components["schemas"]["BucketStore"][];
-            cache_bytes: number;
-            cache_limit: number;
-        };
-        BucketStore: {
-            name: string;
-            location: string;
-            reachable: boolean;
-        };
-        /** @description The throughput of each member in the last ten minutes. */
-        RecentTraffic: {
-            step_seconds: number;
-            members: components["schemas"]["MemberTraffic"][];
-        };
-        /** @description Bytes per second for each step, oldest first. Null is an unknown step. */
-        MemberTraffic: {
-            id: string;
-            sent: (number | null)[];
-            received: (number | null)[];
-        };
-        Member: {
-            id: string;
-            name: string;
-            url: string;
-            peer: string;
-            role: string;
-            state: string;
-            alive: boolean;
-            /** @description Whether its /readyz succeeds, or null if a live member does not report it. */
-            ready: boolean | null;
-            unready_reason: string;
-            /** @description The error of each health check that it fails. */
-            faults: {
-                [key: string]: string;
-            };
-            /** @description The resources in which it is much slower than the others. */
-            slow: string[];
-            slow_reason: string;
-            /** @description The median time of its own probes, by resource. It may be empty. */
-            latencies_ms: {
-                [key: string]: number;
-            };
-            in_layout?: boolean;
-            zone?: string;
-            weight?: number;
-            /** @description What is assigned to the member, if each blob has a number of replicas. */
-            share?: {
-                blobs: number;
-                bytes: number;
-            } | null;
-            /** @description The member takes no new replicas. */
-            disk_full?: boolean;
-            version: string;
-            /** @description The newest format that the member supports. */
-            format: number;
-            /** @description In bytes. */
-            disk_total: number;
-            /** @description In bytes. */
-            disk_available: number;
-            requests: number;
-            uploads: number;
-            /** @description In bytes. */
-            sent: number;
-            /** @description In bytes. */
-            received: number;
-            /** @description As of the member's last heartbeat. Zero and false for a member that is down. */
-            downloads: {
-                running: number;
-                /** @description For their first byte or for their turn on a paced link. */
-                waiting: number;
-                /** @description Those that ended before their last byte since the member started. */
-                cut: number;
-                /** @description What the member still has to send to clients and peers. */
-                pending_bytes: number;
-                /** @description It has more to send than its link carries. This is not a fault. */
-                link_full: boolean;
-                /** @description A shortage of CPU time delays its requests. */
-                short_of_cpu: boolean;
-            };
-            /** @description The revision of the member's view. */
-            applied: number;
-            /** @description In revisions. */
-            lag: number;
-            may_stop: boolean;
-            may_stop_reason: string;
-            /** @description The member has all blobs up to this revision, apart from the exceptions. */
-            watermark?: {
-                layout: number;
-                revision: number;
-                exceptions: number;
-                exception_digests: string[];
-                full: boolean;
-            } | null;
-            repair?: {
-                pending: number;
-                /** @description More blobs may be missing. */
-                scanning: boolean;
-                pending_bytes: number;
-                fetched_bytes: number;
-                surplus: number;
-                surplus_bytes: number;
-                seconds_left: number | null;
-            };
-        };
-        Upstream: {
-            name: string;
-            onDemand: boolean;
-            /** @description Why this node holds back requests to the upstream. */
-            pauses: string[];
-            pollIntervalMs: number;
-            /** @description The Unix time of the next round. */
-            nextMs: number;
-            last: components["schemas"]["SyncRound"];
-            running: components["schemas"]["SyncRound"];
-            usage: {
-                bytes: number;
-                manifests: number;
-                /** @description In bytes. 0 means none. */
-                limit: number;
-                /** @description The content that eviction may not remove. */
-                keptBytes: number;
-                limitCanBeMet: boolean;
-                partial: boolean;
-            };
-        };
-        SyncRound: {
-            startedMs: number;
-            finishedMs: number;
-            repositories: number;
-            copied: number;
-            unchanged: number;
-            /** @description Tags that onlySigned or retention excludes, that have another source, or whose type is unsupported. */
-            skipped: number;
-            failed: number;
-            fetchedBytes: number;
-            /** @description The next round comes early. */
-            retry: boolean;
-            /** @description The first names that the rule may not change. */
-            skips?: string[];
-            /** @description Empty unless the caller may read every repository. */
-            errors: string[];
-        } | null;
-        /** @description The progress of runSync. */
-        SyncProgress: {
-            permille: number;
-            tags: number;
-            fetchedBytes: number;
-            current: string;
-        };
-        /** @description An item of setRepositoryKinds. */
-        KindChange: {
-            name: string;
-            from: string;
-            to: string;
-            losses: string[];
-            refusal?: string;
-        };
-        /** @description The result of setRepositoryKinds and of resolveStaleTags. */
-        KindChangeTotals: {
-            dryRun: boolean;
-            changed: number;
-            unchanged: number;
-            refused: number;
-        };
-        /** @description The progress of the long operations of sites. */
-        SiteProgress: {
-            text: string;
-        };
-        /** @description An item of compareSites. */
-        SiteDifference: {
-            site: string;
-            item: string;
-            detail: string;
-            unsent?: string;
-            parts?: string[];
-            annotations?: {
-                [key: string]: string;
-            };
-            inDoubt?: boolean;
-            changedThere?: string;
-            purgedCopies?: {
-                [key: string]: string;
-            };
-            pushedBeforeMs?: number;
-        };
-        /** @description The result of compareSites. */
-        SiteComparison: {
-            equal: boolean;
-            count: number;
-            errors: string[];
-        };
-        /** @description The findings of an image. */
-        SeverityCounts: {
-            CRITICAL: number;
-            HIGH: number;
-            MEDIUM: number;
-            LOW: number;
-            UNKNOWN: number;
-        };
-        /** @description A namespace or a repository. */
-        VulnerableGroup: {
-            name: string;
-            totals: components["schemas"]["SeverityTotals"];
-            /** @description Those with an affected image. */
-            repositories: number;
-            affected: number;
-            unchecked: number;
-        };
-        /** @description An image manifest in one repository. */
-        VulnerableImage: {
-            repository: string;
-            digest: string;
-            platform: string;
-            /** @description The newest 5, or 10,000 in an export, with those of its indexes. */
-            tags: string[];
-            tagCount: number;
-            /** Format: date-time */
-            pushedAt: string | null;
-            /** Format: date-time */
-            pulledAt: string | null;
-            /** @description If it is false then the image is unchecked. */
-            affected: boolean;
-            counts: components["schemas"]["SeverityCounts"];
-            /** @description The findings that have a fix. */
-            fixable: number;
+            state: "not_scanned" | "pending" | "failed" | "not_scannable" | "scanned";
             /** @description Why the findings may be incomplete. */
             warning: string;
-            /** @description Only in an export. The identifiers that the filter asks for, the most severe first. */
-            vulnerabilities?: string[];
         };
-        /** @description Images by their worst severity. */
-        SeverityTotals: {
-            CRITICAL: number;
-            HIGH: number;
-            MEDIUM: number;
-            LOW: number;
-            UNKNOWN: number;
-            clean: number;
-            unjudged: number;
+        /** @description The databases, the number of images in each state, and up to 100 failures. */
+        ScanStatus: {
+            /** @description Has `vulnerabilities` and `java`. */
+            databases: {
+                [key: string]: components["schemas"]["ScanDatabase"];
+            };
+            failures: components["schemas"]["ScanFailure"][];
+            images: components["schemas"]["ScanCounts"];
+            /** @description The scans that this node is running. */
+            running: number;
+            /** @description The program of this node. */
+            trivy: string | null;
+        };
+        ScannedManifest: {
+            /** Format: date-time */
+            databaseUpdatedAt: string;
+            digest: string;
+            /** Format: date-time */
+            scannedAt: string | null;
         };
         /** @description The progress of scrub. */
         ScrubProgress: {
             checked: number;
             checkedBytes: number;
         };
-        /** @description The result of scrub. */
+        /** @description The result of scrub. Its lists have digests. */
         ScrubResult: {
             checked: number;
             checkedBytes: number;
             corrupt: string[];
-            unreadable: string[];
             firstMissing: string[];
             missing: number;
-            unlisted: number;
             onBucket: boolean;
+            unlisted: number;
+            unreadable: string[];
         };
-        /** @description The result of collectGarbage and undoCollection. */
-        CollectionResult: {
-            message: string;
-            tags?: number;
-            records?: number;
-            blobs?: number;
-            manifests?: number;
-            files?: number;
-            impossible?: number;
+        ScrubTotals: {
+            corruptBlobs: number;
+            missingBlobs: number;
+            verifiedBytes: number;
         };
-        CollectionStatus: {
-            enabled: boolean;
-            dryRun: boolean;
-            intervalMs: number;
-            delayMs: number;
-            window: string;
-            lastCycle: {
-                startedMs: number;
-                finishedMs: number;
-                error: string;
-            } | null;
-            removedRecords: number;
-            removedBlobs: number;
-            expiredTags: number;
-            scrub: {
-                verifiedBytes: number;
-                corruptBlobs: number;
-                missingBlobs: number;
+        Session: {
+            address: string;
+            /** Format: date-time */
+            createdAt: string;
+            /** @description The request was made with this session. */
+            current: boolean;
+            /** Format: date-time */
+            expiresAt: string;
+            id: string;
+            /** @description Where the user logged in. */
+            origin: string;
+            user: string;
+            userAgent: string;
+        };
+        /** @description A page of sessions. */
+        SessionPage: {
+            /** @description Present if there is another page. */
+            next?: string;
+            sessions: components["schemas"]["Session"][];
+        };
+        SettingDrift: {
+            /** @description The ids of the members. Those of one group have the same value. */
+            groups: string[][];
+            rule: string;
+        };
+        /** @description The findings of an image. */
+        SeverityCounts: {
+            CRITICAL: number;
+            HIGH: number;
+            LOW: number;
+            MEDIUM: number;
+            UNKNOWN: number;
+        };
+        /** @description Images by their worst severity. */
+        SeverityTotals: {
+            CRITICAL: number;
+            HIGH: number;
+            LOW: number;
+            MEDIUM: number;
+            UNKNOWN: number;
+            clean: number;
+            unjudged: number;
+        };
+        SigningKey: {
+            /** Format: date-time */
+            createdAt: string;
+            current: boolean;
+            id: string;
+            /** Format: date-time */
+            retiredAt?: string;
+        };
+        /** @description The current key and those whose tokens may still be valid. */
+        SigningKeyList: {
+            signingKeys: components["schemas"]["SigningKey"][];
+        };
+        /** @description The result of a comparison of sites. */
+        SiteComparison: {
+            count: number;
+            equal: boolean;
+            errors: string[];
+        };
+        /** @description An item whose values differ between two sites. */
+        SiteDifference: {
+            /** @description The annotations for the export of an unsent image. */
+            annotations?: {
+                [key: string]: string;
             };
+            /** @description A tag that the primary has moved or deleted since its promotion, or a manifest that it has received and removed, in the form of `parts`. An import could undo that change. */
+            changedThere?: string;
+            detail: string;
+            /** @description The primary may have received the unsent image and deleted it since. */
+            inDoubt?: boolean;
+            item: string;
+            /** @description The tag and manifests of an unsent image, as REPOSITORY:TAG and REPOSITORY@DIGEST. */
+            parts?: string[];
+            /** @description Maps the manifests that share content with an image that the primary has purged to that image. */
+            purgedCopies?: {
+                [key: string]: string;
+            };
+            /** @description The time of the forced promotion. The export dates an unsent image before it, regardless of this site's clock. */
+            pushedBeforeMs?: number;
+            site: string;
+            /**
+             * @description At a fenced site, the kind of a change that it may have made and never sent.
+             * @enum {string}
+             */
+            unsent?: "image" | "revocation" | "change";
+        };
+        /** @description The invitation. */
+        SiteInvitation: {
+            invitation: string;
+        };
+        /** @description The progress of the long operations of sites. */
+        SiteProgress: {
+            text: string;
+        };
+        /** @description The status of paired sites. */
+        SiteStatus: {
+            copyAgeSeconds: number | null;
+            epoch: number;
+            healthy: boolean;
+            name: string;
+            /** @description The changes that a standby knows of and has not stored. */
+            pending: number;
+            primary: string;
+            problems: string[];
+            /** @enum {string} */
+            role: "unpaired" | "primary" | "standby" | "joining" | "fenced";
+            sites: components["schemas"]["OtherSite"][];
+            /** @description Only in the result of a forced promotion. */
+            warning?: string;
+        };
+        SkippedAttachment: {
+            artifactType: string;
+            digest: string;
+        };
+        Space: {
+            /** @description False if the open uploads of other members may be missing. */
+            allUploads: boolean;
+            bytes: components["schemas"]["SpaceParts"];
+            limits: components["schemas"]["SpaceLimits"];
+            /** @description The layers of some large manifests are not assigned to them yet. */
+            loading: boolean;
+            metadata?: components["schemas"]["LimitUse"];
+            /** @description Absent for the registry. */
+            name?: string;
+            /** @description What frees each part that is not empty. */
+            remedies: {
+                [key: string]: string;
+            };
+            total: number;
+            /** @description For the registry, the quotas that are nearly used. The status adds the disks. */
+            warnings?: string[];
+        };
+        /** @description The limits that apply. All but `changes` are in bytes. */
+        SpaceLimits: {
+            changes?: components["schemas"]["LimitUse"];
+            history?: components["schemas"]["LimitUse"];
+            quota?: components["schemas"]["LimitUse"];
+            uploads?: components["schemas"]["LimitUse"];
+            waiting?: components["schemas"]["LimitUse"];
+        };
+        /** @description The account of space. */
+        SpaceOverview: {
+            /** @description False if the open uploads of other members may be missing. */
+            allUploads: boolean;
+            bytes: components["schemas"]["SpaceParts"];
+            limits: components["schemas"]["SpaceLimits"];
+            /** @description The layers of some large manifests are not assigned to them yet. */
+            loading: boolean;
+            metadata?: components["schemas"]["LimitUse"];
+            /** @description Absent for the registry. */
+            name?: string;
+            /** @description For getSpace, the accounts of the 100 largest. */
+            namespaces?: components["schemas"]["Space"][];
+            pulledByDigest: components["schemas"]["PulledByDigest"];
+            /** @description What frees each part that is not empty. */
+            remedies: {
+                [key: string]: string;
+            };
+            /** @description The metadata store did not respond. */
+            stale: boolean;
+            total: number;
+            /** @description For getSpace, whether there are more namespaces. */
+            truncated?: boolean;
+            /** @description For the registry, the quotas that are nearly used. The status adds the disks. */
+            warnings?: string[];
+        };
+        /** @description Each blob counts in one part. */
+        SpaceParts: {
+            /** @description By the history. */
+            kept: number;
+            mirrored: number;
+            tagged: number;
+            /** @description Uploaded without a manifest. */
+            unattached: number;
+            untagged: number;
+            /** @description In open uploads. */
+            uploads: number;
+            /** @description For garbage collection. */
+            waiting: number;
+        };
+        StoredBlobSize: {
+            /** @description In bytes. */
+            size: number;
+        };
+        StoredRecord: {
+            createRevision: number;
+            /** @description The bytes of a record that is not JSON. */
+            hex?: string;
+            key: string;
+            modRevision: number;
+            /** @description The JSON of the record. */
+            value?: unknown;
+            /** @description The number of writes since the record was created. */
+            version: number;
+        };
+        /** @description The progress of runSync. */
+        SyncProgress: {
+            tags: number;
+            current: string;
+            fetchedBytes: number;
+            permille: number;
+        };
+        SyncRound: {
+            copied: number;
+            /** @description Empty unless the caller may read every repository. */
+            errors: string[];
+            failed: number;
+            fetchedBytes: number;
+            /** @description For an unfinished round, the time of its latest report. */
+            finishedMs: number;
+            repositories: number;
+            /** @description A failure may be temporary, so the next round comes early. */
+            retry: boolean;
+            /** @description Tags that onlySigned or retention excludes, that have another source, or whose type is unsupported. */
+            skipped: number;
+            /** @description The first names that the rule may not change. */
+            skips?: string[];
+            startedMs: number;
+            unchanged: number;
+        };
+        /** @description One entry for each upstream. */
+        SyncStatus: {
+            /** @description What on-demand rules leave out, and which tags and images are no longer updated or keep failing. */
+            skips?: string[];
+            upstreams: components["schemas"]["Upstream"][];
+        };
+        TagChange: {
+            tags: string[];
+            deletesManifest: boolean;
+            from: string | null;
+            /** @description The entry keeps the image `from`. */
+            kept: boolean;
+            /** @description The image to which it is attached. */
+            subject: string | null;
+            to: string | null;
+        };
+        TrustKey: {
+            /** Format: date-time */
+            addedAt: string;
+            addedBy: string;
+            algorithm: string;
+            /**
+             * Format: date-time
+             * @description Only for a certificate.
+             */
+            expiresAt?: string;
+            /** @description The SHA-256 of the DER encoding. */
+            id: string;
+            name: string;
+            pem: string;
+            /** @enum {string} */
+            store: "cosign" | "cosignCa" | "sigstoreRoot" | "identity" | "ca" | "signingAuthority" | "tsa";
+            /** @description Only for a certificate. */
+            subject?: string;
+            /** @description Present if a restore has suspended the key. */
+            suspended?: boolean;
+        };
+        /** @description The keys and certificates concerned. */
+        TrustKeyList: {
+            keys: components["schemas"]["TrustKey"][];
+            /** @description Present if the added keys have no effect yet. */
+            warning?: string;
+        };
+        UntaggedImage: {
+            artifactType: string;
+            digest: string;
+            kept: boolean;
+            /**
+             * Format: date-time
+             * @description Absent if this site has recorded no pull of this digest.
+             */
+            lastPulledAt?: string;
+            /** @description Known only for a kept image. */
+            lastTag: string;
+            mediaType: string;
+            pullable: boolean;
+            /** Format: date-time */
+            pushedAt: string;
+            pushedBy: string;
+            /** @description In bytes with its platforms. Absent if it is unknown or the image has too many parts. */
+            size?: number;
+        };
+        /** @description A page of images, the newest first. */
+        UntaggedPage: {
+            images: components["schemas"]["UntaggedImage"][];
+            /** @description Present if there may be another page. */
+            next?: string;
+        };
+        Upstream: {
+            /** @description The latest finished round. */
+            last: {
+                copied: number;
+                /** @description Empty unless the caller may read every repository. */
+                errors: string[];
+                failed: number;
+                fetchedBytes: number;
+                /** @description For an unfinished round, the time of its latest report. */
+                finishedMs: number;
+                repositories: number;
+                /** @description A failure may be temporary, so the next round comes early. */
+                retry: boolean;
+                /** @description Tags that onlySigned or retention excludes, that have another source, or whose type is unsupported. */
+                skipped: number;
+                /** @description The first names that the rule may not change. */
+                skips?: string[];
+                startedMs: number;
+                unchanged: number;
+            } | null;
+            name: string;
+            /** @description The Unix time of the next round. 0 while one is running. */
+            nextMs: number;
+            onDemand: boolean;
+            /** @description Why this node holds back requests to the upstream. */
+            pauses: string[];
+            /** @description 0 without periodic sync. */
+            pollIntervalMs: number;
+            /** @description The reported part of a round that is due or has begun. */
+            running: {
+                copied: number;
+                /** @description Empty unless the caller may read every repository. */
+                errors: string[];
+                failed: number;
+                fetchedBytes: number;
+                /** @description For an unfinished round, the time of its latest report. */
+                finishedMs: number;
+                repositories: number;
+                /** @description A failure may be temporary, so the next round comes early. */
+                retry: boolean;
+                /** @description Tags that onlySigned or retention excludes, that have another source, or whose type is unsupported. */
+                skipped: number;
+                /** @description The first names that the rule may not change. */
+                skips?: string[];
+                startedMs: number;
+                unchanged: number;
+            } | null;
+            usage: {
+                bytes: number;
+                /** @description The content that eviction may not remove, as no rule can fetch it again. */
+                keptBytes: number;
+                /** @description In bytes. 0 means none. */
+                limit: number;
+                limitCanBeMet: boolean;
+                manifests: number;
+                /** @description There are too many manifests, and only some were counted. */
+                partial: boolean;
+            };
+        };
+        /** @description A local user. */
+        User: {
+            admin: boolean;
+            /** Format: date-time */
+            createdAt: string;
+            disabled: boolean;
+            groups: string[];
+            /** @description A later user of the same name has another. */
+            id: string;
+            /** @description The htpasswd file of this node has the name, and decides about its logins. */
+            inHtpasswd: boolean;
+            name: string;
+            /** Format: date-time */
+            passwordSetAt: string;
+            /** @description A restore has disabled the user. */
+            suspended: boolean;
+            /** @description Changes with every edit. */
+            version: string;
+        };
+        UserPage: {
+            /** @description Present if there is another page. */
+            next?: string;
+            users: components["schemas"]["User"][];
+        };
+        Voter: {
+            answers: boolean;
+            /** @description The Raft index. */
+            applied: number;
+            leader: boolean;
+            learner: boolean;
+            /** @description Its id in etcd. */
+            member: string;
+            name: string;
+            node: string;
+        };
+        /** @description The state of the managed etcd. It is empty without one, and before the first poll. */
+        Voters: {
+            degraded?: string[];
+            members?: components["schemas"]["Voter"][];
+            wanted?: number;
+        };
+        /** @description One page, in the order of repositories and digests. */
+        VulnerabilityExport: {
+            images: components["schemas"]["VulnerableImage"][];
+            /** @description Absent on the last page. */
+            next?: string;
+        };
+        /** @description The totals, and one page of the affected and unchecked images or of their groups, the worst first. */
+        VulnerabilityOverview: {
+            /** @description The images with the findings that the filter asks for. */
+            affected: number;
+            /** @enum {string} */
+            by: "namespace" | "repository" | "image";
+            groups: components["schemas"]["VulnerableGroup"][];
+            images: components["schemas"]["VulnerableImage"][];
+            /** @description The search index of the node is behind, so images may be missing. */
+            indexBehind: boolean;
+            /** @description Those with an affected image. */
+            namespaces: number;
+            /** @description Those with an affected image. */
+            repositories: number;
+            /** @description On all pages. */
+            rows: number;
+            totals: components["schemas"]["SeverityTotals"];
+            /** @description More rows follow this page. */
+            truncated: boolean;
+            /** @description The other images that may have them but lack a full scan. */
+            unchecked: number;
+        };
+        /** @description A namespace or a repository. */
+        VulnerableGroup: {
+            affected: number;
+            name: string;
+            /** @description Those with an affected image. */
+            repositories: number;
+            totals: components["schemas"]["SeverityTotals"];
+            unchecked: number;
+        };
+        /** @description An image manifest in one repository. */
+        VulnerableImage: {
+            /** @description The newest 5, or 10,000 in an export, with those of its indexes. */
+            tags: string[];
+            /** @description If it is false then the image is unchecked. */
+            affected: boolean;
+            counts: components["schemas"]["SeverityCounts"];
+            digest: string;
+            /** @description The findings that have a fix. */
+            fixable: number;
+            platform: string;
+            /** Format: date-time */
+            pulledAt: string | null;
+            /** Format: date-time */
+            pushedAt: string | null;
+            repository: string;
+            tagCount: number;
+            /** @description Only in an export. The identifiers that the filter asks for, the most severe first. */
+            vulnerabilities?: string[];
+            /** @description Why the findings may be incomplete. */
+            warning: string;
+        };
+        VulnerablePackage: {
+            fixed: string;
+            installed: string;
+            name: string;
+            path: string;
         };
     };
     responses: {
-        /** @description The status of paired sites. */
-        Sites: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": {
-                    /** @enum {string} */
-                    role: "unpaired" | "primary" | "standby" | "joining" | "fenced";
-                    name: string;
-                    primary: string;
-                    epoch: number;
-                    healthy: boolean;
-                    /** @description Only in the result of a forced promotion. */
-                    warning?: string;
-                    problems: string[];
-                    copyAgeSeconds: number | null;
-                    /** @description The changes that a standby knows of and has not stored. */
-                    pending: number;
-                    sites: {
-                        name: string;
-                        url: string;
-                        /** @enum {string} */
-                        role: "primary" | "standby" | "joining" | "fenced" | "unknown";
-                        epoch: number;
-                        copyAgeSeconds: number | null;
-                        pending: number;
-                    }[];
-                };
-            };
-        };
-        /** @description One JSON object per line, of which the last has `result` or `error`. See "Long operations" in api.md. */
-        Stream: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/x-ndjson": string;
-            };
-        };
-        /** @description Plain text. */
-        Text: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "text/plain": string;
-            };
-        };
         /** @description An error in the format of the distribution specification. */
         Error: {
             headers: {
@@ -2663,169 +3352,23 @@ export interface components {
                 "application/json": {
                     errors: {
                         code: string;
-                        message: string;
                         detail?: {
                             /** @description Says what to do. Its wording may change. */
                             description?: string;
                             /** @description The field of the request that was refused. */
                             field?: string;
                             /** @enum {string} */
-                            state?: "starting";
-                            /** @enum {string} */
                             refusedBy?: "lint" | "policy" | "quota";
+                            /** @enum {string} */
+                            state?: "starting";
                         };
-                    }[];
-                };
-            };
-        };
-        /** @description A local user. */
-        User: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": components["schemas"]["User"];
-            };
-        };
-        /** @description A namespace. */
-        Namespace: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": components["schemas"]["Namespace"];
-            };
-        };
-        /** @description A robot. */
-        Robot: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": components["schemas"]["Robot"];
-            };
-        };
-        /** @description The number of revoked credentials. They are refused on every node from now on. */
-        Revoked: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": {
-                    revoked: number;
-                };
-            };
-        };
-        /** @description The request is stored, and all nodes act on it. */
-        Accepted: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": Record<string, unknown>;
-            };
-        };
-        /** @description A page of grants. A page before the last may be empty. */
-        Grants: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": {
-                    /** @description Present if there is another page. */
-                    next?: string;
-                    grants: {
-                        kind: string;
-                        id: string;
-                        user: string;
-                        namespace: string;
-                        detail: string;
-                    }[];
-                };
-            };
-        };
-        /** @description A page of sessions. */
-        Sessions: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": {
-                    sessions: components["schemas"]["Session"][];
-                    /** @description Present if there is another page. */
-                    next?: string;
-                };
-            };
-        };
-        /** @description A page of keys. */
-        ApiKeys: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": {
-                    apiKeys: components["schemas"]["ApiKey"][];
-                    /** @description Present if there is another page. */
-                    next?: string;
-                };
-            };
-        };
-        /** @description The current key and those whose tokens may still be valid. */
-        SigningKeys: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": {
-                    signingKeys: {
-                        id: string;
-                        /** Format: date-time */
-                        createdAt: string;
-                        current: boolean;
-                        /** Format: date-time */
-                        retiredAt?: string;
-                    }[];
-                };
-            };
-        };
-        /** @description The keys and certificates concerned. */
-        TrustKeys: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": {
-                    /** @description Present if the added keys have no effect yet. */
-                    warning?: string;
-                    keys: {
-                        /** @description The SHA-256 of the DER encoding. */
-                        id: string;
-                        name: string;
-                        /** @enum {string} */
-                        store: "cosign" | "ca" | "signingAuthority" | "tsa" | "cosignCa" | "sigstoreRoot" | "identity";
-                        algorithm: string;
-                        /** Format: date-time */
-                        addedAt: string;
-                        addedBy: string;
-                        /** @description Present if a restore has suspended the key. */
-                        suspended?: boolean;
-                        pem: string;
-                        /** @description Only for a certificate. */
-                        subject?: string;
-                        /**
-                         * Format: date-time
-                         * @description Only for a certificate.
-                         */
-                        expiresAt?: string;
+                        message: string;
                     }[];
                 };
             };
         };
     };
-    parameters: {
-        /** @example alice */
-        user: string;
-    };
+    parameters: never;
     requestBodies: never;
     headers: never;
     pathItems: never;
@@ -2841,7 +3384,45 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            200: components["responses"]["Text"];
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain": string;
+                };
+            };
+            /** @description The reason of the failure. */
+            default: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain": string;
+                };
+            };
+        };
+    };
+    metrics: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain": string;
+                };
+            };
+            default: components["responses"]["Error"];
         };
     };
     ready: {
@@ -2856,8 +3437,24 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            200: components["responses"]["Text"];
-            default: components["responses"]["Text"];
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain": string;
+                };
+            };
+            /** @description The reason of the failure. */
+            default: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain": string;
+                };
+            };
         };
     };
     started: {
@@ -2869,95 +3466,44 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            200: components["responses"]["Text"];
-            503: components["responses"]["Text"];
-        };
-    };
-    metrics: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Text"];
-            default: components["responses"]["Error"];
-        };
-    };
-    clusterStatus: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The status. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["ClusterStatus"];
+                    "text/plain": string;
                 };
             };
-            default: components["responses"]["Error"];
-        };
-    };
-    mirrorStatus: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description One entry for each upstream. */
-            200: {
+            /** @description The reason of the failure. */
+            default: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        upstreams: components["schemas"]["Upstream"][];
-                        /** @description What on-demand rules leave out, and which tags and images are no longer updated or keep failing. */
-                        skips?: string[];
-                    };
+                    "text/plain": string;
                 };
             };
-            default: components["responses"]["Error"];
         };
     };
-    collectionStatus: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The status. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["CollectionStatus"];
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    mayStop: {
+    listActivity: {
         parameters: {
             query?: {
-                /** @description A name or id. The default is this node. */
-                member?: string;
+                action?: string;
+                /** @description The old or the new digest of a tag, with at least 12 digits. All matches are listed. */
+                digest?: string;
+                /** @description The field `next` of the previous page. */
+                last?: string;
+                /** @description The page size. */
+                n?: number;
+                /** @description This name and all below it. */
+                namespace?: string;
+                /** @example app */
+                repository?: string;
+                since?: string;
+                tag?: string;
+                until?: string;
+                user?: string;
             };
             header?: never;
             path?: never;
@@ -2965,20 +3511,110 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The answer and its reason. */
+            /** @description A page of entries. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        id: string;
-                        name: string;
-                        may_stop: boolean;
-                        reason: string;
-                        /** @description A drawback of a stop that is allowed. It is usually empty. */
-                        warning: string;
-                    };
+                    "application/json": components["schemas"]["ActivityPage"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listAllApiKeys: {
+        parameters: {
+            query?: {
+                /** @description The field `next` of the previous page. */
+                last?: string;
+                /** @description The page size. */
+                n?: number;
+                /** @example alice */
+                user?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of keys. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ApiKeyPage"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    revokeApiKeys: {
+        parameters: {
+            query?: {
+                id?: string;
+                /** @example alice */
+                user?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The number of revoked credentials. They are refused on every node from now on. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Revoked"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listCacheCredentials: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CacheCredentialList"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    revokeCacheCredential: {
+        parameters: {
+            query: {
+                id: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RevokedCacheCredential"];
                 };
             };
             default: components["responses"]["Error"];
@@ -3004,7 +3640,15 @@ export interface operations {
             };
         };
         responses: {
-            200: components["responses"]["Stream"];
+            /** @description One JSON object per line, of which the last has `result` or `error`. `x-lines` has the schemas of their members. See "Long operations" in api.md. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                };
+            };
             default: components["responses"]["Error"];
         };
     };
@@ -3023,44 +3667,51 @@ export interface operations {
                  *     }
                  */
                 "application/json": {
+                    /** @description Only lists the tags that retention would remove again. */
+                    dryRun?: boolean;
                     /** @description The default is all repositories. */
                     repository?: string;
-                    /** @description Only lists the tags that retention would remove again. The result lacks `files` and `impossible`. */
-                    dryRun?: boolean;
                 };
             };
         };
         responses: {
-            200: components["responses"]["Stream"];
+            /** @description One JSON object per line, of which the last has `result` or `error`. `x-lines` has the schemas of their members. See "Long operations" in api.md. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                };
+            };
             default: components["responses"]["Error"];
         };
     };
-    scrub: {
+    releaseName: {
         parameters: {
-            query?: never;
+            query: {
+                /** @example leaver */
+                user: string;
+            };
             header?: never;
             path?: never;
             cookie?: never;
         };
-        requestBody?: {
-            content: {
-                /**
-                 * @example {
-                 *       "bytesPerSecond": 0
-                 *     }
-                 */
-                "application/json": {
-                    /** @description 0 means no limit. */
-                    bytesPerSecond?: number;
+        requestBody?: never;
+        responses: {
+            /** @description The sources to which the name was bound. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReleasedName"];
                 };
             };
-        };
-        responses: {
-            200: components["responses"]["Stream"];
             default: components["responses"]["Error"];
         };
     };
-    listRoutes: {
+    pushMirrorStatus: {
         parameters: {
             query?: never;
             header?: never;
@@ -3069,26 +3720,195 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The routes. Those that need `local` exist only on the admin socket. */
+            /** @description One entry for each rule. The counts are of tags and referrers. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        routes: {
-                            method: string;
-                            path: string;
-                            needs: string;
-                            /** @description The roles of the site in which it runs, and `read-only` if it also runs then. */
-                            modes: string[];
-                            /**
-                             * @description Whether a shared HTTP cache may store its responses.
-                             * @enum {string}
-                             */
-                            caching: "never" | "if_public" | "immutable";
-                        }[];
-                    };
+                    "application/json": components["schemas"]["PushMirrorList"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    checkPushMirror: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "mirror": "west"
+                 *     }
+                 */
+                "application/json": {
+                    /** @description The name of the rule. */
+                    mirror: string;
+                };
+            };
+        };
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": Record<string, unknown>;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    comparePushMirror: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "mirror": "west"
+                 *     }
+                 */
+                "application/json": {
+                    /** @description The field `next` of the previous page. */
+                    last?: string;
+                    /** @description The name of the rule. */
+                    mirror: string;
+                    /** @description Without it, the answer lists the repositories. */
+                    repository?: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The repositories, or a page of the differences in one. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PushMirrorComparison"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    confirmPushMirrorDeletes: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "count": 0,
+                 *       "mirror": "west"
+                 *     }
+                 */
+                "application/json": {
+                    /** @description Any number but `heldDeletes` gets 409. */
+                    count?: number;
+                    /** @description Drops the deletes. */
+                    keepTarget?: boolean;
+                    /** @description The name of the rule. */
+                    mirror: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The number of deletes that were decided. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DecidedDeletes"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    resetPushMirror: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "mirror": "west"
+                 *     }
+                 */
+                "application/json": {
+                    /** @description The name of the rule. */
+                    mirror: string;
+                };
+            };
+        };
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": Record<string, unknown>;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    resolvePushMirrorConflicts: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "all": true,
+                 *       "keep": "source",
+                 *       "mirror": "west"
+                 *     }
+                 */
+                "application/json": {
+                    /** @description Instead of `image`. */
+                    all?: boolean;
+                    /** @description As the status names it. */
+                    image?: string;
+                    /** @enum {string} */
+                    keep: "source" | "target";
+                    /** @description The name of the rule. */
+                    mirror: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The number of conflicts that were decided. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ResolvedConflicts"];
                 };
             };
             default: components["responses"]["Error"];
@@ -3103,7 +3923,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The state of the switch. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3131,7 +3951,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The state of the switch. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3152,7 +3972,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The state of the switch. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3164,7 +3984,7 @@ export interface operations {
             default: components["responses"]["Error"];
         };
     };
-    createJoinUrl: {
+    listRoutes: {
         parameters: {
             query?: never;
             header?: never;
@@ -3173,218 +3993,15 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The URL. */
+            /** @description The routes. Those that need `local` exist only on the admin socket. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        join: string;
-                    };
+                    "application/json": components["schemas"]["RouteList"];
                 };
             };
-            default: components["responses"]["Error"];
-        };
-    };
-    showRecord: {
-        parameters: {
-            query: {
-                /** @example format */
-                key: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The record and its revisions. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        key: string;
-                        createRevision: number;
-                        modRevision: number;
-                        /** @description The number of writes since the record was created. */
-                        version: number;
-                        /** @description The JSON of the record. */
-                        value?: unknown;
-                        /** @description The bytes of a record that is not JSON. */
-                        hex?: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    fixedKeys: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description A fingerprint of the running value of each key. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        [key: string]: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    runClusterOperation: {
-        parameters: {
-            query?: {
-                /** @description A number from 2 to 16, or all. replicas needs it. */
-                count?: string;
-                /** @description A name or id. drain, undrain and forget need it. */
-                member?: string;
-            };
-            header?: never;
-            path: {
-                /** @example raise-format */
-                operation: "drain" | "undrain" | "forget" | "clear-alarm" | "checkpoint" | "raise-format" | "replicas";
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description A message for the operator. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        message: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    listAllSessions: {
-        parameters: {
-            query?: {
-                /** @example alice */
-                user?: components["parameters"]["user"];
-                /** @description The page size. */
-                n?: number;
-                /** @description The field `next` of the previous page. */
-                last?: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Sessions"];
-            default: components["responses"]["Error"];
-        };
-    };
-    revokeSessions: {
-        parameters: {
-            query?: {
-                /** @example alice */
-                user?: components["parameters"]["user"];
-                id?: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Revoked"];
-            default: components["responses"]["Error"];
-        };
-    };
-    listAllApiKeys: {
-        parameters: {
-            query?: {
-                /** @example alice */
-                user?: components["parameters"]["user"];
-                /** @description The page size. */
-                n?: number;
-                /** @description The field `next` of the previous page. */
-                last?: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["ApiKeys"];
-            default: components["responses"]["Error"];
-        };
-    };
-    revokeApiKeys: {
-        parameters: {
-            query?: {
-                /** @example alice */
-                user?: components["parameters"]["user"];
-                id?: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Revoked"];
-            default: components["responses"]["Error"];
-        };
-    };
-    releaseName: {
-        parameters: {
-            query: {
-                /** @example leaver */
-                user: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The sources to which the name was bound. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        released: string[];
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    allowAnonymous: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Accepted"];
             default: components["responses"]["Error"];
         };
     };
@@ -3403,39 +4020,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        /** @description The program of this node. */
-                        trivy: string | null;
-                        /** @description The scans that this node is running. */
-                        running: number;
-                        /** @description Has `vulnerabilities` and `java`. */
-                        databases: {
-                            [key: string]: {
-                                source: string;
-                                digest: string | null;
-                                updatedAt: string | null;
-                                /** Format: date-time */
-                                checkedAt: string | null;
-                                error: string;
-                                failures: number;
-                            };
-                        };
-                        images: {
-                            scanned: number;
-                            outdated: number;
-                            pending: number;
-                            failed: number;
-                            not_scanned: number;
-                        };
-                        failures: {
-                            repository: string;
-                            digest: string;
-                            reason: string;
-                            attempts: number;
-                            /** Format: date-time */
-                            failedAt: string | null;
-                        }[];
-                    };
+                    "application/json": components["schemas"]["ScanStatus"];
                 };
             };
             default: components["responses"]["Error"];
@@ -3450,7 +4035,15 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            200: components["responses"]["Accepted"];
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": Record<string, unknown>;
+                };
+            };
             default: components["responses"]["Error"];
         };
     };
@@ -3463,7 +4056,174 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            200: components["responses"]["Accepted"];
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": Record<string, unknown>;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    scrub: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "bytesPerSecond": 0
+                 *     }
+                 */
+                "application/json": {
+                    /** @description 0 means no limit. */
+                    bytesPerSecond?: number;
+                };
+            };
+        };
+        responses: {
+            /** @description One JSON object per line, of which the last has `result` or `error`. `x-lines` has the schemas of their members. See "Long operations" in api.md. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listAllSessions: {
+        parameters: {
+            query?: {
+                /** @description The field `next` of the previous page. */
+                last?: string;
+                /** @description The page size. */
+                n?: number;
+                /** @example alice */
+                user?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of sessions. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SessionPage"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    revokeSessions: {
+        parameters: {
+            query?: {
+                id?: string;
+                /** @example alice */
+                user?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The number of revoked credentials. They are refused on every node from now on. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Revoked"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listSigningKeys: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The current key and those whose tokens may still be valid. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SigningKeyList"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    rotateSigningKey: {
+        parameters: {
+            query?: {
+                /** @description Invalidates all tokens. */
+                revoke?: boolean;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The current key and those whose tokens may still be valid. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SigningKeyList"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listSuspended: {
+        parameters: {
+            query?: {
+                id?: string;
+                kind?: "user" | "role" | "public" | "robot" | "key" | "cache" | "trust";
+                /** @description The field `next` of the previous page. */
+                last?: string;
+                namespace?: string;
+                user?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of grants. A page before the last may be empty. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GrantPage"];
+                };
+            };
             default: components["responses"]["Error"];
         };
     };
@@ -3483,97 +4243,15 @@ export interface operations {
             };
         };
         responses: {
-            200: components["responses"]["Stream"];
-            default: components["responses"]["Error"];
-        };
-    };
-    explainRepositoryKind: {
-        parameters: {
-            query: {
-                /** @example library/alpine */
-                repository: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The explanation. */
+            /** @description One JSON object per line, of which the last has `result` or `error`. `x-lines` has the schemas of their members. See "Long operations" in api.md. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        name: string;
-                        /** @enum {string} */
-                        kind: "hosted" | "cache" | "free";
-                        /** @description Otherwise the kind follows from the configuration. */
-                        stored: boolean;
-                        cacheOf?: string;
-                        reason: string;
-                        rules: {
-                            /** @description In extensions.sync.registries. */
-                            index: number;
-                            upstream: string;
-                            remoteName?: string;
-                            onPull: boolean;
-                            polled: boolean;
-                            reason: string;
-                        }[];
-                    };
+                    "application/x-ndjson": string;
                 };
             };
-            default: components["responses"]["Error"];
-        };
-    };
-    setRepositoryKinds: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    pattern: string;
-                    /** @enum {string} */
-                    kind: "hosted" | "cache" | "free";
-                    /** @description Discards the content of caches. */
-                    drop?: boolean;
-                    /** @description Without it nothing changes. */
-                    confirm?: boolean;
-                };
-            };
-        };
-        responses: {
-            200: components["responses"]["Stream"];
-            default: components["responses"]["Error"];
-        };
-    };
-    resolveStaleTags: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    /** @description A pattern of repositories, optionally with a colon and one of tags. */
-                    pattern: string;
-                    /** @enum {string} */
-                    choice: "upstream" | "keep";
-                    /** @description Without it nothing changes. */
-                    confirm?: boolean;
-                };
-            };
-        };
-        responses: {
-            200: components["responses"]["Stream"];
             default: components["responses"]["Error"];
         };
     };
@@ -3595,23 +4273,102 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        next?: string;
-                        caches: {
-                            name: string;
-                            cacheOf: string;
-                            tags: number;
-                            bytes: number;
-                            /** @description Why some of its content is no longer updated. */
-                            problem?: string;
-                        }[];
-                    };
+                    "application/json": components["schemas"]["CachePage"];
                 };
             };
             default: components["responses"]["Error"];
         };
     };
-    listCacheCredentials: {
+    explainRepositoryKind: {
+        parameters: {
+            query: {
+                /** @example library/alpine */
+                repository: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["KindExplanation"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    setRepositoryKinds: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description Without it nothing changes. */
+                    confirm?: boolean;
+                    /** @description Discards the content of caches. */
+                    drop?: boolean;
+                    /** @enum {string} */
+                    kind: "hosted" | "cache" | "free";
+                    pattern: string;
+                };
+            };
+        };
+        responses: {
+            /** @description One JSON object per line, of which the last has `result` or `error`. `x-lines` has the schemas of their members. See "Long operations" in api.md. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    resolveStaleTags: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @enum {string} */
+                    choice: "upstream" | "keep";
+                    /** @description Without it nothing changes. */
+                    confirm?: boolean;
+                    /** @description A pattern of repositories, optionally with a colon and one of tags. */
+                    pattern: string;
+                };
+            };
+        };
+        responses: {
+            /** @description One JSON object per line, of which the last has `result` or `error`. `x-lines` has the schemas of their members. See "Long operations" in api.md. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listTrustKeys: {
         parameters: {
             query?: never;
             header?: never;
@@ -3620,24 +4377,56 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description All credentials. */
+            /** @description The keys and certificates concerned. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        credentials: components["schemas"]["CacheCredential"][];
-                    };
+                    "application/json": components["schemas"]["TrustKeyList"];
                 };
             };
             default: components["responses"]["Error"];
         };
     };
-    revokeCacheCredential: {
+    addTrustKeys: {
         parameters: {
             query: {
+                name?: string;
+                store: "cosign" | "cosignCa" | "sigstoreRoot" | "identity" | "ca" | "signingAuthority" | "tsa";
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/octet-stream": string;
+            };
+        };
+        responses: {
+            /** @description The keys and certificates concerned. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TrustKeyList"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    removeTrustKey: {
+        parameters: {
+            query: {
+                /**
+                 * @description The id, or at least its first 12 digits.
+                 * @example 50c6563a4b2e
+                 */
                 id: string;
+                /** @description The default is every store. */
+                store?: "cosign" | "cosignCa" | "sigstoreRoot" | "identity" | "ca" | "signingAuthority" | "tsa";
             };
             header?: never;
             path?: never;
@@ -3645,438 +4434,15 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The revoked credential. */
+            /** @description The keys and certificates concerned. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        id: string;
-                    };
+                    "application/json": components["schemas"]["TrustKeyList"];
                 };
             };
-            default: components["responses"]["Error"];
-        };
-    };
-    createCacheCredential: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    site: string;
-                    trusted?: boolean;
-                    /** @description The default is http.externalUrl, or three members. */
-                    urls?: string[];
-                };
-            };
-        };
-        responses: {
-            /** @description The credential with its join URL. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["CacheCredential"];
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    listSuspended: {
-        parameters: {
-            query?: {
-                kind?: "user" | "role" | "public" | "robot" | "key" | "cache" | "trust";
-                id?: string;
-                user?: string;
-                namespace?: string;
-                /** @description The field `next` of the previous page. */
-                last?: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Grants"];
-            default: components["responses"]["Error"];
-        };
-    };
-    resumeSuspended: {
-        parameters: {
-            query?: {
-                kind?: "user" | "role" | "public" | "robot" | "key" | "cache" | "trust";
-                id?: string;
-                user?: string;
-                namespace?: string;
-                /** @description The field `next` of the previous page. */
-                last?: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Grants"];
-            default: components["responses"]["Error"];
-        };
-    };
-    holdBlobs: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description Newlines without an end. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/octet-stream": string;
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    readBackupSnapshot: {
-        parameters: {
-            query?: {
-                /** @description Read the node's view as it is, which needs no quorum. */
-                fromView?: boolean;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The entries of docs/design/backup.md. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/octet-stream": string;
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    readBackupBlob: {
-        parameters: {
-            query: {
-                repository: string;
-                digest: string;
-                size: number;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The content. The connection closes early if it is damaged. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/octet-stream": string;
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    readBackupBlobSize: {
-        parameters: {
-            query: {
-                repository: string;
-                digest: string;
-                size: number;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description In bytes. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        size: number;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    recordBackup: {
-        parameters: {
-            query: {
-                /** @description The Unix time of its snapshot. */
-                createdMs: number;
-                generation: number;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description It has been recorded. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": Record<string, unknown>;
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    adoptChanges: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: {
-            content: {
-                "application/json": Record<string, unknown>;
-            };
-        };
-        responses: {
-            /** @description What was done. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        message: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    removeOriginals: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: {
-            content: {
-                "application/json": Record<string, unknown>;
-            };
-        };
-        responses: {
-            /** @description What was done. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        message: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    listSigningKeys: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["SigningKeys"];
-            default: components["responses"]["Error"];
-        };
-    };
-    rotateSigningKey: {
-        parameters: {
-            query?: {
-                /** @description Invalidates all tokens. */
-                revoke?: boolean;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["SigningKeys"];
-            default: components["responses"]["Error"];
-        };
-    };
-    listUsers: {
-        parameters: {
-            query?: {
-                /** @description The start of the names. */
-                prefix?: string;
-                /** @description The page size. */
-                n?: number;
-                /** @description The field `next` of the previous page. */
-                last?: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description A page of users. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        users: components["schemas"]["User"][];
-                        /** @description Present if there is another page. */
-                        next?: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    createUser: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "name": "ann",
-                 *       "password": "correct horse",
-                 *       "groups": [
-                 *         "dev"
-                 *       ]
-                 *     }
-                 */
-                "application/json": {
-                    name: string;
-                    /**
-                     * Format: password
-                     * @description From 8 to 72 bytes.
-                     */
-                    password: string;
-                    groups?: string[];
-                    /** @default false */
-                    admin?: boolean;
-                    /** @default false */
-                    disabled?: boolean;
-                };
-            };
-        };
-        responses: {
-            201: components["responses"]["User"];
-            default: components["responses"]["Error"];
-        };
-    };
-    getUser: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example ann */
-                user: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["User"];
-            default: components["responses"]["Error"];
-        };
-    };
-    deleteUser: {
-        parameters: {
-            query?: {
-                /** @description If the user has another version, the answer is 409. */
-                version?: string;
-            };
-            header?: never;
-            path: {
-                /** @example ann */
-                user: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["User"];
-            default: components["responses"]["Error"];
-        };
-    };
-    changeUser: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example ann */
-                user: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "disabled": true
-                 *     }
-                 */
-                "application/json": {
-                    /**
-                     * Format: password
-                     * @description From 8 to 72 bytes.
-                     */
-                    password?: string;
-                    /**
-                     * @description Otherwise a new password revokes them.
-                     * @default false
-                     */
-                    keepApiKeys?: boolean;
-                    groups?: string[];
-                    admin?: boolean;
-                    disabled?: boolean;
-                    /** @description If the user has another version, the answer is 409. `groups` needs it. */
-                    version?: string;
-                };
-            };
-        };
-        responses: {
-            200: components["responses"]["User"];
             default: components["responses"]["Error"];
         };
     };
@@ -4106,37 +4472,21 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        created: string[];
-                        /** @description Their imported hashes were replaced. */
-                        updated: string[];
-                        /** @description Local users of these names are disabled. */
-                        locked: string[];
-                        /** @description These users were not changed. */
-                        existing: string[];
-                    };
+                    "application/json": components["schemas"]["ImportedUsers"];
                 };
             };
             default: components["responses"]["Error"];
         };
     };
-    listActivity: {
+    listUsers: {
         parameters: {
             query?: {
-                /** @example app */
-                repository?: string;
-                /** @description This name and all below it. */
-                namespace?: string;
-                user?: string;
-                action?: string;
-                tag?: string;
-                /** @description The old or the new digest of a tag, with at least 12 digits. All matches are listed. */
-                digest?: string;
-                since?: string;
-                until?: string;
-                n?: number;
-                /** @description The `next` of the previous page. */
+                /** @description The field `next` of the previous page. */
                 last?: string;
+                /** @description The page size. */
+                n?: number;
+                /** @description The start of the names. */
+                prefix?: string;
             };
             header?: never;
             path?: never;
@@ -4144,268 +4494,282 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description A page of entries. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        entries: {
-                            id: string;
-                            /** Format: date-time */
-                            time: string;
-                            /** @description For tags, push, delete, restore, retention, gc_undo, mirror, eviction or import. */
-                            action: string;
-                            /** @description Empty for an anonymous caller and for the registry itself. */
-                            user: string;
-                            /** @description How the user logged in, or command_line. */
-                            method: string;
-                            /** @description The id of the key or session. Only that user, owners and administrators see it. */
-                            credential: string;
-                            /** @description A repository, a namespace, or empty for the registry. */
-                            scope: string;
-                            /** @description What an administrative entry concerns. */
-                            object: string;
-                            detail: string;
-                            /** @description Empty in an administrative entry. A change without tags attaches, deletes or brings back a manifest. */
-                            changes: {
-                                tags: string[];
-                                from: string | null;
-                                to: string | null;
-                                deletesManifest: boolean;
-                                /** @description The entry keeps the image `from`. */
-                                kept: boolean;
-                                /** @description The image to which it is attached. */
-                                subject: string | null;
-                            }[];
-                        }[];
-                        /** @description Present if there may be another page. */
-                        next?: string;
-                        /** @description Present if the query names a repository. */
-                        repository?: {
-                            keepContentSeconds: number;
-                            mayRestore: boolean;
-                            mayPurge: boolean;
-                        };
-                    };
+                    "application/json": components["schemas"]["UserPage"];
                 };
             };
             default: components["responses"]["Error"];
         };
     };
-    listUntagged: {
+    createUser: {
         parameters: {
-            query: {
-                /** @example app */
-                repository: string;
-                n?: number;
-                /** @description The `next` of the previous page. */
-                last?: string;
-            };
+            query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "groups": [
+                 *         "dev"
+                 *       ],
+                 *       "name": "ann",
+                 *       "password": "correct horse"
+                 *     }
+                 */
+                "application/json": {
+                    admin?: boolean;
+                    disabled?: boolean;
+                    /** @description Each name has 1 to 128 bytes. */
+                    groups?: string[];
+                    /** @description A letter or digit, and then at most 127 ASCII letters, digits and . _ - + @ */
+                    name: string;
+                    /**
+                     * Format: password
+                     * @description From 8 to 72 bytes.
+                     */
+                    password: string;
+                };
+            };
+        };
+        responses: {
+            /** @description A local user. */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["User"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    getUser: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example ann */
+                user: string;
+            };
+            cookie?: never;
+        };
         requestBody?: never;
         responses: {
-            /** @description A page of images, the newest first. */
+            /** @description A local user. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        images: {
-                            digest: string;
-                            mediaType: string;
-                            artifactType: string;
-                            /** Format: date-time */
-                            pushedAt: string;
-                            pushedBy: string;
-                            /** @description In bytes with its platforms. Absent if it is unknown or the image has too many parts. */
-                            size?: number;
+                    "application/json": components["schemas"]["User"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    deleteUser: {
+        parameters: {
+            query?: {
+                /** @description If the user has another version, the answer is 409. */
+                version?: string;
+            };
+            header?: never;
+            path: {
+                /** @example ann */
+                user: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A local user. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["User"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    changeUser: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example ann */
+                user: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "disabled": true
+                 *     }
+                 */
+                "application/json": {
+                    admin?: boolean;
+                    disabled?: boolean;
+                    /** @description Each name has 1 to 128 bytes. */
+                    groups?: string[];
+                    /** @description Otherwise a new password revokes them. */
+                    keepApiKeys?: boolean;
+                    /**
+                     * Format: password
+                     * @description From 8 to 72 bytes.
+                     */
+                    password?: string;
+                    /** @description If the user has another version, the answer is 409. `groups` needs it. */
+                    version?: string;
+                };
+            };
+        };
+        responses: {
+            /** @description A local user. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["User"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    applyNamespaces: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "confirm": true,
+                 *       "namespaces": [
+                 *         {
+                 *           "members": [
+                 *             {
+                 *               "role": "owner",
+                 *               "user": "alice"
+                 *             }
+                 *           ],
+                 *           "name": "shop",
+                 *           "robots": [
+                 *             {
+                 *               "name": "ci",
+                 *               "role": "writer"
+                 *             }
+                 *           ]
+                 *         }
+                 *       ]
+                 *     }
+                 */
+                "application/json": {
+                    /** @description Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a change that removes or demotes the last owner, and an applyNamespaces that shortens a history with content. */
+                    confirm?: boolean;
+                    /** @description Deletes the robots that a list `robots` omits. Otherwise they are in `kept`. */
+                    deleteRobots?: boolean;
+                    /** @description Changes nothing and needs no confirmation. */
+                    dryRun?: boolean;
+                    namespaces: {
+                        /** @description At most 1024 bytes. */
+                        description?: string;
+                        history?: {
+                            /** @description A duration such as 336h, 14d or 0s, at most 366d. The default is 14d. */
+                            keepContentFor?: string;
+                        } | null;
+                        /** @description The file that manages it with `hansa apply`. Empty or absent if none does. */
+                        managedBy?: string;
+                        members?: components["schemas"]["MemberRequest"][] | null;
+                        /** @description Like one component of a repository name. */
+                        name: string;
+                        /** @description Keeps the suspension of public access after a restore. */
+                        publicSuspended?: boolean;
+                        /** @description Only administrators change it. */
+                        quota?: {
+                            maxBytes?: number;
+                        } | null;
+                        /** @description Policies as in storage.retention. Patterns are relative to the namespace. */
+                        retention?: {
+                            [key: string]: unknown;
+                        }[] | null;
+                        robots?: {
+                            /** @description At most 1024 bytes. */
+                            description?: string;
+                            disabled?: boolean;
                             /**
                              * Format: date-time
-                             * @description Absent if this site has recorded no pull of this digest.
+                             * @description Null means never.
                              */
-                            lastPulledAt?: string;
-                            /** @description Known only for a kept image. */
-                            lastTag: string;
-                            pullable: boolean;
-                            kept: boolean;
-                        }[];
-                        /** @description Present if there may be another page. */
-                        next?: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    restoreTags: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "repository": "app",
-                 *       "to": "2026-01-31T14:30:00Z",
-                 *       "dryRun": true
-                 *     }
-                 */
-                "application/json": {
-                    repository?: string;
-                    /** @description Instead of a repository, this name and all below it. */
-                    namespace?: string;
-                    /** @description Alone, it gets the digest that it lost last, unless a restore did that (409). */
-                    tag?: string;
-                    /** @description Its first 12 digits suffice. An ambiguous one gets 400. */
-                    digest?: string;
-                    /**
-                     * Format: date-time
-                     * @description Required without `tag` and `digest`. Changes at this time stay.
-                     */
-                    to?: string;
-                    /** @description Deletes the tags and referrers that did not exist at that time. */
-                    removeNewer?: boolean;
-                    /** @description Without it, a time before `incompleteUntil` gets 409. */
-                    allowIncomplete?: boolean;
-                    /** @description Checks content, permissions, rules and quotas. */
-                    dryRun?: boolean;
-                    last?: string;
-                };
-            };
-        };
-        responses: {
-            /** @description The tags and images that differed. An item that failed does not stop the others. A page may be empty. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        dryRun: boolean;
-                        items: {
-                            repository: string;
-                            tag: string | null;
-                            from: string | null;
-                            to: string | null;
+                            expiresAt?: string | null;
+                            /** @description How long the secret that `secretHash` replaces stays valid. The default is 0s. */
+                            keepOldFor?: string;
+                            /** @description Like one component of a repository name. */
+                            name: string;
                             /** @enum {string} */
-                            outcome: "restored" | "removed" | "newer" | "failed";
-                            /** @description Why it failed, what a restored index lacks, or why a pull rule refuses a restored tag. */
-                            reason?: string;
-                            /** @description The rules in force would remove it again. */
-                            warning?: string;
-                            /** @description Up to 100 referrers that return with it, or that had been deleted before and do not. */
-                            attachments?: {
-                                digest: string;
-                                artifactType: string;
-                                restored: boolean;
-                            }[];
-                            moreAttachments?: number;
-                        }[];
-                        next?: string;
+                            role: "reader" | "writer" | "maintainer";
+                            /** @description Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit. */
+                            scopes?: string[] | null;
+                            /** @description "sha256:" and the hash of a secret that starts with hrs_. It replaces another secret. */
+                            secretHash?: string;
+                        }[] | null;
+                        /** @description Rules as in extensions.policy. Patterns are relative to the namespace. */
+                        rules?: {
+                            [key: string]: unknown;
+                        }[] | null;
                         /**
-                         * Format: date-time
-                         * @description The time from which the history is complete, if that is after `to`.
+                         * @description Internal lets everyone pull who is logged in.
+                         * @enum {string|null}
                          */
-                        incompleteUntil?: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    purge: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "repository": "app",
-                 *       "all": true
-                 *     }
-                 */
-                "application/json": {
-                    repository?: string;
-                    /** @description Instead of a repository, everything under this first component of names. */
-                    namespace?: string;
-                    /** @description Its first 12 digits suffice. An ambiguous one gets 400. */
-                    digest?: string;
-                    /** @description Instead of a digest, everything that the repository keeps. */
-                    all?: boolean;
-                    dryRun?: boolean;
+                        visibility?: "private" | "internal" | "public" | null;
+                    }[] | null;
                 };
             };
         };
         responses: {
-            /** @description What was purged, and where it may still be. Backups and exports since its push have it too. */
+            /** @description What was changed, or would be. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        dryRun: boolean;
-                        /** @description Those that are no longer kept. 0 means that nothing was. */
-                        purgedManifests: number;
-                        /** @description The most that this frees. Images that can still be pulled do not count. */
-                        purgedBytes: number;
-                        /** @description Those whose content stays because of the minimum time. */
-                        protectedChanges: number;
-                        manifests: string[];
-                        /** @description Their children and attachments that go too. */
-                        parts: string[];
-                        /** @description Pullable until they are deleted or collected. */
-                        blobs: string[];
-                        /** @description Those that have the digest or a part of it. The rarest parts come first. */
-                        images: {
-                            repository: string;
-                            digest: string;
-                            tags: string[];
-                            /** @description If it is false, the history keeps the image. */
-                            pullable: boolean;
-                            /** @description The digest of the shared part. */
-                            shares: string;
-                        }[];
-                        truncated: boolean;
-                        /** @description There are more in repositories that the caller cannot see. */
-                        hiddenImages: boolean;
-                        /** @description The sites with cache nodes. */
-                        caches: string[];
-                        /** @description The registries that get copies. */
-                        targets: string[];
-                        /** @description A push mirror deletes the image at its target once it is gone here. */
-                        sentToTargets?: boolean;
-                        /** @description The repositories from which polling rules copy. */
-                        upstreams?: string[];
-                    };
+                    "application/json": components["schemas"]["AppliedNamespaces"];
                 };
             };
             default: components["responses"]["Error"];
         };
     };
-    describeTags: {
+    canI: {
         parameters: {
             query: {
-                /** @example app */
+                /** @example pull */
+                action: "pull" | "push" | "overwrite" | "delete";
+                /** @description Asks about this user or robot. Owners may name only those of their namespace. */
+                as?: string;
+                /**
+                 * @description It may end in :TAG.
+                 * @example team/app
+                 */
                 repository: string;
-                digest?: string;
-                /** @description Separated by commas. Ignored with `digest`. */
-                names?: string;
-                /** @description Asks the pull rules about each tag. That counts as no pull and waits for no scan. */
-                checkPulls?: boolean;
+                /** @description The source of that user. */
+                source?: string;
             };
             header?: never;
             path?: never;
@@ -4413,24 +4777,129 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The tags. */
+            /** @description The decision. Pull rules, quotas and the protection of attachments may still refuse a request. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        tags: {
-                            name: string;
-                            digest: string;
-                            immutable: boolean;
-                            /** @description With `checkPulls`. Why a pull rule would refuse the caller's pull now. */
-                            blocked?: string;
-                            /** @description With `checkPulls`. Present if the rules reached no verdict within 5 seconds. */
-                            unchecked?: boolean;
-                        }[];
-                        truncated: boolean;
-                    };
+                    "application/json": components["schemas"]["AccessDecision"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    clusterStatus: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ClusterStatus"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    adoptChanges: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A message for the operator. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["OperationMessage"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    mayStop: {
+        parameters: {
+            query?: {
+                /** @description A name or id. The default is this node. */
+                member?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MayStop"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    removeOriginals: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A message for the operator. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["OperationMessage"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    runClusterOperation: {
+        parameters: {
+            query?: {
+                /** @description A number from 2 to 16, or all. replicas needs it. */
+                count?: string;
+                /** @description A name or id. drain, undrain and forget need it. */
+                member?: string;
+            };
+            header?: never;
+            path: {
+                /** @example raise-format */
+                operation: "drain" | "undrain" | "forget" | "clear-alarm" | "checkpoint" | "raise-format" | "replicas";
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A message for the operator. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["OperationMessage"];
                 };
             };
             default: components["responses"]["Error"];
@@ -4447,25 +4916,25 @@ export interface operations {
             content: {
                 /**
                  * @example {
-                 *       "repository": "app",
+                 *       "dryRun": true,
                  *       "reference": "v1",
-                 *       "tag": "stable",
-                 *       "dryRun": true
+                 *       "repository": "app",
+                 *       "tag": "stable"
                  *     }
                  */
                 "application/json": {
-                    repository: string;
+                    dryRun?: boolean;
                     /** @description A tag or a digest. */
                     reference: string;
-                    /** @description By default the same. */
-                    toRepository?: string;
-                    /** @description Required within one repository. */
-                    tag?: string;
                     /** @description Without it, a tag of another image gets 409 with this field, except in a dry run. */
                     replace?: boolean;
+                    repository: string;
                     /** @description Omit the attachments that a policy or lint refuses. */
                     skipRefused?: boolean;
-                    dryRun?: boolean;
+                    /** @description Required within one repository. */
+                    tag?: string;
+                    /** @description By default the same. */
+                    toRepository?: string;
                 };
             };
         };
@@ -4476,71 +4945,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        dryRun: boolean;
-                        repository: string;
-                        tag: string | null;
-                        digest: string;
-                        replaced: string | null;
-                        /** @description The image and its platforms. */
-                        manifests: number;
-                        attachments: number;
-                        /** @description The platforms that the source lacks. */
-                        missing: number;
-                        /** @description The attachments that `skipRefused` has omitted. What is attached to them is omitted too. */
-                        skipped: {
-                            digest: string;
-                            artifactType: string;
-                        }[];
-                        bytes: number;
-                        /** @description Present if a pull rule of the target refuses the image of a new tag, or cannot be checked yet. A tag that would move to a refused image gets 403. */
-                        warning?: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    reviewPushOrder: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "repository": "app"
-                 *     }
-                 */
-                "application/json": {
-                    repository: string;
-                    /** @description The `code` of a preview. It gets 409 if the preview has changed. */
-                    confirm?: string;
-                };
-            };
-        };
-        responses: {
-            /** @description What retention does with those tags once their order is confirmed. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        removed: number;
-                        kept: number;
-                        /** @description Tags that are ordered by name, because they have no build date or that of another image. */
-                        undated: number;
-                        /** @description Up to 1000. */
-                        removedTags: string[];
-                        /** @description Up to 1000. */
-                        keptTags: string[];
-                        code: string;
-                        confirmed: boolean;
-                    };
+                    "application/json": components["schemas"]["ImageCopy"];
                 };
             };
             default: components["responses"]["Error"];
@@ -4553,27 +4958,27 @@ export interface operations {
             path?: never;
             cookie?: never;
         };
-        requestBody: {
+        requestBody?: {
             content: {
                 /**
                  * @example {
-                 *       "repository": "app",
-                 *       "dryRun": true
+                 *       "dryRun": true,
+                 *       "repository": "app"
                  *     }
                  */
                 "application/json": {
-                    /** @description Without `digest` and `tag`, all of it is deleted. */
-                    repository?: string;
-                    /** @description Instead of a repository. For administrators, before deleteNamespace. */
-                    namespace?: string;
                     /** @description Its first 12 digits suffice. An ambiguous one gets 400. */
                     digest?: string;
+                    dryRun?: boolean;
+                    last?: string;
+                    /** @description Instead of a repository. For administrators, before deleteNamespace. */
+                    namespace?: string;
+                    /** @description Without `digest` and `tag`, all of it is deleted. */
+                    repository?: string;
                     /** @description Instead of a digest. An image with a second tag gets 409. */
                     tag?: string;
                     /** @description An image with a tag gets 409. */
                     untagged?: boolean;
-                    dryRun?: boolean;
-                    last?: string;
                 };
             };
         };
@@ -4584,54 +4989,43 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        dryRun: boolean;
-                        repositories: number;
-                        manifests: number;
-                        /** @description Without those of attachments. A dry run counts up to 10000 of one manifest. */
-                        tags: number;
-                        /** @description In a dry run, the size including layers that other images share. */
-                        bytes: number;
-                        /** @description In a dry run, up to 20 tags, or repositories of a namespace. */
-                        names: string[];
-                        /** @description The longest time for which the history can restore it. */
-                        keepContentSeconds: number;
-                        /** @description Present if the deletion of a repository may fill the history. */
-                        warning?: string;
-                        next?: string;
-                    };
+                    "application/json": components["schemas"]["Deletion"];
                 };
             };
             default: components["responses"]["Error"];
         };
     };
-    changeOwnPassword: {
+    collectionStatus: {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        requestBody: {
-            content: {
-                "application/json": {
-                    /** Format: password */
-                    currentPassword: string;
-                    /**
-                     * Format: password
-                     * @description From 8 to 72 bytes.
-                     */
-                    password: string;
-                    /**
-                     * @description Otherwise a new password revokes them.
-                     * @default false
-                     */
-                    keepApiKeys?: boolean;
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CollectionStatus"];
                 };
             };
+            default: components["responses"]["Error"];
         };
+    };
+    allowAnonymous: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
         responses: {
-            /** @description The password has been changed. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4643,23 +5037,12 @@ export interface operations {
             default: components["responses"]["Error"];
         };
     };
-    listNamespaces: {
+    readBackupBlob: {
         parameters: {
-            query?: {
-                /** @description Lists instead those in which this user or robot has a role, also through a group. For administrators, and for the owners of the robot. */
-                member?: string;
-                /** @description The source of that user. */
-                source?: string;
-                /** @description Like `member`, for the caller. It omits those that an administrator sees without being a member. */
-                own?: boolean;
-                /** @description The start of the names. */
-                prefix?: string;
-                /** @description Only these names, separated by commas, in at most 6,500 bytes. */
-                names?: string;
-                /** @description The page size. */
-                n?: number;
-                /** @description The field `next` of the previous page. */
-                last?: string;
+            query: {
+                digest: string;
+                repository: string;
+                size: number;
             };
             header?: never;
             path?: never;
@@ -4667,610 +5050,114 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description A page of namespaces. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        namespaces: {
-                            name: string;
-                            /**
-                             * @description Internal lets everyone pull who is logged in.
-                             * @enum {string}
-                             */
-                            visibility: "private" | "internal" | "public";
-                            description: string;
-                            /**
-                             * @description The caller's. Administrators are owners.
-                             * @enum {string}
-                             */
-                            role: "none" | "reader" | "writer" | "maintainer" | "owner";
-                            /**
-                             * @description The role of `member`.
-                             * @enum {string}
-                             */
-                            memberRole?: "reader" | "writer" | "maintainer" | "owner";
-                            /** @description Present if a restore has made it private. */
-                            publicSuspended?: boolean;
-                            /** @description Present while it is deleted and can be restored. Only administrators see it then. */
-                            deletedAt?: string;
-                            space?: components["schemas"]["Space"];
-                        }[];
-                        /** @description Present if there is another page. */
-                        next?: string;
-                        /** @description False if the registry has no logins. */
-                        available: boolean;
-                        mayCreate: boolean;
-                        /** @description Whether pushes to other repositories are refused. */
-                        pushOnlyToNamespaces: boolean;
-                        /** @description The values of a user's `source`. Empty for an anonymous caller. */
-                        userSources: string[];
-                        /** @description The values of a group's `source`. Likewise. */
-                        groupSources: string[];
-                    };
+                    "application/octet-stream": string;
                 };
             };
             default: components["responses"]["Error"];
         };
     };
-    createNamespace: {
+    readBackupBlobSize: {
+        parameters: {
+            query: {
+                digest: string;
+                repository: string;
+                size: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["StoredBlobSize"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    recordBackup: {
+        parameters: {
+            query: {
+                /** @description The Unix time of its snapshot. */
+                createdMs: number;
+                generation: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": Record<string, unknown>;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    holdBlobs: {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "name": "team",
-                 *       "description": "The web team",
-                 *       "confirm": true
-                 *     }
-                 */
-                "application/json": {
-                    /** @description One component of a repository name. */
-                    name: string;
-                    /**
-                     * @description Internal lets everyone pull who is logged in.
-                     * @enum {string}
-                     */
-                    visibility?: "private" | "internal" | "public";
-                    /** @description At most 1024 bytes. */
-                    description?: string;
-                    /** @description The file that manages it with `hansa apply`. Empty or absent if none does. */
-                    managedBy?: string;
-                    members?: components["schemas"]["MemberRequest"][];
-                    history?: {
-                        /**
-                         * @description A duration such as 336h, 14d or 0s, at most 366d. Responses use h, m and s.
-                         * @default 336h
-                         */
-                        keepContentFor?: string;
-                    };
-                    /** @description Only administrators change it. */
-                    quota?: {
-                        maxBytes?: number;
-                    } | null;
-                    /** @description Policies as in storage.retention. Patterns are relative to the namespace. */
-                    retention?: Record<string, unknown>[] | null;
-                    /** @description Rules as in extensions.policy. Patterns are relative to the namespace. */
-                    rules?: Record<string, unknown>[] | null;
-                    /**
-                     * @description Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror
-                     *     destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a
-                     *     change that removes or demotes the last owner, and an applyNamespaces that shortens a history with
-                     *     content.
-                     */
-                    confirm?: boolean;
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/octet-stream": string;
                 };
             };
-        };
-        responses: {
-            201: components["responses"]["Namespace"];
             default: components["responses"]["Error"];
         };
     };
-    setMember: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "user": "alice",
-                 *       "role": "writer"
-                 *     }
-                 */
-                "application/json": components["schemas"]["MemberRequest"];
-            };
-        };
-        responses: {
-            200: components["responses"]["Namespace"];
-            default: components["responses"]["Error"];
-        };
-    };
-    removeMember: {
+    readBackupSnapshot: {
         parameters: {
             query?: {
-                /** @example alice */
-                user?: string;
-                group?: string;
-                /** @description Needed if several members have the name. */
-                source?: string;
-                /** @description Needed to remove the last owner. */
-                confirm?: boolean;
+                /** @description Read the node's view as it is, which needs no quorum. */
+                fromView?: boolean;
             };
             header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-            };
+            path?: never;
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            200: components["responses"]["Namespace"];
-            default: components["responses"]["Error"];
-        };
-    };
-    listRobots: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description All robots of the namespace. It has at most 50. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        robots: components["schemas"]["Robot"][];
-                    };
+                    "application/octet-stream": string;
                 };
             };
             default: components["responses"]["Error"];
         };
     };
-    createRobot: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "name": "ci",
-                 *       "role": "writer"
-                 *     }
-                 */
-                "application/json": {
-                    /** @description Like one component of a repository name. */
-                    name: string;
-                    /** @enum {string} */
-                    role: "reader" | "writer" | "maintainer";
-                    /** @description Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit. */
-                    scopes?: string[];
-                    description?: string;
-                    /**
-                     * Format: date-time
-                     * @description Null means never.
-                     */
-                    expiresAt?: string | null;
-                    disabled?: boolean;
-                };
-            };
-        };
-        responses: {
-            201: components["responses"]["Robot"];
-            default: components["responses"]["Error"];
-        };
-    };
-    rotateRobot: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-                /** @example ci */
-                robot: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: {
-            content: {
-                /**
-                 * @example {
-                 *       "keepOldFor": "7d"
-                 *     }
-                 */
-                "application/json": {
-                    /**
-                     * @description All earlier secrets and their tokens end within this time, which is at most 90d. None is prolonged. Keeping the secret of a suspended robot, or a fifth old one, gets 409.
-                     * @default 0s
-                     */
-                    keepOldFor?: string;
-                    /**
-                     * Format: date-time
-                     * @description Null means never.
-                     */
-                    expiresAt?: string | null;
-                };
-            };
-        };
-        responses: {
-            200: components["responses"]["Robot"];
-            default: components["responses"]["Error"];
-        };
-    };
-    revokeOldRobotSecret: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-                /** @example ci */
-                robot: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Robot"];
-            default: components["responses"]["Error"];
-        };
-    };
-    deleteRobot: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-                /** @example ci */
-                robot: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Robot"];
-            default: components["responses"]["Error"];
-        };
-    };
-    changeRobot: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-                /** @example ci */
-                robot: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "disabled": true
-                 *     }
-                 */
-                "application/json": {
-                    /** @enum {string} */
-                    role?: "reader" | "writer" | "maintainer";
-                    /** @description Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit. */
-                    scopes?: string[];
-                    description?: string;
-                    /**
-                     * Format: date-time
-                     * @description Null means never.
-                     */
-                    expiresAt?: string | null;
-                    disabled?: boolean;
-                    /** @description If the object has another version, the answer is 409. */
-                    version?: string;
-                };
-            };
-        };
-        responses: {
-            200: components["responses"]["Robot"];
-            default: components["responses"]["Error"];
-        };
-    };
-    previewRetention: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "retention": [
-                 *         {
-                 *           "keepTags": [
-                 *             {
-                 *               "mostRecentlyPushedCount": 10
-                 *             }
-                 *           ]
-                 *         }
-                 *       ]
-                 *     }
-                 */
-                "application/json": {
-                    /** @description Policies as in storage.retention. Patterns are relative to the namespace. */
-                    retention?: Record<string, unknown>[] | null;
-                };
-            };
-        };
-        responses: {
-            /** @description The result. Repositories that no policy matches are evaluated under storage.retention. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        tags: {
-                            repository: string;
-                            tag: string;
-                            digest: string;
-                            reason: string;
-                        }[];
-                        removed: number;
-                        kept: number;
-                        /** @description True if `tags` does not have all removed tags. */
-                        truncated: boolean;
-                        /** @description Why the pulls of a paired site are unknown. Rules by pulls then keep all. */
-                        pullsUnknown?: string;
-                        /** @description The kinds of artifact that a policy removes without naming them. */
-                        warnings?: string[];
-                        /** @description False while storage.gc is false or storage.retention.dryRun is true. */
-                        enforced: boolean;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    namespacePushMirrorStatus: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description One entry for each rule. `url` and `node` are empty. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        mirrors: components["schemas"]["PushMirror"][];
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    listNamespaceRepositories: {
-        parameters: {
-            query?: {
-                /** @description Lists only the one with this full name. */
-                repository?: string;
-                /** @description The page size. */
-                n?: number;
-                /** @description The field `next` of the previous page. */
-                last?: string;
-            };
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description A page of repositories. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        repositories: components["schemas"]["DescribedRepository"][];
-                        /** @description Present if there is another page. */
-                        next?: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    describeRepository: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "repository": "team/app",
-                 *       "description": ""
-                 *     }
-                 */
-                "application/json": {
-                    /** @description The full name. */
-                    repository: string;
-                    /** @description Plain text of at most 4096 bytes. */
-                    description: string;
-                    /** @description If the object has another version, the answer is 409. */
-                    version?: string;
-                };
-            };
-        };
-        responses: {
-            /** @description The repository. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["DescribedRepository"];
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    getNamespace: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Namespace"];
-            default: components["responses"]["Error"];
-        };
-    };
-    deleteNamespace: {
-        parameters: {
-            query?: {
-                /** @description Removes it at once, with its robots, descriptions and history. */
-                purge?: boolean;
-                /** @description If the namespace has another version, the answer is 409. */
-                version?: string;
-            };
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Namespace"];
-            default: components["responses"]["Error"];
-        };
-    };
-    changeNamespace: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @example team */
-                namespace: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "description": "The team of the web shop"
-                 *     }
-                 */
-                "application/json": {
-                    /**
-                     * @description Internal lets everyone pull who is logged in.
-                     * @enum {string}
-                     */
-                    visibility?: "private" | "internal" | "public";
-                    /** @description At most 1024 bytes. */
-                    description?: string;
-                    /** @description The file that manages it with `hansa apply`. Empty or absent if none does. */
-                    managedBy?: string;
-                    members?: components["schemas"]["MemberRequest"][];
-                    history?: {
-                        /**
-                         * @description A duration such as 336h, 14d or 0s, at most 366d. Responses use h, m and s.
-                         * @default 336h
-                         */
-                        keepContentFor?: string;
-                    };
-                    /** @description Only administrators change it. */
-                    quota?: {
-                        maxBytes?: number;
-                    } | null;
-                    /** @description Policies as in storage.retention. Patterns are relative to the namespace. */
-                    retention?: Record<string, unknown>[] | null;
-                    /** @description Rules as in extensions.policy. Patterns are relative to the namespace. */
-                    rules?: Record<string, unknown>[] | null;
-                    /**
-                     * @description Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror
-                     *     destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a
-                     *     change that removes or demotes the last owner, and an applyNamespaces that shortens a history with
-                     *     content.
-                     */
-                    confirm?: boolean;
-                    /**
-                     * @description Restores a deleted namespace. For administrators.
-                     * @enum {boolean}
-                     */
-                    deleted?: false;
-                    /** @description If the namespace has another version, the answer is 409. `members`, `retention` and `rules` need it. */
-                    version?: string;
-                };
-            };
-        };
-        responses: {
-            200: components["responses"]["Namespace"];
-            default: components["responses"]["Error"];
-        };
-    };
-    applyNamespaces: {
+    createCacheCredential: {
         parameters: {
             query?: never;
             header?: never;
@@ -5279,124 +5166,90 @@ export interface operations {
         };
         requestBody: {
             content: {
-                /**
-                 * @example {
-                 *       "namespaces": [
-                 *         {
-                 *           "name": "shop",
-                 *           "members": [
-                 *             {
-                 *               "user": "alice",
-                 *               "role": "owner"
-                 *             }
-                 *           ],
-                 *           "robots": [
-                 *             {
-                 *               "name": "ci",
-                 *               "role": "writer"
-                 *             }
-                 *           ]
-                 *         }
-                 *       ],
-                 *       "confirm": true
-                 *     }
-                 */
                 "application/json": {
-                    namespaces: {
-                        /** @description One component of a repository name. */
-                        name: string;
-                        /**
-                         * @description Internal lets everyone pull who is logged in.
-                         * @enum {string}
-                         */
-                        visibility?: "private" | "internal" | "public";
-                        /** @description At most 1024 bytes. */
-                        description?: string;
-                        /** @description The file that manages it with `hansa apply`. Empty or absent if none does. */
-                        managedBy?: string;
-                        members?: components["schemas"]["MemberRequest"][];
-                        /** @description Keeps the suspension of public access after a restore. */
-                        publicSuspended?: boolean;
-                        robots?: {
-                            name: string;
-                            /** @enum {string} */
-                            role: "reader" | "writer" | "maintainer";
-                            /** @description Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit. */
-                            scopes?: string[];
-                            description?: string;
-                            /**
-                             * Format: date-time
-                             * @description Null means never.
-                             */
-                            expiresAt?: string | null;
-                            disabled?: boolean;
-                            /** @description "sha256:" and the hash of a secret that starts with hrs_. It replaces another secret. */
-                            secretHash?: string;
-                            /**
-                             * @description How long the secret that `secretHash` replaces stays valid.
-                             * @default 0s
-                             */
-                            keepOldFor?: string;
-                        }[];
-                        history?: {
-                            /**
-                             * @description A duration such as 336h, 14d or 0s, at most 366d. Responses use h, m and s.
-                             * @default 336h
-                             */
-                            keepContentFor?: string;
-                        };
-                        /** @description Only administrators change it. */
-                        quota?: {
-                            maxBytes?: number;
-                        } | null;
-                        /** @description Policies as in storage.retention. Patterns are relative to the namespace. */
-                        retention?: Record<string, unknown>[] | null;
-                        /** @description Rules as in extensions.policy. Patterns are relative to the namespace. */
-                        rules?: Record<string, unknown>[] | null;
-                    }[];
-                    /** @description Changes nothing and needs no confirmation. */
-                    dryRun?: boolean;
-                    /** @description Deletes the robots that a list `robots` omits. Otherwise they are in `kept`. */
-                    deleteRobots?: boolean;
-                    /**
-                     * @description Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror
-                     *     destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a
-                     *     change that removes or demotes the last owner, and an applyNamespaces that shortens a history with
-                     *     content.
-                     */
-                    confirm?: boolean;
+                    site: string;
+                    trusted?: boolean;
+                    /** @description The default is http.externalUrl, or three members. */
+                    urls?: string[];
                 };
             };
         };
         responses: {
-            /** @description What was changed, or would be. */
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CacheCredential"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    fixedKeys: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
                     "application/json": {
-                        namespaces: {
-                            name: string;
-                            /** @enum {string} */
-                            result: "created" | "changed" | "unchanged";
-                            /** @description One line each, starting with +, - or ~. */
-                            changes: string[];
-                            /** @description The differences that remain, each with its reason. */
-                            kept?: string[];
-                            /** @description Present if it lowers keepContentFor while the history has content. */
-                            shortensHistory?: boolean;
-                            /** @description Present if no owner remains. */
-                            removesLastOwner?: boolean;
-                            /** @description What a new namespace covers. */
-                            covers?: string;
-                            warnings?: string[];
-                            /** @description The new robots whose secrets the server has made. */
-                            robots?: components["schemas"]["Robot"][];
-                        }[];
-                        /** @description Why the namespaces after the listed ones were not changed. */
-                        error?: string;
+                        [key: string]: string;
                     };
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    createJoinUrl: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["JoinUrl"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    showRecord: {
+        parameters: {
+            query: {
+                /** @example format */
+                key: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["StoredRecord"];
                 };
             };
             default: components["responses"]["Error"];
@@ -5429,16 +5282,41 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        resumed: string[];
-                    };
+                    "application/json": components["schemas"]["ResumedRobots"];
                 };
             };
-            404: components["responses"]["Error"];
             default: components["responses"]["Error"];
         };
     };
-    getSpace: {
+    resumeSuspended: {
+        parameters: {
+            query?: {
+                id?: string;
+                kind?: "user" | "role" | "public" | "robot" | "key" | "cache" | "trust";
+                /** @description The field `next` of the previous page. */
+                last?: string;
+                namespace?: string;
+                user?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of grants. A page before the last may be empty. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GrantPage"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    describeCaller: {
         parameters: {
             query?: never;
             header?: never;
@@ -5447,19 +5325,111 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The account. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["SpaceOverview"];
+                    "application/json": components["schemas"]["Caller"];
                 };
             };
             default: components["responses"]["Error"];
         };
     };
-    pruneSpace: {
+    changeOwnPassword: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** Format: password */
+                    currentPassword: string;
+                    /** @description Otherwise a new password revokes them. */
+                    keepApiKeys?: boolean;
+                    /**
+                     * Format: password
+                     * @description From 8 to 72 bytes.
+                     */
+                    password: string;
+                };
+            };
+        };
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": Record<string, unknown>;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    mirrorStatus: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description One entry for each upstream. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SyncStatus"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listNamespaces: {
+        parameters: {
+            query?: {
+                /** @description The field `next` of the previous page. */
+                last?: string;
+                /** @description Lists instead those in which this user or robot has a role, also through a group. For administrators, and for the owners of the robot. */
+                member?: string;
+                /** @description The page size. */
+                n?: number;
+                /** @description Only these names, separated by commas, in at most 6,500 bytes. */
+                names?: string;
+                /** @description Like `member`, for the caller. It omits those that an administrator sees without being a member. */
+                own?: boolean;
+                /** @description The start of the names. */
+                prefix?: string;
+                /** @description The source of that user. */
+                source?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of namespaces. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["NamespacePage"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    createNamespace: {
         parameters: {
             query?: never;
             header?: never;
@@ -5470,39 +5440,619 @@ export interface operations {
             content: {
                 /**
                  * @example {
-                 *       "part": "untagged",
-                 *       "dryRun": true
+                 *       "confirm": true,
+                 *       "description": "The web team",
+                 *       "name": "team"
                  *     }
                  */
                 "application/json": {
-                    /** @enum {string} */
-                    part: "untagged" | "unattached";
-                    dryRun?: boolean;
-                    /** @description Also deletes the manifests that may be in use by digest. */
-                    force?: boolean;
-                    /** @description The field `next` of the previous page. */
-                    last?: string;
+                    /** @description Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a change that removes or demotes the last owner, and an applyNamespaces that shortens a history with content. */
+                    confirm?: boolean;
+                    /** @description At most 1024 bytes. */
+                    description?: string;
+                    history?: {
+                        /** @description A duration such as 336h, 14d or 0s, at most 366d. The default is 14d. */
+                        keepContentFor?: string;
+                    } | null;
+                    /** @description The file that manages it with `hansa apply`. Empty or absent if none does. */
+                    managedBy?: string;
+                    members?: components["schemas"]["MemberRequest"][] | null;
+                    /** @description Like one component of a repository name. */
+                    name: string;
+                    /** @description Only administrators change it. */
+                    quota?: {
+                        maxBytes?: number;
+                    } | null;
+                    /** @description Policies as in storage.retention. Patterns are relative to the namespace. */
+                    retention?: {
+                        [key: string]: unknown;
+                    }[] | null;
+                    /** @description Rules as in extensions.policy. Patterns are relative to the namespace. */
+                    rules?: {
+                        [key: string]: unknown;
+                    }[] | null;
+                    /**
+                     * @description Internal lets everyone pull who is logged in.
+                     * @enum {string|null}
+                     */
+                    visibility?: "private" | "internal" | "public" | null;
                 };
             };
         };
         responses: {
-            /** @description What was deleted or spared. */
+            /** @description A namespace. A caller without a role, and a robot, gets only the required fields. */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Namespace"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    getNamespace: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A namespace. A caller without a role, and a robot, gets only the required fields. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        items: {
-                            repository: string;
-                            digest: string;
-                            deleted: boolean;
-                            /** @description Why it was spared. */
-                            reason?: string;
-                        }[];
-                        /** @description Present if there may be another page. */
-                        next?: string;
-                    };
+                    "application/json": components["schemas"]["Namespace"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    deleteNamespace: {
+        parameters: {
+            query?: {
+                /** @description Removes it at once, with its robots, descriptions and history. */
+                purge?: boolean;
+                /** @description If the namespace has another version, the answer is 409. */
+                version?: string;
+            };
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A namespace. A caller without a role, and a robot, gets only the required fields. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Namespace"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    changeNamespace: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "description": "The team of the web shop"
+                 *     }
+                 */
+                "application/json": {
+                    /** @description Without it, a new namespace that covers existing repositories, patterns of accessControl or mirror destinations gets 409 with the field `confirm`, and `detail.description` lists them. So does a change that removes or demotes the last owner, and an applyNamespaces that shortens a history with content. */
+                    confirm?: boolean;
+                    /**
+                     * @description Restores a deleted namespace. For administrators.
+                     * @enum {boolean}
+                     */
+                    deleted?: false;
+                    /** @description At most 1024 bytes. */
+                    description?: string;
+                    history?: {
+                        /** @description A duration such as 336h, 14d or 0s, at most 366d. The default is 14d. */
+                        keepContentFor?: string;
+                    } | null;
+                    /** @description The file that manages it with `hansa apply`. Empty or absent if none does. */
+                    managedBy?: string;
+                    members?: components["schemas"]["MemberRequest"][] | null;
+                    /** @description Only administrators change it. */
+                    quota?: {
+                        maxBytes?: number;
+                    } | null;
+                    /** @description Policies as in storage.retention. Patterns are relative to the namespace. */
+                    retention?: {
+                        [key: string]: unknown;
+                    }[] | null;
+                    /** @description Rules as in extensions.policy. Patterns are relative to the namespace. */
+                    rules?: {
+                        [key: string]: unknown;
+                    }[] | null;
+                    /** @description If the namespace has another version, the answer is 409. `members`, `retention` and `rules` need it. */
+                    version?: string;
+                    /**
+                     * @description Internal lets everyone pull who is logged in.
+                     * @enum {string|null}
+                     */
+                    visibility?: "private" | "internal" | "public" | null;
+                };
+            };
+        };
+        responses: {
+            /** @description A namespace. A caller without a role, and a robot, gets only the required fields. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Namespace"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    setMember: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "role": "writer",
+                 *       "user": "alice"
+                 *     }
+                 */
+                "application/json": {
+                    /** @description Needed to demote the last owner. */
+                    confirm?: boolean;
+                    group?: string;
+                    /** @description With the source `workload`, it means the same as `workload:URL`. */
+                    issuer?: string;
+                    /** @description Ignored. */
+                    pending?: boolean;
+                    /** @enum {string} */
+                    role: "reader" | "writer" | "maintainer" | "owner";
+                    /** @description local, htpasswd, ldap, openid:PROVIDER, certificate or workload, or `file` for a group of accessControl.groups. A new group needs it, and so does a user whom not exactly one source knows. A robot of another namespace is the user robot/NAMESPACE/NAME of the source `robot`, and cannot be an owner. `workload:URL` names the issuer of a workload. For a new member, `workload` means the only issuer. */
+                    source?: string;
+                    /** @description The member is kept but never added. */
+                    stale?: boolean;
+                    /** @description The role stays suspended. */
+                    suspended?: boolean;
+                    /** @description A user whom `source` does not have yet becomes a pending member. */
+                    user?: string;
+                };
+            };
+        };
+        responses: {
+            /** @description A namespace. A caller without a role, and a robot, gets only the required fields. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Namespace"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    removeMember: {
+        parameters: {
+            query?: {
+                /** @description Needed to remove the last owner. */
+                confirm?: boolean;
+                group?: string;
+                /** @description Needed if several members have the name. */
+                source?: string;
+                /** @example alice */
+                user?: string;
+            };
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A namespace. A caller without a role, and a robot, gets only the required fields. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Namespace"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    namespacePushMirrorStatus: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description One entry for each rule. The counts are of tags and referrers. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PushMirrorList"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listNamespaceRepositories: {
+        parameters: {
+            query?: {
+                /** @description The field `next` of the previous page. */
+                last?: string;
+                /** @description The page size. */
+                n?: number;
+                /** @description Lists only the one with this full name. */
+                repository?: string;
+            };
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of repositories. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RepositoryPage"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    describeRepository: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "description": "",
+                 *       "repository": "team/app"
+                 *     }
+                 */
+                "application/json": {
+                    /** @description Plain text of at most 4096 bytes. */
+                    description: string;
+                    /** @description The full name. */
+                    repository: string;
+                    /** @description If the description has another version, the answer is 409. */
+                    version?: string;
+                };
+            };
+        };
+        responses: {
+            /** @description A repository. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DescribedRepository"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    previewRetention: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "retention": [
+                 *         {
+                 *           "keepTags": [
+                 *             {
+                 *               "mostRecentlyPushedCount": 10
+                 *             }
+                 *           ]
+                 *         }
+                 *       ]
+                 *     }
+                 */
+                "application/json": {
+                    /** @description Policies as in storage.retention. Patterns are relative to the namespace. */
+                    retention?: {
+                        [key: string]: unknown;
+                    }[] | null;
+                };
+            };
+        };
+        responses: {
+            /** @description The result. Repositories that no policy matches are evaluated under storage.retention. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RetentionPreview"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listRobots: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description All robots of the namespace. It has at most 50. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RobotList"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    createRobot: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "name": "ci",
+                 *       "role": "writer"
+                 *     }
+                 */
+                "application/json": {
+                    /** @description At most 1024 bytes. */
+                    description?: string;
+                    disabled?: boolean;
+                    /**
+                     * Format: date-time
+                     * @description Null means never.
+                     */
+                    expiresAt?: string | null;
+                    /** @description Like one component of a repository name. */
+                    name: string;
+                    /** @enum {string} */
+                    role: "reader" | "writer" | "maintainer";
+                    /** @description Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit. */
+                    scopes?: string[] | null;
+                };
+            };
+        };
+        responses: {
+            /** @description A robot. */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Robot"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    deleteRobot: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+                /** @example ci */
+                robot: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A robot. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Robot"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    changeRobot: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+                /** @example ci */
+                robot: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "disabled": true
+                 *     }
+                 */
+                "application/json": {
+                    /** @description At most 1024 bytes. */
+                    description?: string;
+                    disabled?: boolean;
+                    /**
+                     * Format: date-time
+                     * @description Null means never.
+                     */
+                    expiresAt?: string | null;
+                    /** @enum {string} */
+                    role?: "reader" | "writer" | "maintainer";
+                    /** @description Each is repository:PATTERN:ACTIONS, as for an API key. They only restrict. An empty list means no limit. */
+                    scopes?: string[] | null;
+                    /** @description If the robot has another version, the answer is 409. */
+                    version?: string;
+                };
+            };
+        };
+        responses: {
+            /** @description A robot. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Robot"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    revokeOldRobotSecret: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+                /** @example ci */
+                robot: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A robot. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Robot"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    rotateRobot: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example team */
+                namespace: string;
+                /** @example ci */
+                robot: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "keepOldFor": "7d"
+                 *     }
+                 */
+                "application/json": {
+                    /**
+                     * Format: date-time
+                     * @description Null means never.
+                     */
+                    expiresAt?: string | null;
+                    /** @description All earlier secrets and their tokens end within this time, which is at most 90d and by default 0s. None is prolonged. Keeping the secret of a suspended robot, or a fifth old one, gets 409. */
+                    keepOldFor?: string;
+                };
+            };
+        };
+        responses: {
+            /** @description A robot. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Robot"];
                 };
             };
             default: components["responses"]["Error"];
@@ -5520,7 +6070,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The account. */
+            /** @description The account of space. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5546,18 +6096,18 @@ export interface operations {
             content: {
                 /**
                  * @example {
-                 *       "part": "untagged",
-                 *       "dryRun": true
+                 *       "dryRun": true,
+                 *       "part": "untagged"
                  *     }
                  */
                 "application/json": {
-                    /** @enum {string} */
-                    part: "untagged" | "unattached";
                     dryRun?: boolean;
                     /** @description Also deletes the manifests that may be in use by digest. */
                     force?: boolean;
                     /** @description The field `next` of the previous page. */
                     last?: string;
+                    /** @enum {string} */
+                    part: "untagged" | "unattached";
                 };
             };
         };
@@ -5568,36 +6118,454 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        items: {
-                            repository: string;
-                            digest: string;
-                            deleted: boolean;
-                            /** @description Why it was spared. */
-                            reason?: string;
-                        }[];
-                        /** @description Present if there may be another page. */
-                        next?: string;
-                    };
+                    "application/json": components["schemas"]["PrunePage"];
                 };
             };
             default: components["responses"]["Error"];
         };
     };
-    canI: {
+    purge: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "all": true,
+                 *       "repository": "app"
+                 *     }
+                 */
+                "application/json": {
+                    /** @description Instead of a digest, everything that the repository keeps. */
+                    all?: boolean;
+                    /** @description Its first 12 digits suffice. An ambiguous one gets 400. */
+                    digest?: string;
+                    dryRun?: boolean;
+                    /** @description Instead of a repository, everything under this first component of names. */
+                    namespace?: string;
+                    repository?: string;
+                };
+            };
+        };
+        responses: {
+            /** @description What was purged, and where it may still be. Backups and exports since its push have it too. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Purge"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    reviewPushOrder: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "repository": "app"
+                 *     }
+                 */
+                "application/json": {
+                    /** @description The `code` of a preview. It gets 409 if the preview has changed. */
+                    confirm?: string;
+                    repository: string;
+                };
+            };
+        };
+        responses: {
+            /** @description What retention does with the tags once their order is confirmed. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PushOrder"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    restoreTags: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "dryRun": true,
+                 *       "repository": "app",
+                 *       "to": "2026-01-31T14:30:00Z"
+                 *     }
+                 */
+                "application/json": {
+                    /** @description Without it, a time before `incompleteUntil` gets 409. */
+                    allowIncomplete?: boolean;
+                    /** @description Its first 12 digits suffice. An ambiguous one gets 400. */
+                    digest?: string;
+                    /** @description Checks content, permissions, rules and quotas. */
+                    dryRun?: boolean;
+                    last?: string;
+                    /** @description Instead of a repository, this name and all below it. */
+                    namespace?: string;
+                    /** @description Deletes the tags and referrers that did not exist at that time. */
+                    removeNewer?: boolean;
+                    repository?: string;
+                    /** @description Alone, it gets the digest that it lost last, unless a restore did that (409). */
+                    tag?: string;
+                    /**
+                     * Format: date-time
+                     * @description Required without `tag` and `digest`. Changes at this time stay.
+                     */
+                    to?: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The tags and images that differed. An item that failed does not stop the others. A page may be empty. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RestorePage"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    siteStatus: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The status of paired sites. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SiteStatus"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    allowCachesAtSites: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The status of paired sites. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SiteStatus"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    compareSites: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description One JSON object per line, of which the last has `result` or `error`. `x-lines` has the schemas of their members. See "Long operations" in api.md. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    inviteSite: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description PEM certificates to trust for that URL. */
+                    authorities?: string;
+                    /** @description The name of this site. */
+                    name?: string;
+                    site: string;
+                    /** @description Where the other sites reach this one. */
+                    url?: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The invitation. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SiteInvitation"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    joinSites: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description Also if the sites differ in access or retention. */
+                    allowDifferentSettings?: boolean;
+                    /** @description PEM certificates to trust for that URL. */
+                    authorities?: string;
+                    invitation: string;
+                    /** @description Also if this site has content. It is then fenced. */
+                    replace?: boolean;
+                    /** @description Where the other sites reach this one. */
+                    url: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The status of paired sites. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SiteStatus"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    promoteSite: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": {
+                    /** @description Also if the sites differ in access or retention. */
+                    allowDifferentSettings?: boolean;
+                    /** @description Goes on without the primary and its last changes. Only the admin socket accepts it. */
+                    force?: boolean;
+                };
+            };
+        };
+        responses: {
+            /** @description One JSON object per line, of which the last has `result` or `error`. `x-lines` has the schemas of their members. See "Long operations" in api.md. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    rejoinSites: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The fingerprint of the exported images. */
+                    exported: string;
+                };
+            };
+        };
+        responses: {
+            /** @description One JSON object per line, of which the last has `result` or `error`. `x-lines` has the schemas of their members. See "Long operations" in api.md. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    unpairSite: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description Leaves even if this site or an unpaired one may admit revoked users. */
+                    force?: boolean;
+                    site: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The status of paired sites. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SiteStatus"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    waitForSites: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description At most a week. */
+                    timeoutSeconds: number;
+                };
+            };
+        };
+        responses: {
+            /** @description One JSON object per line, of which the last has `result` or `error`. `x-lines` has the schemas of their members. See "Long operations" in api.md. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    getSpace: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The account of space. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SpaceOverview"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    pruneSpace: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "dryRun": true,
+                 *       "part": "untagged"
+                 *     }
+                 */
+                "application/json": {
+                    dryRun?: boolean;
+                    /** @description Also deletes the manifests that may be in use by digest. */
+                    force?: boolean;
+                    /** @description The field `next` of the previous page. */
+                    last?: string;
+                    /** @enum {string} */
+                    part: "untagged" | "unattached";
+                };
+            };
+        };
+        responses: {
+            /** @description What was deleted or spared. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrunePage"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    describeTags: {
         parameters: {
             query: {
-                /** @example pull */
-                action: "pull" | "push" | "overwrite" | "delete";
-                /**
-                 * @description It may end in :TAG.
-                 * @example team/app
-                 */
+                /** @description Asks the pull rules about each tag. That counts as no pull and waits for no scan. */
+                checkPulls?: boolean;
+                digest?: string;
+                /** @description Separated by commas. Ignored with `digest`. */
+                names?: string;
+                /** @example app */
                 repository: string;
-                /** @description Asks about this user or robot. Owners may name only those of their namespace. */
-                as?: string;
-                /** @description The source of that user. */
-                source?: string;
             };
             header?: never;
             path?: never;
@@ -5605,21 +6573,143 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The decision. Pull rules, quotas and the protection of attachments may still refuse a request. */
+            /** @description Success. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        allowed: boolean;
-                        /**
-                         * @description A caller without any right in the repository gets `none`, whether or not a namespace exists. `mode` is the read-only switch or the role of the site.
-                         * @enum {string}
-                         */
-                        rule: "role" | "public" | "administrator" | "pattern" | "scope" | "open" | "immutable" | "mode" | "cache" | "none";
-                        explanation: string;
-                    };
+                    "application/json": components["schemas"]["DescribedTags"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    issueToken: {
+        parameters: {
+            query?: {
+                /**
+                 * @example [
+                 *       "repository:app:pull"
+                 *     ]
+                 */
+                scope?: string[];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Both token fields have the same value. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RegistryToken"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listUntagged: {
+        parameters: {
+            query: {
+                /** @description The field `next` of the previous page. */
+                last?: string;
+                /** @description The page size. */
+                n?: number;
+                /** @example app */
+                repository: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of images, the newest first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["UntaggedPage"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    vulnerabilityOverview: {
+        parameters: {
+            query?: {
+                /** @description What a row is. The default is the level below the one that the filter names. */
+                by?: "namespace" | "repository" | "image";
+                /** @description The image has this vulnerability. */
+                id?: string;
+                /** @description The most rows. More than 1,000 count as 1,000. */
+                n?: number;
+                /** @description The first component of the repository's name. */
+                namespace?: string;
+                /** @description The number of rows to skip. */
+                offset?: number;
+                /** @description An exact name. */
+                repository?: string;
+                /** @description The image has a finding of at least this severity. */
+                severity?: "CRITICAL" | "HIGH" | "MEDIUM" | "LOW" | "UNKNOWN";
+                /** @description A part of the repository's name. */
+                text?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The totals, and one page of the affected and unchecked images or of their groups, the worst first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["VulnerabilityOverview"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    exportVulnerabilities: {
+        parameters: {
+            query?: {
+                /** @description The image has this vulnerability. */
+                id?: string;
+                /** @description The value of `next` on the previous page. */
+                last?: string;
+                /** @description The most images. More than 1,000 count as 1,000. */
+                n?: number;
+                /** @description The first component of the repository's name. */
+                namespace?: string;
+                /** @description An exact name. */
+                repository?: string;
+                /** @description The image has a finding of at least this severity. */
+                severity?: "CRITICAL" | "HIGH" | "MEDIUM" | "LOW" | "UNKNOWN";
+                /** @description A part of the repository's name. */
+                text?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description One page, in the order of repositories and digests. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["VulnerabilityExport"];
                 };
             };
             default: components["responses"]["Error"];
@@ -5651,7 +6741,15 @@ export interface operations {
             };
         };
         responses: {
-            200: components["responses"]["TrustKeys"];
+            /** @description The keys and certificates concerned. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TrustKeyList"];
+                };
+            };
             default: components["responses"]["Error"];
         };
     };
@@ -5665,478 +6763,19 @@ export interface operations {
             path?: never;
             cookie?: never;
         };
-        /** @description Certificates in PEM or DER. */
         requestBody: {
             content: {
                 "application/octet-stream": string;
             };
         };
         responses: {
-            200: components["responses"]["TrustKeys"];
-            default: components["responses"]["Error"];
-        };
-    };
-    listTrustKeys: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["TrustKeys"];
-            default: components["responses"]["Error"];
-        };
-    };
-    addTrustKeys: {
-        parameters: {
-            query: {
-                name?: string;
-                store: "cosign" | "ca" | "signingAuthority" | "tsa" | "cosignCa" | "sigstoreRoot" | "identity";
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/octet-stream": string;
-            };
-        };
-        responses: {
-            200: components["responses"]["TrustKeys"];
-            default: components["responses"]["Error"];
-        };
-    };
-    removeTrustKey: {
-        parameters: {
-            query: {
-                /**
-                 * @description The id, or at least its first 12 digits.
-                 * @example 50c6563a4b2e
-                 */
-                id: string;
-                /** @description The default is every store. */
-                store?: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["TrustKeys"];
-            default: components["responses"]["Error"];
-        };
-    };
-    siteStatus: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Sites"];
-            default: components["responses"]["Error"];
-        };
-    };
-    compareSites: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: {
-            content: {
-                "application/json": Record<string, unknown>;
-            };
-        };
-        responses: {
-            200: components["responses"]["Stream"];
-            default: components["responses"]["Error"];
-        };
-    };
-    waitForSites: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    timeoutSeconds: number;
-                };
-            };
-        };
-        responses: {
-            200: components["responses"]["Stream"];
-            default: components["responses"]["Error"];
-        };
-    };
-    inviteSite: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    site: string;
-                    /** @description The name of this site. */
-                    name?: string;
-                    /** @description Where the other sites reach this one. */
-                    url?: string;
-                    /** @description PEM certificates to trust for that URL. */
-                    authorities?: string;
-                };
-            };
-        };
-        responses: {
-            /** @description The invitation. */
+            /** @description The keys and certificates concerned. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        invitation: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    joinSites: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    invitation: string;
-                    /** @description Where the other sites reach this one. */
-                    url: string;
-                    /** @description PEM certificates to trust for that URL. */
-                    authorities?: string;
-                    /** @description Also if this site has content. It is then fenced. */
-                    replace?: boolean;
-                    /** @description Also if the sites differ in access or retention. */
-                    allowDifferentSettings?: boolean;
-                };
-            };
-        };
-        responses: {
-            200: components["responses"]["Sites"];
-            default: components["responses"]["Error"];
-        };
-    };
-    allowCachesAtSites: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: {
-            content: {
-                "application/json": Record<string, unknown>;
-            };
-        };
-        responses: {
-            200: components["responses"]["Sites"];
-            default: components["responses"]["Error"];
-        };
-    };
-    unpairSite: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    site: string;
-                    /** @description Leaves even if this site or an unpaired one may admit revoked users. */
-                    force?: boolean;
-                };
-            };
-        };
-        responses: {
-            200: components["responses"]["Sites"];
-            default: components["responses"]["Error"];
-        };
-    };
-    promoteSite: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    /** @description Goes on without the primary and its last changes. Only the admin socket accepts it. */
-                    force?: boolean;
-                    /** @description Also if the sites differ in access or retention. */
-                    allowDifferentSettings?: boolean;
-                };
-            };
-        };
-        responses: {
-            200: components["responses"]["Stream"];
-            default: components["responses"]["Error"];
-        };
-    };
-    rejoinSites: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    /** @description The fingerprint of the exported images. */
-                    exported: string;
-                };
-            };
-        };
-        responses: {
-            200: components["responses"]["Stream"];
-            default: components["responses"]["Error"];
-        };
-    };
-    pushMirrorStatus: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description One entry for each rule. The counts are of tags and referrers. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        mirrors: components["schemas"]["PushMirror"][];
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    comparePushMirror: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "mirror": "west"
-                 *     }
-                 */
-                "application/json": {
-                    /** @description The name of the rule. */
-                    mirror: string;
-                    /** @description Without it, the answer lists the repositories. */
-                    repository?: string;
-                    /** @description The field `next` of the previous page. */
-                    last?: string;
-                };
-            };
-        };
-        responses: {
-            /** @description The repositories, or a page of the differences in one. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        /** @description Those of both sites by their names here. */
-                        repositories?: string[];
-                        /** @description Why the repositories of the target are unknown, or empty. */
-                        catalogError?: string;
-                        equal?: number;
-                        omitted?: components["schemas"]["PushMirrorOmitted"];
-                        differences?: components["schemas"]["PushMirrorItem"][];
-                        /** @description Empty on the last page. */
-                        next?: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    checkPushMirror: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "mirror": "west"
-                 *     }
-                 */
-                "application/json": {
-                    /** @description The name of the rule. */
-                    mirror: string;
-                };
-            };
-        };
-        responses: {
-            /** @description The check was requested. The status has `checking` until it ends. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": Record<string, unknown>;
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    resolvePushMirrorConflicts: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "mirror": "west",
-                 *       "keep": "source",
-                 *       "all": true
-                 *     }
-                 */
-                "application/json": {
-                    /** @description The name of the rule. */
-                    mirror: string;
-                    /** @enum {string} */
-                    keep: "source" | "target";
-                    /** @description As the status names it. */
-                    image?: string;
-                    /** @description Instead of `image`. */
-                    all?: boolean;
-                };
-            };
-        };
-        responses: {
-            /** @description The number of conflicts that were decided. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        /** @description Those that had not reached the target after ten seconds. */
-                        pending: number;
-                        count: number;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    confirmPushMirrorDeletes: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "mirror": "west",
-                 *       "count": 0
-                 *     }
-                 */
-                "application/json": {
-                    /** @description The name of the rule. */
-                    mirror: string;
-                    /** @description Any number but `heldDeletes` gets 409. */
-                    count?: number;
-                    /** @description Drops the deletes. */
-                    keepTarget?: boolean;
-                };
-            };
-        };
-        responses: {
-            /** @description The number of deletes that were decided. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        count: number;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    resetPushMirror: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                /**
-                 * @example {
-                 *       "mirror": "west"
-                 *     }
-                 */
-                "application/json": {
-                    /** @description The name of the rule. */
-                    mirror: string;
-                };
-            };
-        };
-        responses: {
-            /** @description The rule begins again. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": Record<string, unknown>;
+                    "application/json": components["schemas"]["TrustKeyList"];
                 };
             };
             default: components["responses"]["Error"];
@@ -6155,7 +6794,7 @@ export interface operations {
             };
             cookie?: never;
         };
-        requestBody: {
+        requestBody?: {
             content: {
                 /**
                  * @example {
@@ -6163,8 +6802,6 @@ export interface operations {
                  *     }
                  */
                 "application/json": {
-                    /** @description Asks for the 400 tags after this name. */
-                    tagsAfter?: string;
                     absentTags?: string[];
                     /** @description Digests. */
                     blobs?: string[];
@@ -6172,6 +6809,8 @@ export interface operations {
                     manifests?: string[];
                     /** @description Asks for the digests that were purged. */
                     purged?: boolean;
+                    /** @description Asks for the 400 tags after this name. */
+                    tagsAfter?: string;
                 };
             };
         };
@@ -6183,30 +6822,30 @@ export interface operations {
                 };
                 content: {
                     "application/json": {
-                        /**
-                         * @description Whether anyone, every user or only chosen users may pull, also outside namespaces.
-                         * @enum {string}
-                         */
-                        visibility: "public" | "internal" | "private";
                         tags: {
-                            name: string;
                             digest: string;
-                            mediaType: string;
                             /** @description The header Hansa-Imported-From of its last push, or empty. */
                             importedFrom: string;
+                            mediaType: string;
+                            name: string;
                         }[];
                         /** @description The last digest of each of `absentTags` that a client has deleted, as far as the history knows. */
                         deleted: {
                             [key: string]: string;
                         };
+                        /** @description Those of `manifests` that a client has deleted or purged, as far as the history knows. */
+                        deletedManifests: string[];
                         /** @description For each of `blobs` that needs no transfer, a repository with it: this one, a public one, or one in the same namespace. */
                         locations: {
                             [key: string]: string;
                         };
-                        /** @description Those of `manifests` that a client has deleted or purged, as far as the history knows. */
-                        deletedManifests: string[];
                         /** @description If the request asks for them, the manifests and blobs that the purges in the activity log have named, unless the repository uses them again. */
                         purged: string[];
+                        /**
+                         * @description Whether anyone, every user or only chosen users may pull, also outside namespaces.
+                         * @enum {string}
+                         */
+                        visibility: "public" | "internal" | "private";
                     };
                 };
             };
@@ -6242,15 +6881,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        mirrors: {
-                            name: string;
-                            /** @enum {string} */
-                            state: "replicated" | "unconfirmed" | "pending" | "failed" | "skipped" | "conflict";
-                            /** @description The target cannot be reached. */
-                            away?: boolean;
-                        }[];
-                    };
+                    "application/json": components["schemas"]["ArrivalList"];
                 };
             };
             default: components["responses"]["Error"];
@@ -6288,206 +6919,6 @@ export interface operations {
             default: components["responses"]["Error"];
         };
     };
-    vulnerabilityOverview: {
-        parameters: {
-            query?: {
-                /** @description The first component of the repository's name. */
-                namespace?: string;
-                /** @description An exact name. */
-                repository?: string;
-                /** @description A part of the repository's name. */
-                text?: string;
-                /** @description The image has a finding of at least this severity. */
-                severity?: "CRITICAL" | "HIGH" | "MEDIUM" | "LOW" | "UNKNOWN";
-                /** @description The image has this vulnerability. */
-                id?: string;
-                /** @description What a row is. The default is the level below the one that the filter names. */
-                by?: "namespace" | "repository" | "image";
-                /** @description The number of rows to skip. */
-                offset?: number;
-                /** @description The most rows. The default is 50, and more than 1,000 count as 1,000. */
-                n?: number;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The totals, and one page of the affected and unchecked images or of their groups, the worst first. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        totals: components["schemas"]["SeverityTotals"];
-                        /** @description Those with an affected image. */
-                        namespaces: number;
-                        /** @description Those with an affected image. */
-                        repositories: number;
-                        /** @description The images with the findings that the filter asks for. */
-                        affected: number;
-                        /** @description The other images that may have them but lack a full scan. */
-                        unchecked: number;
-                        /** @enum {string} */
-                        by: "namespace" | "repository" | "image";
-                        /** @description On all pages. */
-                        rows: number;
-                        groups: components["schemas"]["VulnerableGroup"][];
-                        images: components["schemas"]["VulnerableImage"][];
-                        /** @description More rows follow this page. */
-                        truncated: boolean;
-                        /** @description The search index of the node is behind, so images may be missing. */
-                        indexBehind: boolean;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    exportVulnerabilities: {
-        parameters: {
-            query?: {
-                /** @description The first component of the repository's name. */
-                namespace?: string;
-                /** @description An exact name. */
-                repository?: string;
-                /** @description A part of the repository's name. */
-                text?: string;
-                /** @description The image has a finding of at least this severity. */
-                severity?: "CRITICAL" | "HIGH" | "MEDIUM" | "LOW" | "UNKNOWN";
-                /** @description The image has this vulnerability. */
-                id?: string;
-                /** @description The value of `next` on the previous page. */
-                last?: string;
-                /** @description The most images. The default is 1,000, and more count as 1,000. */
-                n?: number;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description One page, in the order of repositories and digests. While the search index is behind, the status is 503. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        images: components["schemas"]["VulnerableImage"][];
-                        /** @description Absent on the last page. */
-                        next?: string;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    describeCaller: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The user is empty for an anonymous caller. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        user: string;
-                        groups: string[];
-                        /** @enum {string} */
-                        method: "anonymous" | "htpasswd" | "local" | "robot" | "ldap" | "api_key" | "session" | "bearer" | "workload" | "certificate";
-                        /** @description The reason. Present while the registry is read-only. */
-                        readOnly?: string;
-                        /** @description Present with http.auth.localUsers. */
-                        localUser?: boolean;
-                        /** @description The site that takes changes, if that is another one. It needs a login. */
-                        primary?: {
-                            name: string;
-                            url: string;
-                        };
-                        privileges: {
-                            account: boolean;
-                            status: boolean;
-                            admin: boolean;
-                        };
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    issueToken: {
-        parameters: {
-            query?: {
-                /**
-                 * @example [
-                 *       "repository:app:pull"
-                 *     ]
-                 */
-                scope?: string[];
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description Both token fields have the same value. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": {
-                        token: string;
-                        access_token: string;
-                        /** @description In seconds. */
-                        expires_in: number;
-                    };
-                };
-            };
-            default: components["responses"]["Error"];
-        };
-    };
-    listOwnSessions: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Sessions"];
-            default: components["responses"]["Error"];
-        };
-    };
-    revokeOwnSession: {
-        parameters: {
-            query: {
-                /** @example 0123abcd */
-                id: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            200: components["responses"]["Revoked"];
-            default: components["responses"]["Error"];
-        };
-    };
     listOwnApiKeys: {
         parameters: {
             query?: never;
@@ -6497,7 +6928,15 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            200: components["responses"]["ApiKeys"];
+            /** @description A page of keys. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ApiKeyPage"];
+                };
+            };
             default: components["responses"]["Error"];
         };
     };
@@ -6508,7 +6947,7 @@ export interface operations {
             path?: never;
             cookie?: never;
         };
-        requestBody: {
+        requestBody?: {
             content: {
                 /**
                  * @example {
@@ -6519,15 +6958,15 @@ export interface operations {
                  *     }
                  */
                 "application/json": {
-                    label?: string;
-                    scopes?: string[];
                     /** Format: date-time */
-                    expirationDate?: string;
+                    expirationDate?: string | null;
+                    label?: string | null;
+                    scopes?: string[] | null;
                 };
             };
         };
         responses: {
-            /** @description The new key. */
+            /** @description An API key. */
             201: {
                 headers: {
                     [name: string]: unknown;
@@ -6551,7 +6990,60 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            200: components["responses"]["Revoked"];
+            /** @description The number of revoked credentials. They are refused on every node from now on. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Revoked"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listOwnSessions: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of sessions. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SessionPage"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    revokeOwnSession: {
+        parameters: {
+            query: {
+                /** @example 0123abcd */
+                id: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The number of revoked credentials. They are refused on every node from now on. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Revoked"];
+                };
+            };
             default: components["responses"]["Error"];
         };
     };

@@ -1,17 +1,11 @@
 // The users that the registry keeps in its metadata.
 import { withQuery } from '../lib/router';
-import type { Answer, Schema } from './answers';
+import type { Answer, Body, Schema } from './answers';
 import { request, requestJson } from './http';
 
 export type LocalUser = Schema<'User'>;
 
-export interface UserChange {
-  password?: string;
-  keepApiKeys?: boolean;
-  groups?: string[];
-  admin?: boolean;
-  disabled?: boolean;
-}
+export type UserChange = Omit<Body<'changeUser'>, 'version'>;
 
 const usersPath = '/v2/_hansa/admin/users';
 const pathOf = (user: LocalUser) => `${usersPath}/${encodeURIComponent(user.name)}`;

@@ -8,6 +8,7 @@ import {
   revokeOldSecret,
   rotateRobot,
   type Robot,
+  type RobotChange,
 } from '../../api/namespaces';
 import { ConfirmDialog, Dialog, useDialog } from '../../components/Dialog';
 import { Card, Table, Time } from '../../components/display';
@@ -77,7 +78,7 @@ function expiryIn(fields: FormData, robot?: Robot) {
 function valuesIn(fields: FormData, robot?: Robot) {
   const scopes = textIn(fields, 'scopes').split(/\s+/).filter(Boolean);
   return {
-    role: roleIn(fields),
+    role: roleIn(fields) as RobotChange['role'],
     scopes,
     description: textIn(fields, 'description'),
     expiresAt: expiryIn(fields, robot),
