@@ -1,8 +1,8 @@
 """Prints a benchmark's table and, with --write, replaces its section in docs/benchmarks.md.
 
 The published figures are from one build, so the first --write with another build removes the earlier ones. Only the
-method, the section that measures etcd alone and the sections on one large layer and on TLS, which are written
-separately, stay.
+method, the section that measures etcd alone and the sections on one large layer, on Dragonfly and on TLS, which are
+written separately, stay.
 """
 
 import argparse
@@ -21,7 +21,13 @@ DOCS = hansa_testing.ROOT / 'docs'
 PAGE, RESULTS, README = DOCS / 'benchmarks.md', DOCS / 'benchmarks.json', hansa_testing.ROOT / 'README.md'
 OVERVIEW, METHOD = '## Overview', '## How the results were measured'
 CHARTS = ('overview.svg', 'one-node.svg', 'rollout.svg', 'scale.svg', 'scale-out.svg')
-INDEPENDENT_OF_THE_BUILD = (METHOD, '## etcd ', '## One large layer for many machines', '## The cost of TLS')
+INDEPENDENT_OF_THE_BUILD = (
+    METHOD,
+    '## etcd ',
+    '## One large layer for many machines',
+    '## Compared with Dragonfly',
+    '## The cost of TLS',
+)
 README_TABLE = r'(<!-- {} -->\n)(?:\|.*\n)*'
 
 

@@ -175,10 +175,15 @@ def faulty_nodes(scenario, nodes, image):
     return [order[0 if scenario.at_owner else -1], order[-2]]
 
 
-def run(stack, directory, scenario, program=hansa_testing.BINARY, check_digests=True):
-    """Starts a deployment, which the ExitStack `stack` stops, lets all workers pull at once and returns the Result."""
+def run(stack, directory, scenario, program=hansa_testing.BINARY, check_digests=True, deploy=None):
+    """Starts a deployment, which the ExitStack `stack` stops, lets all workers pull at once and returns the Result.
+
+    `deploy` replaces the function of DEPLOYMENTS.
+    """
     image, size = fleet.Image('fleet/model', scenario.layers), sum(scenario.layers)
-    network, nodes, origins = DEPLOYMENTS[scenario.kind](stack, directory, scenario.machines, image, program)
+    network, nodes, origins = (deploy or DEPLOYMENTS[scenario.kind])(
+        stack, directory, scenario.machines, image, program
+    )
     faults = {node.number: scenario.fault for node in faulty_nodes(scenario, nodes, image)}
     for number in range(1, network.nodes + 1):
         network.limit(number, scenario.rate * (SLOW_SHARE if faults.get(number) == 'slow' else 1))

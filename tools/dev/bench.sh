@@ -25,6 +25,7 @@ bench() {
     if [ -z "${ZOT_BIN:-}" ]; then zot && export ZOT_BIN=$CLIENTS/zot; fi
   fi
   if [ "${1:-}" = tls ]; then need_go "the workers of a rollout" && fleet; fi
+  if [ "${1:-}" = dragonfly ]; then need "the comparison with Dragonfly" iproute2 curl && install_dragonfly && fleet; fi
   if [ "${1:-}" = import ]; then
     conda_program skopeo-current skopeo "$SKOPEO_PACKAGE"
     [ -d "$CLIENTS/skopeo-current" ] || die "this benchmark needs $SKOPEO_PACKAGE from conda-forge"

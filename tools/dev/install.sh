@@ -92,6 +92,31 @@ zot() {
   module_program zb "$ZOT_MODULE/cmd/zb" "$ZOT_MODULE" "$ZOT_VERSION"
 }
 
+# Builds Dragonfly's scheduler and client. An interrupted build of the client continues where it stopped.
+install_dragonfly() {
+  local home=$CLIENTS/dragonfly rocksdb=$CLIENTS/rocksdb
+  need_go "Dragonfly and the comparison with it"
+  module_program dragonfly-scheduler "$DRAGONFLY_MODULE/cmd/scheduler" "$DRAGONFLY_MODULE" "$DRAGONFLY_VERSION"
+  if [ ! -d "$rocksdb" ] || [ "$(cat "$rocksdb.version" 2>/dev/null)" != "$ROCKSDB_PACKAGE" ]; then
+    say "installing $ROCKSDB_PACKAGE"
+    rm -f "$rocksdb.version" "$home.version"
+    conda_install "$rocksdb" "$ROCKSDB_PACKAGE" || die "could not install $ROCKSDB_PACKAGE from conda-forge"
+    echo "$ROCKSDB_PACKAGE" >"$rocksdb.version"
+  fi
+  if [ -x "$home/bin/dfdaemon" ] && [ "$(cat "$home.version" 2>/dev/null)" = "$DRAGONFLY_CRATE" ]; then return; fi
+  has_version "$RUST_MINIMUM" cargo --version \
+    || die "Dragonfly needs Rust >= $RUST_MINIMUM on PATH; found: $(cargo --version 2>/dev/null || echo none)"
+  need Dragonfly "${DRAGONFLY_PACKAGES[@]}"
+  say "building $DRAGONFLY_CRATE, which takes about half an hour of CPU time"
+  # Dragonfly's repository sets tokio_unstable, and the crate lacks that file.
+  ROCKSDB_LIB_DIR=$rocksdb/lib SNAPPY_LIB_DIR=$rocksdb/lib LIBCLANG_PATH=/usr/lib/llvm-22/lib \
+    RUSTFLAGS="--cfg tokio_unstable -C link-arg=-Wl,-rpath,$rocksdb/lib" \
+    cargo install --force --locked --jobs "$JOBS" --bin dfdaemon --root "$home" --target-dir "$home.build" \
+    "$DRAGONFLY_CRATE" || die "cargo install $DRAGONFLY_CRATE failed"
+  rm -rf "$home.build"
+  echo "$DRAGONFLY_CRATE" >"$home.version"
+}
+
 distribution() {
   need_go "the tests with distribution $DISTRIBUTION_VERSION"
   module_program distribution "$DISTRIBUTION_MODULE/cmd/registry" "$DISTRIBUTION_MODULE" "$DISTRIBUTION_VERSION"

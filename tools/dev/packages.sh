@@ -29,6 +29,7 @@ PROXY_PACKAGES=(nginx-light caddy)
 CEPH_PACKAGES=(ceph-mon ceph-osd radosgw)
 SANITIZER_PACKAGES=(libclang-rt-22-dev llvm-22)
 BENCH_PACKAGES=(nginx-light docker-registry wrk eatmydata openssl apache2-utils)
+DRAGONFLY_PACKAGES=(g++ make protobuf-compiler libclang1-22 libclang-common-22-dev)
 # Debian starts these servers when it installs them. Each entry is package=service.
 SERVICES=(docker-registry=docker-registry etcd-server=etcd haproxy=haproxy nginx-light=nginx redis-server=redis-server
   slapd=slapd nats-server=nats-server prometheus=prometheus caddy=caddy varnish=varnish varnish=varnishncsa

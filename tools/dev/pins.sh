@@ -24,6 +24,10 @@ NOTATION_VERSION=v1.3.2
 # zot is only used for comparisons.
 ZOT_MODULE=zotregistry.dev/zot/v2
 ZOT_VERSION=v2.1.24
+# So is Dragonfly. Its client links to RocksDB from conda-forge, which must be at least the release in librocksdb-sys.
+DRAGONFLY_CRATE=dragonfly-client@1.5.10 ROCKSDB_PACKAGE='rocksdb ==10.9.1 *default'
+DRAGONFLY_MODULE=d7y.io/dragonfly/v2 DRAGONFLY_VERSION=v2.6.0
+RUST_MINIMUM=1.100
 DISTRIBUTION_MODULE=github.com/distribution/distribution/v3  # Debian's docker-registry is version 2.8.
 DISTRIBUTION_VERSION=v3.2.0
 SKOPEO_PACKAGE='skopeo=1.22.0'  # From conda-forge, for a benchmark. Debian 12's opens a connection for each request.
