@@ -81,7 +81,7 @@ TEST_F(CacheDisks, OutlastARestartExceptForADamagedFile) {
 
 TEST_F(CacheDisks, ARangeOfALargeBlobDoesNotWaitForTheCopy) {
   constexpr std::uint64_t size = cache::max_awaited_bytes + 1;
-  constexpr Part tail{.offset = size - 1000, .length = 1000};
+  const Part tail{.offset = size - 1000, .length = 1000};
   const Blob& blob = fleet.push(size);
   Machine& node = fleet.add("a");
   fleet.limit_links(4 * MiB);

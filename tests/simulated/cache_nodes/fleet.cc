@@ -25,7 +25,7 @@ std::string address_of(std::size_t number) {
 
 http::ClientRequest request_for(const Blob& blob, const Part& part) {
   http::ClientRequest request;
-  request.target = "/v2/app/blobs/" + blob.digest.text();
+  request.target = "/v2/" + part.repository + "/blobs/" + blob.digest.text();
   if (part.offset == 0 && !part.length) return request;
   const std::string last = part.length && part.names_end ? std::to_string(part.offset + *part.length - 1) : "";
   request.headers.add("Range", fmt::format("bytes={}-{}", part.offset, last));

@@ -33,6 +33,7 @@ struct Part {
   std::uint64_t offset = 0;
   std::optional<std::uint64_t> length = std::nullopt;  // The rest of the blob if it is absent.
   bool names_end = true;  // Otherwise the client asks for the rest and then leaves, as containerd does for a piece.
+  std::string repository = "app";
 };
 
 // One request of a client, which compares each byte with the blob. It does not retry.
