@@ -77,7 +77,7 @@ class PassedReader final : public StreamedReader {
   io::Task<Result<std::size_t>> read_and_report(std::uint64_t offset, Bytes out) {
     auto count = co_await reader_.read(offset, out);
     if (!count && count.error().subject == Subject::digest)
-      HANSA_CO_RETURN_IF_ERROR(co_await source_->recover(count.error()));
+      HANSA_CO_RETURN_IF_ERROR(co_await source_->reject(count.error()));
     co_return count;
   }
 
@@ -154,7 +154,7 @@ io::Task<PassedBlobs::Opened> PassedBlobs::open(BlobRequest request, registry::B
     HANSA_CO_TRY(request.size, co_await source->connect());
   }
   if (request.size == 0 && request.digest != oci::Digest::compute(request.digest.algorithm(), {})) {
-    HANSA_CO_RETURN_IF_ERROR(co_await source->recover(make_error(ErrorCode::invalid, "the response is empty")));
+    HANSA_CO_RETURN_IF_ERROR(co_await source->reject(make_error(ErrorCode::invalid, "the response is empty")));
   }
   const auto end = end_of_pull(pull, *request.size);
   if (!end) {

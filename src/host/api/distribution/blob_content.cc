@@ -66,7 +66,12 @@ http::FileBody file_body(const std::shared_ptr<blob::BlobReader>& reader, std::u
   http::FileBody body{
       .descriptor = reader->descriptor(), .offset = offset, .length = length, .keep = reader, .prepare = {}};
   constexpr std::uint64_t first_piece_bytes = 64 * KiB;
-  if (reader->is_partial()) body.first_piece = first_piece_bytes;
+  if (reader->is_partial()) {
+    body.first_piece = first_piece_bytes;
+    body.rest = [reader](std::uint64_t at, std::uint64_t count) {
+      return std::make_shared<ReaderSource>(reader, std::vector<Piece>{{"", at, count}});
+    };
+  }
   // Recently verified ranges need no further check.
   if (!reader->is_verified(offset, length)) {
     body.prepare = [reader](std::uint64_t at, std::uint64_t count) { return reader->verify(at, count); };

@@ -118,6 +118,9 @@ struct FileBody {
   std::function<io::Task<Result<void>>(std::uint64_t offset, std::uint64_t length)> prepare;
   // If nonzero, caps the first piece, so that a response whose data is still arriving starts early.
   std::uint64_t first_piece = 0;
+  // Optional. If `prepare` fails with ErrorCode::range, the file lacks that piece, and the source that this returns for
+  // its offset supplies all remaining bytes.
+  std::function<std::shared_ptr<io::ByteSource>(std::uint64_t offset, std::uint64_t length)> rest = nullptr;
 };
 
 // A body read from a source. Without `length` it is sent chunked, or delimited by closing the connection for HTTP/1.0.

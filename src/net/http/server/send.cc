@@ -108,11 +108,23 @@ io::Task<Sent> send_piece(Channel& channel, int file, std::uint64_t offset, std:
   co_return Sent{};
 }
 
-// Returns false if the piece is still arriving after max_wait_for_piece.
+bool has_left_file(const FileBody& file, const Error& error) {
+  return file.rest && error.code == ErrorCode::range;
+}
+
+io::Task<Sent> send_rest(Channel& channel, const FileBody& file, std::uint64_t offset, std::uint64_t length) {
+  OutgoingBody body{.what = "the response", .length = length, .chunked = false, .should_stop = nullptr};
+  auto end = co_await send_source(channel, file.rest(offset, length), std::move(body));
+  if (end.error) co_return std::move(*end.error);
+  co_return Sent{};
+}
+
+// Returns false if the piece is still arriving after max_wait_for_piece, or will not come from the file.
 io::Task<Result<bool>> prepare_in_time(const FileBody& file, std::uint64_t offset, std::uint64_t length) {
   auto prepare = file.prepare(offset, length);
   auto limited = file.first_piece == 0 ? std::move(prepare) : io::with_deadline(max_wait_for_piece, std::move(prepare));
   const auto prepared = co_await std::move(limited);
+  if (!prepared && has_left_file(file, prepared.error())) co_return false;
   if (!prepared && (file.first_piece == 0 || prepared.error().code != ErrorCode::timeout)) co_return prepared.error();
   co_return prepared.has_value();
 }
@@ -128,9 +140,11 @@ io::Task<Sent> send_file(Channel& channel, const FileBody& file, bool prepared) 
       HANSA_CO_TRY(prepared, co_await prepare_in_time(file, offset, length));
     }
     if (file.prepare && !prepared) {
-      length = std::min(length, file.first_piece);
+      if (file.first_piece != 0) length = std::min(length, file.first_piece);
       auto prepare = file.prepare(offset, length);
-      HANSA_CO_RETURN_IF_ERROR(co_await std::move(prepare));
+      const Sent ready = co_await std::move(prepare);
+      if (!ready && has_left_file(file, ready.error())) co_return co_await send_rest(channel, file, offset, left);
+      if (!ready) co_return ready;
     }
     prepared = false;
     co_await warm(file.descriptor, offset, length);

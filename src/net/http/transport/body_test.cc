@@ -235,6 +235,27 @@ TEST(ResponseBody, APieceThatFailsIsNeverSent) {
   EXPECT_TRUE(content.starts_with(cut.body));
 }
 
+TEST(ResponseBody, ContinuesFromASourceWhereTheFileEnds) {
+  const std::string content = noise(2'000'000);
+  const TemporaryFile file(content.substr(0, MiB));
+  TestServer running([&](Request& request) -> io::Task<Response> {
+    const std::uint64_t from = std::stoull(request.segments[0]);
+    Response response = file_response(file.fd, from, content.size() - from);
+    auto& body = std::get<FileBody>(response.body);
+    body.prepare = [](std::uint64_t at, std::uint64_t size) -> io::Task<Result<void>> {
+      if (at + size > MiB) co_return make_error(ErrorCode::range, "not in the file");
+      co_return {};
+    };
+    body.rest = [&](std::uint64_t at, std::uint64_t size) {
+      return std::make_shared<io::BufferedSource>(content.substr(at, size));
+    };
+    co_return response;
+  });
+  Client client(running.port());
+  EXPECT_TRUE(client.get("/0").body == content);
+  EXPECT_TRUE(client.get("/1500000").body == content.substr(1'500'000));
+}
+
 TEST(ResponseBody, ClientResetDoesNotAffectOtherClients) {
   const std::string content = noise(20 * MiB);
   const TemporaryFile file(content);

@@ -171,6 +171,15 @@ TEST_F(Rollout, NodesWithoutSpaceForwardFromTheirWindows) {
   EXPECT_EQ(blob->origin_copies(), 1);
 }
 
+TEST_F(Rollout, TheClientOfAFailedDiskContinuesFromTheOwner) {
+  start();
+  group.world.run_for(5s);
+  middle().store.is_broken = true;
+  EXPECT_LT(finish(), 1.15);
+  EXPECT_EQ(most_attempts(), 1);
+  EXPECT_EQ(blob->origin_copies(), 1);
+}
+
 class SlowClient : public Rollout, public ::testing::WithParamInterface<std::tuple<std::size_t, io::Duration>> {};
 INSTANTIATE_TEST_SUITE_P(Each, SlowClient,
                          ::testing::Combine(::testing::Values(0, 5), ::testing::Values<io::Duration>(500ms, 1min)));
@@ -260,7 +269,7 @@ TEST_P(Liar, DelaysTheOthersForABoundedTime) {
 int add_fault(SimulatedGroup& group, sim::SimRandom& random, bool& has_wrong_bytes) {
   const std::size_t blob = random.below(group.blobs.size());
   Node& node = random.one_in(3) ? *group.ranked(blob).front() : group.nodes[random.below(group.nodes.size())];
-  switch (random.below(7)) {
+  switch (random.below(8)) {
     case 0: group.kill(node); break;
     case 1: group.freeze(node, std::chrono::milliseconds(random.between(500, 40'000))); break;
     case 2: node.receives_slower = node.sends_slower = 4; break;
@@ -271,6 +280,7 @@ int add_fault(SimulatedGroup& group, sim::SimRandom& random, bool& has_wrong_byt
     case 5:
       if (!std::exchange(has_wrong_bytes, true)) node.lie = Lie::flips_bytes;
       break;
+    case 6: node.store.is_broken = true; break;
     default:  // Only some nodes learn that this one has left the list, or has returned.
       for (Node& other : group.nodes) {
         if (random.one_in(2) && std::erase(other.known, node.name) == 0) other.known.push_back(node.name);

@@ -56,6 +56,11 @@ std::shared_ptr<Receiver> Receiver::begin(Chains& chains, Options options) {
 
 // Main path: the choice of the source of a transfer.
 io::Task<Result<std::optional<blob::Transfer>>> Receiver::open(std::uint64_t offset, std::function<bool()> has_client) {
+  if (offset > 0 && !options_.forwards) {
+    // The earlier bytes may come from an unknown source, so a mismatch says nothing about the next one.
+    const MutexLock guard(mutex_);
+    if (senders_.empty()) senders_.emplace(origin);
+  }
   while (true) {
     if (!has_client || has_client()) make_urgent();
 

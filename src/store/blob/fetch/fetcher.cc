@@ -102,6 +102,7 @@ io::Task<Result<void>> Fetcher::store(const FetchKey& key, BlobOrigin& origin, c
   HANSA_CO_TRY(download.staged, co_await store_.create_staged(*download.staged_id, key.digest.algorithm()));
   auto result = co_await transfer_with_retries(download);
   if (!result) {
+    if (download.partial && is_store_error(result.error().code)) download.partial->mark_unstored();
     co_await discard(download);
     co_return result;
   }

@@ -1,11 +1,11 @@
 // PartialBlob tracks how much of a staged file has been written, so that readers can follow a download while it runs.
 //
 // The bytes are unverified until the download ends. A reader that checks the digest itself, such as another node, may
-// read all bytes that have arrived. A client receives the last withheld_tail bytes only after the digest is verified,
-// so it never sees a complete blob with wrong content (H11).
+// read all bytes that have arrived. A client receives them by the rule in unverified.h.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -13,12 +13,12 @@
 #include <atomic>
 #include "base/io/wakeup.h"
 #include "base/mutex.h"
+#include "store/blob/fetch/unverified.h"
 #include "store/blob/store.h"
 
 namespace hansa::blob {
 
-// The number of bytes at the end of a blob that clients receive only after its digest is verified.
-inline constexpr std::uint64_t withheld_tail = 64 * 1024;
+struct BodyStart;  // resuming_body.h
 
 // Thread safety: all methods are thread-safe. A waiting task resumes on its own executor.
 class PartialBlob {
@@ -40,6 +40,9 @@ class PartialBlob {
   bool is_wrong() const { return wrong_; }
   // Records that the bytes do not match the digest. Call it before end().
   void mark_wrong() { wrong_ = true; }
+  bool is_unstored() const { return unstored_; }
+  // Records that the local store has failed. Call it before end().
+  void mark_unstored() { unstored_ = true; }
   // Returns the error for a reader that needs more bytes than a failed download has released: ErrorCode::invalid after
   // mark_wrong(), and otherwise ErrorCode::disconnected, after which a client may resume.
   Error failure() const;
@@ -59,6 +62,7 @@ class PartialBlob {
   const std::uint64_t size_;
   const io::Phase phase_;
   std::atomic<bool> wrong_ = false;
+  std::atomic<bool> unstored_ = false;
   mutable Mutex mutex_;
   std::uint64_t written_ HANSA_GUARDED_BY(mutex_) = 0;
   bool ended_ HANSA_GUARDED_BY(mutex_) = false;
@@ -66,22 +70,32 @@ class PartialBlob {
   io::Condition advanced_{mutex_, "more bytes of a blob"};
 };
 
-// Reads a PartialBlob for a client. verify() and read() wait until the requested bytes may be released. They fail with
-// PartialBlob::failure() if the download fails before that.
+// Reads a PartialBlob for one client. verify() and read() wait until the requested bytes may be released. They fail
+// with PartialBlob::failure() if the download fails before that.
+//
+// If the local store fails, read() continues with the reader that `continuation` returns. verify() then fails with
+// ErrorCode::range, which means that the bytes are not in the file of descriptor(), and that read() has them.
 class PartialBlobReader final : public BlobReader {
  public:
-  PartialBlobReader(std::shared_ptr<PartialBlob> partial, std::shared_ptr<StagedReader> reader)
-      : partial_(std::move(partial)), reader_(std::move(reader)) {}
+  using Continuation = std::function<io::Task<Result<std::shared_ptr<BlobReader>>>(BodyStart)>;
+  PartialBlobReader(std::shared_ptr<PartialBlob> partial, std::shared_ptr<StagedReader> file,
+                    Continuation continuation = nullptr)
+      : partial_(std::move(partial)), file_(std::move(file)), continuation_(std::move(continuation)) {}
   std::uint64_t size() const override { return partial_->size(); }
   io::Task<Result<void>> verify(std::uint64_t offset, std::uint64_t length) override;
-  bool is_verified(std::uint64_t, std::uint64_t) const override { return partial_->is_verified(); }
+  bool is_verified(std::uint64_t, std::uint64_t) const override { return file_ && partial_->is_verified(); }
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override;
-  int descriptor() const override { return reader_->descriptor(); }
-  bool is_partial() const override { return !partial_->is_verified(); }
+  int descriptor() const override { return file_ ? file_->descriptor() : -1; }
+  bool is_partial() const override { return !is_verified(0, size()); }
 
  private:
-  std::shared_ptr<PartialBlob> partial_;
-  std::shared_ptr<StagedReader> reader_;
+  io::Task<Result<std::size_t>> read_file(std::uint64_t offset, Bytes out);
+
+  const std::shared_ptr<PartialBlob> partial_;
+  std::shared_ptr<StagedReader> file_;  // Null once the reader has left the file, whose space the disk may need.
+  const Continuation continuation_;
+  Result<std::shared_ptr<BlobReader>> rest_ = nullptr;  // The result of continuation_.
+  std::uint64_t released_ = 0;                          // The caller may have bytes of the file up to this offset.
 };
 
 }  // namespace hansa::blob

@@ -3,53 +3,18 @@
 #include <algorithm>
 
 #include "base/io/wait.h"
-#include "store/blob/fetch/partial_blob.h"
-#include "store/blob/fetch/resuming_body.h"
 #include "store/blob/fetch/transfer.h"
+#include "store/blob/fetch/unverified.h"
 
 namespace hansa::blob {
-namespace {
-
-// Covers a stall and the attempts that follow it.
-constexpr io::Duration pass_through_timeout = std::chrono::minutes(15);
-
-class ReportingReader final : public BlobReader {
- public:
-  ReportingReader(const oci::Digest& digest, std::uint64_t size, std::shared_ptr<ResumingBody> body,
-                  ResourceBudget::Handle reservation)
-      : body_(std::move(body)), reader_(digest, size, body_, pass_through_timeout, std::move(reservation)) {}
-
-  std::uint64_t size() const override { return reader_.size(); }
-  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return {}; }
-  bool is_verified(std::uint64_t, std::uint64_t) const override { return false; }
-  int descriptor() const override { return -1; }
-  bool is_partial() const override { return true; }
-  bool is_passing() const override { return true; }
-  io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
-    auto count = co_await reader_.read(offset, out);
-    // The read fails even if the origin has another source, because the caller has received the wrong bytes.
-    if (!count && count.error().code == ErrorCode::invalid) static_cast<void>(co_await body_->recover(count.error()));
-    co_return count;
-  }
-
- private:
-  const std::shared_ptr<ResumingBody> body_;
-  PassThroughReader reader_;
-};
-
-}  // namespace
-
-std::uint64_t PassThroughReader::releasable() const {
-  if (verified_) return size_;
-  return std::min(start_ + buffer_.size(), size_ - std::min(size_, withheld_tail));
-}
 
 io::Task<Result<std::size_t>> PassThroughReader::read(std::uint64_t offset, Bytes out) {
   if (offset >= size_ || out.empty()) co_return std::size_t{0};
-  if (offset < start_) {
+  if (offset < start_ || offset >= end_) {
     co_return make_error(ErrorCode::unavailable, Subject::blob,
-                         "cannot read backwards in a blob that is streamed because it cannot be stored locally");
+                         "cannot read out of order in a blob that is streamed because it cannot be stored locally");
   }
+  const auto releasable = [this] { return releasable_bytes(end_, arrived_, verified_); };
   while (releasable() <= offset) {
     HANSA_CO_RETURN_IF_ERROR(co_await read_more(offset));
   }
@@ -58,25 +23,47 @@ io::Task<Result<std::size_t>> PassThroughReader::read(std::uint64_t offset, Byte
   co_return count;
 }
 
+io::Task<Result<void>> PassThroughReader::await_first_bytes() {
+  while (!verified_ && releasable_bytes(size_, arrived_, false) == 0) {
+    HANSA_CO_RETURN_IF_ERROR(co_await read_more(0));
+  }
+  co_return {};
+}
+
 // Drops the buffered bytes before `offset` and reads the next piece from the origin.
 io::Task<Result<void>> PassThroughReader::read_more(std::uint64_t offset) {
+  if (failure_) co_return *failure_;
   const auto passed = static_cast<std::size_t>(std::min<std::uint64_t>(offset - start_, buffer_.size()));
   buffer_.erase(buffer_.begin(), buffer_.begin() + static_cast<std::ptrdiff_t>(passed));
   start_ += passed;
+  Result<void> received;
+  if (arrived_ < size_) received = co_await receive();
+  if (received && arrived_ >= size_) {
+    verified_ = arrived_ == size_ && hasher_.digest() == digest_;
+    if (!verified_) received = digest_mismatch();
+    // The read fails even if the origin has another source, because the caller has received the wrong bytes.
+    if (!verified_ && source_) {
+      const auto rejected = co_await source_->reject(digest_mismatch());
+      if (!rejected) received = make_error(ErrorCode::invalid, Subject::digest, rejected.error().message);
+    }
+  }
+  if (!received) failure_ = received.error();
+  co_return received;
+}
+
+io::Task<Result<void>> PassThroughReader::receive() {
   const std::size_t had = buffer_.size();
-  buffer_.resize(had + transfer_buffer_size);
+  // The further byte reveals a body that is too long.
+  buffer_.resize(had + static_cast<std::size_t>(std::min<std::uint64_t>(transfer_buffer_size - 1, size_ - arrived_)) +
+                 1);
   const auto got = co_await io::with_deadline(stall_timeout_, body_->read(Bytes(buffer_).subspan(had)));
-  buffer_.resize(had + (got ? *got : 0));
+  buffer_.resize(had + got.value_or(0));
   if (!got) co_return as_origin_error(got.error());
   if (*got == 0) co_return make_error(ErrorCode::disconnected, Subject::blob, "the transfer of the blob ended early");
   auto hash = [this, had] { hasher_.update(ConstBytes(buffer_).subspan(had)); };
   co_await io::blocking(io::Pool::disk, std::move(hash));
-  const std::uint64_t have = start_ + buffer_.size();
-  if (have < size_) co_return {};
-  if (have > size_ || hasher_.digest() != digest_) {
-    co_return make_error(ErrorCode::invalid, Subject::digest, "the fetched blob data does not match the digest");
-  }
-  verified_ = true;
+  arrived_ += *got;
+  buffer_.resize(static_cast<std::size_t>(std::min<std::uint64_t>(buffer_.size(), end_ - start_)));
   co_return {};
 }
 
@@ -85,7 +72,10 @@ io::Task<Result<std::shared_ptr<BlobReader>>> pass_through(std::unique_ptr<BlobO
                                                            ResourceBudget::Handle reservation) {
   const auto body = std::make_shared<ResumingBody>(std::move(origin), stall_timeout);
   HANSA_CO_TRY(const std::uint64_t size, co_await body->connect());
-  co_return std::make_shared<ReportingReader>(digest, size, body, std::move(reservation));
+  const auto reader =
+      std::make_shared<PassThroughReader>(digest, size, body, max_passing_read_time, std::move(reservation));
+  reader->report_to(body);
+  co_return std::shared_ptr<BlobReader>(reader);
 }
 
 io::Task<Result<std::size_t>> MemoryReader::read(std::uint64_t offset, Bytes out) {
@@ -98,6 +88,7 @@ io::Task<Result<std::size_t>> MemoryReader::read(std::uint64_t offset, Bytes out
 
 io::Task<Result<std::shared_ptr<BlobReader>>> read_whole(std::shared_ptr<PassThroughReader> source,
                                                          ResourceBudget::Handle memory) {
+  HANSA_CO_RETURN_IF_ERROR(co_await source->await_first_bytes());
   std::vector<std::byte> bytes(static_cast<std::size_t>(source->size()));
   for (std::size_t at = 0; at < bytes.size();) {
     HANSA_CO_TRY(const std::size_t got, co_await source->read(at, Bytes(bytes).subspan(at)));

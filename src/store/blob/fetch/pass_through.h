@@ -1,8 +1,10 @@
 // Readers for blobs that pass from their origin to a client through memory, because they cannot be stored locally.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -10,14 +12,16 @@
 #include "base/io/clock.h"
 #include "base/oci/digest.h"
 #include "base/resource_budget.h"
-#include "store/blob/fetch/origin.h"
+#include "store/blob/fetch/resuming_body.h"
 #include "store/blob/store.h"
 
 namespace hansa::blob {
 
+// Covers a stall of a transfer and the attempts that follow it.
+inline constexpr io::Duration max_passing_read_time = std::chrono::minutes(15);
+
 // Streams a blob from its origin and hashes it on the way. It serves one caller, which may start at any offset but can
-// only read forwards. The last withheld_tail bytes are released only after the digest is verified (H11). read() fails
-// with:
+// only read forwards. The bytes are released by the rule in unverified.h. read() fails for good with:
 //   ErrorCode::timeout        if no byte arrives for `stall_timeout`
 //   ErrorCode::disconnected   if the origin's response ends early
 //   ErrorCode::invalid        if the data does not match the digest
@@ -27,10 +31,19 @@ class PassThroughReader final : public BlobReader {
                     io::Duration stall_timeout, ResourceBudget::Handle reservation)
       : digest_(digest),
         size_(size),
+        end_(size),
         body_(std::move(body)),
         stall_timeout_(stall_timeout),
         reservation_(std::move(reservation)),
         hasher_(digest.algorithm()) {}
+
+  // Call these two before the first read. `source` learns of wrong bytes, so that the next attempt avoids their sender.
+  void report_to(std::shared_ptr<ResumingBody> source) { source_ = std::move(source); }
+  // Says that the caller reads only the bytes before `end`. The later ones are hashed, but not kept.
+  void stop_at(std::uint64_t end) { end_ = end; }
+  // Waits for the first bytes, or for the digest if the whole blob would be withheld. Fails like read().
+  io::Task<Result<void>> await_first_bytes();
+
   std::uint64_t size() const override { return size_; }
   io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return {}; }
   bool is_verified(std::uint64_t, std::uint64_t) const override { return false; }
@@ -40,22 +53,26 @@ class PassThroughReader final : public BlobReader {
   bool is_passing() const override { return true; }
 
  private:
-  std::uint64_t releasable() const;  // Returns the offset up to which bytes may be released.
   io::Task<Result<void>> read_more(std::uint64_t offset);
+  io::Task<Result<void>> receive();
 
   const oci::Digest digest_;
   const std::uint64_t size_;
+  std::uint64_t end_;
   const std::shared_ptr<io::ByteSource> body_;
+  std::shared_ptr<ResumingBody> source_;
   const io::Duration stall_timeout_;
   const ResourceBudget::Handle reservation_;
   oci::Hasher hasher_;
   std::vector<std::byte> buffer_;  // Holds the bytes from offset start_ on.
   std::uint64_t start_ = 0;
+  std::uint64_t arrived_ = 0;
   bool verified_ = false;  // The blob is complete and matches the digest.
+  std::optional<Error> failure_;
 };
 
-// Returns a reader like PassThroughReader that resumes failed transfers, and tells `origin` about wrong bytes, so that
-// the client's next attempt gets another source. Fails like BlobOrigin::recover() if no transfer begins.
+// Returns a PassThroughReader of a ResumingBody, for a caller without a Loader. Fails like BlobOrigin::recover() if no
+// transfer begins.
 io::Task<Result<std::shared_ptr<BlobReader>>> pass_through(std::unique_ptr<BlobOrigin> origin, oci::Digest digest,
                                                            io::Duration stall_timeout,
                                                            ResourceBudget::Handle reservation);

@@ -6,12 +6,21 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 
-#include "base/io/wait.h"
 #include "store/blob/fetch/origin.h"
 
 namespace hansa::blob {
+
+// The first bytes of a blob, which this node has already.
+struct BodyStart {
+  std::shared_ptr<io::ByteSource> body;              // It may end or fail anywhere.
+  std::optional<std::uint64_t> size = std::nullopt;  // Of the blob. Without it, `body` is not used.
+  // A client has received bytes of `body` up to this offset. The digest must cover those very bytes, so no other source
+  // may replace them.
+  std::uint64_t sent = 0;
+};
 
 class ResumingBody final : public io::ByteSource {
  public:
@@ -19,42 +28,28 @@ class ResumingBody final : public io::ByteSource {
   ResumingBody(std::unique_ptr<BlobOrigin> origin, io::Duration stall_timeout)
       : origin_(std::move(origin)), stall_timeout_(stall_timeout) {}
 
-  // Makes read() continue at `offset`, and returns the size of the blob. Call it before the first read().
-  io::Task<Result<std::uint64_t>> connect(std::uint64_t offset = 0) {
-    offset_ = offset;
-    body_.reset();  // It may hold the last request that the origin allows at a time.
-    while (true) {
-      auto transfer = co_await origin_->open(status());
-      if (transfer) {
-        body_ = std::move(transfer->body);
-        co_return transfer->size;
-      }
-      HANSA_CO_RETURN_IF_ERROR(co_await recover(std::move(transfer).error()));
-    }
-  }
+  // Call one of these two before the first read(). connect() returns the size of the blob.
+  io::Task<Result<std::uint64_t>> connect(std::uint64_t offset = 0);
+  void begin_with(BodyStart start);
 
-  io::Task<Result<std::size_t>> read(Bytes out) override {
-    while (body_) {
-      auto count = co_await io::with_deadline(stall_timeout_, body_->read(out));
-      if (count) {
-        offset_ += *count;
-        co_return count;
-      }
-      HANSA_CO_RETURN_IF_ERROR(co_await recover(std::move(count).error()));
-      HANSA_CO_RETURN_IF_ERROR(co_await connect(offset_));
-    }
-    co_return std::size_t{0};
-  }
-
-  io::Task<Result<void>> recover(Error error) { return origin_->recover(std::move(error), status()); }
+  // Fails with ErrorCode::invalid if the origin has given up because of wrong bytes.
+  io::Task<Result<std::size_t>> read(Bytes out) override;
+  // Tells the origin that the bytes do not match the digest. Succeeds if connect() would try another source.
+  io::Task<Result<void>> reject(Error mismatch);
 
  private:
-  FetchStatus status() const { return {.offset = offset_, .is_urgent = nullptr}; }
+  io::Task<Result<std::size_t>> read_start(Bytes out);
+  io::Task<Result<std::size_t>> read_origin(Bytes out);
+  io::Task<Result<void>> recover(Error error);
+  FetchStatus status() const;
 
   const std::unique_ptr<BlobOrigin> origin_;
   const io::Duration stall_timeout_;
+  BodyStart start_;
   std::shared_ptr<io::ByteSource> body_;
+  std::uint64_t size_ = 0;
   std::uint64_t offset_ = 0;
+  bool ended_by_wrong_bytes_ = false;
 };
 
 }  // namespace hansa::blob

@@ -14,7 +14,7 @@ constexpr std::size_t first_read_size = 16 * 1024;
 }  // namespace
 
 bool is_local_error(ErrorCode code) {
-  return code == ErrorCode::cancelled || code == ErrorCode::out_of_space || code == ErrorCode::io;
+  return code == ErrorCode::cancelled || is_store_error(code);
 }
 
 Error as_origin_error(const Error& error) {

@@ -14,6 +14,10 @@ namespace hansa::blob {
 
 inline constexpr std::size_t transfer_buffer_size = 256 * 1024;  // bytes
 
+// Returns true if the local store is full or has failed.
+inline bool is_store_error(ErrorCode code) {
+  return code == ErrorCode::out_of_space || code == ErrorCode::io;
+}
 // Returns true for errors of this node or its disk, which another attempt at the origin cannot remedy.
 bool is_local_error(ErrorCode code);
 // Converts a disk error of the origin to ErrorCode::unavailable, so that it is not mistaken for a local one.

@@ -1,4 +1,4 @@
-// A group of nodes on a simulated network. Each uses Chains, ChainOrigin and blob::Fetcher as a cache node does, but
+// A group of nodes on a simulated network. Each uses Chains, ChainOrigin and blob::Loader as a cache node does, but
 // keeps its blobs in memory.
 #pragma once
 
@@ -15,7 +15,7 @@
 #include "sim/ports/network.h"
 #include "store/blob/chain/chain_origin.h"
 #include "store/blob/chain/peer_transport.h"
-#include "store/blob/fetch/pass_through.h"
+#include "store/blob/fetch/loader.h"
 
 namespace hansa::chain::testing {
 
@@ -24,6 +24,8 @@ using namespace std::chrono_literals;
 // A file that is both written and read.
 class MemoryFile final : public blob::StagedBlob {
  public:
+  explicit MemoryFile(const bool& is_broken) : is_broken_(is_broken) {}
+
   struct Reader final : blob::StagedReader {
     explicit Reader(std::shared_ptr<MemoryFile> source) : file(std::move(source)) {}
     io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
@@ -37,6 +39,7 @@ class MemoryFile final : public blob::StagedBlob {
 
   std::uint64_t size() const override { return bytes.size(); }
   io::Task<Result<void>> append(ConstBytes data) override {
+    if (is_broken_) co_return make_error(ErrorCode::io, "the disk has failed");
     bytes.append(reinterpret_cast<const char*>(data.data()), data.size());
     co_return {};
   }
@@ -45,6 +48,9 @@ class MemoryFile final : public blob::StagedBlob {
   bool usable() const override { return true; }
 
   std::string bytes;
+
+ private:
+  const bool& is_broken_;
 };
 
 class MemoryStore final : public blob::FetchStore {
@@ -58,7 +64,7 @@ class MemoryStore final : public blob::FetchStore {
     return std::make_shared<const std::string>(std::to_string(++last_id_));
   }
   io::Task<Result<std::shared_ptr<blob::StagedBlob>>> create_staged(std::string id, oci::Algorithm) override {
-    co_return staged_[id] = std::make_shared<MemoryFile>();
+    co_return staged_[id] = std::make_shared<MemoryFile>(is_broken);
   }
   io::Task<Result<std::shared_ptr<blob::StagedReader>>> read_staged(std::string id) override {
     if (!staged_.contains(id)) co_return make_error(ErrorCode::not_found, "no such file");
@@ -77,6 +83,8 @@ class MemoryStore final : public blob::FetchStore {
     staged_.erase(id);
     co_return;
   }
+
+  bool is_broken = false;  // Every write fails.
 
  private:
   std::map<oci::Digest, std::shared_ptr<blob::BlobReader>> blobs_;
@@ -131,7 +139,7 @@ class SimulatedGroup {
     NullLogger log;
     io::PeerRecords records;
     Chains chains{clock, log, records};
-    blob::Fetcher fetcher{store, 20s};
+    blob::Loader loader{store, {.stall_timeout = 20s}};
     io::Semaphore permits{"fetches", 64};
     io::TaskScope scope{executor};
     std::vector<std::string> known;  // The nodes of the group, according to this one.
@@ -156,7 +164,7 @@ class SimulatedGroup {
       Node& node = nodes.emplace_back(*this, name);
       node.known = names;
       node.chains.run(node.scope);
-      node.fetcher.run(node.scope);
+      node.loader.run(node.scope);
       node.peer.serve([this, &node](io::NodeId from, io::PeerRequest call) { return answer(node, from, call); });
     }
   }
@@ -300,24 +308,28 @@ class SimulatedGroup {
     const std::size_t blob;
   };
 
-  std::unique_ptr<blob::BlobOrigin> make_origin(Node& node, std::size_t blob) {
-    const std::uint64_t size = blobs[blob].content.size();
-    return std::make_unique<ChainOrigin>(
-        node.chains,
-        ChainOrigin::Options{.key = {.digest = blobs[blob].digest},
-                             .group = std::make_shared<Transport>(*this, node, blob),
-                             .size = size,
-                             .store = node.is_full ? nullptr : &node.store,
-                             .window = node.is_full ? node.chains.new_window(size) : nullptr},
-        std::make_unique<Origin>(*this, node, blob));
+  std::unique_ptr<blob::BlobOrigin> make_origin(Node& node, std::size_t blob, ChainOrigin::Options options) {
+    options.key = {.digest = blobs[blob].digest};
+    options.group = std::make_shared<Transport>(*this, node, blob);
+    options.size = blobs[blob].content.size();
+    return std::make_unique<ChainOrigin>(node.chains, std::move(options), std::make_unique<Origin>(*this, node, blob));
   }
-  blob::FetchRequest fetch_request(Node& node, std::size_t blob) {
-    return {.key = {.digest = blobs[blob].digest},
-            .make_origin = [this, &node, blob] { return make_origin(node, blob); }};
+  blob::Load load_of(Node& node, std::size_t blob) {
+    blob::Load load{.key = {.digest = blobs[blob].digest}, .trust = blob::Trust::stored_copy};
+    if (!node.is_full && !node.store.is_broken) {
+      load.origin_for_store = [this, &node, blob] {
+        return make_origin(node, blob, {.key = {}, .store = &node.store});
+      };
+    }
+    load.origin_for_memory = [this, &node, blob](blob::Passage passage) {
+      const auto window = passage.resumes ? nullptr : node.chains.new_window(blobs[blob].content.size());
+      return make_origin(node, blob, {.key = {}, .window = window});
+    };
+    return load;
   }
   io::Task<Result<void>> fetch_for_peer(Node& node, std::size_t blob) {
-    if (node.is_full) co_return {};
-    const auto first = co_await node.fetcher.join(fetch_request(node, blob), blob::WaitUntil::first_bytes);
+    if (node.is_full || node.store.is_broken) co_return {};
+    const auto first = co_await node.loader.join(load_of(node, blob), blob::WaitUntil::first_bytes);
     if (!first && first.error().code == ErrorCode::cancelled) co_return first.error();
     co_return {};
   }
@@ -332,12 +344,7 @@ class SimulatedGroup {
   }
 
   io::Task<Result<std::string>> download(Node& node, std::size_t blob) {
-    auto reader = co_await node.store.open(blobs[blob].digest);
-    if (node.is_full) {
-      reader = co_await blob::pass_through(make_origin(node, blob), blobs[blob].digest, 20s, nullptr);
-    } else if (!reader) {
-      reader = co_await node.fetcher.stream(fetch_request(node, blob));
-    }
+    auto reader = co_await node.loader.open(load_of(node, blob), {});
     if (!reader) co_return reader.error();
     std::string bytes((*reader)->size(), '\0');
     for (std::size_t at = 0; at < bytes.size();) {
