@@ -234,6 +234,18 @@ TEST_F(CacheRollout, NodesThatCannotStoreTheBlobStillFormAChain) {
   }
 }
 
+TEST_F(CacheRollout, TheClientOfADiskThatFillsContinuesFromTheOwner) {
+  start(4);
+  begin_pulls();
+  await_third();
+  fleet["c"].disk.fail({.call = sim::Call::write, .code = ErrorCode::out_of_space, .permanent = true});
+  EXPECT_THAT(finish_pulls(), IsEmpty());
+  EXPECT_THAT(changes(), Contains("a>c"));
+  EXPECT_EQ(fleet.sent_by("store"), size);
+  EXPECT_LT(read_by("c", "a"), size * 3 / 4);
+  EXPECT_THAT(fleet["c"].files(), IsEmpty());
+}
+
 TEST_F(CacheRollout, TheVictimsOfWrongBytesStartAgainAsOneChainWithoutTheirCause) {
   start(4);
   fleet["a"].host.bodies_to_damage = 1;

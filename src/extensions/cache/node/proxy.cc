@@ -112,16 +112,16 @@ Result<GrantedBlob> granted_blob_of(std::string_view field, const http::Headers&
 }
 
 // Returns nullopt if the response has no bytes of the blob.
-std::optional<Use> use_of(const http::Headers& request, const registry::BlobHead& head) {
+std::optional<blob::Reading> use_of(const http::Headers& request, const registry::BlobHead& head) {
   const http::Ranges ranges = distribution::ranges_of(request, head);
   if (head.size == 0) return std::nullopt;
-  if (ranges.outcome == http::RangeOutcome::none) return Use{};
+  if (ranges.outcome == http::RangeOutcome::none) return blob::Reading{};
   if (ranges.outcome != http::RangeOutcome::ranges) return std::nullopt;
   const http::ByteRange first = ranges.list.front();
   const bool has_no_end =
       first.offset + first.length == head.size && http::trimmed(*request.get("Range")).ends_with('-');
-  if (ranges.list.size() > 1 || (first.length < head.size && !has_no_end)) return Use{.to_end = false};
-  return Use{.offset = first.offset};
+  if (ranges.list.size() > 1 || (first.length < head.size && !has_no_end)) return blob::Reading{.to_end = false};
+  return blob::Reading{.offset = first.offset};
 }
 
 // A proxy before the store nodes would resolve "..", and could pass the request, with the credential of this node, to

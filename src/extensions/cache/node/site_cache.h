@@ -17,7 +17,7 @@
 #include "extensions/cache/node/blob_source.h"
 #include "store/blob/cache/cache.h"
 #include "store/blob/chain/chain_origin.h"
-#include "store/blob/fetch/fetcher.h"
+#include "store/blob/fetch/loader.h"
 #include "store/blob/fetch/size_queues.h"
 
 namespace hansa::cache {
@@ -31,51 +31,41 @@ inline constexpr io::Duration range_wait = std::chrono::seconds(3);
 inline constexpr std::uint64_t max_awaited_bytes = 16 * MiB;
 inline constexpr io::Duration unstored_memory = std::chrono::hours(1);
 
-// What a client reads.
-struct Use {
-  // It reads forwards from `offset` and may reach the last byte, so it may start before the digest is verified.
-  // Otherwise it reads anywhere.
-  bool to_end = true;
-  std::uint64_t offset = 0;
-};
-
 class SiteCache {
  public:
   SiteCache(SourcePorts ports, blob::Cache& disk, io::PeerRecords& peers)
       : ports_(std::move(ports)),
         disk_(disk),
         chains_(ports_.clock, ports_.log, peers),
-        fetcher_(disk, transfer_stall_timeout) {}
+        loader_(disk, {.stall_timeout = transfer_stall_timeout}) {}
   // Sets the scope in which downloads run. Call it before the first open().
   void run(io::TaskScope& scope) {
     chains_.run(scope);
-    fetcher_.run(scope);
+    loader_.run(scope);
   }
 
   // Returns a reader of exactly the granted size. After any error but ErrorCode::cancelled, a store node may still be
   // able to serve the client itself. Returns after blob::max_wait_before_header even if the download still waits.
-  io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(GrantedBlob blob, Use use);
+  io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(GrantedBlob blob, blob::Reading reading);
   // Answers another node of the site. Fails like chain::Chains::answer().
   io::Task<Result<chain::Reply>> answer(GrantedBlob blob, ChainCall call);
   std::uint64_t unstored_size() const;  // See Report::unstored_size.
 
  private:
   using Opened = io::Task<Result<std::shared_ptr<blob::BlobReader>>>;
-  Opened open_any(const GrantedBlob& blob, Use use);
-  Opened download(const GrantedBlob& blob, Use use);
-  Opened follow_arrival(blob::FetchRequest request);
-  Opened pass_on(const GrantedBlob& blob, ResourceBudget::Handle reservation);
+  Opened open_any(const GrantedBlob& blob, blob::Reading reading);
   io::Task<Result<void>> fetch_for_peer(const GrantedBlob& blob, std::optional<blob::FetchResult>& joined);
   Opened open_for_peer(const GrantedBlob& blob, const std::optional<blob::FetchResult>& joined);
   blob::FetchKey key_of(const GrantedBlob& blob) const;
-  blob::FetchRequest fetch_request(const GrantedBlob& blob);
+  blob::Load load_of(const GrantedBlob& blob);
   std::unique_ptr<blob::BlobOrigin> make_origin(const GrantedBlob& blob, chain::ChainOrigin::Options options);
+  void note_unstored(std::uint64_t size, const Error& error);
   bool owns(const GrantedBlob& blob) const { return ports_.site.owners(blob.grant.digest).empty(); }
 
   const SourcePorts ports_;
   blob::Cache& disk_;
   chain::Chains chains_;
-  blob::Fetcher fetcher_;
+  blob::Loader loader_;
   // Another node waits for the owner's download while it holds its permit, so shared permits could deadlock two nodes
   // (T8).
   blob::SizeQueues store_fills_{"downloading blobs from the store nodes", max_fills};
