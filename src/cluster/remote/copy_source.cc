@@ -38,7 +38,7 @@ io::Task<Result<void>> CopySource::read_stripes() {
 }
 
 io::Task<void> CopySource::read_stripe(std::uint64_t offset, Bytes out, Result<void>& outcome) {
-  const ReplicaReader::Request request{.digest = digest_, .offset = offset, .length = out.size(), .hash = false};
+  const ReplicaReader::Request request{.digest = digest_, .offset = offset, .length = out.size()};
   const auto reader = co_await ReplicaReader::open(context_, request);
   if (!reader) {
     outcome = reader.error();

@@ -9,7 +9,6 @@
 #include "cluster/remote/copy_source.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/blob_wire.h"
-#include "store/blob/fetch/pass_through.h"
 #include "store/blob/store.h"
 
 namespace hansa::cluster {
@@ -29,7 +28,7 @@ class RemoteBlobs::Origin final : public blob::BlobOrigin {
 
   io::Task<Result<io::Semaphore::Permit>> admit() override { return fills_.take_in_turn(); }
   io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override {
-    const ReplicaReader::Request request{.digest = digest_, .offset = status.offset, .hash = false};
+    const ReplicaReader::Request request{.digest = digest_, .offset = status.offset};
     HANSA_CO_TRY(auto reader, co_await ReplicaReader::open(owner_.replicas_, request));
     const std::uint64_t size = reader->size();
     auto needs_stripes = [&owner = owner_, digest = digest_, size] { return owner.needs_stripes(digest, size); };
@@ -58,13 +57,13 @@ RemoteBlobs::RemoteBlobs(Ports ports, Options options)
              {.max_bytes = options_.copies.max_bytes,
               .reserved_bytes = options_.min_free_space,
               .verify_every = options_.verify_every}),
-      fills_(cache_, max_peer_read_time),
+      loader_(cache_, {.stall_timeout = max_peer_read_time}),
       large_fills_("copying large blobs from peers", replicas_.options.max_fetches),
       small_fills_("copying small blobs from peers", replicas_.options.max_small_fetches) {}
 
 void RemoteBlobs::run(io::TaskScope& scope) {
   ports_.chains.add_copies(cache_);
-  fills_.run(scope);
+  loader_.run(scope);
   scope.spawn("maintain extra copies", maintain_copies());
 }
 
@@ -108,21 +107,19 @@ io::Task<RemoteBlobs::Opened> RemoteBlobs::open(Read read) {
   const std::uint64_t bytes = std::min(read.length, read.size - std::min(read.size, read.offset));
   const bool large = read.size >= replicas_.options.large_blob_size;
   const bool streams = large && read.may_stream;
-  if (!loaded_ || read.length == 0 || !cache_.accepts(read.size)) {
-    if (streams && read.is_whole()) co_return co_await pass_on(read);
-    co_return co_await open_replica(read);
-  }
-  const bool follows_fill =
-      read.continues_pull() && fills_.in_flight().will_soon_reach({.digest = read.digest}, read.offset);
-  if (read.is_whole() || !large || follows_fill) {
-    if (large && read.is_whole()) whole_demand_.add(read.digest, bytes, read.size, ports_.cache.clock.monotonic());
+  blob::Load load = load_of(read);
+  const bool copies = load.origin_for_store != nullptr;
+  const bool follows_copy = read.continues_pull() && loader_.in_flight().will_soon_reach(load.key, read.offset);
+  if (copies ? read.is_whole() || !large || follows_copy : streams && read.is_whole()) {
+    if (copies && large && read.is_whole()) {
+      whole_demand_.add(read.digest, bytes, read.size, ports_.cache.clock.monotonic());
+    }
     // A small blob is verified before its first byte is sent.
-    auto filling = streams ? fills_.stream(fill_request(read)) : fills_.fetch(fill_request(read));
-    auto copy = co_await std::move(filling);
-    if (copy || copy.error().code == ErrorCode::cancelled) co_return copy;
-  } else if (!read.continues_pull() &&
+    auto opened = co_await loader_.open(std::move(load), {.to_end = streams, .offset = read.offset});
+    if (opened || !copies || opened.error().code == ErrorCode::cancelled) co_return opened;
+  } else if (copies && !read.continues_pull() &&
              range_demand_.add(read.digest, bytes, read.size, ports_.cache.clock.monotonic()) >= 1) {
-    fills_.prefetch(fill_request(read));
+    loader_.prefetch(load);
   }
   co_return co_await open_replica(read);
 }
@@ -137,15 +134,6 @@ bool RemoteBlobs::needs_stripes(const oci::Digest& digest, std::uint64_t size) {
   return pulls * static_cast<double>(replicas) >= static_cast<double>(ports_.members.members().size());
 }
 
-// Forwards a whole blob to the next member of its chain from memory, while the caller reads it.
-io::Task<RemoteBlobs::Opened> RemoteBlobs::pass_on(Read read) {
-  HANSA_CO_TRY(auto place, co_await passing_.take(read.size, read.client));
-  auto origin = ports_.chains.wrap(
-      {.key = {.digest = read.digest}, .size = read.size, .window = ports_.chains.new_window(read.size)},
-      std::make_unique<Origin>(*this, read.digest, large_fills_), {.received = &replicas_.received_bytes});
-  co_return co_await blob::pass_through(std::move(origin), read.digest, max_peer_read_time, std::move(place));
-}
-
 io::Task<RemoteBlobs::Opened> RemoteBlobs::open_replica(Read read) {
   HANSA_CO_TRY(auto place, co_await passing_.take(std::min(read.length, read.size), read.client));
   // A response without a body needs only the size, so it requests one byte.
@@ -155,7 +143,8 @@ io::Task<RemoteBlobs::Opened> RemoteBlobs::open_replica(Read read) {
                                        .place = std::move(place)};
   auto opened = co_await ReplicaReader::open(replicas_, request);
   if (!opened) replica_seen_at_.drop(read.digest);
-  co_return opened;
+  if (!opened || read.offset > 0 || read.length < (*opened)->size()) co_return opened;
+  co_return blob::verify_in_order(read.digest, *std::move(opened));
 }
 
 io::Task<RemoteBlobs::Opened> RemoteBlobs::open_copy(Read read) {
@@ -165,15 +154,28 @@ io::Task<RemoteBlobs::Opened> RemoteBlobs::open_copy(Read read) {
 }
 
 // Separate limits ensure that manifests are never kept from the cache by layers (T8).
-blob::FetchRequest RemoteBlobs::fill_request(const Read& read) {
-  auto make_origin = [this, digest = read.digest, size = read.size] {
-    io::Semaphore& fills = size >= replicas_.options.large_blob_size ? large_fills_ : small_fills_;
-    auto is_crowded = [this, digest, size] { return needs_stripes(digest, size); };
-    return ports_.chains.wrap({.key = {.digest = digest}, .size = size, .store = &cache_},
-                              std::make_unique<Origin>(*this, digest, fills),
-                              {.received = &replicas_.received_bytes, .prefers_replicas = std::move(is_crowded)});
+blob::Load RemoteBlobs::load_of(const Read& read) {
+  const blob::FetchKey key{.digest = read.digest};
+  const std::uint64_t size = read.size;
+  blob::Load load{.key = key, .trust = blob::Trust::stored_copy};
+  if (loaded_ && read.length > 0 && cache_.accepts(size)) {
+    load.origin_for_store = [this, key, size] {
+      io::Semaphore& fills = size >= replicas_.options.large_blob_size ? large_fills_ : small_fills_;
+      auto is_crowded = [this, key, size] { return needs_stripes(key.digest, size); };
+      return ports_.chains.wrap({.key = key, .size = size, .store = &cache_},
+                                std::make_unique<Origin>(*this, key.digest, fills),
+                                {.received = &replicas_.received_bytes, .prefers_replicas = std::move(is_crowded)});
+    };
+  }
+  load.origin_for_memory = [this, key, size](blob::Passage passage) {
+    return ports_.chains.wrap(
+        {.key = key, .size = size, .window = passage.resumes ? nullptr : ports_.chains.new_window(size)},
+        std::make_unique<Origin>(*this, key.digest, large_fills_), {.received = &replicas_.received_bytes});
   };
-  return {.key = {.digest = read.digest}, .make_origin = std::move(make_origin)};
+  load.admit_to_memory = [this, size, client = read.client]() -> io::Task<Result<ResourceBudget::Handle>> {
+    co_return co_await passing_.take(size, client);
+  };
+  return load;
 }
 
 io::Task<Result<bool>> RemoteBlobs::has_replica(oci::Digest digest) {
@@ -182,7 +184,7 @@ io::Task<Result<bool>> RemoteBlobs::has_replica(oci::Digest digest) {
   // A member that is down may be the one that gave the answer.
   const bool all_alive = std::ranges::all_of(ports_.members.members(), &MemberState::alive);
   if (seen && all_alive && now - *seen < replica_answer_lifetime) co_return true;
-  const ReplicaReader::Request first_byte{.digest = digest, .length = wire::probe_length, .hash = false};
+  const ReplicaReader::Request first_byte{.digest = digest, .length = wire::probe_length};
   const auto found = co_await ReplicaReader::open(replicas_, first_byte);
   if (!found && found.error().code == ErrorCode::cancelled) co_return found.error();
   if (found) replica_seen_at_.put(digest, std::make_shared<io::BootTime>(now), 1);

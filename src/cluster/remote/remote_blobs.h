@@ -23,7 +23,7 @@
 #include "cluster/replication/member_chains.h"
 #include "cluster/routing/redirect_selector.h"
 #include "store/blob/cache/cache.h"
-#include "store/blob/fetch/fetcher.h"
+#include "store/blob/fetch/loader.h"
 #include "store/blob/fetch/size_queues.h"
 
 namespace hansa::cluster {
@@ -90,15 +90,14 @@ class RemoteBlobs {
 
   io::Task<void> maintain_copies();
   io::Task<Opened> open_copy(Read read);
-  io::Task<Opened> pass_on(Read read);
   bool needs_stripes(const oci::Digest& digest, std::uint64_t size);
-  blob::FetchRequest fill_request(const Read& read);
+  blob::Load load_of(const Read& read);
 
   const Ports ports_;
   const Options options_;
   ReplicaReader::Context replicas_;
   blob::Cache cache_;
-  blob::Fetcher fills_;
+  blob::Loader loader_;
   io::Semaphore large_fills_;
   io::Semaphore small_fills_;
   blob::SizeQueues passing_{"passing blobs from replicas to clients", max_passing_reads};

@@ -3,14 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/io/wait.h"
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/blob_wire.h"
 
 namespace hansa::cluster {
 
-ReplicaReader::ReplicaReader(Context& context, Request request)
-    : context_(context), request_(request), hasher_(request.digest.algorithm()) {
+ReplicaReader::ReplicaReader(Context& context, Request request) : context_(context), request_(request) {
   begin_round();
 }
 
@@ -97,17 +95,7 @@ io::Task<Result<std::size_t>> ReplicaReader::read(std::uint64_t offset, Bytes ou
     HANSA_CO_TRY(const std::size_t got, co_await read_some(offset + at, out.subspan(at)));
     at += got;
   }
-  HANSA_CO_RETURN_IF_ERROR(co_await hash(offset, out));
   co_return out.size();
-}
-
-io::Task<Result<void>> ReplicaReader::hash(std::uint64_t offset, ConstBytes data) {
-  if (!request_.hash || offset != hashed_ || data.empty()) co_return {};
-  auto work = [this, data] { hasher_.update(data); };
-  co_await io::blocking(io::Pool::disk, std::move(work));
-  hashed_ += data.size();
-  if (hashed_ < size() || hasher_.digest() == request_.digest) co_return {};
-  co_return make_error(ErrorCode::invalid, Subject::digest, "the fetched blob data does not match the digest");
 }
 
 }  // namespace hansa::cluster

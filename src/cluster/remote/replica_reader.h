@@ -2,10 +2,9 @@
 // next one continues at the same offset. A member that is only busy is asked again.
 //
 // The sending member verifies each chunk against its checksum, as it would for a client that was redirected to it (P4).
-// If the whole blob is read in order, it is also hashed, and the last read fails unless the digest matches (H11).
+// The reader does not check the digest.
 //
-// Operations fail with ErrorCode::unavailable if no member supplies the bytes, and with ErrorCode::invalid on a
-// mismatch.
+// Operations fail with ErrorCode::unavailable if no member supplies the bytes.
 //
 // Thread safety: serves one caller at a time. The context must outlive the reader.
 #pragma once
@@ -36,7 +35,6 @@ class ReplicaReader final : public blob::BlobReader {
     // The range that the caller expects to read. Other reads work too, but need a further request.
     std::uint64_t offset = 0;
     std::uint64_t length = 0;                 // 0 means up to the end.
-    bool hash = true;                         // False if the caller verifies the digest itself.
     blob::SizeQueues::Place place = nullptr;  // Optional. The reader keeps it, and notes its progress there.
   };
 
@@ -57,7 +55,6 @@ class ReplicaReader final : public blob::BlobReader {
   io::Task<Result<void>> connect(std::uint64_t offset);
   io::Task<Result<void>> request_from(std::uint64_t offset);
   io::Task<Result<std::size_t>> read_some(std::uint64_t offset, Bytes out);
-  io::Task<Result<void>> hash(std::uint64_t offset, ConstBytes data);
 
   Context& context_;
   const Request request_;
@@ -70,8 +67,6 @@ class ReplicaReader final : public blob::BlobReader {
   std::shared_ptr<io::ByteSource> body_;  // Supplies the bytes from position_ to end_.
   std::uint64_t position_ = 0;
   std::uint64_t end_ = 0;
-  oci::Hasher hasher_;
-  std::uint64_t hashed_ = 0;
 };
 
 }  // namespace hansa::cluster

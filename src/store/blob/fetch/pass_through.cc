@@ -7,6 +7,42 @@
 #include "store/blob/fetch/unverified.h"
 
 namespace hansa::blob {
+namespace {
+
+class InOrderReader final : public BlobReader {
+ public:
+  InOrderReader(const oci::Digest& digest, std::shared_ptr<BlobReader> ranges) : ranges_(std::move(ranges)) {
+    whole_.emplace(digest, ranges_->size(), std::make_shared<ReaderBody>(ranges_, 0), max_passing_read_time, nullptr);
+  }
+
+  std::uint64_t size() const override { return ranges_->size(); }
+  io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return {}; }
+  bool is_verified(std::uint64_t, std::uint64_t) const override { return false; }
+  int descriptor() const override { return -1; }
+  bool is_partial() const override { return true; }
+  io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
+    if (offset != position_) whole_.reset();
+    if (!whole_) co_return co_await ranges_->read(offset, out);
+    std::size_t filled = 0;
+    while (filled < out.size() && offset + filled < size()) {
+      HANSA_CO_TRY(const std::size_t count, co_await whole_->read(offset + filled, out.subspan(filled)));
+      filled += count;
+    }
+    position_ += filled;
+    co_return filled;
+  }
+
+ private:
+  const std::shared_ptr<BlobReader> ranges_;
+  std::optional<PassThroughReader> whole_;
+  std::uint64_t position_ = 0;
+};
+
+}  // namespace
+
+std::shared_ptr<BlobReader> verify_in_order(const oci::Digest& digest, std::shared_ptr<BlobReader> ranges) {
+  return std::make_shared<InOrderReader>(digest, std::move(ranges));
+}
 
 io::Task<Result<std::size_t>> PassThroughReader::read(std::uint64_t offset, Bytes out) {
   if (offset >= size_ || out.empty()) co_return std::size_t{0};

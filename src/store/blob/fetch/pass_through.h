@@ -77,6 +77,10 @@ io::Task<Result<std::shared_ptr<BlobReader>>> pass_through(std::unique_ptr<BlobO
                                                            io::Duration stall_timeout,
                                                            ResourceBudget::Handle reservation);
 
+// Wraps a reader of any range, for a caller that intends to read the whole blob. For as long as the caller reads in
+// order from the start, its reads pass through a PassThroughReader. Each read fills its buffer.
+std::shared_ptr<BlobReader> verify_in_order(const oci::Digest& digest, std::shared_ptr<BlobReader> ranges);
+
 // A verified blob in memory. Any number of callers may read it concurrently.
 class MemoryReader final : public BlobReader {
  public:
