@@ -10,70 +10,12 @@ namespace {
 
 constexpr std::size_t max_batch_sources = 8;
 
-// A peer's replica can replace a file that is missing, corrupt or unreadable. It does not help with other disk errors.
-bool must_fetch(const Error& error) {
-  const bool unreadable = error.code == ErrorCode::io && error.subject == Subject::blob;
-  return unreadable || error.code == ErrorCode::not_found || error.code == ErrorCode::corrupt;
-}
-
-// After ErrorCode::too_many, the caller uses a ReplicaReader, which waits for busy peers.
-bool ends_pass_through(const Error& error) {
-  return error.code == ErrorCode::cancelled || error.code == ErrorCode::too_many;
-}
-
 // Returns 0 if the local view does not know the blob.
 std::uint64_t known_size(catalog::Catalog& catalog, const oci::Digest& digest) {
   return catalog.read(&catalog::Snapshot::size_of, digest).value_or(0);
 }
 
 }  // namespace
-
-io::Task<Result<std::shared_ptr<blob::PassThroughReader>>> PassThroughFetcher::open_at(
-    io::NodeId source, oci::Digest digest, ResourceBudget::Handle reservation) {
-  std::vector<io::NodeId> sources{std::move(source)};
-  auto response = co_await selector_.get(sources, wire::encode_get_arguments(digest, 0, {}));
-  if (!response) co_return blob::as_origin_error(response.error());
-  HANSA_CO_TRY(const auto size, wire::decode_size(response->result));
-  if (size > 0 && response->body == nullptr) {
-    co_return make_error(ErrorCode::disconnected, "the peer's response has no body");
-  }
-  if (size == 0 && oci::Digest::compute(digest.algorithm(), {}) != digest) {
-    co_return make_error(ErrorCode::invalid, Subject::digest, "the peer sent no data for a blob that is not empty");
-  }
-  co_return std::make_shared<blob::PassThroughReader>(digest, size, std::move(response->body), max_peer_read_time,
-                                                      std::move(reservation));
-}
-
-io::Task<Result<std::shared_ptr<blob::BlobReader>>> PassThroughFetcher::read_into_memory(oci::Digest digest) {
-  std::string failures;
-  for (const auto& source : selector_.fetch_sources(digest)) {
-    auto reader = co_await open_at(source.id, digest, nullptr);
-    if (!reader) {
-      if (ends_pass_through(reader.error())) co_return std::move(reader).error();
-      append_failure(failures, source.id, reader.error().message);
-      continue;
-    }
-    const std::uint64_t size = (*reader)->size();
-    if (size > max_uncached_size) co_return no_space_for_blob(digest);
-    HANSA_CO_TRY(auto reservation, memory_.reserve(size, uncached_headroom_factor * size));
-    auto buffered = co_await blob::read_whole(*std::move(reader), std::move(reservation));
-    if (buffered || buffered.error().code == ErrorCode::cancelled) co_return buffered;
-    append_failure(failures, source.id, buffered.error().message);
-  }
-  co_return blob_unavailable(digest, failures);
-}
-
-io::Task<Result<std::shared_ptr<blob::BlobReader>>> PassThroughFetcher::stream(oci::Digest digest) {
-  HANSA_CO_TRY(const auto reservation, streams_.reserve(1));
-  std::string failures;
-  for (const auto& source : selector_.fetch_sources(digest)) {
-    auto reader = co_await open_at(source.id, digest, reservation);
-    if (reader) co_return std::shared_ptr<blob::BlobReader>(*std::move(reader));
-    if (ends_pass_through(reader.error())) co_return std::move(reader).error();
-    append_failure(failures, source.id, reader.error().message);
-  }
-  co_return blob_unavailable(digest, failures);
-}
 
 // Supplies one blob from the replicas of the peers. A round tries each peer once.
 class BlobFetcher::PeerOrigin final : public blob::BlobOrigin {
@@ -84,9 +26,6 @@ class BlobFetcher::PeerOrigin final : public blob::BlobOrigin {
   io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override;
   io::Task<Result<void>> recover(Error error, blob::FetchStatus status) override;
   void on_stored(blob::FetchStatus status) override;
-  io::Task<Result<std::shared_ptr<blob::BlobReader>>> read_uncached(Error) override {
-    return owner_.pass_through_.read_into_memory(digest_);
-  }
 
  private:
   class RepairBody;
@@ -191,16 +130,18 @@ BlobFetcher::BlobFetcher(const ReplicationPorts& ports, const ReplicationOptions
       chains_(chains),
       small_blobs_(small_blobs),
       store_(ports, staging),
-      fetcher_(store_, max_peer_read_time),
-      pass_through_(options, selector),
+      loader_(store_, {.stall_timeout = max_peer_read_time, .shares_small_blobs = true}),
       large_fetches_("fetching large blobs from peers", options.max_fetches),
       small_fetches_("fetching small blobs from peers", options.max_small_fetches),
       backfills_("backfilling blobs from peers", options.max_backfills),
       small_backfills_("storing small blobs from peers", options.max_backfills),
       backfill_limiter_(options.backfill_rate) {}
 
-blob::FetchRequest BlobFetcher::request_for(const oci::Digest& digest, bool background) {
-  auto make_origin = [this, digest] {
+blob::Load BlobFetcher::load_of(const oci::Digest& digest, LocalReplica local, bool background) {
+  blob::Load load{.key = {.digest = digest},
+                  .trust = local == LocalReplica::usable ? blob::Trust::stored_copy : blob::Trust::own_download,
+                  .background = background};
+  load.origin_for_store = [this, digest] {
     auto throttle = [this](std::size_t bytes) { return backfill_limiter_.take(bytes, ports_.clock.monotonic()); };
     return chains_.wrap({.key = {.digest = digest},
                          .size = known_size(ports_.catalog, digest),
@@ -208,25 +149,17 @@ blob::FetchRequest BlobFetcher::request_for(const oci::Digest& digest, bool back
                          .throttle = std::move(throttle)},
                         std::make_unique<PeerOrigin>(*this, digest), {});
   };
-  return {.key = {.digest = digest}, .make_origin = std::move(make_origin), .background = background};
+  load.origin_for_memory = [this, digest](blob::Passage) { return std::make_unique<PeerOrigin>(*this, digest); };
+  load.admit_to_memory = [this]() -> io::Task<Result<ResourceBudget::Handle>> { co_return streams_.reserve(1); };
+  return load;
 }
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> BlobFetcher::fetch(oci::Digest digest, LocalReplica local) {
-  if (local == LocalReplica::usable) {
-    auto opened = co_await ports_.blobs.open(digest);
-    if (opened || !must_fetch(opened.error())) co_return opened;
-  }
-  co_return co_await fetcher_.fetch(request_for(digest, false));
+  return loader_.open(load_of(digest, local, false), {.to_end = false});
 }
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> BlobFetcher::stream(oci::Digest digest, LocalReplica local) {
-  if (local == LocalReplica::usable) {
-    auto opened = co_await ports_.blobs.open(digest);
-    if (opened || !must_fetch(opened.error())) co_return opened;
-  }
-  auto reader = co_await fetcher_.stream(request_for(digest, false));
-  if (reader || reader.error().code != ErrorCode::out_of_space) co_return reader;
-  co_return co_await pass_through_.stream(std::move(digest));
+  return loader_.open(load_of(digest, local, false), {});
 }
 
 io::Task<std::optional<std::string>> BlobFetcher::read_in_batch(oci::Digest digest, std::uint64_t size) {
@@ -274,7 +207,8 @@ io::Task<Result<void>> BlobFetcher::backfill(oci::Digest digest) {
   if (!may_fetch) co_return std::move(info).error();
   HANSA_CO_TRY(const bool stored, co_await backfill_in_batch(digest));
   if (stored) co_return {};
-  HANSA_CO_TRY(const auto result, co_await fetcher_.join(request_for(digest, true), blob::WaitUntil::finished));
+  const blob::Load load = load_of(digest, LocalReplica::usable, true);
+  HANSA_CO_TRY(const auto result, co_await loader_.join(load, blob::WaitUntil::finished));
   if (result.uncached) co_return no_space_for_blob(digest);
   co_return {};
 }

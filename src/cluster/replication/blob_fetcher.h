@@ -1,14 +1,14 @@
-// BlobFetcher copies a blob that this node lacks from a peer into the local store. It is a blob::Fetcher whose
-// origin is the other members.
+// BlobFetcher copies a blob that this node lacks from a peer into the local store. It supplies the other members
+// as the origin of a blob::Loader.
 //
 // All concurrent callers for one digest share one fetch, which continues even if they are cancelled. A large blob comes
 // from a chain (member_chains.h). Otherwise a fetch tries one peer after another, and resumes at the offset where the
-// previous peer failed. If the local disk is full, clients get the blob through memory instead (PassThroughFetcher).
+// previous peer failed. If the local disk fails, clients get the blob through memory from a peer that has all of it.
 //
 // All three operations fail with:
 //   ErrorCode::unavailable        if no peer can supply the blob now (Subject::blob)
 //   ErrorCode::out_of_space, io   if the local disk is full or fails
-//   ErrorCode::too_many           if the queue of fetches is stuck, or as PassThroughFetcher does
+//   ErrorCode::too_many           if the queue of fetches is stuck, or memory has no place for the blob
 //   ErrorCode::cancelled          if the caller is cancelled or the node stops
 //
 // Thread safety: may be used from the thread of any executor.
@@ -29,48 +29,12 @@
 #include "cluster/replication/replication_options.h"
 #include "cluster/replication/small_blobs.h"
 #include "cluster/replication/staging_registry.h"
-#include "store/blob/fetch/fetcher.h"
-#include "store/blob/fetch/pass_through.h"
+#include "store/blob/fetch/loader.h"
 
 namespace hansa::cluster {
 
-// The size of the largest blob that is read into memory, in bytes. Every manifest fits.
-inline constexpr std::uint64_t max_uncached_size = 4 * MiB;
-// The limit for all such blobs together, in bytes.
-inline constexpr std::uint64_t max_uncached_memory = 64 * MiB;
-// Reserving N bytes succeeds only if this multiple of N remains free, so slow layer downloads cannot starve manifests.
-inline constexpr std::uint64_t uncached_headroom_factor = 3;
-// The limit on concurrent streams of larger blobs.
+// The limit on new readers that get a blob through memory because the disk is full.
 inline constexpr std::uint64_t max_pass_through_streams = 16;
-
-// PassThroughFetcher reads blobs from peers without storing them, so that clients can still pull while the local disk
-// is full. It uses only peers that have the complete blob, because no staged file exists from which a transfer could
-// resume.
-//
-// Thread safety: may be used from the thread of any executor.
-// Both operations fail with ErrorCode::unavailable if no peer supplies the blob, and with ErrorCode::too_many if one of
-// the limits above is reached or a peer is busy.
-class PassThroughFetcher {
- public:
-  PassThroughFetcher(const ReplicationOptions& options, PeerSelector& selector)
-      : options_(options), selector_(selector) {}
-
-  // Reads the whole blob into memory and verifies it. Any number of clients may share the reader. Fails with
-  // ErrorCode::out_of_space if the blob is larger than max_uncached_size.
-  io::Task<Result<std::shared_ptr<blob::BlobReader>>> read_into_memory(oci::Digest digest);
-
-  // Returns a PassThroughReader for a blob of any size. It serves one client.
-  io::Task<Result<std::shared_ptr<blob::BlobReader>>> stream(oci::Digest digest);
-
- private:
-  io::Task<Result<std::shared_ptr<blob::PassThroughReader>>> open_at(io::NodeId source, oci::Digest digest,
-                                                                     ResourceBudget::Handle reservation);
-
-  const ReplicationOptions options_;
-  PeerSelector& selector_;
-  ResourceBudget memory_{"blobs buffered in memory while the disk is full", max_uncached_memory};
-  ResourceBudget streams_{"large blobs streamed from peers while the disk is full", max_pass_through_streams};
-};
 
 // StagingFetchStore lets a blob::Fetcher write into this node's blob store. It registers the staged files, so that the
 // cleanup of abandoned ones skips them. Thread-safe.
@@ -117,15 +81,15 @@ class BlobFetcher {
               MemberChains& chains, SmallBlobClient& small_blobs, StagingRegistry& staging);
 
   // Sets the scope in which fetches run. Call it before the first fetch. Closing the scope cancels the fetches.
-  void run(io::TaskScope& scope) { fetcher_.run(scope); }
+  void run(io::TaskScope& scope) { loader_.run(scope); }
 
   // Opens the blob in the local store, and first fetches all of it if it is missing. While the disk is full, this works
-  // only for blobs of up to max_uncached_size bytes.
+  // only for blobs of up to blob::max_uncached_size bytes.
   io::Task<Result<std::shared_ptr<blob::BlobReader>>> fetch(oci::Digest digest,
                                                             LocalReplica local = LocalReplica::usable);
 
-  // Works like fetch(), but returns as soon as the first bytes have arrived. The reader withholds the last bytes until
-  // the digest is verified, and fails if it does not match (H11). Use it only for callers that read to the end.
+  // Works like fetch(), but returns as soon as the first bytes have arrived. Use it only for callers that read to the
+  // end.
   io::Task<Result<std::shared_ptr<blob::BlobReader>>> stream(oci::Digest digest,
                                                              LocalReplica local = LocalReplica::usable);
 
@@ -135,7 +99,7 @@ class BlobFetcher {
   // the same blob, on this member or further down its chain.
   io::Task<Result<void>> backfill(oci::Digest digest);
   // Starts a backfill unless the blob is being fetched, and does not wait for it.
-  void start_backfill(const oci::Digest& digest) { fetcher_.prefetch(request_for(digest, true)); }
+  void start_backfill(const oci::Digest& digest) { loader_.prefetch(load_of(digest, LocalReplica::usable, true)); }
 
   // Returns the verified content of a blob of at most max_small_blob_size without storing it, or nullopt if the first
   // peer does not supply it. Concurrent calls share a request.
@@ -145,12 +109,12 @@ class BlobFetcher {
   std::uint64_t fetched_blobs() const { return fetched_blobs_; }
   std::uint64_t fetched_bytes() const { return fetched_bytes_; }
 
-  const blob::InFlightFetches& in_flight() const { return fetcher_.in_flight(); }
+  const blob::InFlightFetches& in_flight() const { return loader_.in_flight(); }
 
  private:
   class PeerOrigin;
 
-  blob::FetchRequest request_for(const oci::Digest& digest, bool background);
+  blob::Load load_of(const oci::Digest& digest, LocalReplica local, bool background);
   io::Task<std::optional<std::string>> ask_in_batch(oci::Digest digest, std::uint64_t size);
   io::Task<Result<bool>> backfill_in_batch(oci::Digest digest);
 
@@ -160,8 +124,8 @@ class BlobFetcher {
   MemberChains& chains_;
   SmallBlobClient& small_blobs_;
   StagingFetchStore store_;
-  blob::Fetcher fetcher_;
-  PassThroughFetcher pass_through_;
+  blob::Loader loader_;
+  ResourceBudget streams_{"large blobs streamed from peers while the disk is full", max_pass_through_streams};
   io::Semaphore large_fetches_;
   io::Semaphore small_fetches_;
   io::Semaphore backfills_;

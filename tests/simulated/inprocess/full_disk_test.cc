@@ -81,7 +81,7 @@ TEST_F(ClusterFullDisk, PassThroughDoesNotCountAsBackfill) {
 TEST_F(ClusterFullDisk, PassThroughMemoryIsLimited) {
   std::vector<BlobContent> slow;
   std::string content;
-  for (std::uint64_t i = 0; i <= cluster::max_uncached_memory / layer.size(); ++i) {
+  for (std::uint64_t i = 0; i <= blob::max_uncached_memory / layer.size(); ++i) {
     content = layer + std::to_string(i);
     ASSERT_TRUE(fixture["n1"].push_blob("team/app", content));
     slow.push_back(full.get_blob("team/app", digest(content), {}).value());

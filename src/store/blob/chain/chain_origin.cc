@@ -165,9 +165,4 @@ void ChainOrigin::on_stored(blob::FetchStatus status) {
   origin_->on_stored(std::move(status));
 }
 
-io::Task<Result<std::shared_ptr<blob::BlobReader>>> ChainOrigin::read_uncached(Error out_of_space) {
-  if (receiver_) receiver_->finish(false);
-  return origin_->read_uncached(std::move(out_of_space));
-}
-
 }  // namespace hansa::chain

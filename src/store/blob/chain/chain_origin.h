@@ -38,7 +38,6 @@ class ChainOrigin final : public blob::BlobOrigin {
   io::Task<Result<void>> recover(Error error, blob::FetchStatus status) override;
   void on_partial(std::shared_ptr<blob::PartialBlob> partial) override;
   void on_stored(blob::FetchStatus status) override;
-  io::Task<Result<std::shared_ptr<blob::BlobReader>>> read_uncached(Error out_of_space) override;
 
  private:
   class Body;

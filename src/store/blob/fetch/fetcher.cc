@@ -16,36 +16,6 @@ struct Fetcher::Download {
   std::shared_ptr<PartialBlob> partial = nullptr;
 };
 
-io::Task<Result<std::shared_ptr<BlobReader>>> Fetcher::fetch(FetchRequest request) {
-  HANSA_CO_TRY(auto result, co_await join(request, WaitUntil::finished));
-  co_return co_await open_fetched(request.key.digest, std::move(result));
-}
-
-io::Task<Result<std::shared_ptr<BlobReader>>> Fetcher::stream(FetchRequest request) {
-  HANSA_CO_TRY(auto result, co_await join(request, WaitUntil::first_bytes));
-  if (!result.partial) co_return co_await open_fetched(request.key.digest, std::move(result));
-  auto staged = co_await store_.read_staged(result.partial->staged_id());
-  if (staged) {
-    co_return std::shared_ptr<BlobReader>(
-        std::make_shared<PartialBlobReader>(std::move(result.partial), *std::move(staged)));
-  }
-  if (staged.error().code != ErrorCode::not_found) co_return std::move(staged).error();
-  // The staged file no longer exists, so the download has succeeded or failed in the meantime.
-  auto opened = co_await store_.open(request.key.digest);
-  if (opened) co_return opened;
-  co_return co_await fetch(std::move(request));
-}
-
-io::Task<Result<std::shared_ptr<BlobReader>>> Fetcher::open_fetched(oci::Digest digest, FetchResult result) {
-  if (result.uncached) co_return std::move(result.uncached);
-  auto opened = co_await store_.open(digest);
-  if (!opened && opened.error().code == ErrorCode::not_found) {
-    co_return make_error(ErrorCode::unavailable, Subject::blob,
-                         "blob " + digest.text() + " was garbage-collected right after it was fetched");
-  }
-  co_return opened;
-}
-
 // ---- Sharing one fetch among callers ----------------------------------------------------------------------------
 
 io::Task<Result<FetchResult>> Fetcher::join(FetchRequest request, WaitUntil until) {
@@ -84,14 +54,15 @@ io::Task<Result<FetchResult>> Fetcher::store_or_buffer(const FetchRequest& reque
   if (request.background) {
     if (co_await store_.contains(request.key.digest)) co_return FetchResult{};
   }
-  const auto origin = request.make_origin();
+  auto origin = request.make_origin();
   HANSA_CO_TRY(const auto permit, co_await origin->admit());
   auto stored = co_await store(request.key, *origin, permit);
   if (stored) co_return FetchResult{};
-  if (stored.error().code != ErrorCode::out_of_space || !in_flight_.is_urgent(request.key)) {
+  if (!request.read_uncached || !is_store_error(stored.error().code) || !in_flight_.has_waiting_client(request.key)) {
     co_return std::move(stored).error();
   }
-  HANSA_CO_TRY(auto uncached, co_await origin->read_uncached(std::move(stored).error()));
+  origin.reset();  // Other nodes must not wait for this fetch any longer.
+  HANSA_CO_TRY(auto uncached, co_await request.read_uncached(std::move(stored).error()));
   co_return FetchResult{.partial = nullptr, .uncached = std::move(uncached)};
 }
 

@@ -1,8 +1,8 @@
 // Fetcher copies blobs from an origin (origin.h) into a local store, and lets clients read them while they arrive.
 //
 // All concurrent callers with the same key share one fetch, which continues even if they are cancelled. After a failed
-// transfer, the next one resumes at the same offset. A blob is stored only if it matches its digest. Callers look in
-// the local store first.
+// transfer, the next one resumes at the same offset. A blob is stored only if it matches its digest. Clients read
+// through a Loader (loader.h).
 //
 // Operations fail with the errors of the origin, with ErrorCode::out_of_space or io if the local store is full or
 // fails, and with ErrorCode::cancelled if the caller is cancelled or the node stops.
@@ -41,6 +41,8 @@ struct FetchRequest {
   FetchKey key;
   std::function<std::unique_ptr<BlobOrigin>()> make_origin;  // Is called only if this request starts a fetch.
   bool background = false;                                   // No client is waiting for this request.
+  // Is called if a client waits and the local store fails. May be null. Returns a verified reader for all waiters.
+  std::function<io::Task<Result<std::shared_ptr<BlobReader>>>(Error)> read_uncached = nullptr;
 };
 
 class Fetcher {
@@ -52,12 +54,7 @@ class Fetcher {
   // Sets the scope in which fetches run. Call it before the first fetch. Closing the scope cancels the fetches.
   void run(io::TaskScope& scope) { scope_ = &scope; }
 
-  // Fetches the whole blob and opens it.
-  io::Task<Result<std::shared_ptr<BlobReader>>> fetch(FetchRequest request);
-  // Works like fetch(), but returns as soon as the first bytes have arrived. The reader withholds the last bytes until
-  // the digest is verified, and fails if it does not match (H11). Use it only for callers that read to the end.
-  io::Task<Result<std::shared_ptr<BlobReader>>> stream(FetchRequest request);
-  // Starts or joins a fetch, and waits for it without opening the blob.
+  // Starts or joins a fetch, and waits for it.
   io::Task<Result<FetchResult>> join(FetchRequest request, WaitUntil until);
   // Starts a fetch unless one is running, and does not wait for it.
   void prefetch(FetchRequest request);
@@ -67,7 +64,6 @@ class Fetcher {
  private:
   struct Download;
 
-  io::Task<Result<std::shared_ptr<BlobReader>>> open_fetched(oci::Digest digest, FetchResult result);
   void start(FetchRequest request, std::string request_id = {});
   io::Task<void> run_fetch(FetchRequest request, std::string request_id);
   io::Task<Result<FetchResult>> store_or_buffer(const FetchRequest& request);

@@ -65,6 +65,13 @@ bool InFlightFetches::is_urgent(const FetchKey& key) const {
   return entry != fetches_.end() && entry->second.urgent;
 }
 
+bool InFlightFetches::has_waiting_client(const FetchKey& key) const {
+  const MutexLock guard(mutex_);
+  const auto entry = fetches_.find(key);
+  if (entry == fetches_.end() || !entry->second.urgent) return false;
+  return !entry->second.finish_waiters.empty() || !entry->second.first_bytes_waiters.empty();
+}
+
 std::shared_ptr<PartialBlob> InFlightFetches::find_partial(const FetchKey& key) const {
   const MutexLock guard(mutex_);
   const auto entry = fetches_.find(key);

@@ -35,7 +35,7 @@ inline constexpr std::uint64_t max_lead_over_transfer = 64 * MiB;
 // Where a waiter finds the blob. If both fields are null, the blob is in the local store.
 struct FetchResult {
   std::shared_ptr<PartialBlob> partial;  // The blob is still arriving.
-  std::shared_ptr<BlobReader> uncached;  // The blob is in memory, because the local disk is full.
+  std::shared_ptr<BlobReader> uncached;  // The blob is in memory, because the local store has failed.
 };
 
 enum class WaitUntil : std::uint8_t {
@@ -55,13 +55,15 @@ class InFlightFetches {
   // Sets the blob that is being received. Null withdraws the previous one.
   void set_partial(const FetchKey& key, std::shared_ptr<PartialBlob> partial);
   // Passes the partial blob to the waiters for the first bytes. Call it only after a successful write. Until then the
-  // disk may turn out to be full, which would cut off the clients that already read from the partial blob.
+  // disk may turn out to be full, and the clients could still share one transfer through memory.
   void note_bytes_written(const FetchKey& key);
   // Removes the fetch, ends its partial blob and passes `result` to the remaining waiters.
   void finish(const FetchKey& key, const Result<FetchResult>& result);
 
   // Returns true if a client has joined the fetch of `key`.
   bool is_urgent(const FetchKey& key) const;
+  // Like is_urgent(), but returns false if all callers have left to read the partial blob.
+  bool has_waiting_client(const FetchKey& key) const;
   // Returns null until the origin has responded.
   std::shared_ptr<PartialBlob> find_partial(const FetchKey& key) const;
   // Returns true if a fetch of `key` runs and is at most max_lead_over_transfer bytes before `offset`.

@@ -7,6 +7,9 @@
 namespace hansa::blob {
 namespace {
 
+// Reserving N bytes succeeds only if this multiple of N remains free, so slow layer downloads cannot starve manifests.
+constexpr std::uint64_t uncached_headroom_factor = 3;
+
 // A download can replace a file that is missing, corrupt or unreadable. It does not help with other disk errors.
 bool download_replaces(const Error& error) {
   const bool unreadable = error.code == ErrorCode::io && error.subject == Subject::blob;
@@ -43,9 +46,13 @@ io::Task<Loader::Opened> Loader::open_stored(oci::Digest digest, Trust trust) {
 
 FetchRequest Loader::request_for(const Load& load) {
   // A background fetch accepts any stored file.
-  return {.key = load.key,
-          .make_origin = load.origin_for_store,
-          .background = load.background && load.trust == Trust::stored_copy};
+  FetchRequest request{.key = load.key,
+                       .make_origin = load.origin_for_store,
+                       .background = load.background && load.trust == Trust::stored_copy};
+  if (options_.shares_small_blobs && load.origin_for_memory) {
+    request.read_uncached = std::bind_front(&Loader::read_into_memory, this, load);
+  }
+  return request;
 }
 
 io::Task<Result<FetchResult>> Loader::join(const Load& load, WaitUntil until) {
@@ -116,6 +123,19 @@ io::Task<Result<std::shared_ptr<PassThroughReader>>> Loader::pass(Load load, Pas
   // No read would verify an empty blob.
   if (size == 0) HANSA_CO_RETURN_IF_ERROR(co_await reader->await_first_bytes());
   co_return reader;
+}
+
+io::Task<Loader::Opened> Loader::read_into_memory(Load load, Error store_error) {
+  const auto body = std::make_shared<ResumingBody>(load.origin_for_memory({}), options_.stall_timeout);
+  while (true) {
+    HANSA_CO_TRY(const std::uint64_t size, co_await body->connect());
+    if (size > max_uncached_size) co_return store_error;
+    HANSA_CO_TRY(auto memory, memory_.reserve(size, uncached_headroom_factor * size));
+    auto source = std::make_shared<PassThroughReader>(load.key.digest, size, body, load.max_read_time, nullptr);
+    Opened whole = co_await read_whole(std::move(source), std::move(memory));
+    if (whole || whole.error().code != ErrorCode::invalid) co_return whole;
+    HANSA_CO_RETURN_IF_ERROR(co_await body->reject(std::move(whole).error()));
+  }
 }
 
 // The response has begun, so it waits for its place instead of being refused.

@@ -27,6 +27,10 @@ namespace hansa::blob {
 
 // The responses that continue through memory at once after the store has failed. Further ones wait.
 inline constexpr std::size_t max_continued_reads = 128;
+// The size of the largest blob that is read into memory for all its clients, in bytes. Every manifest fits.
+inline constexpr std::uint64_t max_uncached_size = 4 * MiB;
+// The limit for all such blobs together, in bytes.
+inline constexpr std::uint64_t max_uncached_memory = 64 * MiB;
 
 enum class Trust : std::uint8_t {
   // Only a download with the key of the load counts. The digest may be a mere claim, or the stored file unreadable.
@@ -72,6 +76,9 @@ class Loader {
   struct Options {
     io::Duration stall_timeout;         // A transfer fails if no byte arrives for this long.
     io::Phase phase = io::Phase::peer;  // Of a request that waits for a download.
+    // If the store fails, the waiting clients share a blob of up to max_uncached_size in memory. Beyond
+    // max_uncached_memory, they fail with ErrorCode::too_many.
+    bool shares_small_blobs = false;
   };
   Loader(FetchStore& store, Options options)
       : store_(store), options_(options), fetcher_(store, options.stall_timeout, options.phase) {}
@@ -104,11 +111,13 @@ class Loader {
   FetchRequest request_for(const Load& load);
   io::Task<Opened> download(const Load& load, WaitUntil until);
   io::Task<Opened> open_downloaded(oci::Digest digest);
+  io::Task<Opened> read_into_memory(Load load, Error store_error);
   io::Task<Opened> continue_in_memory(Load load, BodyStart start);
 
   FetchStore& store_;
   const Options options_;
   Fetcher fetcher_;
+  ResourceBudget memory_{"blobs buffered in memory while the disk is full", max_uncached_memory};
   io::Semaphore continued_{"continuing responses after a failure of the disk", max_continued_reads};
 };
 

@@ -41,8 +41,6 @@ class BlobOrigin {
   virtual void on_partial(std::shared_ptr<PartialBlob>) {}
   // Is called when the blob has been verified and stored.
   virtual void on_stored(FetchStatus) {}
-  // Is called if a client is waiting and the local store is full. May return a verified reader for all waiters.
-  virtual io::Task<Result<std::shared_ptr<BlobReader>>> read_uncached(Error out_of_space) { co_return out_of_space; }
 };
 
 }  // namespace hansa::blob
