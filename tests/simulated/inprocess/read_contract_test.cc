@@ -115,6 +115,7 @@ class BucketNode final : public ReadingNode {
   }
   void damage() override { replace(content_, damaged(content_)); }
   void repair() override { replace(damaged(content_), content_); }
+  bool resumes_itself() const override { return false; }
   std::function<Progress()> begin_pull(const std::string& repository) override {
     return begin_pull_at(cluster_["n2"], repository, content_);
   }

@@ -106,11 +106,6 @@ io::Task<Result<registry::StoredBlob>> fill_staged(registry::BlobPlane& plane, r
 
 }  // namespace
 
-BlobLoader::BlobLoader(Context& context, const Owners& owners)
-    : context_(context),
-      owners_(owners),
-      fetcher_(context.ports.plane.fetch_store(), download_stall_timeout, io::Phase::upstream) {}
-
 // Other members read the download from `window`, or from the staged file if that is null.
 std::unique_ptr<blob::BlobOrigin> BlobLoader::make_origin(const Attempt& attempt,
                                                           std::shared_ptr<chain::DownloadWindow> window) {
@@ -174,7 +169,7 @@ io::Task<Result<void>> BlobLoader::load(BlobRequest request, std::shared_ptr<Arr
 
 io::Task<Result<void>> BlobLoader::check_local_space(const BlobRequest& request, const blob::FetchKey& key) {
   const std::uint64_t size = request.size.value_or(0);
-  if (size <= max_unchecked_size || fetcher_.in_flight().find_partial(key)) co_return {};
+  if (size <= max_unchecked_size || bytes_.in_flight().find_partial(key)) co_return {};
   registry::SpaceRequests* const space = context_.ports.space;
   // A running download cannot be evicted, so those that run together leave a third of the space to pushes.
   if (space != nullptr && arriving_bytes_ > size) {
@@ -223,14 +218,13 @@ io::Task<Result<bool>> BlobLoader::reuse_stored(const BlobRequest& request) {
   co_return mounted.has_value();
 }
 
-// Fetcher::stream() and background fetches are not used, because they accept any file that the local store has.
 io::Task<Result<void>> BlobLoader::download(const Attempt& attempt, blob::FetchKey key, bool may_follow) {
   const auto led = std::make_shared<bool>(false);
-  const blob::FetchRequest fetch{.key = key, .make_origin = [this, attempt, led] {
-                                   *led = true;
-                                   return make_origin(attempt, nullptr);
-                                 }};
-  const auto first = co_await fetcher_.join(fetch, blob::WaitUntil::first_bytes);
+  const blob::Load fetch{.key = key, .trust = blob::Trust::own_download, .origin_for_store = [this, attempt, led] {
+                           *led = true;
+                           return make_origin(attempt, nullptr);
+                         }};
+  const auto first = co_await bytes_.join(fetch, blob::WaitUntil::first_bytes);
   if (!first && first.error().code == ErrorCode::cancelled) co_return first.error();
   if (!*led && may_follow) {
     // The download may be that of another repository, whose upstream repository has other content.
@@ -247,9 +241,9 @@ io::Task<Result<void>> BlobLoader::download(const Attempt& attempt, blob::FetchK
   if (!first->partial) co_return {};
   attempt.arrival->set_arriving(first->partial);
   // The fetch runs on this executor, so it cannot end between this check and the join.
-  if (fetcher_.in_flight().find_partial(key) == first->partial) {
+  if (bytes_.in_flight().find_partial(key) == first->partial) {
     // After wrong bytes from another member, the fetch starts over.
-    HANSA_CO_RETURN_IF_ERROR(co_await fetcher_.join(fetch, blob::WaitUntil::finished));
+    HANSA_CO_RETURN_IF_ERROR(co_await bytes_.join(fetch, blob::WaitUntil::finished));
     co_return {};
   }
   if (first->partial->is_verified()) co_return {};

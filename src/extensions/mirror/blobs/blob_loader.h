@@ -4,7 +4,7 @@
 // downloaded for another one only if they came from the same upstream with the same credentials, or if everyone may
 // read the other repository, and in both cases only if its own upstream repository has the blob too.
 //
-// Thread safety: load() must run on the executor of the scope that was given to run().
+// Thread safety: load() must run on the executor of the scope in which the blob::Loader runs.
 #pragma once
 
 #include <cstddef>
@@ -15,14 +15,14 @@
 
 #include "extensions/mirror/blobs/arrival.h"
 #include "extensions/mirror/blobs/upstream_origin.h"
-#include "store/blob/fetch/fetcher.h"
+#include "store/blob/fetch/loader.h"
 
 namespace hansa::mirror {
 
 class BlobLoader {
  public:
-  BlobLoader(Context& context, const Owners& owners);
-  void run(io::TaskScope& scope) { fetcher_.run(scope); }
+  BlobLoader(Context& context, const Owners& owners, blob::Loader& bytes)
+      : context_(context), owners_(owners), bytes_(bytes) {}
 
   // Reports every stage but the last to `arrival`.
   io::Task<Result<void>> load(BlobRequest request, std::shared_ptr<Arrival> arrival);
@@ -48,7 +48,7 @@ class BlobLoader {
 
   Context& context_;
   const Owners& owners_;
-  blob::Fetcher fetcher_;
+  blob::Loader& bytes_;
   std::map<std::string, io::Semaphore> downloads_;  // By queue_of().
   std::uint64_t arriving_bytes_ = 0;                // The declared sizes of the first attempts that are running.
   io::Semaphore second_attempts_{"downloading a blob to a short disk", 1};

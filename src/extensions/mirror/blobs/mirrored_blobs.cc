@@ -87,10 +87,8 @@ io::Task<Result<MirroredBlobs::Opened>> MirroredBlobs::open(BlobRequest request,
   // If all of a blob would be withheld, waiting costs nothing and lets a failure become a status code.
   if (to_end && state.partial && state.stage < Arrival::Stage::verified &&
       state.partial->size() > blob::withheld_tail) {
-    if (auto staged = co_await local.read_staged(state.partial->staged_id())) {
-      opened.reader = passed_.follow(request, arrival, state.partial, *std::move(staged));
-      co_return opened;
-    }
+    opened.reader = (co_await bytes_.follow(passed_.load_of(request), state.partial)).value_or(nullptr);
+    if (opened.reader) co_return opened;
   }
   // Without a file, a later offset takes as long to reach as a second attempt to store the blob, which lasts.
   const bool whole = to_end && pull.offset == 0 && pull.further.empty();
@@ -177,10 +175,8 @@ io::Task<PassedBlobs::Opened> MirroredBlobs::open_for_peer(BlobRequest request, 
     const Arrival::State state = arrival->state();
     // The arrival may follow the download of another repository, which the chain does not know under this key.
     if (state.partial && !state.partial->is_wrong() && !state.partial->is_verified()) {
-      if (auto staged = co_await local.read_staged(state.partial->staged_id())) {
-        co_return std::make_shared<blob::PartialBlobReader>(state.partial, *std::move(staged));
-      }
-      HANSA_CO_RETURN_IF_ERROR(co_await state.partial->wait_for_releasable(state.partial->size()));
+      blob::Load load{.key = arrival_key(request)};
+      if (auto followed = co_await bytes_.follow(std::move(load), state.partial)) co_return followed;
     }
     if (state.verified || (state.partial && state.partial->is_verified())) {
       if (auto copy = co_await local.open(request.digest)) co_return copy;

@@ -27,8 +27,11 @@ class MirroredBlobs {
   };
 
   MirroredBlobs(Context& context, const Owners& owners)
-      : context_(context), owners_(owners), loader_(context, owners) {}
-  void run(io::TaskScope& scope) { loader_.run(scope); }
+      : context_(context),
+        owners_(owners),
+        bytes_(context.ports.plane.fetch_store(),
+               {.stall_timeout = download_stall_timeout, .phase = io::Phase::upstream}) {}
+  void run(io::TaskScope& scope) { bytes_.run(scope); }
   void serve(cluster::PeerDispatch& dispatch);
   // Makes later requests of peers fail, so that they turn to the next member. Call it when the scope is cancelled.
   void stop_serving() { stopped_ = true; }
@@ -58,8 +61,9 @@ class MirroredBlobs {
 
   Context& context_;
   const Owners& owners_;
-  BlobLoader loader_;
-  PassedBlobs passed_{context_, owners_};
+  blob::Loader bytes_;
+  BlobLoader loader_{context_, owners_, bytes_};
+  PassedBlobs passed_{context_, owners_, bytes_};
   std::atomic<bool> stopped_ = false;
   mutable Mutex mutex_;
   std::map<blob::FetchKey, std::shared_ptr<Arrival>> arrivals_ HANSA_GUARDED_BY(mutex_);

@@ -42,7 +42,6 @@ struct OriginReport {
   bool from_peer = false;             // The latest bytes came from another member.
   std::optional<Error> error;         // The latest failure of the upstream.
   std::optional<std::uint64_t> size;  // Set once a transfer from the upstream has begun.
-  bool wrong_content = false;         // The failure is that the bytes do not match the digest or the size.
 };
 
 inline constexpr std::string_view blob_verb = "mirror.blob";

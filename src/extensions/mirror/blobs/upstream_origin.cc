@@ -101,7 +101,6 @@ io::Task<Result<blob::Transfer>> UpstreamOrigin::open_upstream(std::uint64_t off
 }
 
 Error UpstreamOrigin::give_up(Error error) {
-  report_->wrong_content = error.code == ErrorCode::invalid;
   if (error.code != ErrorCode::not_found && error.code != ErrorCode::denied) {
     error = make_error(is_permanent(error) ? ErrorCode::unsupported : ErrorCode::unavailable, Subject::blob,
                        "cannot fetch blob " + request_.digest.text() + " from the upstream " + request_.target.name() +

@@ -21,6 +21,7 @@ namespace hansa::blob::read_contract {
 inline constexpr std::uint64_t origin_rate = 640 * KiB;  // Bytes per second.
 inline constexpr std::size_t small_size = 320 * KiB;
 inline constexpr std::size_t large_size = 5 * MiB;  // No node keeps such a blob in memory.
+inline constexpr io::Duration link_time = std::chrono::seconds(large_size / origin_rate);
 
 // What a client has of a whole blob. It sends one request, and does not resume.
 struct Progress {
@@ -42,6 +43,9 @@ class ReadingNode {
   virtual void repair() = 0;  // Later transfers have the right bytes.
   // Makes the origin claim that the repository "other" has the blob too, if an origin of this kind can do that.
   virtual void claim_for_other() {}
+  // Returns false for the segments of a bucket, which start over after a failure of the disk, and leave an outage to
+  // the bucket's driver.
+  virtual bool resumes_itself() const { return true; }
   // Begins a pull of the blob, and returns a function for its progress.
   virtual std::function<Progress()> begin_pull(const std::string& repository) = 0;
 };
@@ -77,7 +81,7 @@ class ReadContract : public ::testing::TestWithParam<NodeKind> {
   void expect_withheld(const Pull& pull, std::size_t size) { EXPECT_LE(finish(pull).received, size - withheld_tail); }
   void fail_writes(ErrorCode code) { node->disk().fail({.call = sim::Call::write, .code = code, .permanent = true}); }
 
-  const std::unique_ptr<ReadingNode> node = GetParam().make();
+  std::unique_ptr<ReadingNode> node = GetParam().make();
 };
 
 TEST_P(ReadContract, AClientReadsWhileTheBlobArrives) {
@@ -118,12 +122,35 @@ TEST_P(ReadContract, TheEndIsWithheldIfTheBytesWereWrongBeforeTheDiskFailed) {
   expect_withheld(pull, large_size);
 }
 
-TEST_P(ReadContract, AFullDiskStopsNoPull) {
-  for (const std::size_t size : {small_size, large_size}) {
-    node->disk().clear_faults();
-    node->publish(size);
-    fail_writes(ErrorCode::out_of_space);
-    expect_whole(node->begin_pull("app"), size);
+TEST_P(ReadContract, AFullOrBrokenDiskStopsNoPull) {
+  for (const ErrorCode code : {ErrorCode::out_of_space, ErrorCode::io}) {
+    for (const std::size_t size : {small_size, large_size}) {
+      SCOPED_TRACE(std::string(to_string(code)) + " " + std::to_string(size));
+      node = GetParam().make();
+      node->publish(size);
+      fail_writes(code);
+      expect_whole(node->begin_pull("app"), size);
+    }
+  }
+}
+
+TEST_P(ReadContract, AResponseContinuesWhenTheDiskFails) {
+  for (const sim::Fault fault :
+       {sim::Fault{.call = sim::Call::write, .code = ErrorCode::out_of_space, .permanent = true},
+        sim::Fault{.call = sim::Call::write, .permanent = true},
+        sim::Fault{.call = sim::Call::rename, .permanent = true}, sim::Fault{.call = sim::Call::read}}) {
+    SCOPED_TRACE("call " + std::to_string(std::to_underlying(fault.call)));
+    node = GetParam().make();
+    node->publish(large_size);
+    const Pull pull = node->begin_pull("app");
+    await_third(pull);
+    const io::Duration failed_at = node->world().now();
+    node->disk().fail(fault);
+    expect_whole(pull, large_size);
+    // After a failed read, the download goes on, and shares the link with the transfer of the client.
+    if (node->resumes_itself() && fault.call != sim::Call::read) {
+      EXPECT_LT(node->world().now() - failed_at, link_time * 7 / 8) << "the transfer has started over";
+    }
   }
 }
 
