@@ -36,7 +36,10 @@ class RemoteBlobs::Origin final : public blob::BlobOrigin {
                              .body = std::make_shared<CopySource>(owner_.replicas_, digest_, std::move(reader),
                                                                   status.offset, std::move(needs_stripes))};
   }
-  io::Task<Result<void>> recover(Error error, blob::FetchStatus) override {
+  io::Task<Result<void>> recover(Error error, blob::FetchStatus status) override {
+    // The next open() shows whether the members are away, which the transfer outlasts.
+    if (error.code == ErrorCode::unavailable && status.offset > std::exchange(failed_offset_, status.offset))
+      co_return {};
     owner_.ports_.cache.log.error("failed to fetch a blob from any peer",
                                   {{"digest", digest_.text()}, {"error", error.message}});
     if (error.code == ErrorCode::unavailable) co_return error;
@@ -47,6 +50,7 @@ class RemoteBlobs::Origin final : public blob::BlobOrigin {
   RemoteBlobs& owner_;
   const oci::Digest digest_;
   io::Semaphore& fills_;
+  std::uint64_t failed_offset_ = 0;
 };
 
 RemoteBlobs::RemoteBlobs(Ports ports, Options options)
@@ -57,7 +61,7 @@ RemoteBlobs::RemoteBlobs(Ports ports, Options options)
              {.max_bytes = options_.copies.max_bytes,
               .reserved_bytes = options_.min_free_space,
               .verify_every = options_.verify_every}),
-      loader_(cache_, {.stall_timeout = max_peer_read_time}),
+      loader_(cache_, ports.cache.clock, {.stall_timeout = max_peer_read_time}),
       large_fills_("copying large blobs from peers", replicas_.options.max_fetches),
       small_fills_("copying small blobs from peers", replicas_.options.max_small_fetches) {}
 

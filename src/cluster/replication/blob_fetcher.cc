@@ -130,7 +130,7 @@ BlobFetcher::BlobFetcher(const ReplicationPorts& ports, const ReplicationOptions
       chains_(chains),
       small_blobs_(small_blobs),
       store_(ports, staging),
-      loader_(store_, {.stall_timeout = max_peer_read_time, .shares_small_blobs = true}),
+      loader_(store_, ports.clock, {.stall_timeout = max_peer_read_time, .shares_small_blobs = true}),
       large_fetches_("fetching large blobs from peers", options.max_fetches),
       small_fetches_("fetching small blobs from peers", options.max_small_fetches),
       backfills_("backfilling blobs from peers", options.max_backfills),

@@ -15,6 +15,7 @@ constexpr io::Duration latency = std::chrono::milliseconds(1);
 constexpr io::Duration connect_timeout = std::chrono::seconds(2);
 constexpr io::Duration response_timeout = std::chrono::minutes(10);
 constexpr io::Duration transfer_timeout = std::chrono::seconds(60);
+constexpr io::Duration local_client_timeout = std::chrono::minutes(5);  // A pull waits this long for a byte.
 constexpr std::size_t socket_buffer_bytes = 128 * KiB;
 constexpr std::uint64_t max_piece_bytes = 64 * KiB;
 constexpr std::uint64_t pieces_per_second = 16;  // On a limited link.
@@ -90,7 +91,8 @@ class Endpoint::ResponseBody final : public io::ByteSource {
     Connection& socket = *connection_;
     if (read_ == socket.length) co_return std::size_t{0};
     auto arrival = wait_until(socket.to_client, [&socket] { return !socket.buffer.empty() || socket.has_ended; });
-    HANSA_CO_RETURN_IF_ERROR(co_await io::with_deadline(transfer_timeout, std::move(arrival)));
+    const io::Duration limit = &socket.client == &socket.server ? local_client_timeout : transfer_timeout;
+    HANSA_CO_RETURN_IF_ERROR(co_await io::with_deadline(limit, std::move(arrival)));
     if (socket.buffer.empty()) co_return make_error(ErrorCode::disconnected, "the response was cut short");
     const std::size_t count = std::min(out.size(), socket.buffer.size());
     std::memcpy(out.data(), socket.buffer.data(), count);

@@ -15,6 +15,7 @@ class SimulatedCacheNode final : public ReadingNode {
   void publish(std::size_t size) override { blob_ = &fleet_.push(size); }
   void damage() override { fleet_.store_host.bodies_to_damage = 1000; }
   void repair() override { fleet_.store_host.bodies_to_damage = 0; }
+  void set_origin_away(bool is_away) override { is_away ? fleet_.kill_store() : fleet_.start_store(); }
   std::function<Progress()> begin_pull(const std::string& repository) override {
     return [&pull = fleet_.begin_pull(machine_, *blob_, {.repository = repository})] {
       return Progress{

@@ -234,6 +234,30 @@ TEST_F(CacheRollout, NodesThatCannotStoreTheBlobStillFormAChain) {
   }
 }
 
+class StoreOutage : public CacheRollout, public testing::WithParamInterface<int> {};
+INSTANTIATE_TEST_SUITE_P(Seconds, StoreOutage, testing::Values(2, 25, 60));
+
+TEST_P(StoreOutage, CostsNoRetryAndLosesNoProgress) {
+  start(4);
+  begin_pulls();
+  await_third();
+  fleet.kill_store();
+  fleet.world.run_for(std::chrono::seconds(GetParam()));
+  fleet.start_store();
+  EXPECT_THAT(finish_pulls(), IsEmpty());
+  EXPECT_LE(fleet.sent_by("store"), size + rate) << "the tracker may replace the head of a transfer that has been slow";
+  expect_resumed("abcd");
+}
+
+TEST_F(CacheRollout, AllClientsAreCutIfTheStoreStaysAway) {
+  start(4);
+  begin_pulls();
+  await_third();
+  fleet.kill_store();
+  EXPECT_THAT(finish_pulls(), ElementsAre("a", "b", "c", "d"));
+  for (const Pull& pull : fleet.pulls) EXPECT_LT(*pull.took, 2min);
+}
+
 TEST_F(CacheRollout, TheClientOfADiskThatFillsContinuesFromTheOwner) {
   start(4);
   begin_pulls();

@@ -81,6 +81,9 @@ class DiskMember final : public ReadingNode {
   void repair() override {
     for (const char* const id : {"n1", "n2"}) ASSERT_TRUE(cluster_[id].run(cluster_[id].blobs->put(digest_, content_)));
   }
+  void set_origin_away(bool is_away) override {
+    for (const char* const id : {"n1", "n2"}) is_away ? cluster_.stop(id, false) : cluster_[id].start();
+  }
   std::function<Progress()> begin_pull(const std::string& repository) override {
     return begin_pull_at(cluster_["n3"], repository, content_);
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/io/wait.h"
+#include "store/blob/fetch/origin_outage.h"
 
 namespace hansa::cache {
 namespace {
@@ -15,6 +16,7 @@ constexpr std::size_t max_fruitless_transfers = 3;  // In a row.
 // How often a store node is asked again that accepts a request and then sends nothing. Each time takes about 30
 // seconds.
 constexpr std::size_t max_queued_transfers = 20;
+constexpr io::Duration registry_outage_pause = std::chrono::seconds(1);
 
 http::ClientRequest granted_request(const GrantedBlob& blob, std::string target) {
   http::ClientRequest request;
@@ -37,7 +39,19 @@ io::Task<Result<blob::Transfer>> StoreOrigin::open(blob::FetchStatus status) {
   // Another key leads to another store node after a failed transfer.
   std::string key = blob_.grant.digest.text() + std::string(failures_, '+');
   auto request = granted_request(blob_, fmt::format("{}?offset={}", blob_path, status.offset));
-  HANSA_CO_TRY(auto response, co_await ports_.stores.send(std::move(key), std::move(request)));
+  auto sent = co_await ports_.stores.send(key, std::move(request));
+  // Each request for an arriving blob may cost the upstream a download, so only a registry that is away gets many.
+  if (!sent && sent.error().code == ErrorCode::unavailable && blob_.arriving && status.offset > 0) {
+    http::ClientRequest probe;
+    probe.target = heartbeat_path;
+    const auto probed = co_await ports_.stores.send(std::move(key), std::move(probe));
+    if (probed && probed->status == 200) co_return make_error(ErrorCode::disconnected, sent.error().message);
+  }
+  HANSA_CO_TRY(auto response, std::move(sent));
+  // A store node may be starting or stopping. For an arriving blob, it has waited for the upstream itself.
+  if (!blob_.arriving && (response.status == 503 || response.status == 429)) {
+    co_return make_error(ErrorCode::unavailable, Subject::blob, refusal(response).message);
+  }
   if (response.status != 200 || response.content_length != size - status.offset) co_return refusal(response);
   opened_at_ = status.offset;
   co_return blob::Transfer{.size = size, .body = std::move(response.body)};
@@ -58,11 +72,21 @@ io::Task<Result<void>> StoreOrigin::recover(Error error, blob::FetchStatus statu
   co_return {};
 }
 
+// No node can check a grant while the registry is away. That is not a failure of the other node, and the chain would
+// fall apart if its nodes gave up on each other.
+io::Task<Result<chain::Reply>> SiteGroup::await_registry(bool reads) {
+  if (!reads) co_return chain::Reply{};
+  ++outage_pauses_;
+  HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(registry_outage_pause));
+  co_return chain::Reply{.wait = true};
+}
+
 io::Task<Result<chain::Reply>> SiteGroup::call(std::string node, chain::Request request) {
   const auto peer = parse_server(node);
   if (!peer || peer->tls != ports_.site.self().tls) {
     co_return make_error(ErrorCode::precondition, "the tracker has named a node that this one cannot use");
   }
+  const bool reads = request.offset.has_value();
   http::ClientRequest message = granted_request(blob_, peer->prefix + std::string(blob_path));
   message.headers.add(std::string(chain_header), encode(ChainCall{.from = self(), .request = std::move(request)}));
   message.idempotent = true;
@@ -70,6 +94,11 @@ io::Task<Result<chain::Reply>> SiteGroup::call(std::string node, chain::Request 
   auto sent = co_await io::with_deadline(peer_reply_timeout, ports_.peers.send(peer->address, std::move(message)));
   if (!sent && sent.error().code != ErrorCode::cancelled) ports_.site.note_failed_call(std::move(node));
   HANSA_CO_TRY(auto response, std::move(sent));
+  const int pauses = outage_pauses_;
+  if (response.status == 503 && !ports_.stores.reaches_any() && pauses >= 0 &&
+      pauses * registry_outage_pause < blob::max_origin_outage) {
+    co_return co_await await_registry(reads);
+  }
   if (response.status != 200) co_return refusal(response);
   HANSA_CO_TRY(chain::Reply reply, decode_chain_reply(response.headers.get(chain_header).value_or("")));
   reply.body = std::move(response.body);

@@ -91,11 +91,15 @@ class SiteGroup final : public chain::Group {
   void count_failure() override { ++ports_.counters.peer_failures; }
   void count_received(std::size_t bytes, bool from_peer) override {
     (from_peer ? ports_.counters.peer_bytes : ports_.counters.store_bytes) += bytes;
+    outage_pauses_ = 0;
   }
 
  private:
+  io::Task<Result<chain::Reply>> await_registry(bool reads);
+
   const SourcePorts& ports_;
   const GrantedBlob blob_;
+  std::atomic<int> outage_pauses_ = -1;  // Since the last byte, or -1 before the first.
 };
 
 }  // namespace hansa::cache

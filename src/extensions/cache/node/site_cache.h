@@ -37,7 +37,7 @@ class SiteCache {
       : ports_(std::move(ports)),
         disk_(disk),
         chains_(ports_.clock, ports_.log, peers),
-        loader_(disk, {.stall_timeout = transfer_stall_timeout}) {}
+        loader_(disk, ports_.clock, {.stall_timeout = transfer_stall_timeout}) {}
   // Sets the scope in which downloads run. Call it before the first open().
   void run(io::TaskScope& scope) {
     chains_.run(scope);

@@ -35,6 +35,7 @@ class StoreClient {
                                               io::Duration attempt_timeout = store_attempt_timeout);
   // Tests whether `store` accepts this node, and notes the result in the list.
   io::Task<void> probe(Server store);
+  bool reaches_any() const { return stores_.count_reachable() > 0; }
 
  private:
   io::Task<Result<http::ClientResponse>> send_to(Server store, http::ClientRequest request);

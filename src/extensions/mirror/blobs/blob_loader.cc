@@ -9,6 +9,7 @@
 #include "catalog/records/key_names.h"
 #include "registry/plane/space_requests.h"
 #include "store/blob/chain/chain_origin.h"
+#include "store/blob/fetch/origin_outage.h"
 #include "store/blob/store.h"
 
 namespace hansa::mirror {
@@ -285,7 +286,7 @@ io::Task<Result<void>> BlobLoader::load_past_cache(const Attempt& attempt) {
     if (elsewhere) co_return {};
   }
   const auto window = std::make_shared<chain::DownloadWindow>(context_.ports.clock, chain::DownloadWindow::Options{});
-  const auto origin = make_origin(attempt, window);
+  const auto origin = blob::outlast_outages(make_origin(attempt, window), context_.ports.clock);
   attempt.arrival->set_passing(attempt.size(), window);
   HANSA_CO_TRY(const auto permit, co_await origin->admit());
   co_return co_await store_from(attempt.request, *origin);

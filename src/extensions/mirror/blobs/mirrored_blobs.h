@@ -29,7 +29,7 @@ class MirroredBlobs {
   MirroredBlobs(Context& context, const Owners& owners)
       : context_(context),
         owners_(owners),
-        bytes_(context.ports.plane.fetch_store(),
+        bytes_(context.ports.plane.fetch_store(), context.ports.clock,
                {.stall_timeout = download_stall_timeout, .phase = io::Phase::upstream}) {}
   void run(io::TaskScope& scope) { bytes_.run(scope); }
   void serve(cluster::PeerDispatch& dispatch);

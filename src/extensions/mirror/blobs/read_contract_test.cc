@@ -28,6 +28,9 @@ class MirroringNode final : public ReadingNode {
   void damage() override { mirror_.hub->repositories["app"].blobs[digest_][5] ^= 1; }
   void repair() override { mirror_.hub->add_blob("app", content_); }
   void claim_for_other() override { stranger_->repositories["other"].blobs[digest_].assign(content_.size(), 'x'); }
+  void set_origin_away(bool is_away) override {
+    mirror_.hub->failure = is_away ? std::optional(ErrorCode::unavailable) : std::nullopt;
+  }
   std::function<Progress()> begin_pull(const std::string& repository) override {
     fixture::Download& download = downloads_.emplace_back();
     mirror_.begin_download(repository, content_, download);

@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "store/blob/chain/testing/simulated_group.h"
+#include "store/blob/fetch/origin_outage.h"
 
 namespace hansa::chain::testing::chains_test {
 namespace {
@@ -171,6 +172,26 @@ TEST_F(Rollout, NodesWithoutSpaceForwardFromTheirWindows) {
   EXPECT_EQ(blob->origin_copies(), 1);
 }
 
+TEST_F(Rollout, AChainOutlastsAMinuteWithoutItsOrigin) {
+  start();
+  group.world.run_for(5s);
+  group.restart_origin(1min);
+  EXPECT_LT(finish(), 1.15 + 6.4) << "the head tries again at least every 4 s";
+  EXPECT_EQ(most_attempts(), 1);
+  EXPECT_EQ(blob->origin_copies(), 1);
+}
+
+TEST_F(Rollout, ATransferGivesUpOnAnOriginThatStaysAway) {
+  blob = &group.add_blob(layer_size);
+  const Pull& pull = group.pull(std::stoul(owner().name.substr(1)), 0, 0s);
+  group.world.run_for(5s);
+  group.restart_origin(10min);
+  group.world.run_for(blob::max_origin_outage - 1s);
+  EXPECT_EQ(pull.attempts, 1);
+  group.world.run_for(6s);
+  EXPECT_EQ(pull.attempts, 2);
+}
+
 TEST_F(Rollout, TheClientOfAFailedDiskContinuesFromTheOwner) {
   start();
   group.world.run_for(5s);
@@ -269,7 +290,7 @@ TEST_P(Liar, DelaysTheOthersForABoundedTime) {
 int add_fault(SimulatedGroup& group, sim::SimRandom& random, bool& has_wrong_bytes) {
   const std::size_t blob = random.below(group.blobs.size());
   Node& node = random.one_in(3) ? *group.ranked(blob).front() : group.nodes[random.below(group.nodes.size())];
-  switch (random.below(8)) {
+  switch (random.below(9)) {
     case 0: group.kill(node); break;
     case 1: group.freeze(node, std::chrono::milliseconds(random.between(500, 40'000))); break;
     case 2: node.receives_slower = node.sends_slower = 4; break;
@@ -281,6 +302,9 @@ int add_fault(SimulatedGroup& group, sim::SimRandom& random, bool& has_wrong_byt
       if (!std::exchange(has_wrong_bytes, true)) node.lie = Lie::flips_bytes;
       break;
     case 6: node.store.is_broken = true; break;
+    case 7:  // Only once, because two outages in a row may exceed blob::max_origin_outage.
+      if (group.origin_away_until == 0s) group.restart_origin(std::chrono::seconds(random.between(1, 60)));
+      break;
     default:  // Only some nodes learn that this one has left the list, or has returned.
       for (Node& other : group.nodes) {
         if (random.one_in(2) && std::erase(other.known, node.name) == 0) other.known.push_back(node.name);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "store/blob/fetch/origin_outage.h"
 #include "store/blob/fetch/transfer.h"
 
 namespace hansa::blob {
@@ -47,7 +48,7 @@ io::Task<Loader::Opened> Loader::open_stored(oci::Digest digest, Trust trust) {
 FetchRequest Loader::request_for(const Load& load) {
   // A background fetch accepts any stored file.
   FetchRequest request{.key = load.key,
-                       .make_origin = load.origin_for_store,
+                       .make_origin = [this, make = load.origin_for_store] { return outlast_outages(make(), clock_); },
                        .background = load.background && load.trust == Trust::stored_copy};
   if (options_.shares_small_blobs && load.origin_for_memory) {
     request.read_uncached = std::bind_front(&Loader::read_into_memory, this, load);
@@ -98,6 +99,11 @@ io::Task<Loader::Opened> Loader::follow(Load load, std::shared_ptr<PartialBlob> 
 
 // ---- Memory -----------------------------------------------------------------------------------------------------
 
+std::shared_ptr<ResumingBody> Loader::body_for(const Load& load, Passage passage) {
+  return std::make_shared<ResumingBody>(outlast_outages(load.origin_for_memory(passage), clock_),
+                                        options_.stall_timeout);
+}
+
 io::Task<Result<std::shared_ptr<PassThroughReader>>> Loader::pass(Load load, Passing passing) {
   ResourceBudget::Handle place;
   if (load.admit_to_memory) {
@@ -105,7 +111,7 @@ io::Task<Result<std::shared_ptr<PassThroughReader>>> Loader::pass(Load load, Pas
   }
   const Passage passage{.resumes = passing.start.has_value(),
                         .size = passing.start ? passing.start->size : std::nullopt};
-  const auto body = std::make_shared<ResumingBody>(load.origin_for_memory(passage), options_.stall_timeout);
+  const auto body = body_for(load, passage);
   std::uint64_t size = passage.size.value_or(0);
   if (passage.size) {
     body->begin_with(*std::move(passing.start));
@@ -126,7 +132,7 @@ io::Task<Result<std::shared_ptr<PassThroughReader>>> Loader::pass(Load load, Pas
 }
 
 io::Task<Loader::Opened> Loader::read_into_memory(Load load, Error store_error) {
-  const auto body = std::make_shared<ResumingBody>(load.origin_for_memory({}), options_.stall_timeout);
+  const auto body = body_for(load, {});
   while (true) {
     HANSA_CO_TRY(const std::uint64_t size, co_await body->connect());
     if (size > max_uncached_size) co_return store_error;

@@ -4,8 +4,9 @@
 //   2. the running download with the same key, or a new one (fetcher.h)
 //   3. memory, if the store is full or fails (pass_through.h)
 //
-// A reader that follows a download moves on to step 3 at its offset when the store fails. Unverified bytes obey the
-// rule in unverified.h. A user supplies its origins, and decides about access.
+// A reader that follows a download moves on to step 3 at its offset when the store fails, and every transfer
+// outlasts an outage of its origin (origin_outage.h). Unverified bytes obey the rule in unverified.h. A user supplies
+// its origins, and decides about access.
 //
 // Operations fail with the errors of the origins, with ErrorCode::out_of_space or io if the store fails and memory
 // cannot serve the read, and with ErrorCode::cancelled.
@@ -80,8 +81,8 @@ class Loader {
     // max_uncached_memory, they fail with ErrorCode::too_many.
     bool shares_small_blobs = false;
   };
-  Loader(FetchStore& store, Options options)
-      : store_(store), options_(options), fetcher_(store, options.stall_timeout, options.phase) {}
+  Loader(FetchStore& store, io::Clock& clock, Options options)
+      : store_(store), clock_(clock), options_(options), fetcher_(store, options.stall_timeout, options.phase) {}
 
   // Sets the scope in which downloads run. Call it before the first one. Closing the scope cancels them.
   void run(io::TaskScope& scope) { fetcher_.run(scope); }
@@ -111,10 +112,12 @@ class Loader {
   FetchRequest request_for(const Load& load);
   io::Task<Opened> download(const Load& load, WaitUntil until);
   io::Task<Opened> open_downloaded(oci::Digest digest);
+  std::shared_ptr<ResumingBody> body_for(const Load& load, Passage passage);
   io::Task<Opened> read_into_memory(Load load, Error store_error);
   io::Task<Opened> continue_in_memory(Load load, BodyStart start);
 
   FetchStore& store_;
+  io::Clock& clock_;
   const Options options_;
   Fetcher fetcher_;
   ResourceBudget memory_{"blobs buffered in memory while the disk is full", max_uncached_memory};

@@ -36,6 +36,7 @@ class BlobOrigin {
   virtual io::Task<Result<Transfer>> open(FetchStatus status) = 0;
   // Handles a failure of open() or of its transfer. Success makes the Fetcher call open() again, and an error ends the
   // fetch. ErrorCode::invalid means that the bytes were wrong, and that the Fetcher has discarded them.
+  // An error with ErrorCode::unavailable may be followed by another open() (origin_outage.h).
   virtual io::Task<Result<void>> recover(Error error, FetchStatus status) = 0;
   // Is called when the local store has made space for the blob, and again after the Fetcher has started over.
   virtual void on_partial(std::shared_ptr<PartialBlob>) {}

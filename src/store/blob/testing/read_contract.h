@@ -46,6 +46,8 @@ class ReadingNode {
   // Returns false for the segments of a bucket, which start over after a failure of the disk, and leave an outage to
   // the bucket's driver.
   virtual bool resumes_itself() const { return true; }
+  // Ends the transfers of the origin and refuses new ones, or lets them work again. REQUIRES: resumes_itself().
+  virtual void set_origin_away(bool /*is_away*/) {}
   // Begins a pull of the blob, and returns a function for its progress.
   virtual std::function<Progress()> begin_pull(const std::string& repository) = 0;
 };
@@ -151,6 +153,23 @@ TEST_P(ReadContract, AResponseContinuesWhenTheDiskFails) {
     if (node->resumes_itself() && fault.call != sim::Call::read) {
       EXPECT_LT(node->world().now() - failed_at, link_time * 7 / 8) << "the transfer has started over";
     }
+  }
+}
+
+TEST_P(ReadContract, ATransferOutlastsAMinuteWithoutItsOrigin) {
+  if (!node->resumes_itself()) GTEST_SKIP() << "tests/simulated/bucket_faults has the outages of a bucket";
+  for (const bool has_disk : {true, false}) {
+    SCOPED_TRACE(has_disk ? "with a disk" : "without a disk");
+    node = GetParam().make();
+    node->publish(large_size);
+    if (!has_disk) fail_writes(ErrorCode::out_of_space);
+    const Pull pull = node->begin_pull("app");
+    await_third(pull);
+    node->set_origin_away(true);
+    node->world().run_for(std::chrono::minutes(1));
+    EXPECT_FALSE(pull().has_ended);
+    node->set_origin_away(false);
+    expect_whole(pull, large_size);
   }
 }
 

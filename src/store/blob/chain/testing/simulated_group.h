@@ -139,7 +139,7 @@ class SimulatedGroup {
     NullLogger log;
     io::PeerRecords records;
     Chains chains{clock, log, records};
-    blob::Loader loader{store, {.stall_timeout = 20s}};
+    blob::Loader loader{store, clock, {.stall_timeout = 20s}};
     io::Semaphore permits{"fetches", 64};
     io::TaskScope scope{executor};
     std::vector<std::string> known;  // The nodes of the group, according to this one.
@@ -220,6 +220,10 @@ class SimulatedGroup {
     return false;
   }
 
+  // Ends the transfers from the origin, which refuses new ones for `time`.
+  void restart_origin(io::Duration time) { origin_away_until = std::max(origin_away_until, world.now() + time); }
+
+  io::Duration origin_away_until{};
   sim::World world;
   sim::SimNetwork network{world};
   std::deque<TestBlob> blobs;
@@ -242,6 +246,9 @@ class SimulatedGroup {
       const io::Duration piece_time = 50ms;
       const auto size = static_cast<std::int64_t>(blob.content.size());
       const int slower = std::max(to_.receives_slower, from_ != nullptr ? from_->sends_slower : 1);
+      if (from_ == nullptr && group_.origin_away_until > began_) {
+        co_return make_error(ErrorCode::disconnected, "the origin has stopped");
+      }
       if (from_ != nullptr) {
         const io::Duration pause = from_->lie == Lie::sends_nothing ? 1h : from_->frozen_until - group_.world.now();
         if (pause > 0s) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(pause));
@@ -261,6 +268,7 @@ class SimulatedGroup {
     Node* const from_;  // Null for the origin.
     Node& to_;
     const std::shared_ptr<io::ByteSource> body_;
+    const io::Duration began_ = group_.world.now();
     bool is_damaged_ = false;
   };
 
@@ -268,12 +276,19 @@ class SimulatedGroup {
     Origin(SimulatedGroup& all, Node& own, std::size_t index) : group(all), node(own), blob(index) {}
     io::Task<Result<io::Semaphore::Permit>> admit() override { return node.permits.take_in_turn(); }
     io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override {
+      // A transfer without bytes would fail at once, and its client would get a status code.
+      if (const io::Duration left = group.origin_away_until - group.world.now(); left > 0s) {
+        if (status.offset > 0) co_return make_error(ErrorCode::unavailable, "the origin refuses the connection");
+        HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(left));
+        co_return co_await open(std::move(status));
+      }
       const ConstBytes all = as_bytes(group.blobs[blob].content);
       auto rest = std::make_shared<io::MemorySource>(all.subspan(status.offset));
       co_return blob::Transfer{.size = all.size(), .body = std::make_shared<Link>(group, blob, nullptr, node, rest)};
     }
     io::Task<Result<void>> recover(Error error, blob::FetchStatus) override {
       if (error.code == ErrorCode::timeout) co_return {};  // The node was frozen.
+      if (error.code == ErrorCode::disconnected) co_return {};
       co_return error;
     }
     SimulatedGroup& group;
