@@ -23,8 +23,8 @@ constexpr std::size_t staged_id_bytes = 16;
 // A verified download waits this long for an outage of the metadata to end, and tries again at this interval.
 constexpr io::Duration max_link_delay = std::chrono::seconds(30);
 constexpr io::Duration link_retry_interval = std::chrono::seconds(1);
-// The second replica waits this long for the other members of the blob's chain.
-constexpr io::Duration max_wait_for_receivers = std::chrono::seconds(5);
+// The second replica waits at least this long for the other members of the blob's chain.
+constexpr io::Duration min_wait_for_receivers = std::chrono::seconds(5);
 
 bool may_be_metadata_outage(const Error& error) {
   return error.code == ErrorCode::unavailable || error.code == ErrorCode::ambiguous || error.code == ErrorCode::timeout;
@@ -131,7 +131,7 @@ std::unique_ptr<blob::BlobOrigin> BlobLoader::make_origin(const Attempt& attempt
 io::Task<Result<void>> BlobLoader::load(BlobRequest request, std::shared_ptr<Arrival> arrival) {
   HANSA_CO_TRY(const bool reused, co_await reuse_stored(request));
   if (reused) co_return {};
-  const Attempt attempt{.request = request, .arrival = arrival};
+  const Attempt attempt{.request = request, .arrival = arrival, .began = context_.ports.clock.monotonic()};
   const blob::FetchKey key{
       request.digest, request.target.client().identity() + (request.separate ? joined(request.target.source.via) : "")};
   bool just_arrived = false;
@@ -272,7 +272,12 @@ io::Task<Result<void>> BlobLoader::link_downloaded(const Attempt& attempt) {
     co_return co_await store_from(request, origin);
   }
   // A member that is still receiving the blob would be sent a second copy, which competes with the chain for the links.
-  HANSA_CO_RETURN_IF_ERROR(co_await context_.chains.await_receivers(arrival_key(request), max_wait_for_receivers));
+  // That copy might take as long as the download did.
+  if (const auto group = owners_.group(request, attempt.report)) {
+    const io::Duration limit = std::max(min_wait_for_receivers, context_.ports.clock.monotonic() - attempt.began);
+    const std::uint64_t size = (*reader)->size();
+    HANSA_CO_RETURN_IF_ERROR(co_await context_.chains.await_receivers(arrival_key(request), group, size, limit));
+  }
   registry::StoredBlob local{.digest = request.digest, .size = (*reader)->size(), .where = {}};
   HANSA_CO_TRY(auto stored, co_await plane.renew(std::move(local)));
   co_return co_await plane.link(request.target.local, std::move(stored), request.target.client().identity());

@@ -31,6 +31,7 @@ class BlobLoader {
   struct Attempt {
     BlobRequest request;
     std::shared_ptr<Arrival> arrival;
+    io::MonotonicTime began;
     std::shared_ptr<OriginReport> report = std::make_shared<OriginReport>();
     std::optional<std::uint64_t> size() const { return request.size ? request.size : report->size; }
   };

@@ -228,6 +228,28 @@ TEST_P(MirroredBlobs, AnOwnerThatIsCutOffIsGivenUp) {
   EXPECT_TRUE(clients[0].bytes == layer) << clients[0].outcome;
 }
 
+// The chain replaces its head, so the member that finishes first is not the tracker.
+TEST(MirroredBlobsOnDisks, NoMemberGetsASecondCopyAfterALongTransfer) {
+  for (const io::Duration lag : {seconds(1), seconds(10)}) {
+    MirrorWorld fixture(Plane::replicated_disks);
+    const std::string layer = layer_of(4 * MiB);
+    fixture.hub->add_blob("app", layer);
+    fixture.hub->piece_delay = milliseconds(900);
+    std::array<Download, 3> clients;
+    for (std::size_t i = 0; i < clients.size(); ++i) fixture.begin_download("app", layer, clients[i], i);
+    fixture.world().run_for(seconds(30));
+    ASSERT_EQ(fixture.hub->calls["open_blob"], 2);
+    const auto fetched = [&](std::size_t at) { return fixture.node(at).mirror->counters()["docker.io"].fetched_bytes; };
+    for (std::size_t i = 0; i < clients.size(); ++i) {
+      if (fetched(i) < MiB) (*fixture.disks)[MirrorWorld::id_of(i)].disk.set_sync_delay(lag);
+    }
+    ASSERT_TRUE(fixture.world().run_until([&] { return fixture.contains("app", layer); }, std::chrono::minutes(3)));
+    ASSERT_TRUE(fixture.eventually([&] { return std::ranges::all_of(clients, &Download::done); }));
+    for (const Download& client : clients) EXPECT_TRUE(client.bytes == layer) << client.outcome;
+    EXPECT_EQ(fixture.disks->asked("blob.put"), 0) << io::milliseconds_in(lag);
+  }
+}
+
 TEST(EvictedFiles, AnEarlierReceiptCommitsNothingAndAReferencedFileStays) {
   MirrorWorld fixture(Plane::local_disk);
   auto& member = (*fixture.disks)[MirrorWorld::id_of(0)];

@@ -128,6 +128,25 @@ io::Task<Result<void>> Chains::await_receivers(blob::FetchKey key, io::Duration 
   co_return {};
 }
 
+io::Task<Result<void>> Chains::await_receivers(blob::FetchKey key, std::shared_ptr<Group> group, std::uint64_t size,
+                                               io::Duration limit) {
+  const io::MonotonicTime until = clock_.monotonic() + limit;
+  const Request done{.report =
+                         Report{.size = size, .received = size, .complete = true, .restarts = mismatches(key).count}};
+  std::vector<std::string> trackers = size < min_tracked_size ? std::vector<std::string>() : group->trackers();
+  trackers.resize(std::min(trackers.size(), max_tracker_attempts));
+  for (const std::string& tracker : trackers) {
+    while (true) {
+      const auto reply = co_await io::with_deadline(report_timeout, group->call(tracker, done));
+      if (!reply && reply.error().code == ErrorCode::cancelled) co_return reply.error();
+      if (!reply) break;
+      if (!reply->others_receive || clock_.monotonic() >= until) co_return {};
+      HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(report_interval / 4));
+    }
+  }
+  co_return co_await await_receivers(std::move(key), std::max(until - clock_.monotonic(), io::Duration::zero()));
+}
+
 std::shared_ptr<DownloadWindow> Chains::new_window(std::uint64_t size) {
   auto place = windows_.reserve(1);
   if (!place) return nullptr;

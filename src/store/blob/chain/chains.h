@@ -78,6 +78,9 @@ class Chains {
   // Waits until the nodes that report this blob to this node have all finished, but at most for `limit`. Returns at
   // once if this node is not their tracker. Fails only with ErrorCode::cancelled.
   io::Task<Result<void>> await_receivers(blob::FetchKey key, io::Duration limit);
+  // Works like the above on any node of the chain that has a verified copy of `size` bytes, by asking the tracker.
+  io::Task<Result<void>> await_receivers(blob::FetchKey key, std::shared_ptr<Group> group, std::uint64_t size,
+                                         io::Duration limit);
   // Returns a window for a blob that this node passes to a client without storing it, or null beyond max_windows.
   std::shared_ptr<DownloadWindow> new_window(std::uint64_t size);
 

@@ -73,10 +73,11 @@ void for_fields(Is<Request> auto& request, auto field) {
 }
 
 struct Reply {
-  // These three answer a report.
+  // These four answer a report.
   std::optional<std::string> source = std::nullopt;  // A node or `origin`.
   bool urgent = false;                               // A client waits at some node of the list.
   bool suspect_is_culprit = false;                   // Report::suspect has not received wrong bytes itself.
+  bool others_receive = false;                       // Only for a report of the end: other nodes have not finished yet.
 
   bool wait = false;  // The node expects the first bytes soon, so the caller should repeat the request.
   // The node has tried the origin, and it is pointless for the caller to try too. It is not among the fields, because
@@ -94,6 +95,7 @@ void for_fields(Is<Reply> auto& reply, auto field) {
   field.sparse("source", reply.source);
   field.sparse("urgent", reply.urgent);
   field.sparse("suspect_is_culprit", reply.suspect_is_culprit);
+  field.sparse("others_receive", reply.others_receive);
   field.sparse("wait", reply.wait);
   field.sparse("size", reply.size);
   field.sparse("complete", reply.complete);

@@ -29,7 +29,10 @@ Result<Reply> ReceiverList::answer(const std::string& node, Report report, io::M
   const auto suspect = places_.find(entry.report.suspect);
   Reply reply{.urgent = urgent_,
               .suspect_is_culprit = suspect != places_.end() && entries_[suspect->second].is_culprit()};
-  if (entry.report.complete || entry.report.gone) return reply;
+  if (entry.report.complete || entry.report.gone) {
+    reply.others_receive = has_receivers(now);
+    return reply;
+  }
 
   if (sample_rate(place, now)) judge_speed(place, now);
   judge_stall(place);
