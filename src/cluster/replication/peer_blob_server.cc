@@ -62,7 +62,8 @@ io::Task<Result<io::PeerResponse>> PeerBlobServer::on_put(io::PeerRequest reques
   HANSA_CO_TRY(const auto permit, co_await receives_.take(options_.peer_queue_timeout));
   const StagingRegistry::Entry staging(staging_, "peer-", ports_.random);
   HANSA_CO_TRY(auto staged, co_await ports_.blobs.create_staged(staging.id(), arguments.digest.algorithm()));
-  auto received = co_await blob::append_all(std::move(request.body), staged, arguments.size, io::peer_deadline);
+  const blob::AppendOptions append{.stall_timeout = io::peer_deadline, .buffer_size = 2 * blob::transfer_buffer_size};
+  auto received = co_await blob::append_all(std::move(request.body), staged, arguments.size, append);
   if (received) {
     auto finished = co_await ports_.blobs.finish(staged, arguments.digest);
     if (finished) co_return io::PeerResponse{.result = wire::encode_receipt(*finished), .body = nullptr};

@@ -33,7 +33,7 @@ struct ReplicationOptions {
   std::uint64_t backfill_rate = 0;
 
   // Limits on concurrent transfers. Each kind has its own limit, so that it never waits for another kind (T8).
-  // Those for clients only bound the memory, which is 256 KiB for each transfer. They are high, so that a small image
+  // Those for clients only bound the memory, which is 256 KiB for most transfers. They are high, so that a small image
   // shares the link with huge layers instead of waiting for their end.
   std::size_t max_sends = 16;          // blob.put requests to peers
   std::size_t max_receives = 32;       // blob.put requests from peers

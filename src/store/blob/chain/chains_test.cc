@@ -5,12 +5,14 @@
 
 #include "store/blob/chain/testing/simulated_group.h"
 #include "store/blob/fetch/origin_outage.h"
+#include "store/blob/fetch/transfer.h"
 
 namespace hansa::chain::testing::chains_test {
 namespace {
 
 using Node = SimulatedGroup::Node;
 constexpr std::size_t layer_size = 600'000;
+constexpr std::size_t large_size = blob::large_buffer_size;
 
 class Rollout : public ::testing::Test {
  protected:
@@ -172,6 +174,28 @@ TEST_F(Rollout, NodesWithoutSpaceForwardFromTheirWindows) {
   EXPECT_EQ(blob->origin_copies(), 1);
 }
 
+TEST_F(Rollout, ANodeReceivesWhileItWrites) {
+  blob = &group.add_blob(4 * large_size, 8s);
+  owner().store.disk.time_per_byte = blob->link_time / std::ssize(blob->content);
+  group.pull(std::stoul(owner().name.substr(1)), 0, 0s);
+  EXPECT_LT(finish(), 1.1);
+}
+
+TEST_F(Rollout, ALimitedNumberOfFastTransfersWriteInLargePieces) {
+  Node& node = group.nodes[0];
+  node.known = {node.name};
+  node.store.disk.time_per_byte = 1us;
+  constexpr std::size_t large_buffers = blob::max_large_buffer_memory / 2 / large_size;
+  for (std::size_t number = 0; number <= large_buffers; ++number) {
+    blob = &group.add_blob(large_size + MiB, 50ms);
+    group.pull(0, number, 0s);
+  }
+  finish();
+  const auto count_of = [&](std::size_t size) { return std::ranges::count(node.store.disk.writes, size); };
+  EXPECT_EQ(count_of(large_size / 2), 2 * large_buffers) << "the first half of a buffer is written early";
+  EXPECT_GE(count_of(blob::transfer_buffer_size), 10);
+}
+
 TEST_F(Rollout, AChainOutlastsAMinuteWithoutItsOrigin) {
   start();
   group.world.run_for(5s);
@@ -195,7 +219,7 @@ TEST_F(Rollout, ATransferGivesUpOnAnOriginThatStaysAway) {
 TEST_F(Rollout, TheClientOfAFailedDiskContinuesFromTheOwner) {
   start();
   group.world.run_for(5s);
-  middle().store.is_broken = true;
+  middle().store.disk.is_broken = true;
   EXPECT_LT(finish(), 1.15);
   EXPECT_EQ(most_attempts(), 1);
   EXPECT_EQ(blob->origin_copies(), 1);
@@ -301,7 +325,7 @@ int add_fault(SimulatedGroup& group, sim::SimRandom& random, bool& has_wrong_byt
     case 5:
       if (!std::exchange(has_wrong_bytes, true)) node.lie = Lie::flips_bytes;
       break;
-    case 6: node.store.is_broken = true; break;
+    case 6: node.store.disk.is_broken = true; break;
     case 7:  // Only once, because two outages in a row may exceed blob::max_origin_outage.
       if (group.origin_away_until == 0s) group.restart_origin(std::chrono::seconds(random.between(1, 60)));
       break;

@@ -6,6 +6,19 @@
 #include "store/blob/fetch/transfer.h"
 
 namespace hansa::blob {
+namespace {
+
+// Returns the size of the largest buffer that is worthwhile and available, and its reservation.
+std::pair<std::size_t, ResourceBudget::Handle> reserve_buffer(ResourceBudget& budget, std::uint64_t blob_size) {
+  for (const std::size_t size : {large_buffer_size, 2 * transfer_buffer_size}) {
+    if (blob_size <= size / 2) continue;
+    const std::size_t spare = size == large_buffer_size ? max_large_buffer_memory / 2 : 0;
+    if (auto reserved = budget.reserve(size, spare)) return {size, *std::move(reserved)};
+  }
+  return {transfer_buffer_size, nullptr};
+}
+
+}  // namespace
 
 struct Fetcher::Download {
   const FetchKey& key;
@@ -117,7 +130,9 @@ io::Task<Result<void>> Fetcher::transfer(Download& download) {
     download.partial->advance(written);
     in_flight_.note_bytes_written(download.key);
   };
-  co_return co_await append_all(std::move(opened.body), download.staged, opened.size, stall_timeout_, on_progress);
+  const auto buffer = reserve_buffer(large_buffers_, opened.size);
+  AppendOptions options{.stall_timeout = stall_timeout_, .buffer_size = buffer.first, .on_progress = on_progress};
+  co_return co_await append_all(std::move(opened.body), download.staged, opened.size, std::move(options));
 }
 
 // Fails the readers of the partial blob and removes the staged file.

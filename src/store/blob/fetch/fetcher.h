@@ -15,10 +15,15 @@
 #include <string>
 
 #include "base/io/scope.h"
+#include "base/resource_budget.h"
 #include "store/blob/fetch/in_flight_fetches.h"
 #include "store/blob/fetch/origin.h"
 
 namespace hansa::blob {
+
+// The bytes for the buffers that are larger than transfer_buffer_size. Those of large_buffer_size get half of them.
+inline constexpr std::size_t max_large_buffer_memory = 24 * MiB;
+inline constexpr std::size_t large_buffer_size = 2 * MiB;
 
 // The place where a Fetcher stores blobs. The methods behave like those of BlobStore, but need not make anything
 // durable. The Fetcher calls StagedBlob::check_space() with the size of the blob before it appends. Thread-safe.
@@ -77,6 +82,7 @@ class Fetcher {
   const io::Duration stall_timeout_;
   const io::Phase phase_;
   InFlightFetches in_flight_;
+  ResourceBudget large_buffers_{"large buffers for downloads", max_large_buffer_memory};
   io::TaskScope* scope_ = nullptr;
 };
 

@@ -105,7 +105,7 @@ TEST_F(LoaderTest, AResponseFromTheFileContinuesInMemoryWhereTheWritesEnded) {
   const auto reader = open(load(Trust::stored_copy));
   const auto partial = node.loader.in_flight().find_partial({.digest = blob.digest});
   ASSERT_TRUE(run(reader->verify(0, blob_size / 2)));
-  node.store.is_broken = true;
+  node.store.disk.is_broken = true;
   EXPECT_EQ(run(reader->verify(blob_size / 2, blob_size / 4)).error().code, ErrorCode::range);
   EXPECT_TRUE(read(*reader, blob_size / 2, blob_size) == blob.content.substr(blob_size / 2));
   EXPECT_EQ(offsets, (std::vector<std::uint64_t>{0, partial->written()}));

@@ -23,13 +23,20 @@ bool is_local_error(ErrorCode code);
 // Converts a disk error of the origin to ErrorCode::unavailable, so that it is not mistaken for a local one.
 Error as_origin_error(const Error& error);
 
-// Appends `body`, which may be null, to `staged` and expects a total of `size` bytes. Calls `on_progress` with the
-// staged size after each write. Fails with:
-//   ErrorCode::timeout        if no byte arrives for `stall_timeout`
+struct AppendOptions {
+  io::Duration stall_timeout;
+  // The memory of the transfer, in bytes. One half is hashed and written while the other is received, so a fast
+  // transfer wakes a thread of the pool once for each half.
+  std::size_t buffer_size = transfer_buffer_size;
+  std::function<void(std::uint64_t)> on_progress = nullptr;  // Gets the staged size after each write.
+};
+
+// Appends `body`, which may be null, to `staged` and expects a total of `size` bytes. The bytes that arrived before a
+// failure of `body` are appended. Fails with:
+//   ErrorCode::timeout        if no byte arrives for the stall timeout
 //   ErrorCode::disconnected   if the body is too short
 //   ErrorCode::invalid        if the body is too long
 io::Task<Result<void>> append_all(std::shared_ptr<io::ByteSource> body, std::shared_ptr<StagedBlob> staged,
-                                  std::uint64_t size, io::Duration stall_timeout,
-                                  const std::function<void(std::uint64_t)>& on_progress = nullptr);
+                                  std::uint64_t size, AppendOptions options);
 
 }  // namespace hansa::blob

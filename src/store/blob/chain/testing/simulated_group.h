@@ -21,10 +21,16 @@ namespace hansa::chain::testing {
 
 using namespace std::chrono_literals;
 
+struct MemoryDisk {
+  bool is_broken = false;  // Every write fails.
+  io::Duration time_per_byte{};
+  std::vector<std::size_t> writes;  // Their sizes.
+};
+
 // A file that is both written and read.
 class MemoryFile final : public blob::StagedBlob {
  public:
-  explicit MemoryFile(const bool& is_broken) : is_broken_(is_broken) {}
+  explicit MemoryFile(MemoryDisk& disk) : disk_(disk) {}
 
   struct Reader final : blob::StagedReader {
     explicit Reader(std::shared_ptr<MemoryFile> source) : file(std::move(source)) {}
@@ -39,7 +45,10 @@ class MemoryFile final : public blob::StagedBlob {
 
   std::uint64_t size() const override { return bytes.size(); }
   io::Task<Result<void>> append(ConstBytes data) override {
-    if (is_broken_) co_return make_error(ErrorCode::io, "the disk has failed");
+    if (disk_.is_broken) co_return make_error(ErrorCode::io, "the disk has failed");
+    disk_.writes.push_back(data.size());
+    const io::Duration time = disk_.time_per_byte * static_cast<std::int64_t>(data.size());
+    if (time > 0s) HANSA_CO_RETURN_IF_ERROR(co_await io::sleep_for(time));
     bytes.append(reinterpret_cast<const char*>(data.data()), data.size());
     co_return {};
   }
@@ -50,7 +59,7 @@ class MemoryFile final : public blob::StagedBlob {
   std::string bytes;
 
  private:
-  const bool& is_broken_;
+  MemoryDisk& disk_;
 };
 
 class MemoryStore final : public blob::FetchStore {
@@ -64,7 +73,7 @@ class MemoryStore final : public blob::FetchStore {
     return std::make_shared<const std::string>(std::to_string(++last_id_));
   }
   io::Task<Result<std::shared_ptr<blob::StagedBlob>>> create_staged(std::string id, oci::Algorithm) override {
-    co_return staged_[id] = std::make_shared<MemoryFile>(is_broken);
+    co_return staged_[id] = std::make_shared<MemoryFile>(disk);
   }
   io::Task<Result<std::shared_ptr<blob::StagedReader>>> read_staged(std::string id) override {
     if (!staged_.contains(id)) co_return make_error(ErrorCode::not_found, "no such file");
@@ -84,7 +93,7 @@ class MemoryStore final : public blob::FetchStore {
     co_return;
   }
 
-  bool is_broken = false;  // Every write fails.
+  MemoryDisk disk;
 
  private:
   std::map<oci::Digest, std::shared_ptr<blob::BlobReader>> blobs_;
@@ -331,7 +340,7 @@ class SimulatedGroup {
   }
   blob::Load load_of(Node& node, std::size_t blob) {
     blob::Load load{.key = {.digest = blobs[blob].digest}, .trust = blob::Trust::stored_copy};
-    if (!node.is_full && !node.store.is_broken) {
+    if (!node.is_full && !node.store.disk.is_broken) {
       load.origin_for_store = [this, &node, blob] {
         return make_origin(node, blob, {.key = {}, .store = &node.store});
       };
@@ -343,7 +352,7 @@ class SimulatedGroup {
     return load;
   }
   io::Task<Result<void>> fetch_for_peer(Node& node, std::size_t blob) {
-    if (node.is_full || node.store.is_broken) co_return {};
+    if (node.is_full || node.store.disk.is_broken) co_return {};
     const auto first = co_await node.loader.join(load_of(node, blob), blob::WaitUntil::first_bytes);
     if (!first && first.error().code == ErrorCode::cancelled) co_return first.error();
     co_return {};
