@@ -290,6 +290,7 @@ io::Task<Result<void>> Downloader::recover(Read& read, Error error) {
   if (cache_failed) co_return {};
   if (read.origin->used_peer()) {
     history_of(read.object.digest)->avoids_peers = true;
+    read.origin->doubt_peer();
   } else if (read.from == Read::From::origin) {
     HANSA_CO_TRY(read.object, co_await read.origin->report_damage(std::move(error)));
   } else if (auto replacement = read.fill->replacement(); replacement && read.origin->object() == read.object) {

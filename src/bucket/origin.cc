@@ -62,6 +62,10 @@ std::shared_ptr<chain::Group> Origin::group() {
                     [self = shared_from_this()](std::size_t count) { self->count_peer_bytes(count); });
 }
 
+void Origin::doubt_peer() {
+  if (const auto peers = peer_ ? group() : nullptr) environment_.chains.ask_to_check(peers, {peer_->id.value()});
+}
+
 void Origin::count_peer_bytes(std::size_t count) {
   used_peer_ = true;
   environment_.peer_bytes += count;

@@ -37,6 +37,8 @@ class Origin : public std::enable_shared_from_this<Origin> {
   std::unique_ptr<io::ByteSource> open(Span span, bool may_use_peer = true);
   // Returns the group for a chain whose bytes count as those of this origin, or null if this node is alone.
   std::shared_ptr<chain::Group> group();
+  // Has the peer check its copy, after a read that used it has found wrong bytes.
+  void doubt_peer();
   // Reports that the bucket's object is damaged, as `error` says, and returns the one to read instead.
   io::Task<Result<Object>> report_damage(Error error);
 

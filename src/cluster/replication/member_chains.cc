@@ -51,6 +51,15 @@ std::unique_ptr<blob::BlobOrigin> MemberChains::wrap(chain::ChainOrigin::Options
   if (options.size.value_or(0) >= options_.large_blob_size) {
     options.group = std::make_shared<Group>(*this, options.key.digest, std::move(hooks));
   }
+  // The bytes of one transfer may come from several replicas.
+  options.on_wrong_origin = [this, digest = options.key.digest] {
+    constexpr std::size_t max_asked_replicas = 8;
+    std::vector<std::string> members;
+    for (const auto& source : selector_.fetch_sources(digest)) {
+      if (members.size() < max_asked_replicas) members.push_back(source.id.value());
+    }
+    chains_.ask_to_check(std::make_shared<Group>(*this, digest, Hooks{}), members);
+  };
   return std::make_unique<chain::ChainOrigin>(chains_, std::move(options), std::move(replicas));
 }
 

@@ -6,6 +6,7 @@
 //   GET heartbeat_path   With report_header, returns a SiteView. Without, it only tests the connection.
 //   GET blob_path        With grant_header, returns the blob from the query parameter `offset` on.
 //   HEAD blob_path       Tests the grant, and says in api::distribution::blob_header whether the blob is stored.
+//   POST check_path      Says that the bytes for the grant were wrong. It repeats the sender_header of their response.
 //
 // Cache nodes send each other GET blob_path with grant_header and a ChainCall in chain_header. The response has a
 // chain::Reply in the same field, and the bytes if that has a size. They test each other with GET peer_probe_path,
@@ -42,8 +43,10 @@ inline constexpr std::string_view report_header = "Hansa-Report";
 inline constexpr std::string_view grant_header = "Hansa-Grant";
 inline constexpr std::string_view chain_header = "Hansa-Chain";
 inline constexpr std::string_view node_header = "Hansa-Cache-Node";
+inline constexpr std::string_view sender_header = "Hansa-Sender";  // The id of a store node.
 inline constexpr std::string_view heartbeat_path = "/v2/_hansa/cache/heartbeat";
 inline constexpr std::string_view blob_path = "/v2/_hansa/cache/blob";
+inline constexpr std::string_view check_path = "/v2/_hansa/cache/check";
 inline constexpr std::string_view peer_probe_path = "/v2/_hansa/cache/probe";
 
 inline constexpr io::Duration heartbeat_interval = std::chrono::seconds(2);

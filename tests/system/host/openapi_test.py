@@ -28,6 +28,7 @@ NOT_FOR_CLIENTS = {
     '/v2/_hansa/join',
     '/v2/_hansa/peer/',
     '/v2/_hansa/cache/blob',
+    '/v2/_hansa/cache/check',
     '/v2/_hansa/sites/exchange',
     '/v2/_hansa/sites/blob',
     '/v2/_hansa/cache/heartbeat',

@@ -81,6 +81,9 @@ io::Task<http::Response> Gateway::handle(http::Request& request, const http::Han
 
 Gateway::Answer Gateway::dispatch(http::Request& request, const Credential& credential, const http::Handler& api) {
   if (request.headers.get(client_header)) co_return co_await relay(request, credential, api);
+  if (request.method == http::Method::post && request.path().ends_with(check_path)) {
+    co_return co_await wrong_bytes(request, credential);
+  }
   if (!is_heartbeat(request) && !is_own_read(request, blob_path)) {
     co_return make_error(ErrorCode::not_found, Subject::request, "no such endpoint for cache nodes");
   }
@@ -133,12 +136,26 @@ Gateway::Answer Gateway::heartbeat(const http::Request& request, const Credentia
   co_return api::json_response(encode(view));
 }
 
-Gateway::Answer Gateway::granted_blob(const http::Request& request, const Credential& credential) {
+Result<Grant> Gateway::grant_of(const http::Request& request, const Credential& credential, io::WallTime now) const {
   const auto verify_with = [&](const std::string& secret) {
-    return verify_grant(field_of(request.headers, grant_header), secret, credential.site,
-                        ports_.clock.wall() - ports_.clock.max_skew());
+    return verify_grant(field_of(request.headers, grant_header), secret, credential.site, now);
   };
-  HANSA_CO_TRY(const Grant grant, options_.secret.verify(verify_with));
+  return options_.secret.verify(verify_with);
+}
+
+// The grant may have expired during a slow download. The answer says nothing about the blob.
+Gateway::Answer Gateway::wrong_bytes(const http::Request& request, const Credential& credential) {
+  HANSA_CO_TRY(const Grant grant, grant_of(request, credential, io::WallTime()));
+  SuspectBlob suspect{.repository = grant.repository, .digest = grant.digest, .size = grant.size};
+  co_await ports_.suspects.report(std::move(suspect), field_of(request.headers, sender_header));
+  http::Response response;
+  response.status = 202;
+  response.headers.set("Cache-Control", "no-store");
+  co_return response;
+}
+
+Gateway::Answer Gateway::granted_blob(const http::Request& request, const Credential& credential) {
+  HANSA_CO_TRY(const Grant grant, grant_of(request, credential, ports_.clock.wall() - ports_.clock.max_skew()));
   registry::BlobPull pull;
   pull.check_only = request.method == http::Method::head;
   pull.offset = http::parse_decimal(request.query.get("offset").value_or("")).value_or(0);
@@ -152,6 +169,7 @@ Gateway::Answer Gateway::granted_blob(const http::Request& request, const Creden
   }
   if (pull.offset > content.head.size) co_return make_error(ErrorCode::range, Subject::blob, "the offset is too large");
   response.body = distribution::body_of(content.reader, pull.offset, content.head.size - pull.offset);
+  response.headers.add(std::string(sender_header), ports_.suspects.self());
   response.transfer.priority = http::Priority::peer;
   response.on_end = [this](const http::Request&, const http::Delivery& delivery) { sent_bytes_ += delivery.bytes; };
   co_return response;

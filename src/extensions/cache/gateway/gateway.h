@@ -14,6 +14,7 @@
 #include "base/mutex.h"
 #include "extensions/accounts/cache_credentials.h"
 #include "extensions/cache/gateway/shared_roster.h"
+#include "extensions/cache/gateway/suspect_copies.h"
 #include "net/http/server/server.h"
 #include "registry/registry.h"
 
@@ -25,6 +26,7 @@ class Gateway {
     accounts::CacheCredentials& credentials;
     registry::Registry& registry;  // The one that the API uses.
     SharedRoster& roster;
+    SuspectCopies& suspects;
     io::Clock& clock;
   };
   struct Options {
@@ -51,6 +53,8 @@ class Gateway {
   Result<void> add_grant(const http::Request& request, const Credential& credential, http::Response& response) const;
   Answer heartbeat(const http::Request& request, const Credential& credential);
   Answer granted_blob(const http::Request& request, const Credential& credential);
+  Answer wrong_bytes(const http::Request& request, const Credential& credential);
+  Result<Grant> grant_of(const http::Request& request, const Credential& credential, io::WallTime now) const;
   std::string client_authority() const;
 
   const Ports ports_;

@@ -36,8 +36,8 @@ Error refusal(const http::ClientResponse& response) {
 
 io::Task<Result<blob::Transfer>> StoreOrigin::open(blob::FetchStatus status) {
   const std::uint64_t size = blob_.grant.size;
-  // Another key leads to another store node after a failed transfer.
-  std::string key = blob_.grant.digest.text() + std::string(failures_, '+');
+  StoreKey key{.text = blob_.grant.digest.text(), .last = failed_, .answered_by = &source_};
+  for (Server& suspect : ports_.suspects.of(blob_.grant.digest)) key.last.push_back(std::move(suspect));
   auto request = granted_request(blob_, fmt::format("{}?offset={}", blob_path, status.offset));
   auto sent = co_await ports_.stores.send(key, std::move(request));
   // Each request for an arriving blob may cost the upstream a download, so only a registry that is away gets many.
@@ -54,11 +54,16 @@ io::Task<Result<blob::Transfer>> StoreOrigin::open(blob::FetchStatus status) {
   }
   if (response.status != 200 || response.content_length != size - status.offset) co_return refusal(response);
   opened_at_ = status.offset;
+  const StoreSender sender{.server = *source_, .id = std::string(response.headers.get(sender_header).value_or(""))};
+  if (std::ranges::count(senders_, sender) == 0) senders_.push_back(sender);
   co_return blob::Transfer{.size = size, .body = std::move(response.body)};
 }
 
 io::Task<Result<void>> StoreOrigin::recover(Error error, blob::FetchStatus status) {
   if (error.code == ErrorCode::cancelled) co_return error;
+  if (error.code == ErrorCode::invalid) {
+    co_await ports_.suspects.blame(blob_.grant.digest, blob_.field, std::exchange(senders_, {}));
+  }
   // A source that has sent only the header works, and the blob waits in its queue. A hung one fails the next request.
   const bool got_only_header = std::exchange(opened_at_, std::nullopt) == status.offset;
   if (got_only_header && error.code == ErrorCode::timeout && ++queued_transfers_ <= max_queued_transfers) co_return {};
@@ -68,7 +73,10 @@ io::Task<Result<void>> StoreOrigin::recover(Error error, blob::FetchStatus statu
   // StoreClient has already tried the other store nodes.
   if (refused || error.code == ErrorCode::unavailable || ++fruitless_transfers_ >= max_fruitless_transfers)
     co_return error;
-  ++failures_;
+  if (const auto source = std::exchange(source_, std::nullopt)) {
+    std::erase(failed_, *source);
+    failed_.push_back(*source);
+  }
   co_return {};
 }
 

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "extensions/cache/node/site.h"
 #include "extensions/cache/node/store_client.h"
+#include "extensions/cache/node/suspect_stores.h"
 #include "store/blob/chain/group.h"
 #include "store/blob/fetch/origin.h"
 
@@ -48,6 +49,7 @@ struct GrantedBlob {
 // The referenced objects must outlive all sources and their readers.
 struct SourcePorts {
   StoreClient& stores;
+  SuspectStores& suspects;
   http::Sender& peers;
   std::string peer_name;  // The name in the certificates of other cache nodes. Empty means the host of their URL.
   Site& site;
@@ -67,12 +69,15 @@ class StoreOrigin final : public blob::BlobOrigin {
   io::Task<Result<io::Semaphore::Permit>> admit() override { return permits_.take_in_turn(); }
   io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override;
   io::Task<Result<void>> recover(Error error, blob::FetchStatus status) override;
+  void on_stored(blob::FetchStatus) override { ports_.suspects.note_stored(blob_.grant.digest); }
 
  private:
   const SourcePorts& ports_;
   io::Semaphore& permits_;
   const GrantedBlob blob_;
-  std::size_t failures_ = 0;
+  std::optional<Server> source_;            // The store node that has answered last.
+  std::vector<Server> failed_;              // Those whose transfers have broken off. The latest is the last.
+  std::vector<StoreSender> senders_;        // Those that have sent the bytes so far.
   std::uint64_t furthest_ = 0;              // The highest offset at which a transfer has failed.
   std::size_t fruitless_transfers_ = 0;     // Since furthest_ last grew.
   std::optional<std::uint64_t> opened_at_;  // The offset of the current transfer, once its source has accepted it.

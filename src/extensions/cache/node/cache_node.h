@@ -64,6 +64,7 @@ class CacheNode {
   DiskProbe disk_probe_;
   StoreList stores_;
   StoreClient client_;
+  SuspectStores suspects_{client_, ports_.system.clock, ports_.system.log};
   SiteCache cache_;
   Proxy proxy_;
   Heartbeats heartbeats_;

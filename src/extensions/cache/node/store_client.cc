@@ -73,13 +73,13 @@ io::Task<Result<http::ClientResponse>> StoreClient::send_watched(Server store, h
   co_return make_error(ErrorCode::timeout, store.url() + " does not answer");
 }
 
-io::Task<Result<http::ClientResponse>> StoreClient::send(std::string key, http::ClientRequest request,
+io::Task<Result<http::ClientResponse>> StoreClient::send(StoreKey key, http::ClientRequest request,
                                                          io::Duration attempt_timeout) {
   const bool reads = !request.body && (request.method == http::Method::get || request.method == http::Method::head);
   request.idempotent = reads;
   const auto body = request.body ? std::make_shared<WatchedBody>(std::move(request.body)) : nullptr;
   request.body = body;
-  const StoreList::Order order = stores_.order(key);
+  const StoreList::Order order = stores_.order(key.text, key.last);
   std::string reason = order.servers.empty() ? "none answers" : "";
   for (std::size_t i = 0; i < order.servers.size(); ++i) {
     const Server& store = order.servers[i];
@@ -92,6 +92,7 @@ io::Task<Result<http::ClientResponse>> StoreClient::send(std::string key, http::
     if (response) {
       stores_.set_state(store, io::PeerState::up);
       if (response->status == 503 && has_alternative) continue;
+      if (key.answered_by != nullptr) *key.answered_by = store;
       co_return response;
     }
     const ErrorCode code = response.error().code;

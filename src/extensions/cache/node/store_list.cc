@@ -20,7 +20,7 @@ io::PeerUse StoreList::use_of(const Store& store) const {
   return records_.state_of(store.id) ? records_.use_of(store.id, io::PeerWork::requests, {}) : io::PeerUse::last;
 }
 
-StoreList::Order StoreList::order(std::string_view key) const {
+StoreList::Order StoreList::order(std::string_view key, const std::vector<Server>& last) const {
   std::vector<Server> reachable;
   std::vector<Server> others;
   {
@@ -35,6 +35,9 @@ StoreList::Order StoreList::order(std::string_view key) const {
     }
   }
   Order order{.servers = rendezvous::ranked(std::move(reachable), key, &Server::address)};
+  for (const Server& server : last) {
+    if (std::erase(order.servers, server) > 0) order.servers.push_back(server);
+  }
   order.reachable = std::min(order.servers.size(), max_reachable_attempts);
   order.servers.resize(order.reachable);
   order.servers.insert(order.servers.end(), others.begin(), others.end());

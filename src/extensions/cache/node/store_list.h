@@ -31,8 +31,9 @@ class StoreList {
     std::vector<Server> servers;  // Empty if every store node is down.
     std::size_t reachable = 0;    // This many at the front answered their last request.
   };
-  // Returns the store nodes to try. Requests with the same key prefer the same node.
-  Order order(std::string_view key) const;
+  // Returns the store nodes to try. Requests with the same key prefer the same node. Those in `last` follow the other
+  // reachable ones, in their order there.
+  Order order(std::string_view key, const std::vector<Server>& last = {}) const;
   void set_state(const Server& server, io::PeerState state);
   // Makes a node that is down a late one.
   void end_silence(const Server& server);

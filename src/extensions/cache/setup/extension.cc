@@ -34,6 +34,7 @@ namespace hansa::server {
 namespace {
 
 constexpr const char* roster_verb = "cache.roster";
+constexpr const char* check_verb = "cache.check";
 
 struct RosterPart final : node::Part {
   explicit RosterPart(const node::Components& node) : roster(node.ports.clock, node.cluster, roster_verb) {}
@@ -44,8 +45,27 @@ struct RosterPart final : node::Part {
   cache::SharedRoster roster;
 };
 
+struct SuspectsPart final : node::Part {
+  SuspectsPart(catalog::Catalog& catalog, const node::Components& node)
+      : suspects({catalog, node.plane, node.cluster, node.ports.clock, node.ports.log}, node.id, check_verb),
+        scope(node.ports.executor) {}
+  void serve(cluster::PeerDispatch& dispatch) override {
+    dispatch.on(check_verb, [this](io::NodeId, io::PeerRequest request) { return suspects.serve(std::move(request)); });
+  }
+  io::Task<Result<void>> start() override {
+    scope.spawn("check suspect copies", suspects.run());
+    co_return {};
+  }
+  io::Task<void> stop() override { return scope.close(); }
+
+  cache::SuspectCopies suspects;
+  io::TaskScope scope;
+};
+
 Result<void> configure_cache_node(const config::Config&, const SystemPorts*, node::Options& options) {
   options.parts.emplace_back([](node::Node& node) { return std::make_unique<RosterPart>(node.components()); });
+  options.parts.emplace_back(
+      [](node::Node& node) { return std::make_unique<SuspectsPart>(node.catalog(), node.components()); });
   return {};
 }
 
@@ -154,9 +174,9 @@ Result<void> CacheExtension::start(const config::Config& config, Endpoints& endp
   node::Node& node = host_.node;
   own_url_ = [config] { return own_address(config, config.http.port, bootstrap::network_facts()).url; };
   if (config.http.tls) client_ca_ = config.http.tls->client_ca;
-  gateway_.emplace(
-      cache::Gateway::Ports{accounts::of(node).cache_credentials(), *endpoints.registry, roster_, host_.clock},
-      cache::Gateway::Options{.secret = node.secret()});
+  gateway_.emplace(cache::Gateway::Ports{accounts::of(node).cache_credentials(), *endpoints.registry, roster_,
+                                         node::part_of<SuspectsPart>(node).suspects, host_.clock},
+                   cache::Gateway::Options{.secret = node.secret()});
   endpoints.filters.emplace_back([this](http::Handler api) { return gateway_->before(std::move(api)); });
   inner_status_ = std::exchange(endpoints.status, [this] { return cluster_status(); });
   add_cache_routes(endpoints.routes, {accounts::of(node).cache_credentials(), [this] { return default_servers(); }});

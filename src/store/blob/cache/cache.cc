@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/io/wait.h"
+#include "store/blob/copy_checks.h"
 #include "store/blob/disk/content_hasher.h"
 #include "store/blob/disk/staged.h"
 
@@ -84,7 +85,7 @@ Result<std::unique_ptr<io::File>> Cache::NewFile::open_for_reading() {
   return file;
 }
 
-Result<void> Cache::NewFile::install(const oci::Digest& digest, disk::ChunkSums sums) {
+Result<void> Cache::NewFile::install(const oci::Digest& digest, disk::ChunkSums sums, Verified verified) {
   remove_evicted();
   const bool secondary = cache_.options_.is_secondary && cache_.options_.is_secondary(digest);
   const CacheEntry entry = cache_.index_.new_entry(digest, *reserved_, secondary);
@@ -102,7 +103,7 @@ Result<void> Cache::NewFile::install(const oci::Digest& digest, disk::ChunkSums 
   reserved_.reset();
   if (const auto replaced = cache_.index_.commit(entry)) cache_.remove_file(*replaced);
   auto blob = std::make_shared<disk::OpenBlob>(digest, std::move(file_), entry.size, std::move(sums));
-  blob->mark_verified(cache_.ports_.clock.boot());
+  if (verified == Verified::file) blob->mark_verified(cache_.ports_.clock.boot());
   cache_.open_files_.insert(blob);
   return {};
 }
@@ -139,13 +140,14 @@ class Cache::Fill final : public StagedBlob {
   disk::ContentHasher hasher;
 };
 
-class Cache::Reader final : public BlobReader {
+class Cache::Reader final : public TrustingReader {
  public:
   Reader(Cache& cache, CacheEntry entry, std::shared_ptr<disk::OpenBlob> blob)
       : cache_(cache), entry_(entry), blob_(std::move(blob)) {}
 
   std::uint64_t size() const override { return blob_->size(); }
   int descriptor() const override { return blob_->file().descriptor(); }
+  void forget_verification() override { blob_->forget_verification(); }
   bool is_verified(std::uint64_t offset, std::uint64_t length) const override {
     return blob_->is_verified(offset, length, now(), verify_every());
   }
@@ -335,7 +337,8 @@ io::Task<Result<std::shared_ptr<StagedReader>>> Cache::read_staged(std::string i
 io::Task<Result<void>> Cache::finish(std::shared_ptr<StagedBlob> staged, oci::Digest digest) {
   auto& fill = static_cast<Fill&>(*staged);
   HANSA_CO_RETURN_IF_ERROR(fill.hasher.check(digest));
-  auto work = [&fill, &digest] { return fill.file.install(digest, fill.hasher.sums()); };
+  // The bytes were hashed on their way to the file, where they may have been for a long time.
+  auto work = [&fill, &digest] { return fill.file.install(digest, fill.hasher.sums(), NewFile::Verified::bytes); };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
 }
 

@@ -122,8 +122,10 @@ class Cache::NewFile {
   Result<void> write(std::uint64_t offset, ConstBytes data);  // In any order.
   // Returns a second handle, which stays valid after install() and remove().
   Result<std::unique_ptr<io::File>> open_for_reading();
+  // With `bytes`, the first reader of each chunk verifies that the file still has what was written.
+  enum class Verified : std::uint8_t { bytes, file };
   // REQUIRES: the content has this digest and these checksums.
-  Result<void> install(const oci::Digest& digest, disk::ChunkSums sums);
+  Result<void> install(const oci::Digest& digest, disk::ChunkSums sums, Verified verified = Verified::file);
   void remove();  // Does nothing after install().
 
  private:

@@ -149,6 +149,7 @@ io::Task<Result<blob::Transfer>> ChainOrigin::open(blob::FetchStatus status) {
 io::Task<Result<void>> ChainOrigin::recover(Error error, blob::FetchStatus status) {
   if (owner_refused_) co_return error;
   if (receiver_ && receiver_->recover(error)) co_return {};
+  if (error.code == ErrorCode::invalid && options_.on_wrong_origin) options_.on_wrong_origin();
   co_return co_await origin_->recover(std::move(error), with_urgency_of_chain(std::move(status)));
 }
 

@@ -29,6 +29,8 @@ class ChainOrigin final : public blob::BlobOrigin {
     std::function<bool()> has_client = nullptr;
     // Returns the pause after so many bytes while no client waits in the chain. May be null.
     std::function<io::Duration(std::size_t)> throttle = nullptr;
+    // Is called if the bytes do not match the digest, and no other node of the chain has sent any. May be null.
+    std::function<void()> on_wrong_origin = nullptr;
   };
   ChainOrigin(Chains& chains, Options options, std::unique_ptr<blob::BlobOrigin> real_origin);
   ~ChainOrigin() override;

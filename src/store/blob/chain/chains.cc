@@ -26,11 +26,22 @@ Result<Reply> with_copy(Reply reply, std::shared_ptr<blob::BlobReader> copy, std
   return reply;
 }
 
+// The node may still be storing the blob. One that does not know the request refuses it.
+io::Task<void> request_check(std::shared_ptr<Group> group, std::string node) {
+  constexpr int max_attempts = 10;
+  for (int attempt = 0; attempt < max_attempts; ++attempt) {
+    const auto reply = co_await io::with_deadline(report_timeout, group->call(node, {.check = true}));
+    if (!reply || !reply->wait) co_return;
+    if (!co_await io::sleep_for(report_interval)) co_return;
+  }
+}
+
 }  // namespace
 
 // Main path: the answer to another node of a chain.
 io::Task<Result<Reply>> Chains::answer(blob::FetchKey key, std::string self, std::string from, Request request,
                                        Supplier supplier) {
+  if (request.check) co_return co_await check_copy(std::move(key), std::move(supplier));
   if (request.report ? from.empty() || from == self : !request.offset) {
     co_return make_error(ErrorCode::invalid, Subject::request, "the request of the other node is malformed");
   }
@@ -87,6 +98,20 @@ io::Task<Result<Reply>> Chains::answer(blob::FetchKey key, std::string self, std
   if (copy) co_return with_copy(std::move(reply), std::move(copy), *request.offset);
   if (!request.report) co_return not_supplied(key);
   co_return reply;
+}
+
+void Chains::ask_to_check(const std::shared_ptr<Group>& group, const std::vector<std::string>& nodes) {
+  for (const std::string& node : nodes) {
+    if (node != origin) spawn(request_check(group, node));
+  }
+}
+
+// A node that has had a mismatch itself has discarded the bytes that it forwarded.
+io::Task<Reply> Chains::check_copy(blob::FetchKey key, Supplier supplier) {
+  const bool may_store_soon = is_receiving(key) && mismatches(key).count == 0;
+  const auto copy = co_await supplier.open();
+  if (copy && checks_.add(key.digest, *copy)) spawn(checks_.work());
+  co_return Reply{.wait = may_store_soon && (!copy || (*copy)->is_partial())};
 }
 
 Result<Reply> Chains::track(const blob::FetchKey& key, const std::string& from, Report report, const std::string& self,

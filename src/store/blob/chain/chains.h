@@ -19,6 +19,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/io/peer_records.h"
 #include "base/io/scope.h"
@@ -30,6 +31,7 @@
 #include "store/blob/chain/download_window.h"
 #include "store/blob/chain/group.h"
 #include "store/blob/chain/receiver_list.h"
+#include "store/blob/copy_checks.h"
 #include "store/blob/fetch/in_flight_fetches.h"
 
 namespace hansa::chain {
@@ -73,6 +75,8 @@ class Chains {
   // this node cannot supply the requested bytes, and with ErrorCode::too_many beyond the limits of the tracker.
   io::Task<Result<Reply>> answer(blob::FetchKey key, std::string self, std::string from, Request request,
                                  Supplier supplier);
+  // Tells `nodes` in the background that they may have sent wrong bytes of the blob of `group`.
+  void ask_to_check(const std::shared_ptr<Group>& group, const std::vector<std::string>& nodes);
   // Returns true if a transfer of this node has this key, and other nodes may read from it.
   bool is_receiving(const blob::FetchKey& key) const { return find_receiver(key) != nullptr; }
   // Waits until the nodes that report this blob to this node have all finished, but at most for `limit`. Returns at
@@ -87,6 +91,7 @@ class Chains {
  private:
   friend class Receiver;
 
+  io::Task<Reply> check_copy(blob::FetchKey key, Supplier supplier);
   std::shared_ptr<Receiver> find_receiver(const blob::FetchKey& key) const;
   bool is_tracking(const blob::FetchKey& key) const;
   // Answers a report as the tracker. `own` describes what this node has of the blob, unless it is the reporter.
@@ -111,6 +116,7 @@ class Chains {
   io::TaskScope* scope_ = nullptr;
   ResourceBudget windows_{"blobs that are forwarded without being stored", max_windows};
   LruCache<std::string, RecentMismatches> mismatches_{{.weight = max_remembered_mismatches}};
+  blob::CopyChecks checks_{clock_, log_};
   mutable Mutex mutex_;
   std::map<blob::FetchKey, std::shared_ptr<Receiver>> receivers_ HANSA_GUARDED_BY(mutex_);
   std::map<blob::FetchKey, ReceiverList> lists_ HANSA_GUARDED_BY(mutex_);

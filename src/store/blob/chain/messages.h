@@ -63,6 +63,7 @@ struct Request {
   std::optional<std::uint64_t> offset = std::nullopt;  // Asks for the bytes from here on.
   bool start = false;   // The caller takes the other node for the owner, which should fetch the blob if it lacks it.
   bool urgent = false;  // A client waits for the bytes.
+  bool check = false;   // Instead of the above: the other node has sent wrong bytes, and should check its copy.
 };
 
 void for_fields(Is<Request> auto& request, auto field) {
@@ -70,6 +71,7 @@ void for_fields(Is<Request> auto& request, auto field) {
   field.sparse("offset", request.offset);
   field.sparse("start", request.start);
   field.sparse("urgent", request.urgent);
+  field.sparse("check", request.check);
 }
 
 struct Reply {

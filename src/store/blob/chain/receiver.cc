@@ -219,6 +219,7 @@ void Receiver::restart() {
   }
   const bool used_peers = senders.size() > senders.count(std::string(origin));
   Mismatches all = chains_.add_mismatch(options_.key, senders.size() == 1 ? *senders.begin() : std::string());
+  chains_.ask_to_check(options_.group, {senders.begin(), senders.end()});
   if (used_peers) {
     chains_.log_.warn("received blob data that does not match the digest; the peer or its own source is the cause",
                       {{"peer", all.suspect}, {"digest", options_.key.digest.text()}});

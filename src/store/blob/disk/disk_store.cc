@@ -2,6 +2,7 @@
 
 #include "base/io/wait.h"
 #include "base/memory_limit.h"
+#include "store/blob/copy_checks.h"
 #include "store/blob/disk/store_impl.h"
 
 namespace hansa::blob::disk {
@@ -25,7 +26,7 @@ Result<void> check_digest(const oci::Digest& actual, const oci::Digest& expected
                     "the uploaded bytes have the digest " + actual.text() + ", not " + expected.text());
 }
 
-class Reader final : public BlobReader {
+class Reader final : public TrustingReader {
  public:
   Reader(Store& store, std::shared_ptr<OpenBlob> blob) : store_(store), blob_(std::move(blob)) {}
   std::uint64_t size() const override { return blob_->size(); }
@@ -48,6 +49,7 @@ class Reader final : public BlobReader {
     co_return got;
   }
   int descriptor() const override { return blob_->file().descriptor(); }
+  void forget_verification() override { blob_->forget_verification(); }
 
  private:
   Store& store_;

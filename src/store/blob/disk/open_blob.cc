@@ -104,4 +104,8 @@ void OpenBlob::mark_verified(io::BootTime now) {
   }
 }
 
+void OpenBlob::forget_verification() {
+  for (std::size_t chunk = 0; chunk < sums_.size(); ++chunk) checked_[chunk].store(0, std::memory_order_relaxed);
+}
+
 }  // namespace hansa::blob::disk

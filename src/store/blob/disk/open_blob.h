@@ -33,6 +33,7 @@ class OpenBlob {
   Result<std::size_t> read(std::uint64_t offset, Bytes out, io::BootTime now, io::Duration every);
   // Marks all chunks as verified. Call this after hashing the whole file.
   void mark_verified(io::BootTime now);
+  void forget_verification();
 
  private:
   struct Chunks {
