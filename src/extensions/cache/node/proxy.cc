@@ -203,6 +203,7 @@ io::Task<Result<http::Response>> Proxy::serve_granted(const http::Request& reque
                   .media_type = std::string(decision.get("Content-Type").value_or(""))};
   const auto use = use_of(request.headers, content.head);
   if (!use) co_return make_error(ErrorCode::range, Subject::blob, "the request asks for no bytes");
+  if (!use->to_end) cache_.note_ranges(blob.grant.digest);
   HANSA_CO_TRY(content.reader, co_await cache_.open(std::move(blob), *use));
   http::Response response;
   response.headers = end_to_end_fields(decision);

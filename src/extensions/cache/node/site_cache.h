@@ -49,7 +49,8 @@ class SiteCache {
   io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(GrantedBlob blob, blob::Reading reading);
   // Answers another node of the site. Fails like chain::Chains::answer().
   io::Task<Result<chain::Reply>> answer(GrantedBlob blob, ChainCall call);
-  std::uint64_t unstored_size() const;  // See Report::unstored_size.
+  void note_ranges(const oci::Digest& digest) { disk_.note_ranges(digest); }  // See blob::CacheIndex.
+  std::uint64_t unstored_size() const;                                        // See Report::unstored_size.
 
  private:
   using Opened = io::Task<Result<std::shared_ptr<blob::BlobReader>>>;

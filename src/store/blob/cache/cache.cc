@@ -143,7 +143,7 @@ class Cache::Fill final : public StagedBlob {
 class Cache::Reader final : public TrustingReader {
  public:
   Reader(Cache& cache, CacheEntry entry, std::shared_ptr<disk::OpenBlob> blob)
-      : cache_(cache), entry_(entry), blob_(std::move(blob)) {}
+      : cache_(cache), entry_(std::move(entry)), blob_(std::move(blob)) {}
 
   std::uint64_t size() const override { return blob_->size(); }
   int descriptor() const override { return blob_->file().descriptor(); }

@@ -56,6 +56,7 @@ class Cache final : public FetchStore {
   bool accepts(std::uint64_t size) const { return index_.could_hold(size) && !is_paused(); }
   // Stores a verified blob if possible.
   io::Task<void> put(oci::Digest digest, io::SharedBytes content, disk::ChunkSums sums);
+  void note_ranges(const oci::Digest& digest) { index_.note_ranges(digest); }  // See CacheIndex.
   // Pauses the cache because of an error of its disk.
   void pause(const Error& error);
   // Removes the blobs that were neither stored nor opened since the previous call.

@@ -10,6 +10,12 @@
 namespace hansa::blob {
 namespace {
 
+constexpr std::size_t max_remembered_absent_blobs = 4096;
+
+bool is_being_read(const CacheEntry& entry) {
+  return entry.readers.use_count() > 1;
+}
+
 // Removes a number and the following '-' from the front of `text`.
 std::optional<std::uint64_t> take_number(std::string_view& text) {
   std::uint64_t value = 0;
@@ -64,11 +70,37 @@ bool CacheIndex::contains(const oci::Digest& digest) const {
 
 std::optional<CacheEntry> CacheIndex::use(const oci::Digest& digest) {
   const MutexLock guard(mutex_);
-  CacheEntry* found = entries_.use(digest);
+  const CacheEntry* const found = entries_.peek(digest);
   if (found == nullptr) return std::nullopt;
-  found->idle = false;
+  // The reads that directly follow each other may all belong to one pull.
+  if (found->used_at < last_sequence_ && has_older_than(found->used_at)) secondary_.take(digest);
+  CacheEntry& entry = touch(digest);
+  if (!entry.readers) entry.readers = std::make_shared<const bool>();
+  return entry;
+}
+
+// REQUIRES: the blob is present.
+CacheEntry& CacheIndex::touch(const oci::Digest& digest) {
   secondary_.use(digest);
-  return *found;
+  CacheEntry& entry = *entries_.use(digest);
+  entry.idle = false;
+  entry.used_at = last_sequence_;
+  return entry;
+}
+
+bool CacheIndex::has_older_than(std::uint64_t used_at) const {
+  return entries_.size() > 0 && entries_.oldest().used_at < used_at;
+}
+
+void CacheIndex::note_ranges(const oci::Digest& digest) {
+  const MutexLock guard(mutex_);
+  secondary_.take(digest);
+  if (entries_.peek(digest) == nullptr) remember(digest, {.has_ranges = true});
+}
+
+void CacheIndex::remember(const oci::Digest& digest, Past past) {
+  absent_.put(digest, past, 0);
+  if (absent_.size() > max_remembered_absent_blobs) absent_.take_oldest();
 }
 
 std::optional<std::vector<CacheEntry>> CacheIndex::reserve(std::uint64_t size, std::uint64_t min_freed) {
@@ -134,8 +166,11 @@ std::uint64_t CacheIndex::files() const {
 
 std::optional<CacheEntry> CacheIndex::insert(const CacheEntry& entry) {
   const auto replaced = take(entry.digest);
+  const auto past = absent_.take(entry.digest);
+  const bool is_in_use = past && (past->has_ranges || has_older_than(past->used_at));
   entries_.put(entry.digest, entry, cached_file_size(entry.size));
-  if (entry.secondary) secondary_.put(entry.digest, entry.digest, 0);
+  if (entry.secondary && !is_in_use) secondary_.put(entry.digest, entry.digest, 0);
+  touch(entry.digest);
   return replaced;
 }
 
@@ -144,10 +179,24 @@ std::optional<CacheEntry> CacheIndex::take(oci::Digest digest) {
   return entries_.take(digest);
 }
 
+// A blob that is being read counts as just used. Its removal would not free its space anyway.
+oci::Digest CacheIndex::next_to_evict() {
+  for (std::size_t left = secondary_.size(); left > 0; --left) {
+    const oci::Digest digest = secondary_.oldest();
+    if (!is_being_read(*entries_.peek(digest))) return digest;
+    touch(digest);
+  }
+  for (std::size_t left = entries_.size(); left > 0 && is_being_read(entries_.oldest()); --left) {
+    touch(entries_.oldest().digest);
+  }
+  return entries_.oldest().digest;
+}
+
 void CacheIndex::evict(std::uint64_t min_freed, std::vector<CacheEntry>& evicted) {
   const std::uint64_t target = std::min(entries_.weight() - min_freed, max_bytes_ - reserved_bytes_);
   while (entries_.weight() > target || entries_.size() + reserved_files_ > max_files_) {
-    evicted.push_back(*take(secondary_.size() > 0 ? secondary_.oldest() : entries_.oldest().digest));
+    const CacheEntry& entry = evicted.emplace_back(*take(next_to_evict()));
+    if (entry.secondary) remember(entry.digest, {.used_at = entry.used_at});
   }
 }
 

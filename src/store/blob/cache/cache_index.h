@@ -22,8 +22,13 @@ struct CacheEntry {
   std::uint64_t sequence = 0;  // Orders the files by age, and keeps a late removal from hitting a newer copy.
   std::uint64_t size = 0;      // Of the blob, in bytes.
   oci::Digest digest;
-  bool secondary = false;  // Another node is responsible for the blob, so this copy is evicted before the others.
-  bool idle = false;       // Unused since the last CacheIndex::take_idle(). This is not part of the name.
+  bool secondary =
+      false;  // Another node is responsible for the blob, so this copy is evicted first unless it is in use.
+  // These are not part of the name.
+  bool idle = false;          // Unused since the last CacheIndex::take_idle().
+  std::uint64_t used_at = 0;  // The latest sequence number at the time of its last use.
+  // The blob counts as being read while a caller of CacheIndex::use() keeps its copy of this.
+  std::shared_ptr<const bool> readers = nullptr;
 
   std::string file_name() const;  // [s]<sequence>-<size>-<algorithm>-<hex>
   static std::optional<CacheEntry> parse(std::string_view file_name);
@@ -33,7 +38,11 @@ struct CacheEntry {
 std::uint64_t cached_file_size(std::uint64_t blob_size);
 
 // CacheIndex records which blobs the local cache holds, and decides which of them to evict. It performs no I/O.
-// Thread-safe.
+//
+// Blobs that are being read go last. The others go in the order of their last use, but the secondary ones first. A
+// secondary blob loses that mark when it proves to be in use: it is read in ranges, or is used twice, with another blob
+// stored in between, while the oldest blob is not used at all. Pulls that cycle through more blobs than fit do not meet
+// that test, so they leave the primary blobs in place. Thread-safe.
 class CacheIndex {
  public:
   CacheIndex(std::uint64_t max_bytes, std::size_t max_files) : max_bytes_(max_bytes), max_files_(max_files) {}
@@ -45,6 +54,8 @@ class CacheIndex {
   bool contains(const oci::Digest& digest) const;
   // Returns the entry and makes it the most recently used.
   std::optional<CacheEntry> use(const oci::Digest& digest);
+  // Notes that a client reads the blob in ranges, and so will be back. The blob may be absent.
+  void note_ranges(const oci::Digest& digest);
 
   // Reserves space for a blob of `size` bytes, and evicts at least `min_freed` bytes. Returns the evicted entries, or
   // nullopt, with nothing changed, if evicting all would not suffice. Either release() or commit() must follow.
@@ -64,6 +75,15 @@ class CacheIndex {
   std::uint64_t files() const;
 
  private:
+  // What is known of a blob that is absent.
+  struct Past {
+    std::uint64_t used_at = 0;
+    bool has_ranges = false;
+  };
+  void remember(const oci::Digest& digest, Past past) HANSA_REQUIRES(mutex_);
+  bool has_older_than(std::uint64_t used_at) const HANSA_REQUIRES(mutex_);
+  CacheEntry& touch(const oci::Digest& digest) HANSA_REQUIRES(mutex_);
+  oci::Digest next_to_evict() HANSA_REQUIRES(mutex_);
   std::optional<CacheEntry> insert(const CacheEntry& entry) HANSA_REQUIRES(mutex_);
   std::optional<CacheEntry> take(oci::Digest digest) HANSA_REQUIRES(mutex_);
   void evict(std::uint64_t min_freed, std::vector<CacheEntry>& evicted) HANSA_REQUIRES(mutex_);
@@ -73,6 +93,7 @@ class CacheIndex {
   mutable Mutex mutex_;
   Lru<oci::Digest, CacheEntry> entries_ HANSA_GUARDED_BY(mutex_);     // Weighted by cached_file_size().
   Lru<oci::Digest, oci::Digest> secondary_ HANSA_GUARDED_BY(mutex_);  // Those of entries_ that are evicted first.
+  Lru<oci::Digest, Past> absent_ HANSA_GUARDED_BY(mutex_);
   std::uint64_t reserved_bytes_ HANSA_GUARDED_BY(mutex_) = 0;
   std::size_t reserved_files_ HANSA_GUARDED_BY(mutex_) = 0;
   std::uint64_t last_sequence_ HANSA_GUARDED_BY(mutex_) = 0;

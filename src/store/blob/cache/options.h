@@ -19,7 +19,7 @@ struct CacheOptions {
   std::uint64_t min_free_bytes = 1 * GiB;
   std::uint64_t reserved_bytes = 0;  // It also leaves this many bytes free, whatever the size of the disk.
   io::Duration verify_every = std::chrono::hours(24);  // How long a verified chunk of a cached file is trusted.
-  // Returns true for a new blob that should be evicted before the others. It must be thread-safe, and may be null.
+  // Returns true for a new blob that is evicted first unless it is in use. It must be thread-safe, and may be null.
   std::function<bool(const oci::Digest&)> is_secondary = nullptr;
 };
 

@@ -168,6 +168,20 @@ class SingleNode(Stores):
         wait_for(lambda: owner.metric('disk_errors_total') == 1, 'the owner has found the damage')
         self.assertTrue(pull(owner, content))
 
+    def test_layers_that_are_read_in_ranges_replace_idle_ones_of_the_owner(self):
+        def push_for(owner, count):
+            blobs = (os.urandom(3 * MIB) for _ in itertools.count())
+            owned = (one for one in blobs if cache_testing.ranked(nodes, hansa_testing.sha256(one))[0] is owner)
+            return [self.push(content) for content in itertools.islice(owned, count)]
+
+        node, other = nodes = self.start_pair(size='16MiB')
+        for content in push_for(node, 5):
+            self.assertTrue(pull(node, content))
+        for content in push_for(other, 2) * 6:
+            response = node.request('GET', path_of(content), headers={'Range': 'bytes=100-199'})
+            self.assertEqual((response.status, response.body), (206, content[100:200]))
+        self.assertEqual(node.metric('fetched_bytes_total{source="peer"}'), 6 * MIB)
+
 
 class Shares(Stores):
     kind = 'shares'
