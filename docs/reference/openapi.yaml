@@ -1278,7 +1278,7 @@ paths:
                 skipRefused: {type: boolean, description: Omit the attachments that a policy or lint refuses.}
                 tag: {type: string, description: Required within one repository.}
                 toRepository: {type: string, description: By default the same.}
-              required: [reference, repository]
+              required: [repository, reference]
         required: true
       responses:
         '200':
@@ -1917,6 +1917,7 @@ paths:
             schema:
               type: object
               additionalProperties: false
+              description: Has either `user` or `group`.
               properties:
                 confirm: {type: boolean, description: Needed to demote the last owner.}
                 group: {type: string, maxLength: 512, minLength: 1}
