@@ -107,13 +107,16 @@ TEST_F(ChangingStore, NodesWaitForThePermissionToRecoverAReplacedEntry) {
   set_ceph_versioning(false);
   world.run_for(70s);
   EXPECT_FALSE(is_acknowledged(try_put(b, "k")));
-  c.options.joins_later = true;
-  const auto started = c.start();
-  ASSERT_FALSE(started);
-  EXPECT_THAT(started.error().message, HasSubstr("s3:GetObjectVersion"));
+  c.store = Store::open(c.ports(), c.options, {}).value();
+  world.run_for(70s);
+  EXPECT_FALSE(c.store->health().passed_once);
   bucket.denies_versions = false;
   world.run_for(70s);
-  EXPECT_EQ(b.get("acknowledged").value, "x");
+  ASSERT_TRUE(c.run(c.store->ready()));
+  for (TestNode* node : {&b, &c}) {
+    EXPECT_EQ(node->get("acknowledged").value, "x");
+    EXPECT_EQ(node->store->status().damage, "");
+  }
 }
 
 TEST_F(ChangingStore, SuspendedVersioningOfASoundStoreNeedsNoPermissionForVersions) {
