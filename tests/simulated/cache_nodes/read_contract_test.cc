@@ -31,6 +31,8 @@ class SimulatedCacheNode final : public ReadingNode {
 
 INSTANTIATE_TEST_SUITE_P(, ReadContract, ::testing::Values(node_kind<SimulatedCacheNode>("CacheNode")),
                          ::testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(, OutageContract, ::testing::Values(node_kind<SimulatedCacheNode>("CacheNode")),
+                         ::testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace hansa::blob::read_contract

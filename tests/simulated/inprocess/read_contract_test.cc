@@ -141,6 +141,10 @@ INSTANTIATE_TEST_SUITE_P(, ReadContract,
                                            node_kind<DiskMember>("ExtraCopy", std::uint64_t{2}),
                                            node_kind<BucketNode>("Bucket")),
                          ::testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(, OutageContract,
+                         ::testing::Values(node_kind<DiskMember>("Backfill", catalog::all_replicas),
+                                           node_kind<DiskMember>("ExtraCopy", std::uint64_t{2})),
+                         ::testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace hansa::blob::read_contract

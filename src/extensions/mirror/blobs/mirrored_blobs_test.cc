@@ -243,7 +243,9 @@ TEST(MirroredBlobsOnDisks, NoMemberGetsASecondCopyAfterALongTransfer) {
     for (std::size_t i = 0; i < clients.size(); ++i) {
       if (fetched(i) < MiB) (*fixture.disks)[MirrorWorld::id_of(i)].disk.set_sync_delay(lag);
     }
-    ASSERT_TRUE(fixture.world().run_until([&] { return fixture.contains("app", layer); }, std::chrono::minutes(3)));
+    // contains() hashes the layer, so it is not asked after every event.
+    for (int i = 0; i < 180 && !fixture.contains("app", layer); ++i) fixture.world().run_for(seconds(1));
+    ASSERT_TRUE(fixture.contains("app", layer));
     ASSERT_TRUE(fixture.eventually([&] { return std::ranges::all_of(clients, &Download::done); }));
     for (const Download& client : clients) EXPECT_TRUE(client.bytes == layer) << client.outcome;
     EXPECT_EQ(fixture.disks->asked("blob.put"), 0) << io::milliseconds_in(lag);

@@ -55,6 +55,11 @@ INSTANTIATE_TEST_SUITE_P(, ReadContract,
                                            node_kind<MirroringNode>("MirrorOnDisks", fixture::Plane::replicated_disks),
                                            node_kind<MirroringNode>("MirrorOnABucket", fixture::Plane::bucket)),
                          ::testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(, OutageContract,
+                         ::testing::Values(node_kind<MirroringNode>("MirrorOnADisk", fixture::Plane::local_disk),
+                                           node_kind<MirroringNode>("MirrorOnDisks", fixture::Plane::replicated_disks),
+                                           node_kind<MirroringNode>("MirrorOnABucket", fixture::Plane::bucket)),
+                         ::testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace hansa::blob::read_contract

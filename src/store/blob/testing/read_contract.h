@@ -156,8 +156,10 @@ TEST_P(ReadContract, AResponseContinuesWhenTheDiskFails) {
   }
 }
 
-TEST_P(ReadContract, ATransferOutlastsAMinuteWithoutItsOrigin) {
-  if (!node->resumes_itself()) GTEST_SKIP() << "tests/simulated/bucket_faults has the outages of a bucket";
+// For the kinds of node that resume by themselves. tests/simulated/bucket_faults has the outages of a bucket.
+class OutageContract : public ReadContract {};
+
+TEST_P(OutageContract, ATransferOutlastsAMinuteWithoutItsOrigin) {
   for (const bool has_disk : {true, false}) {
     SCOPED_TRACE(has_disk ? "with a disk" : "without a disk");
     node = GetParam().make();
