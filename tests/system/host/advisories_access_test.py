@@ -194,7 +194,8 @@ class Matrix(hansa_testing.TestCase):
                 and not file.stem.endswith('_test')
                 and file.stem not in ('config', 'request_kind')  # These name only prefixes.
             ):
-                found = re.findall(r'\.pattern = "([^"]+)"|"(/(?:v2/_|zot/)[^"]*)"', file.read_text())
+                code = re.sub(r'(?m)^//.*', '', file.read_text())
+                found = re.findall(r'\.(?:pattern|path) = "(/[^"]+)"|"(/(?:v2/_|zot/)[^"]*)"', code)
                 other_routes.update(pattern or path for pattern, path in found)
         # routes_test.py calls these routes. The source may append a last parameter to a path.
         stated = {

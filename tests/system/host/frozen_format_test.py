@@ -32,6 +32,7 @@ SAMPLES = hansa_testing.ROOT / 'tests/data/format-1'
 FORMER_STRUCT_NAMES = {
     'KindChangeTotals': 'ChangeTotals',
     'KindExplanation': 'Explanation',
+    'SiteDifference': 'Difference',
     'SyncRound': 'RoundSummary',
     'Upstream': 'UpstreamStatus',
 }
