@@ -165,11 +165,20 @@ class OnTheModel(Scenarios, bucket_testing.TestCase):
         self.store.denies_versions = True
         second = self.replace_an_acknowledged_entry()
         self.store.set_versioning(False)
-        second.await_problem('s3:GetObjectVersion')
-        self.assertEqual(put_tag(second, 'refused').status, 503)
+
+        def is_safe():
+            """The node may have read the original entry just before its own write replaced it."""
+            listed = second.request('GET', '/v2/app/tags/list')
+            if listed.status == 200 and b'acknowledged' in listed.body:
+                return True
+            self.assertEqual(put_tag(second, 'refused').status, 503)
+            return b's3:GetObjectVersion' in second.request('GET', '/v2/_hansa/cluster').body
+
+        hansa_testing.wait_for(is_safe, SECONDS, 'the node has the tag or names the permission')
         self.store.denies_versions = False
         hansa_testing.wait_for(lambda: put_tag(second, 'after').status == 201, SECONDS, 'a push')
-        self.assertLessEqual({'before', 'acknowledged', 'after'}, tags_of(second))
+        for node in (second, self.node('c')):
+            self.assertLessEqual({'before', 'acknowledged', 'after'}, tags_of(node))
 
 
 class OnCeph(Scenarios, ceph.TestCase):

@@ -160,12 +160,11 @@ io::Task<Result<void>> Guard::check_without_original(std::uint64_t number) {
   const io::Duration limit = options_.timings.read_timeout;
   // The next entry has the hash of the original.
   HANSA_CO_TRY(const auto next, co_await io::with_deadline(limit, log.get({Series::entry, number + 1})));
-  if (next) co_return {};
   // Two versions in a row were written while the store kept the condition, before its versioning was suspended.
   HANSA_CO_TRY(const auto previous, co_await io::with_deadline(limit, log.get_versioned({Series::entry, number - 1})));
-  if (previous.versioned && !has_failed_) co_return {};
+  if ((next || previous.versioned) && !has_failed_) co_return {};
   co_return make_error(ErrorCode::unavailable,
-                       "the last entry of " + log.location() +
+                       "an entry of " + log.location() +
                            " may have replaced an acknowledged one when versioning was switched on, and the store "
                            "refuses to show the earlier version; grant this node s3:GetObjectVersion");
 }
