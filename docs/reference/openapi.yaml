@@ -3108,7 +3108,9 @@ components:
                     message: {type: string}
                   required: [code, message]
             required: [errors]
-      description: An error in the format of the distribution specification.
+        text/plain:
+          schema: {type: string}
+      description: An error in the format of the distribution specification, or text if no route was reached.
   schemas:
     AccessDecision:
       type: object

@@ -3343,7 +3343,7 @@ export interface components {
         };
     };
     responses: {
-        /** @description An error in the format of the distribution specification. */
+        /** @description An error in the format of the distribution specification, or text if no route was reached. */
         Error: {
             headers: {
                 [name: string]: unknown;
@@ -3365,6 +3365,7 @@ export interface components {
                         message: string;
                     }[];
                 };
+                "text/plain": string;
             };
         };
     };

@@ -48,8 +48,8 @@ constexpr const char* openapi_frame = R"({
       "session": {"type": "apiKey", "in": "cookie", "name": "session",
                   "description": "Requests must also have the header `X-ZOT-API-CLIENT: zot-ui`."}},
     "responses": {"Error": {
-      "description": "An error in the format of the distribution specification.",
-      "content": {"application/json": {"schema": {
+      "description": "An error in the format of the distribution specification, or text if no route was reached.",
+      "content": {"text/plain": {"schema": {"type": "string"}}, "application/json": {"schema": {
         "type": "object", "required": ["errors"],
         "properties": {"errors": {"type": "array", "items": {
           "type": "object", "required": ["code", "message"],
